@@ -155,8 +155,21 @@ def run_kills(_done: int, most: int) -> float:
     return count
 
 
+def run_platform(name: str, _done: int, _most: int) -> float:
+    command = [sys.executable, "-B", "-m", "unittest", "-v", f"tests.platforms.test_{name}"]
+    run_or_fail(command, f"to see it again: {' '.join(command)}")
+    return 1
+
+
+def platform_lines() -> list[Line]:
+    """One line for each tests/platforms/test_*.py. These tests build what they need."""
+    code = sources.digest(ROOT, PROGRAM, ["packaging", "tests/platforms"])
+    names = sorted(path.stem.removeprefix("test_") for path in (ROOT / "tests" / "platforms").glob("test_*.py"))
+    return [Line(f"platforms.{name}", 1, "runs", code, functools.partial(run_platform, name)) for name in names]
+
+
 def all_lines() -> list[Line]:
     sources.digest_path.cache_clear()
     kills = Line("kills", KILLS, "kills", sources.digest(ROOT, ["apps/moldau"], SCRIPTS), run_kills, "check",
                  ("program_under_test", "fault_load"))
-    return [*fuzz_lines(), *tsan_lines(), *seed_lines(), kills]
+    return [*fuzz_lines(), *tsan_lines(), *seed_lines(), kills, *platform_lines()]

@@ -110,7 +110,8 @@ def main() -> int:
     mode.add_argument("--again", action="store_true", help="start the named lines from nothing")
     mode.add_argument("--status", action="store_true", help="only show the lines; the status is 0 if all are current")
     parser.add_argument("--up-to", type=int, metavar="N", help="stop each line once it has N seconds, seeds or kills")
-    parser.add_argument("parts", nargs="*", metavar="PART", help="fuzz, tsan, seeds, kills, or a line such as fuzz.frame")
+    parser.add_argument("parts", nargs="*", metavar="PART",
+                        help="fuzz, tsan, seeds, kills, platforms, or a line such as fuzz.frame")
     options = parser.parse_intermixed_args()
     if options.up_to is not None and options.up_to < 1:
         parser.error("--up-to must be at least 1")

@@ -1,0 +1,1 @@
+"""Slow tests on other systems and processors: `./dev soak platforms`."""
