@@ -11,6 +11,7 @@
 #include "bytes/crc32c.hpp"
 #include "bytes/endian.hpp"
 #include "storage/file_names.hpp"
+#include "storage/journal_seal.hpp"
 
 namespace moldau::storage {
 namespace {
@@ -18,6 +19,8 @@ namespace {
 constexpr std::string_view journal_prefix = ".moldau-journal-";
 /// "MJL1".
 constexpr std::uint32_t journal_magic = 0x4d4a4c31;
+/// The position's field has the lane's size in blocks above these bits.
+constexpr unsigned position_bits = 36;
 
 namespace header_field {
 constexpr std::size_t checksum = 4;
@@ -59,6 +62,7 @@ std::uint32_t header_checksum(bytes_view record, std::uint64_t entry_count) {
 struct parsed_record {
   journal_record_header header;
   std::uint64_t size_bytes = 0;
+  std::uint64_t lane_bytes = 0;
   std::vector<journal_entry> entries;
 };
 
@@ -66,10 +70,12 @@ struct parsed_record {
 std::optional<parsed_record> parse_journal_record(bytes_view rest, std::uint64_t position) {
   const std::byte* const at = rest.data();
   if (bytes::load_be<std::uint32_t>(at) != journal_magic) return std::nullopt;
+  const auto place = bytes::load_be<std::uint64_t>(at + header_field::position);
   parsed_record out{.header = {.sequence = bytes::load_be<std::uint64_t>(at + header_field::sequence),
                                .first_needed = bytes::load_be<std::uint64_t>(at + header_field::first_needed),
-                               .position = bytes::load_be<std::uint64_t>(at + header_field::position)},
+                               .position = place % (std::uint64_t{1} << position_bits)},
                     .size_bytes = bytes::load_be<std::uint32_t>(at + header_field::record_size),
+                    .lane_bytes = (place >> position_bits) * journal_block_bytes,
                     .entries = {}};
   const std::uint64_t count = bytes::load_be<std::uint32_t>(at + header_field::entry_count);
   std::uint64_t end = journal_header_bytes + count * journal_entry_bytes;
@@ -90,9 +96,15 @@ std::optional<parsed_record> parse_journal_record(bytes_view rest, std::uint64_t
   return out;
 }
 
-/// Every record with a valid header, from any lap of the ring.
-result<std::vector<parsed_record>> scan_journal(rt::file& lane) {
-  MOLDAU_TRY_ASSIGN(const std::uint64_t size, lane.size());
+/// Whether `one` is more than a lap away from the record in the file's first block, which never holds a client's bytes.
+/// It is then an old record, or an imitation inside an old value.
+bool is_from_another_lap(const parsed_record& one, const parsed_record& first, std::uint64_t lane_bytes) {
+  const auto [low, high] = std::minmax(one.header.sequence, first.header.sequence);
+  return first.header.position == 0 && high - low > lane_bytes / journal_block_bytes;
+}
+
+/// The recent records with a valid header.
+result<std::vector<parsed_record>> scan_journal(rt::file& lane, std::uint64_t size) {
   std::vector<parsed_record> out;
   std::vector<std::byte> window(std::min(size, 4 * journal_record_bytes_max));
   for (std::uint64_t position = 0; position + journal_block_bytes <= size;) {
@@ -104,6 +116,7 @@ result<std::vector<parsed_record>> scan_journal(rt::file& lane) {
     std::uint64_t at = 0;
     while (at + needed <= filled) {
       auto record = parse_journal_record(bytes_view(window).subspan(at, filled - at), position + at);
+      if (record && !out.empty() && is_from_another_lap(*record, out.front(), size)) record.reset();
       at += record ? record->size_bytes : journal_block_bytes;
       if (record) out.push_back(*std::move(record));
     }
@@ -178,9 +191,24 @@ void encode_journal_record(const journal_record_header& header, std::span<const 
   bytes::store_be(into.data() + header_field::checksum, header_checksum(into, count));
 }
 
+void seal_journal_record(const journal_seal& seal, mutable_bytes record) {
+  MOLDAU_ASSERT(seal.lane_bytes <= journal_lane_bytes_max);
+  const auto add = [&](std::size_t field, std::uint64_t amount) {
+    bytes::store_be(record.data() + field, bytes::load_be<std::uint64_t>(record.data() + field) + amount);
+  };
+  add(header_field::sequence, seal.first_sequence);
+  add(header_field::first_needed, seal.first_sequence);
+  add(header_field::position, (seal.lane_bytes / journal_block_bytes) << position_bits);
+  const auto count = bytes::load_be<std::uint32_t>(record.data() + header_field::entry_count);
+  bytes::store_be(record.data() + header_field::checksum, header_checksum(record, count));
+}
+
 result<journal_contents> read_journal(rt::file& lane) {
-  MOLDAU_TRY_ASSIGN(auto records, scan_journal(lane));
+  MOLDAU_TRY_ASSIGN(const std::uint64_t size, lane.size());
+  MOLDAU_TRY_ASSIGN(auto records, scan_journal(lane, size));
   journal_contents out;
+  const auto saw_larger_file = [&](const parsed_record& one) { return one.lane_bytes > size; };
+  out.lacks_records = size < journal_lane_bytes_min || std::ranges::any_of(records, saw_larger_file);
   if (records.empty()) return out;
   std::ranges::sort(records, {}, [](const parsed_record& one) { return one.header.sequence; });
   const journal_record_header newest = records.back().header;

@@ -12,7 +12,6 @@ namespace {
 
 static_assert(journal_block_bytes % rt::direct_writes::alignment_bytes == 0);
 
-constexpr std::uint64_t lane_bytes_min = 64U << 10U;
 /// A lane begins with this share of its largest size, and doubles.
 constexpr std::uint64_t first_size_share = 16;
 /// A lane grows only while the disk has this many times its new size free.
@@ -42,9 +41,9 @@ std::uint64_t whole_blocks(std::uint64_t bytes) {
 journal_lane::journal_lane(rt::file_system& files, std::string path, std::uint64_t size_bytes_max)
     : files_(files),
       path_(std::move(path)),
-      size_bytes_max_(whole_blocks(size_bytes_max)),
+      size_bytes_max_(whole_blocks(std::min(size_bytes_max, journal_lane_bytes_max))),
       syncs_until_growth_(std::clamp<std::uint64_t>(size_bytes_max / zeros_per_sync, 1, syncs_until_retry)) {
-  MOLDAU_ASSERT(size_bytes_max >= lane_bytes_min);
+  MOLDAU_ASSERT(size_bytes_max >= journal_lane_bytes_min);
 }
 
 void journal_lane::count_missed_syncs(std::uint64_t count) {
@@ -53,7 +52,7 @@ void journal_lane::count_missed_syncs(std::uint64_t count) {
 
 std::uint64_t journal_lane::wanted_size() const {
   if (is_useless_ || syncs_until_growth_ > 0 || size_bytes_ == size_bytes_max_) return 0;
-  if (size_bytes_ == 0) return std::max(lane_bytes_min, whole_blocks(size_bytes_max_ / first_size_share));
+  if (size_bytes_ == 0) return std::max(journal_lane_bytes_min, whole_blocks(size_bytes_max_ / first_size_share));
   return head_.position >= size_bytes_ / 4 ? std::min(2 * size_bytes_, size_bytes_max_) : 0;
 }
 
@@ -122,6 +121,9 @@ journal_record_header journal_lane::begin_record(std::span<const journal_write> 
   const std::uint64_t needed = writes.empty() ? size : size + journal_block_bytes;
   const bool wraps = needed > free_at_head();
   MOLDAU_ASSERT(!wraps || needed <= free_at_start());
+  // A marker's id is random, and no client sees it.
+  if (head_.sequence == 0 && !writes.empty()) seal_.first_sequence = writes.front().marker_id >> 2U;
+  seal_.lane_bytes = size_bytes_;
   const journal_record_header out{
       .sequence = head_.sequence, .first_needed = released_.sequence, .position = wraps ? 0 : head_.position};
   head_ = {.sequence = out.sequence + 1, .position = out.position + size, .total_bytes = head_.total_bytes + size};
@@ -132,6 +134,7 @@ journal_record_header journal_lane::begin_record(std::span<const journal_write> 
 result<void> journal_lane::write(const journal_record_header& header, std::span<const journal_write> writes) {
   const mutable_bytes record = aligned_part(buffer_, journal_record_size(writes));
   encode_journal_record(header, writes, record);
+  seal_journal_record(seal_, record);
   if (auto* const direct = dynamic_cast<rt::direct_writes*>(file_.get())) {
     return direct->write_durably(header.position, record);
   }

@@ -10,6 +10,7 @@
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
 #include "storage/journal_format.hpp"
+#include "storage/journal_seal.hpp"
 
 namespace moldau::storage {
 
@@ -83,6 +84,8 @@ class journal_lane {
   std::uint64_t size_bytes_ = 0;
   bool is_useless_ = false;
   std::uint64_t syncs_until_growth_;
+  /// For the record that was begun last.
+  journal_seal seal_;
   cursor head_;
   cursor released_;
   /// The release that the newest record tells of. Only space below it is reused, so a record that a replay asks for is

@@ -229,6 +229,36 @@ TEST(Journal, MissingJournalIsNoticed) {
   EXPECT_EQ(rig.at(0).integrity(), log_integrity::unsynced);
 }
 
+TEST(Journal, TruncatedJournalIsNoticed) {
+  for (const std::uint64_t size : {0U, 64U << 10U}) {
+    journal_rig rig;
+    rig.options.storage.journal_bytes = 2U << 20U;
+    rig.start_journaling();
+    for (int i = 0; i < 30; ++i) rig.append(0, "acknowledged");
+    rig.end_process(sim::power_cut::lose_all());
+    const auto lane = rig.host.core(0).files().open(std::string(first_lane), rt::open_mode::write);
+    ASSERT_TRUE(lane && (*lane)->truncate(size));
+    rig.start();
+    EXPECT_EQ(rig.at(0).integrity(), log_integrity::unsynced) << size;
+  }
+}
+
+TEST(Journal, AValueFromAnEarlierLapDoesNotPassForAHeader) {
+  journal_rig rig;
+  rig.start_journaling();
+  rig.append(0, "acknowledged");
+  rig.end_process(sim::power_cut::lose_all());
+  constexpr std::uint64_t highest = std::uint64_t{1} << 62U;
+  constexpr std::uint64_t last_block = (64U << 10U) - journal_block_bytes;
+  std::vector<std::byte> value(journal_block_bytes);
+  encode_journal_record({.sequence = highest, .first_needed = highest, .position = last_block}, {}, value);
+  const auto lane = rig.host.core(0).files().open(std::string(first_lane), rt::open_mode::write);
+  ASSERT_TRUE(lane && (*lane)->write_at(last_block, value));
+  rig.start();
+  EXPECT_EQ(rig.stored(0), rig.acknowledged[0]);
+  EXPECT_EQ(rig.at(0).integrity(), log_integrity::intact);
+}
+
 TEST(Journal, IsNotCreatedOnANearlyFullDisk) {
   journal_rig rig;
   rig.host.disk().faults().capacity_bytes = 1U << 20U;
