@@ -160,6 +160,27 @@ TEST_F(changed_log, KeepsNoOldSegmentOpenForGood) {
   EXPECT_EQ(rig.all_values(), numbered(0, 100));
 }
 
+TEST_F(changed_log, ReadsTimesDuringATruncationWithoutFailingTheDirectory) {
+  ASSERT_TRUE(rig.close());
+  rig.options.clean_shutdown = true;
+  ASSERT_TRUE(rig.open());
+  rig.host.spawn(
+      [](log& of) -> rt::task<void> { EXPECT_TRUE(co_await of.truncate_fully_and_start_at(offset(0))); }(*rig.log));
+  const std::size_t segments = rig.log->segment_count();
+  const auto count_files = [&] {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(rig.host.disk().files(), [](const std::string& path) { return path.ends_with(".log"); }));
+  };
+  for (int i = 0; i < 100'000 && count_files() == segments; ++i) rig.simulator.run_for(std::chrono::microseconds(10));
+  ASSERT_LT(count_files(), segments);
+  ASSERT_EQ(rig.log->segment_count(), segments) << "the log still lists the removed files";
+  rig.host.spawn([](log& of) -> rt::task<void> { EXPECT_TRUE(co_await of.compaction_needed(offset(0))); }(*rig.log));
+  rig.host.spawn([](log& of) -> rt::task<void> { EXPECT_TRUE(co_await of.offset_of_max_timestamp()); }(*rig.log));
+  EXPECT_TRUE(rig.run(rig.log->offset_for_timestamp(now_ms)));
+  rig.simulator.run_for(std::chrono::seconds(1));
+  EXPECT_FALSE(rig.failure);
+}
+
 TEST_F(changed_log, GoesOnThoughNoDescriptorWasLeftToReadIt) {
   ASSERT_TRUE(rig.close());
   rig.options.clean_shutdown = true;
