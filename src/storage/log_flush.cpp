@@ -69,6 +69,10 @@ rt::task<result<void>> log::finish_oldest_rolled() {
   });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
   old->indexes.reset();
+  // Retention would close these only minutes later, and a roll that finds no descriptor fails the directory.
+  for (const auto& one : rolled_) {
+    if (one->synced == one->size) one->log_file.close();
+  }
   newest_snapshot_ = {.at = end, .value = bytes::crc32c(old->pending_snapshot)};
   is_summary_outdated_ = true;
   old->pending_snapshot = {};

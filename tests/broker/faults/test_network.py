@@ -245,9 +245,10 @@ class Descriptors(FaultTest):
             for _ in range(250):
                 idle.enter_context(wire.Client(broker.port))
             self.until("clients are turned away", lambda: "Too many open files" in broker.said())
-            for _ in range(10):
+            # More segments than the 25 descriptors that connections leave to files.
+            for _ in range(60):
                 self.assertEqual(producer.produce("data", 0, large)[0], wire.NONE)
-            self.assertGreater(len(list((broker.data / "data-0").glob("*.log"))), 5)
+            self.assertGreater(len(list((broker.data / "data-0").glob("*.log"))), 50)
         self.tool(broker, "topic", "list")
         self.assertEqual(broker.stop(), 0)
 
