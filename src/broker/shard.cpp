@@ -236,7 +236,13 @@ rt::task<void> shard::watch_connections() {
       // Requests that don't come to an end hold memory that others wait for: a few such clients would stop all.
       const connection::stall stalled = one.look_for_stall();
       const bool idle = closes_idle && one.last_active() < now - milliseconds(idle_max_ms);
-      if (idle || (stalled.in && budget_.is_short()) || (stalled.out && answers_.is_short())) one.close();
+      const bool blocks_requests = stalled.in && budget_.is_short();
+      const bool blocks_others = blocks_requests || (stalled.out && answers_.is_short());
+      if (blocks_others) {
+        refused(fmt::format("a client at {}: it stalled while {}, and others wait for the memory that it holds",
+                            one.peer().host, blocks_requests ? "sending a request" : "receiving a response"));
+      }
+      if (idle || blocks_others) one.close();
     });
   }
 }
