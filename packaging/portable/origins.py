@@ -22,6 +22,7 @@ class Origin(Protocol):
     prefix: Path
     libraries: Path
     mariadb_plugins: Path
+    openssl_modules: tuple[str, ...]
     # Packages whose code is compiled into our own files: headers and static libraries.
     compiled_in: tuple[str, ...]
 
@@ -37,6 +38,7 @@ class Debian:
         self.prefix = Path("/usr")
         self.libraries = self.prefix / "lib" / f"{platform.machine()}-linux-gnu"
         self.mariadb_plugins = self.libraries / "libmariadb3" / "plugin"
+        self.openssl_modules: tuple[str, ...] = ("legacy.so",)
         self.compiled_in: tuple[str, ...] = ("libboost1.81-dev", "libcli11-dev", "libhowardhinnant-date-dev",
                                              "libprotobuf-dev", "libxxhash-dev", "nlohmann-json3-dev")
 
@@ -61,8 +63,9 @@ class Conda:
         self.prefix = prefix
         self.libraries = prefix / "lib"
         self.mariadb_plugins = self.libraries / "mariadb" / "plugin"
-        self.compiled_in: tuple[str, ...] = ("cli11", "howardhinnant_date", "libboost-headers", "libprotobuf",
-                                             "nlohmann_json", "xxhash")
+        # The legacy provider is part of its libcrypto.
+        self.openssl_modules: tuple[str, ...] = ()
+        self.compiled_in: tuple[str, ...] = ("cli11", "howardhinnant_date", "libboost-headers", "nlohmann_json", "xxhash")
         records = (json.loads(path.read_text()) for path in (prefix / "conda-meta").glob("*.json"))
         self.records = {record["name"]: record for record in records}
 
@@ -70,7 +73,11 @@ class Conda:
         record = self.records[name]
         # toolchain.py has copied them there.
         licences = tuple(sorted(path for path in (self.prefix / "licenses" / name).rglob("*") if path.is_file()))
-        if not licences:
+        if record["license"] == "GPL-3.0-only WITH GCC-exception-3.1":
+            licences += (Path("/usr/share/common-licenses/GPL-3"),
+                         self.prefix / "share/licenses/gcc-libs/RUNTIME.LIBRARY.EXCEPTION")
+        # SQLite is in the public domain, with a "blessing" in place of a licence.
+        if not licences and record["license"] != "blessing":
             raise PackError(f"conda-forge's package {name} came without its licence")
         return Package(name, f"{record['version']} ({record['build']}), {record['license']}", licences)
 

@@ -74,7 +74,8 @@ def bundle_libraries(tree: Path, origin: Origin) -> list[Path]:
     # apps/moldau/archive_environment.cpp names these two folders.
     for name in MARIADB_PLUGINS:
         copy(origin.mariadb_plugins / name, "lib/mariadb", "the SQL connector")
-    copy(origin.libraries / "ossl-modules" / "legacy.so", "lib/ossl-modules", "reading old key stores")
+    for name in origin.openssl_modules:
+        copy(origin.libraries / "ossl-modules" / name, "lib/ossl-modules", "reading old key stores")
     while pending:
         user = pending.pop()
         for name in elf.read_needs(user).libraries:
@@ -94,8 +95,8 @@ def bundle_licences(tree: Path, origin: Origin, originals: list[Path]) -> None:
     for name in sorted({*origin.owners(originals), *origin.compiled_in, "tzdata"}):
         package = origin.package(name)
         index += f"{name} {package.version}\n"
-        (folder / name).mkdir(parents=True)
         for licence in package.licences:
+            (folder / name).mkdir(parents=True, exist_ok=True)
             # Licences of a package's parts may share a file name.
             with (folder / name / licence.name).open("ab") as file:
                 file.write(licence.read_bytes())
