@@ -17,12 +17,16 @@ moldau_compile(moldau_app_start COLD .)
 target_sources(moldau_app_start PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/version.cpp)
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/version.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
 
+# It runs before everything else, including a sanitizer's set-up, and on any processor.
+add_library(moldau_cpu_check OBJECT cpu_check.cpp)
+target_compile_options(moldau_cpu_check PRIVATE -mno-sse3 -mno-popcnt -fno-sanitize=all)
+
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
-list(REMOVE_ITEM sources ${shared})
+list(REMOVE_ITEM sources ${shared} cpu_check.cpp)
 add_executable(moldau ${sources})
 moldau_group_sources(moldau COLD .)
 target_link_libraries(moldau PRIVATE moldau_app_start moldau_cli moldau_client_factory moldau_connect moldau_registry
-                                     nlohmann_json::nlohmann_json)
+                                     moldau_cpu_check nlohmann_json::nlohmann_json)
 set(record_path broker replica storage wire rt_asio)
 moldau_link_hot_code_first(moldau ${record_path} client_first cli_first connect)
 add_subdirectory(first)

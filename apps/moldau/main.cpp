@@ -1,3 +1,4 @@
+#include "archive_environment.hpp"
 #include "cli/run.hpp"
 #include "connect.hpp"
 #include "demo.hpp"
@@ -7,6 +8,7 @@
 #include "version.hpp"
 
 int main(int argc, char** argv) {
+  moldau::app::set_archive_environment();
   moldau::app::prepare_process();
   moldau::rt_asio::posix_file_system files;
   const moldau::cli::hooks given{
