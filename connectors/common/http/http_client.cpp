@@ -1,6 +1,7 @@
 #include "common/http/http_client.hpp"
 
 #include <curl/curl.h>
+#include <unistd.h>
 #include <zlib.h>
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <charconv>
 #include <chrono>
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <memory>
 #include <span>
@@ -55,7 +57,27 @@ void set_pem(CURL* on, CURLoption option, const std::string& pem) {
   if (!pem.empty()) curl_easy_setopt(on, option, &blob);
 }
 
+/// libcurl ignores OpenSSL's two variables. As in OpenSSL, each replaces one of the defaults.
+void set_system_authorities(CURL* on) {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);
+    return std::string(value == nullptr ? "" : value);
+  };
+  const std::string file = variable("SSL_CERT_FILE");
+  const std::string folder = variable("SSL_CERT_DIR");
+  const char* default_file = nullptr;
+  curl_easy_getinfo(on, CURLINFO_CAINFO, &default_file);
+  // libcurl fails on a missing default file even if the folder has the certificate.
+  if (!folder.empty() && default_file != nullptr && ::access(default_file, F_OK) != 0) {
+    curl_easy_setopt(on, CURLOPT_CAINFO, static_cast<const char*>(nullptr));
+    curl_easy_setopt(on, CURLOPT_PROXY_CAINFO, static_cast<const char*>(nullptr));
+  }
+  for (const CURLoption option : {CURLOPT_CAINFO, CURLOPT_PROXY_CAINFO}) set(on, option, file);
+  for (const CURLoption option : {CURLOPT_CAPATH, CURLOPT_PROXY_CAPATH}) set(on, option, folder);
+}
+
 void set_tls(CURL* on, const http_options& options) {
+  set_system_authorities(on);
   if (!options.authorities.empty() || !options.authorities_pem.empty()) {
     // libcurl would also trust the system's file and folder of authorities, which are its defaults.
     curl_easy_setopt(on, CURLOPT_CAINFO, static_cast<const char*>(nullptr));

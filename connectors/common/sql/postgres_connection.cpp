@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <map>
 #include <utility>
 #include <vector>
@@ -14,7 +15,10 @@ namespace moldau::connectors::sql {
 namespace {
 
 /// libpq knows sslrootcert=system only from version 16 on.
-constexpr const char* system_authorities = "/etc/ssl/certs/ca-certificates.crt";
+const char* system_authorities() {
+  const char* const file = std::getenv("SSL_CERT_FILE");
+  return file != nullptr && *file != '\0' ? file : "/etc/ssl/certs/ca-certificates.crt";
+}
 
 std::string first_line(std::string_view text) {
   return std::string(connect::detail::trim(text.substr(0, text.find('\n'))));
@@ -65,7 +69,7 @@ std::map<std::string, std::string> libpq_options(const access& to, const host_po
     if (to.url.parameters.contains(java_name)) out[libpq_name] = to.url.parameter(java_name);
   }
   if (to.url.parameter("sslfactory").ends_with("DefaultJavaSSLFactory")) {
-    out.try_emplace("sslrootcert", system_authorities);
+    out.try_emplace("sslrootcert", system_authorities());
     // This factory always checks the certificate. With "require", libpq wouldn't if the file were missing.
     if (const auto mode = out.find("sslmode"); mode != out.end() && mode->second == "require")
       mode->second = "verify-ca";
