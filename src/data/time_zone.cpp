@@ -14,8 +14,10 @@ using date::hh_mm_ss;  // NOLINT(misc-unused-using-decls)
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <optional>
+#include <utility>
+
+#include "data/zone_file.hpp"
 
 namespace moldau::data {
 
@@ -50,14 +52,6 @@ std::optional<std::int64_t> parse_offset_s(std::string_view text) {
   return (std::int64_t{hour} * 60 + minute) * 60;
 }
 
-/// The last line of a zone file: the POSIX rule for all times after its last listed transition (RFC 8536, 3.3).
-std::string read_zone_footer(const std::string& name) {
-  std::ifstream in("/usr/share/zoneinfo/" + name, std::ios::binary);
-  std::string last;
-  for (std::string line; std::getline(in, line);) last = line;
-  return last;
-}
-
 /// Moves the transitions of a POSIX rule one day later, because the library rejects negative hours (Greenland).
 std::string postpone_transitions(std::string_view rule) {
   std::string out(rule.substr(0, rule.find(',')));
@@ -76,19 +70,15 @@ std::string postpone_transitions(std::string_view rule) {
 
 }  // namespace
 
-/// The library reads a zone's listed transitions but ignores its footer, so summer time would end with 2037.
 struct time_zone::rules {
-  explicit rules(const std::string& name)
-      : listed(date::locate_zone(name)),
-        listed_until_s(listed->get_info(zone_instant(latest_zone_s)).begin.time_since_epoch().count()) {
-    const std::string footer = read_zone_footer(name);
+  explicit rules(zone_file file) : listed(std::move(file)) {
+    const std::string& footer = listed.footer;
     if (!footer.contains(',')) return;
     if (footer.contains("/-")) recurring_shift_s = zone_day_s;
     recurring.emplace(recurring_shift_s == 0 ? footer : postpone_transitions(footer));
   }
 
-  const date::time_zone* listed;
-  std::int64_t listed_until_s;
+  zone_file listed;
   std::optional<Posix::time_zone> recurring;
   std::int64_t recurring_shift_s = 0;
 };
@@ -106,10 +96,11 @@ result<time_zone> time_zone::find(std::string_view name) {
     return out;
   }
   out.name_ = name;
+  MOLDAU_TRY_ASSIGN(zone_file file, read_zone_file(out.name_));
   try {
-    out.rules_ = std::make_shared<const rules>(out.name_);
-  } catch (const std::exception&) {
-    return fail(errc::invalid_config, "There is no time zone " + out.name_ + " on this machine (package tzdata)");
+    out.rules_ = std::make_shared<const rules>(std::move(file));
+  } catch (const std::exception& refusal) {
+    return fail(errc::invalid_config, "The rule of the time zone " + out.name_ + " can't be read: " + refusal.what());
   }
   return out;
 }
@@ -119,10 +110,12 @@ std::int64_t time_zone::offset_s(std::int64_t utc_us) const {
   std::int64_t utc_s = std::max(utc_us / 1'000'000 - (utc_us % 1'000'000 < 0 ? 1 : 0), earliest_zone_s);
   // The library's years end at 32767.
   if (utc_s > latest_zone_s) utc_s -= ((utc_s - latest_zone_s) / calendar_cycle_s + 1) * calendar_cycle_s;
-  if (rules_->recurring && utc_s >= rules_->listed_until_s) {
+  const auto& transitions_s = rules_->listed.transitions_s;
+  const auto next = std::ranges::upper_bound(transitions_s, utc_s);
+  if (rules_->recurring && next == transitions_s.end()) {
     return rules_->recurring->get_info(zone_instant(utc_s + rules_->recurring_shift_s)).offset.count();
   }
-  return rules_->listed->get_info(zone_instant(utc_s)).offset.count();
+  return rules_->listed.offsets_s[static_cast<std::size_t>(next - transitions_s.begin())];
 }
 
 std::int64_t time_zone::to_utc_us(std::int64_t local_us) const {

@@ -5,6 +5,9 @@
 #include <cstdlib>
 #include <ctime>
 #include <random>
+#include <string>
+
+#include "data/zone_file.hpp"
 
 namespace moldau::data {
 namespace {
@@ -47,8 +50,34 @@ TEST(TimeZone, ARepeatedHourIsTheLaterOneAndIsNotSettledBeforehand) {
 TEST(TimeZone, FindsOffsetsAndRefusesUnknownNames) {
   EXPECT_EQ(time_zone::find("GMT-3")->name(), "-03:00");
   EXPECT_EQ(time_zone::find("+0530")->name(), "+05:30");
-  for (const char* const name : {"../../etc/passwd", "Mars/Base", "+19:00", "+1:x", "+"})
+  for (const char* const name : {"../../etc/passwd", "Mars/Base", "+19:00", "+1:x", "+", "Europe",
+                                 "Europe/../Europe/Berlin", "localtime", "right/Europe/Berlin"})
     EXPECT_FALSE(time_zone::find(name)) << name;
+}
+
+TEST(TimeZone, ReadsZonesFromTheFolderInTzdir) {
+  setenv("TZDIR", "/usr/share/zoneinfo/Asia", 1);
+  const auto kolkata = time_zone::find("Kolkata");
+  const auto berlin = time_zone::find("Europe/Berlin");
+  unsetenv("TZDIR");
+  EXPECT_EQ(kolkata.value().offset_text(0), "+05:30");
+  ASSERT_FALSE(berlin);
+  EXPECT_TRUE(berlin.error().message.contains("folder /usr/share/zoneinfo/Asia")) << berlin.error().message;
+}
+
+TEST(ZoneFile, RefusesTruncatedFilesAndUnknownTypes) {
+  using namespace std::string_literals;
+  const std::string start = "TZif2" + std::string(27, '\0');
+  // One transition, at second 256, from +01:00 to -01:00.
+  const std::string times = start + std::string(12, '\0') + start + "\0\0\0\1\0\0\0\2\0\0\0\0\0\0\0\0\0\0\1\0"s;
+  const std::string types = "\0\0\x0e\x10\0\0\xff\xff\xf1\xf0\0\0\n<-01>1\n"s;
+  const std::string whole = times + '\1' + types;
+  const zone_file parsed = parse_zone_file(whole).value();
+  EXPECT_EQ(parsed.transitions_s, std::vector<std::int64_t>{256});
+  EXPECT_EQ(parsed.offsets_s, (std::vector{3600, -3600}));
+  EXPECT_EQ(parsed.footer, "<-01>1");
+  for (std::size_t size = 0; size < whole.size(); ++size) EXPECT_FALSE(parse_zone_file(whole.substr(0, size))) << size;
+  EXPECT_FALSE(parse_zone_file(times + '\2' + types));
 }
 
 }  // namespace
