@@ -31,7 +31,8 @@ if(MOLDAU_PRECOMPILE)
     list(TRANSFORM headers REPLACE "(.+)" "#include \\1\n")
     string(JOIN "" headers ${headers})
     file(WRITE ${PROJECT_BINARY_DIR}/${each}.hpp "${headers}")
-    execute_process(COMMAND ${CMAKE_CXX_COMPILER} -std=c++23 -E -P -x c++ ${PROJECT_BINARY_DIR}/${each}.hpp
+    execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${MOLDAU_TOOLCHAIN_FLAGS} -std=c++23
+                            -E -P -x c++ ${PROJECT_BINARY_DIR}/${each}.hpp
                     OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
     string(SHA256 sum "${text}")
     set(pch ${PROJECT_BINARY_DIR}/CMakeFiles/${each}.dir/cmake_pch.hxx.pch)

@@ -1,0 +1,65 @@
+"""Bare root file systems of other Linux systems, and commands inside them. Needs root."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+CACHE = Path.home() / ".cache" / "moldau" / "roots"
+SECONDS = 900
+# The mounts belong to a namespace of their own, so they end with the command.
+ENTER = """
+root=$1; shift
+mount -t proc proc "$root/proc" && mount --rbind /dev "$root/dev" && exec "$(command -v chroot)" "$root" "$@"
+"""
+
+
+def output(*words):
+    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SECONDS)
+    if done.returncode != 0:
+        raise AssertionError(f"{' '.join(map(str, words))}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
+    return done.stdout
+
+
+def install_packages(*names):
+    if subprocess.run(["dpkg", "--status", *names], capture_output=True).returncode != 0:
+        output("apt-get", "update")
+        output("apt-get", "install", "-y", "--no-install-recommends", *names)
+
+
+def debian_mirror():
+    targets = ("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages", "Label: Debian")
+    if not output(*targets):
+        output("apt-get", "update")
+    return output(*targets).split()[0]
+
+
+def make_debian(release, root):
+    """Unpacks the essential packages of a release such as "trixie" into `root`."""
+    archive = CACHE / f"{release}.tar"
+    if not archive.exists():
+        install_packages("mmdebstrap")
+        CACHE.mkdir(parents=True, exist_ok=True)
+        unfinished = CACHE / f"{release}.unfinished.tar"
+        # Proxies and the like.
+        options = [f"--aptopt={line}" for line in output("apt-config", "dump").splitlines()
+                   if line.startswith(("Acquire::http::", "Acquire::https::", "Acquire::Check-"))]
+        output("mmdebstrap", "--mode=root", "--variant=essential", "--dpkgopt=force-unsafe-io", *options, release,
+               unfinished, f"deb {debian_mirror()} {release} main")
+        unfinished.rename(archive)
+    root.mkdir()
+    output("tar", "--extract", "--exclude=./dev/*", "--file", archive, "--directory", root)
+
+
+def make_glibc_only(sysroot, root):
+    """Makes a system that has nothing but the shared libraries of this sysroot's glibc."""
+    shutil.copytree(sysroot / "lib64", root / "lib64", ignore=lambda _, names: [one for one in names if ".so" not in one])
+    for name in ("dev", "etc", "proc", "tmp"):
+        (root / name).mkdir()
+    (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
+
+
+def run_in(root, *words, environment=None):
+    """Runs a command with `root` as its root, this machine's network, and no variables but `environment`."""
+    return subprocess.run([shutil.which("unshare"), "--mount", "--propagation=private", "sh", "-c", ENTER, "sh", root,
+                           *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True, timeout=SECONDS, env={"PATH": "/usr/sbin:/usr/bin", **(environment or {})})
