@@ -182,5 +182,6 @@ class OldestGlibc(unittest.TestCase):
         server = databases.MariaDb()
         self.addCleanup(server.remove)
         quoted = databases.PASSWORD.replace("'", "''")
-        server.run(f"INSTALL SONAME 'auth_ed25519'; ALTER USER CURRENT_USER IDENTIFIED VIA ed25519 USING PASSWORD('{quoted}');")
+        server.run("INSTALL SONAME 'auth_ed25519';")
+        server.run(f"ALTER USER CURRENT_USER IDENTIFIED VIA ed25519 USING PASSWORD('{quoted}');")
         self.assertIn("db-visits", self.check_database(server, "mariadb", "shop"))
