@@ -1,5 +1,6 @@
 #include "streams/state/exit_hook.hpp"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -44,7 +45,7 @@ struct main_thread_watch {
 
 [[maybe_unused]] const bool watches_main_thread = [] {
   // Another thread may load the library, and end long before the program.
-  if (::gettid() != ::getpid()) return false;
+  if (::syscall(SYS_gettid) != ::getpid()) return false;  // glibc 2.28 has no gettid.
   thread_local const main_thread_watch watch;
   return true;
 }();
