@@ -1,0 +1,35 @@
+"""Converts Python values to Kafka's properties, and writes them in Java's file format."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Union
+
+Value = Union[str, int, float, bool, "os.PathLike[str]"]
+
+
+def to_strings(properties: Mapping[str, Value] | None) -> dict[str, str]:
+    return {name: _to_string(name, value) for name, value in (properties or {}).items()}
+
+
+def _to_string(name: str, value: object) -> str:
+    if isinstance(value, bool):
+        return "true" if value else "false"
+    if isinstance(value, str):
+        return value
+    if isinstance(value, (int, float)):
+        return str(value)
+    if isinstance(value, os.PathLike):
+        return os.fsdecode(value)
+    raise TypeError(f"the property {name} must be a string, number, boolean or path, not {type(value).__name__}")
+
+
+def write_properties(file: Path, properties: Mapping[str, str]) -> None:
+    file.write_text("".join(f"{_escape(name)}={_escape(value)}\n" for name, value in properties.items()), "utf-8")
+
+
+def _escape(text: str) -> str:
+    return re.sub(r"[\x00-\x20\\=:#!]", lambda match: f"\\u{ord(match[0]):04x}", text)

@@ -1,0 +1,6 @@
+# The Python wheel, made of this build's archive and installed in a new virtual environment.
+if(NOT TARGET moldau OR MOLDAU_SANITIZE)
+  return()
+endif()
+moldau_test(install.wheel KIND install SLOW PROGRAM NEEDS product READS . PACKAGES portable TIMEOUT 1800
+            ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR} UNITTEST test_installed_wheel)

@@ -1,0 +1,55 @@
+"""The wheel of `./dev package wheel` on Python 3.9. MOLDAU_ARCHIVE names a portable archive that is built already."""
+
+import os
+import re
+import shutil
+from pathlib import Path
+
+from testbed import ROOT, install
+
+from tests.packaging.python import test_installed_wheel as installed
+from tests.packaging.python.test_installed_wheel import output_of
+
+OLDEST_PYTHON = "3.9"
+
+
+class PortableWheel(installed.InstalledWheel):
+    @classmethod
+    def find_python(cls):
+        home = install.PEERS / f"python-{OLDEST_PYTHON}"
+
+        def install_python():
+            assert shutil.which("micromamba"), f"micromamba is missing: it installs Python {OLDEST_PYTHON}"
+            shutil.rmtree(home, ignore_errors=True)
+            install.run("micromamba", "create", "-q", "-y", "-p", home, "--override-channels", "-c", "conda-forge",
+                        f"python={OLDEST_PYTHON}")
+
+        install.step(home.name, [], install_python)
+        return home / "bin/python"
+
+    @classmethod
+    def make_wheel(cls):
+        if os.environ.get("MOLDAU_ARCHIVE"):
+            return super().make_wheel()
+        *_, archive, wheel = output_of(ROOT / "dev", "package", "wheel", timeout=None).splitlines()
+        return Path(archive), Path(wheel)
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        install.run(cls.bin / "python", "-m", "pip", "install", "-q", "--no-compile", "-r",
+                    installed.HERE / "requirements-checkers.txt", env={**os.environ, "PYTHONPATH": ""})
+
+    def test_auditwheel_confirms_glibc_2_28(self):
+        self.assertIn("manylinux_2_28_", self.wheel.name)
+        report = " ".join(output_of("auditwheel", "show", self.wheel, **self.options).split())
+        found = re.search(r'is consistent with the following platform tag: "manylinux_2_(\d+)_', report)
+        self.assertTrue(found and int(found[1]) <= 28, report)
+
+    def test_record_matches_the_files(self):
+        self.assertIn("OK", output_of("wheel", "unpack", self.wheel, **self.options))
+
+    def test_types_are_strict_and_reach_users(self):
+        output_of("mypy", "--strict", "-p", "moldau", **self.options)
+        (self.work / "user.py").write_text("import moldau\nport: str = moldau.Cluster().nodes[0].port\n")
+        self.assertIn('expression has type "int"', output_of("mypy", "--strict", "user.py", status=1, **self.options))
