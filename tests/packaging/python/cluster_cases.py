@@ -138,5 +138,6 @@ def test_unexpected_exit_is_reported_at_the_end():
 
 
 def test_timeout_names_its_reason():
-    with pytest.raises(moldau.ClusterError, match=r"timed out after 1e-09 s: node \d: "):
-        moldau.Cluster(nodes=3, timeout=1e-9).start()
+    with pytest.raises(moldau.ClusterError, match=r"timed out after 0.2 s: node 1: GET /readyz"):
+        # No election begins for days.
+        moldau.Cluster(nodes=3, timeout=0.2, properties={"controller.quorum.election.timeout.ms": 2**31 - 1}).start()
