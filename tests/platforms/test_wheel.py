@@ -40,11 +40,20 @@ class PortableWheel(installed.InstalledWheel):
         install.run(cls.bin / "python", "-m", "pip", "install", "-q", "--no-compile", "-r",
                     installed.HERE / "requirements-checkers.txt", env={**os.environ, "PYTHONPATH": ""})
 
-    def test_auditwheel_confirms_glibc_2_28(self):
-        self.assertIn("manylinux_2_28_", self.wheel.name)
-        report = " ".join(output_of("auditwheel", "show", self.wheel, **self.options).split())
-        found = re.search(r'is consistent with the following platform tag: "manylinux_2_(\d+)_', report)
-        self.assertTrue(found and int(found[1]) <= 28, report)
+    def test_tag_names_the_highest_glibc_version_that_auditwheel_finds(self):
+        """Its own verdict may be later: it takes a bundled libstdc++ for the system's unless the file is renamed."""
+        report = output_of("auditwheel", "show", self.wheel, **self.options)
+        highest = max(int(minor) for minor in re.findall(r"'GLIBC_2\.(\d+)", report))
+        self.assertIn(f"manylinux_2_{highest}_", self.wheel.name)
+        self.assertLessEqual(highest, 28)
+
+    def test_only_glibc_comes_from_the_system(self):
+        program, = self.bin.parent.glob("lib/python*/site-packages/moldau/_program")
+        files = [program / "bin/moldau", *program.glob("libexec/moldau/*"), *program.glob("lib/**/*.so*")]
+        found = re.findall(r"(\S+) => (.*)", output_of("ldd", *files, **self.options))
+        outside = {name.partition(".")[0] for name, path in found if not path.startswith(str(program))}
+        self.assertIn("libc", outside)
+        self.assertLessEqual(outside, {"libc", "libdl", "libm", "libpthread", "libresolv", "librt", "libutil"})
 
     def test_record_matches_the_files(self):
         self.assertIn("OK", output_of("wheel", "unpack", self.wheel, **self.options))

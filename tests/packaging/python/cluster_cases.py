@@ -120,7 +120,8 @@ def test_three_nodes_survive_the_loss_of_one_and_of_all(moldau_cluster):
         assert call(f"{node.schema_registry_url}/subjects") == ["events-value"]
 
 
-@pytest.mark.moldau(connect=True, connect_properties={"value.converter": "org.apache.kafka.connect.storage.StringConverter"})
+@pytest.mark.moldau(connect=True,
+                    connect_properties={"value.converter": "org.apache.kafka.connect.storage.StringConverter"})
 def test_connect_runs_a_stock_connector(moldau_cluster, tmp_path):
     (tmp_path / "input").write_text("a line\n")
     config = {"connector.class": "FileStreamSource", "file": str(tmp_path / "input"), "topic": "events"}
