@@ -1,0 +1,33 @@
+# shellcheck shell=bash disable=SC2154 # hooks.sh comes first.
+# Runs after an installation, upgrade or rollback, possibly while the brokers still restart.
+
+# This Job outlives a helm command that timed out, and must not remove the brokers of a later revision.
+check_revision() {
+  local current
+  current=$(current_brokers) || return
+  [ "$current" = "$BROKERS" ] || fail "the StatefulSet has $current replicas now, but this revision has $BROKERS."
+}
+
+unregister_surplus_brokers() {
+  local ids running id
+  check_revision && ids=$(surplus_brokers) && running=$(surplus_brokers alive) && [ -z "$running" ] || return
+  for id in $ids; do
+    # The broker is empty, unless it was removed without the first hook.
+    moldau cluster drain --throttle "$THROTTLE" "$id" && moldau cluster unregister "$id" || return
+  done
+}
+
+# A cordon stays with the broker's id, also when that id is used again.
+lift_cordon() {
+  local cordon
+  check_revision && cordon=$(cordon_of "$1") || return
+  [ "$cordon" != "$chart_cordon" ] || moldau config delete broker "$1" cordoned.log.dirs
+}
+
+for file in /etc/moldau/users/*; do set_user "$file"; done
+# The cluster stores this property at its first start, and then ignores the brokers' files.
+if [ -n "$MIN_INSYNC_REPLICAS" ]; then
+  retry "the cluster to accept min.insync.replicas" moldau config set cluster - "min.insync.replicas=$MIN_INSYNC_REPLICAS"
+fi
+retry "the removed brokers to stop" unregister_surplus_brokers
+for ((id = 0; id < BROKERS; id++)); do retry "broker $id" lift_cordon "$id"; done

@@ -1,0 +1,23 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "moldau.metadata" (list . "-config" "broker") | nindent 2 }}
+data:
+  # The next upgrade deletes those of these users that it no longer lists.
+  users: {{ include "moldau.userNames" . | quote }}
+  server.properties: |
+    {{- include "moldau.serverProperties" . | nindent 4 }}
+  connect-distributed.properties: |
+    {{- include "moldau.connectProperties" . | nindent 4 }}
+  console-client.properties: |
+    {{- include "moldau.consoleProperties" . | nindent 4 }}
+  console-tls.properties: |
+    ssl.keystore.location=/dev/shm/client.pem
+  node-client.properties: |
+    security.protocol=SSL
+    ssl.keystore.location=/etc/moldau/node/node.pem
+    ssl.truststore.location=/etc/moldau/node/ca.crt
+  {{- range list "broker" "ready" "rack" "connect" "console" "user" }}
+  {{ . }}.sh: |
+    {{- include "moldau.script" (list $ .) | nindent 4 }}
+  {{- end }}

@@ -1,0 +1,61 @@
+{{- $name := .Release.Name }}
+{{- range $hook, $events := dict "before-upgrade" "pre-upgrade,pre-rollback" "after-upgrade" "post-install,post-upgrade,post-rollback" }}
+{{- $setsUsers := and (eq $hook "after-upgrade") $.Values.auth.enabled }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "moldau.metadata" (list $ (print "-" $hook) "hook") | nindent 2 }}
+  annotations:
+    helm.sh/hook: {{ $events }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  template:
+    metadata:
+      {{- include "moldau.podMetadata" (list $ "hook" dict) | nindent 6 }}
+    spec:
+      {{- include "moldau.podSpec" $ | nindent 6 }}
+      serviceAccountName: {{ $name }}-hook
+      restartPolicy: Never
+      containers:
+        - name: {{ $hook }}
+          {{- include "moldau.container" (list $ nil) | nindent 10 }}
+          # The script is inline, because the ConfigMap may still be that of the previous revision. $$ stands for $.
+          command:
+            - bash
+            - -c
+            - |
+              {{- include "moldau.script" (list $ "hooks" $hook) | replace "$" "$$" | nindent 14 }}
+          env:
+            {{- include "moldau.nodeToolEnv" $ | nindent 12 }}
+            - {name: BROKERS, value: {{ quote $.Values.brokers }}}
+            - {name: THROTTLE, value: {{ quote $.Values.drain.throttle }}}
+            - {name: SCALE_PATH, value: /apis/apps/v1/namespaces/{{ $.Release.Namespace }}/statefulsets/{{ $name }}/scale}
+            {{- if eq $hook "before-upgrade" }}
+            - {name: USERS, value: {{ include "moldau.userNames" $ | quote }}}
+            - {name: PREVIOUS_USERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: users}}}
+            {{- else }}
+            - {name: MIN_INSYNC_REPLICAS, value: {{ get $.Values.config "min.insync.replicas" | quote }}}
+            {{- end }}
+          volumeMounts:
+            {{- include "moldau.mounts" (list "config" "node" "api") | nindent 12 }}
+            {{- if $setsUsers }}
+            - {name: users, mountPath: /etc/moldau/users, readOnly: true}
+            {{- end }}
+      volumes:
+        {{- include "moldau.volumes" $ | nindent 8 }}
+        {{- include "moldau.apiVolume" $ | nindent 8 }}
+        {{- if $setsUsers }}
+        - name: users
+          projected:
+            sources:
+              {{- include "moldau.adminPassword" $ | nindent 14 }}
+              {{- range $.Values.auth.users }}
+              - secret:
+                  name: {{ quote .secret }}
+                  items: [{key: {{ .key | default "password" | quote }}, path: {{ quote .name }}}]
+              {{- end }}
+        {{- end }}
+{{- end }}

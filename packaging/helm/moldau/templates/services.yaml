@@ -1,0 +1,49 @@
+{{- $external := .Values.external }}
+# Gives each broker and Connect worker its DNS name. Brokers need these names to become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "moldau.metadata" (list . "-pods" "broker") | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: moldau
+    app.kubernetes.io/instance: {{ quote .Release.Name }}
+---
+# The bootstrap address of clients inside Kubernetes.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "moldau.metadata" (list . "" "broker") | nindent 2 }}
+spec:
+  selector:
+    {{- include "moldau.selector" (list . "broker") | nindent 4 }}
+  ports:
+    - {name: tcp-client, port: 9092, targetPort: client}
+{{- if ne $external.type "None" }}
+{{- range $id := until (int .Values.brokers) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "moldau.metadata" (list $ (printf "-%d-external" $id) "broker") | nindent 2 }}
+  annotations: {{ toJson $external.annotations | replace "{id}" (toString $id) }}
+spec:
+  type: {{ $external.type }}
+  # A broker may lead partitions before it is ready.
+  publishNotReadyAddresses: true
+  {{- with $external.sourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $id }}
+  ports:
+    - name: tcp-external
+      port: 9095
+      targetPort: external
+      {{- if eq $external.type "NodePort" }}
+      nodePort: {{ add $external.firstNodePort $id }}
+      {{- end }}
+{{- end }}
+{{- end }}
