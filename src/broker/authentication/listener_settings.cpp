@@ -77,6 +77,17 @@ result<void> check_java_class(const config::settings& given, std::string_view pr
   return fail(errc::invalid_config, fmt::format("{} names the Java class {}, which moldau can't run", property, value));
 }
 
+/// Users who may alter a broker's properties can give a listener another URL, but can't change this list.
+result<void> check_oauth_urls(const config::broker_config& config, const config::settings& given) {
+  const std::vector<std::string>& allowed = config.list("moldau.oauth.allowed.urls");
+  for (const char* property : {"sasl.oauthbearer.jwks.endpoint.url", "sasl.oauthbearer.token.endpoint.url"}) {
+    const std::string url = text_in(given, property);
+    if (url.empty() || std::ranges::count(allowed, url) > 0 || std::ranges::count(allowed, "*") > 0) continue;
+    return fail(errc::invalid_config, fmt::format("{} isn't in moldau.oauth.allowed.urls", property));
+  }
+  return {};
+}
+
 result<security::oauth::validator_settings> read_validator(const config::settings& given,
                                                            const std::vector<sasl::jaas_entry>& entries) {
   MOLDAU_TRY(
@@ -129,6 +140,7 @@ result<mechanism_settings> read_mechanism(const config::broker_config& config, c
                          .session_ms = std::clamp<std::int64_t>(number_in(given, "connections.max.reauth.ms"), 0,
                                                                 config::longest_wait_ms)};
   if (of == sasl::mechanism::oauthbearer) {
+    MOLDAU_TRY(check_oauth_urls(config, given));
     MOLDAU_TRY_ASSIGN(out.tokens, read_validator(given, entries));
     return out;
   }
@@ -216,6 +228,7 @@ result<config::settings> read_outbound_properties(const config::broker_config& c
                                                   mechanism_property, chosen));
   }
   config::settings login = config::security_settings(config, listener, chosen);
+  MOLDAU_TRY(check_oauth_urls(config, login));
   std::erase_if(login, [](const auto& one) {
     return !one.first.starts_with("sasl.") || one.first == "sasl.jaas.config" ||
            one.first == "sasl.oauthbearer.jwt.validator.class";

@@ -299,6 +299,18 @@ TEST_F(AuthenticationTest, TokensAreCheckedAgainstAKeyFileOnEveryCore) {
   EXPECT_THAT(log_in(dial(), bearer("eyJhbGciOiJub25lIn0.e30.")), HasSubstr("algorithm 'none' isn't accepted"));
 }
 
+TEST_F(AuthenticationTest, ADynamicOauthUrlMustBeAllowed) {
+  for (const char* path : {"/keys.json", "/next.json", "/other.json"}) {
+    put_file(path, security::samples::key_set_of(security::samples::ec_key));
+  }
+  start_with("SASL_PLAINTEXT",
+             "sasl.enabled.mechanisms=OAUTHBEARER\nsasl.oauthbearer.jwks.endpoint.url=file:///keys.json\n"
+             "moldau.oauth.allowed.urls=file:///keys.json,file:///next.json\n");
+  constexpr std::string_view property = "listener.name.out.sasl.oauthbearer.jwks.endpoint.url";
+  EXPECT_EQ(set_broker_config("1", property, "file:///other.json"), errc::invalid_request);
+  EXPECT_EQ(set_broker_config("1", property, "file:///next.json"), errc::none);
+}
+
 TEST_F(AuthenticationTest, CertificatesNameThePrincipal) {
   put_key_store(certificate_for("broker"));
   put_file("/ca.pem", authority_.certificate);

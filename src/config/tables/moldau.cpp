@@ -69,6 +69,8 @@ constexpr definition moldau_table[] = {
     {"moldau.memory.bytes", int64, "0", at_least(0), medium, read_only, built,
      "Bytes of memory from which the node's caches and buffers are sized; 0 takes half of the container's or "
      "service's limit, and without one 256 MiB, or 16 MiB for each core if that is more."},
+    {"moldau.oauth.allowed.urls", list, "*", any, medium, read_only, built,
+     "The only URLs that listeners may use for OAuth keys and tokens, also when changed at run time; * allows all."},
     {"moldau.schema.registry.listener", string, none, any, medium, read_only, built,
      "http://HOST:PORT or https://HOST:PORT; with it, this node serves a schema registry there."},
     {"moldau.schema.registry.replication.factor", int32, "0", between(0, 32767), low, read_only, built,

@@ -20,7 +20,7 @@ TEST(Definitions, AreAsManyAsKafkaHasAndMoldauAdds) {
   for (const definition* def : broker_definitions()) {
     if (def->name.starts_with("moldau.") || def->name == "log.flush.ack") ++own;
   }
-  EXPECT_EQ(own, 39U);
+  EXPECT_EQ(own, 40U);
   // Kafka defines super.users and allow.everyone.if.no.acl.found in its authorizer, not among its 340.
   EXPECT_EQ(broker_definitions().size() - own, 342U);
   EXPECT_EQ(topic_definitions().size(), 33U);
