@@ -7,37 +7,44 @@ broker_fallback_file=/etc/kafka/docker/server.properties
 secrets_folder=/etc/kafka/secrets
 # The default data folders of the usual images. The first is ours.
 data_folders=(/var/lib/kafka/data /tmp/kafka-logs /tmp/kraft-combined-logs /bitnami/kafka/data)
+# If set, it replaces the first of those.
+default_data_folder=''
+cluster_id_variable=CLUSTER_ID
+# If set, the reason why this node may start only with existing data.
+empty_node_obstacle=''
 
 # The configuration as moldau reads it, and the names that aren't at their defaults.
 declare -A effective=() is_configured=()
 
 has_broker_settings() {
-  [[ -n ${variables[KAFKA_PROCESS_ROLES]:-} || -e $broker_file ]]
+  [[ -n ${variables[KAFKA_PROCESS_ROLES]:-} || -e $broker_file ]] || has_bitnami_settings
+}
+
+map_broker_variable() {
+  case $1 in
+    KAFKA_SSL_KEYSTORE_FILENAME | KAFKA_SSL_TRUSTSTORE_FILENAME | KAFKA_SSL_KEY_CREDENTIALS | \
+      KAFKA_SSL_KEYSTORE_CREDENTIALS | KAFKA_SSL_TRUSTSTORE_CREDENTIALS) ;;
+    STORAGE_FORMAT_ARGS)
+      [ -z "${variables[$1]}" ] ||
+        refuse "$1 can't be honoured. Remove it: controllers find each other by" \
+          "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, and KAFKA_MOLDAU_INITIAL_USER creates a first SCRAM user."
+      ;;
+    KAFKA_LOG4J_LOGGERS) warn "$1 has no effect: moldau has one log level, KAFKA_LOG4J_ROOT_LOGLEVEL." ;;
+    KAFKA_LISTENERS | KAFKA_ADVERTISED_LISTENERS | KAFKA_LOG_DIRS | KAFKA_LOG_DIR)
+      # Empty means unset to the usual images.
+      if [ -n "${variables[$1]}" ]; then map_variable KAFKA_ "$1"; fi
+      ;;
+    KAFKA_*) is_jvm_variable "$1" || map_variable KAFKA_ "$1" ;;
+  esac
 }
 
 map_broker_variables() {
   local variable
-  for variable in "${!variables[@]}"; do
-    case $variable in
-      KAFKA_CFG_*)
-        refuse "$variable is a variable of Bitnami's image, whose rules moldau doesn't follow." \
-          "Write KAFKA_${variable#KAFKA_CFG_}, and check the other variables against docs/guide/containers.md."
-        ;;
-      KAFKA_SSL_KEYSTORE_FILENAME | KAFKA_SSL_TRUSTSTORE_FILENAME | KAFKA_SSL_KEY_CREDENTIALS | \
-        KAFKA_SSL_KEYSTORE_CREDENTIALS | KAFKA_SSL_TRUSTSTORE_CREDENTIALS) ;;
-      STORAGE_FORMAT_ARGS)
-        [ -z "${variables[$variable]}" ] ||
-          refuse "$variable can't be honoured. Remove it: controllers find each other by" \
-            "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, and KAFKA_MOLDAU_INITIAL_USER creates a first SCRAM user."
-        ;;
-      KAFKA_LOG4J_LOGGERS) warn "$variable has no effect: moldau has one log level, KAFKA_LOG4J_ROOT_LOGLEVEL." ;;
-      KAFKA_LISTENERS | KAFKA_ADVERTISED_LISTENERS | KAFKA_LOG_DIRS | KAFKA_LOG_DIR)
-        # Empty means unset to the usual images.
-        if [ -n "${variables[$variable]}" ]; then map_variable KAFKA_ "$variable"; fi
-        ;;
-      KAFKA_*) is_jvm_variable "$variable" || map_variable KAFKA_ "$variable" ;;
-    esac
-  done
+  if has_bitnami_settings; then
+    map_bitnami_variables
+  else
+    for variable in "${!variables[@]}"; do map_broker_variable "$variable"; done
+  fi
   refuse_properties enable.fips 'confluent.authorizer.*' 'confluent.security.*' 'tls.*' client.users client.passwords \
     {inter.broker,controller}.{user,password} certificate.password
 }
@@ -137,7 +144,7 @@ choose_data_folder() {
   for folder in "${data_folders[@]:1}"; do
     if mountpoint -q "$folder" && [ "$(stat -f -c %T "$folder")" != tmpfs ]; then found+=("$folder"); fi
   done
-  echo "${found[0]:-${data_folders[0]}}"
+  echo "${found[0]:-${default_data_folder:-${data_folders[0]}}}"
 }
 
 warn_unless_on_volume() {
@@ -154,9 +161,9 @@ warn_unless_on_volume() {
 # apply_cluster_id METADATA-FOLDER FOLDER...: checks formatted folders against CLUSTER_ID, and formats an empty node as
 # kafka-storage does. The node formats its other folders by itself.
 apply_cluster_id() {
-  local id=${variables[CLUSTER_ID]:-} folder stored is_formatted=false obstacle=''
+  local id=${variables[$cluster_id_variable]:-} folder stored is_formatted=false obstacle=''
   [ -n "$id" ] || return 0
-  [[ $id =~ ^[A-Za-z0-9_.+/=-]+$ ]] || refuse "CLUSTER_ID may have only letters, digits and _ . + / = -"
+  [[ $id =~ ^[A-Za-z0-9_.+/=-]+$ ]] || refuse "$cluster_id_variable may have only letters, digits and _ . + / = -"
   for folder in "$@"; do
     if [[ ! -r $folder || ! -x $folder ]]; then obstacle="$folder can't be read"; fi
     if has_logs "$folder"; then obstacle="$folder holds logs, but no meta.properties"; fi
@@ -164,14 +171,14 @@ apply_cluster_id() {
     is_formatted=true
     stored=$(sed -n 's/\\//g; s/\r$//; s/^cluster\.id=//p' "$folder/meta.properties") || continue
     if [[ -n $stored && $stored != "$id" ]]; then
-      refuse "$folder belongs to the cluster $stored, but CLUSTER_ID is $id. Correct the variable or the volume."
+      refuse "$folder belongs to the cluster $stored, but $cluster_id_variable is $id. Correct the variable or the volume."
     fi
   done
   if $is_formatted; then return; fi
-  [ -z "$obstacle" ] || refuse "this node can't be formatted with CLUSTER_ID: $obstacle."
+  [ -z "$obstacle" ] || refuse "this node can't be formatted with $cluster_id_variable: $obstacle."
   if [[ ${effective[process.roles]} == *controller* && -z ${effective[controller.quorum.voters]:-} ]]; then
-    refuse "an empty controller can take CLUSTER_ID only with KAFKA_CONTROLLER_QUORUM_VOTERS." \
-      "Remove CLUSTER_ID: the nodes agree on an id by themselves."
+    refuse "an empty controller can take $cluster_id_variable only with controller.quorum.voters." \
+      "Remove $cluster_id_variable: the nodes agree on an id by themselves."
   fi
   printf 'version=1\ncluster.id=%s\nnode.id=%s\n' "$id" "${effective[node.id]}" >"$1/meta.properties.new"
   sync "$1/meta.properties.new"
@@ -197,6 +204,8 @@ prepare_data_folders() {
   done
   [[ -d ${folders[0]} && -w ${folders[0]} ]] ||
     refuse "user $UID can't write to ${folders[0]}. Change the volume's owner, or run the container as its owner."
+  [[ -z $empty_node_obstacle || -e ${folders[0]}/meta.properties ]] ||
+    refuse "${folders[0]} is empty, but $empty_node_obstacle"
   apply_cluster_id "${folders[@]}"
 }
 
@@ -212,8 +221,10 @@ run_broker() {
   map_secrets
   if is_single_node; then add_single_node_defaults; else derive_listeners; fi
   set_log_level KAFKA_LOG4J_ROOT_LOGLEVEL "$broker_file"
+  if [[ -v allowed_urls ]]; then set_property moldau.oauth.allowed.urls "$allowed_urls" allowed.urls; fi
   file=$(new_properties_file server)
   write_properties "$broker_file" "$file"
+  check_allowed_urls "$file"
   # moldau refuses such a name too, but can't name the variable.
   check_listener_names "${properties[listener.security.protocol.map]:-}"
   load_effective "$file"

@@ -10,15 +10,15 @@ useradd --uid 1000 --gid 1000 --create-home --shell /bin/bash appuser
 
 # A new named volume takes its owner from the image's folder. OpenShift runs with any user id and the group 0.
 install -d -o 1000 -g 0 -m 775 /var/lib/kafka /var/lib/kafka/data /tmp/kafka-logs /tmp/kraft-combined-logs \
-  /etc/kafka /etc/kafka/secrets /mnt/shared/config
-install -d /etc/kafka/docker /etc/confluent/docker /opt/kafka/bin /kafka/bin
+  /etc/kafka /etc/kafka/secrets /mnt/shared/config /bitnami /bitnami/kafka /bitnami/kafka/data
+install -d /etc/kafka/docker /etc/confluent/docker /opt/kafka/bin /opt/bitnami/kafka/bin /kafka/bin
 
 for path in /usr/bin/moldau-container /etc/kafka/docker/run /etc/confluent/docker/run /docker-entrypoint.sh; do
   ln -s "$scripts/moldau-container" "$path"
 done
 for tool in kafka-topics kafka-console-producer kafka-console-consumer kafka-consumer-groups kafka-cluster \
   kafka-broker-api-versions kafka-metadata-quorum kafka-server-start connect-distributed connect-standalone; do
-  for path in "/usr/bin/$tool" {/usr,/opt/kafka,/kafka}"/bin/$tool.sh"; do
+  for path in "/usr/bin/$tool" {/usr,/opt/kafka,/opt/bitnami/kafka,/kafka}"/bin/$tool.sh"; do
     ln -s "$scripts/kafka-tool" "$path"
   done
 done

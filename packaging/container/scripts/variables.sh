@@ -9,6 +9,8 @@ declare -A properties=()
 declare -A origins=()
 # In memory, so that passwords reach no disk and the root may be read-only.
 properties_folder=/dev/shm
+# The OAuth URLs that Kafka's option allows. It is unset without that option.
+declare allowed_urls
 
 warn() { echo "moldau: warning: $*" >&2; }
 
@@ -63,14 +65,20 @@ set_property() {
 
 remove_property() { unset -v 'properties[$1]' 'origins[$1]'; }
 
-# map_variable PREFIX VARIABLE: _ stands for a dot, __ for an underscore and ___ for a hyphen.
-map_variable() {
-  local name=${2#"$1"}
+# property_name PREFIX VARIABLE: sets `name`. _ stands for a dot, __ for an underscore and ___ for a hyphen.
+property_name() {
+  name=${2#"$1"}
   [[ $name =~ ^[A-Za-z0-9_.-]+$ ]] || refuse "the variable $2 doesn't name a property."
   name=${name,,}
   name=${name//_/.}
   name=${name//.../-}
   name=${name//../_}
+}
+
+# map_variable PREFIX VARIABLE
+map_variable() {
+  local name
+  property_name "$1" "$2"
   set_property "$name" "${variables[$2]}" "$2"
 }
 
@@ -126,7 +134,8 @@ is_jvm_variable() {
   [[ $1 =~ ^KAFKA_((.*_)?OPTS|JMX_.*|(TOOLS_)?LOG4J2?_.*|DEBUG|VERSION|HOME|DATA|DATA_DIRS|NAME|CUB_.*)$ ]]
 }
 
-# Refuses Java's options that concern security. The JAAS file is the exception: moldau reads it from KAFKA_OPTS.
+# Refuses Java's options that concern security. The exceptions are the JAAS file, which moldau reads from KAFKA_OPTS,
+# and the allowed OAuth URLs.
 check_jvm_options() {
   local variable option options ignored=()
   for variable in "${!variables[@]}"; do
@@ -146,6 +155,12 @@ check_jvm_options() {
         -Djava.security.auth.login.config)
           [ "$variable" = KAFKA_OPTS ] || refuse "moldau takes the JAAS file from KAFKA_OPTS, not from $variable."
           ;;
+        -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls)
+          option=${option#"${option%%=*}"}
+          option=${option//[\"\']/}
+          [ "${allowed_urls-${option#=}}" = "${option#=}" ] || refuse "allowed.urls is given twice, with different values."
+          allowed_urls=${option#=}
+          ;;
         -Djava.security.egd | -Djava.security.debug) ;;
         -Djava.security.* | -Djavax.net.ssl.* | -Djdk.tls.* | -Djdk.certpath.* | -Dhttps.protocols | -Dhttps.cipherSuites | \
           -Dcom.sun.net.ssl.* | -Dorg.apache.kafka.*allowed.* | -Dorg.apache.kafka.automatic.config.providers)
@@ -159,6 +174,23 @@ check_jvm_options() {
   if [ ${#ignored[@]} != 0 ]; then
     warn "there is no JVM or JMX, and metrics are served at /metrics. Ignored: ${ignored[*]}."
   fi
+}
+
+# check_allowed_urls FILE: as in Kafka, each OAuth URL must equal an entry. A connector may use only the URLs of its
+# worker's file, and a broker checks later changes by moldau.oauth.allowed.urls.
+check_allowed_urls() {
+  local line name
+  local pattern='^([^=:[:space:]]*sasl\.oauthbearer\.(jwks|token)\.endpoint\.url)[[:space:]]*[=:]?[[:space:]]*(.*)$'
+  local -A urls=()
+  [[ -v allowed_urls && $allowed_urls != '*' ]] || return 0
+  # shellcheck disable=SC2162 # Without -r, read joins continued lines and removes escapes.
+  while read line; do
+    if [[ $line =~ $pattern ]]; then urls[${BASH_REMATCH[1]}]=${BASH_REMATCH[3]}; fi
+  done < <(sed -E 's/\r$//; s/^[[:space:]]+//; /^[#!]/d' "$1")
+  for name in "${!urls[@]}"; do
+    [[ -z ${urls[$name]} || (${urls[$name]} != *,* && ,$allowed_urls, == *,"${urls[$name]}",*) ]] ||
+      refuse "the URL of ${origins[$name]:-$name} isn't in -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls."
+  done
 }
 
 # refuse_properties PATTERN...: for security settings of other distributions, which moldau would only call unknown.

@@ -108,5 +108,6 @@ run_worker() {
   set_log_level CONNECT_LOG4J_ROOT_LOGLEVEL "$worker_file"
   file=$(new_properties_file worker)
   write_properties "$worker_file" "$file"
+  check_allowed_urls "$file"
   exec moldau connect distributed "$file"
 }

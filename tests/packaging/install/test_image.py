@@ -131,6 +131,35 @@ class Image(unittest.TestCase):
         self.assertEqual(broker.try_shell(listing + "wrong").returncode, 1)
         self.assertNotIn("hunter2", broker.log + broker.shell("cat /proc/1/cmdline"))
 
+    def test_bitnamis_variables_give_logins_and_keep_the_data_on_its_volume(self):
+        volume = self.engine.new_volume("bitnami", "/bitnami/kafka")
+        certificates = volume / "config/certs"
+        certificates.mkdir(parents=True)
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+            "-keyout", "kafka.keystore.key", "-out", "kafka.keystore.pem", "-subj", "/CN=broker",
+            "-addext", "subjectAltName=DNS:broker", cwd=certificates)
+        shutil.copy(certificates / "kafka.keystore.pem", certificates / "kafka.truststore.pem")
+        run("chmod", "-R", "a+rX", volume)
+        broker = self.start("broker", {
+            "KAFKA_CFG_NODE_ID": 0, "KAFKA_CFG_PROCESS_ROLES": "controller,broker",
+            "KAFKA_CFG_LISTENERS": "SASL_SSL://:9092,CONTROLLER://:9093",
+            "KAFKA_CFG_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+            "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
+            "KAFKA_CFG_ADVERTISED_LISTENERS": "SASL_SSL://broker:9092", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "SASL_SSL",
+            "KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL": "PLAIN", "KAFKA_CONTROLLER_PASSWORD": "first",
+            "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN", "KAFKA_INTER_BROKER_PASSWORD": "second",
+            "KAFKA_CLIENT_USERS": "alice", "KAFKA_CLIENT_PASSWORDS": "hunter2", "KAFKA_TLS_TYPE": "PEM",
+        }, {"/bitnami/kafka": volume}, user={"uid": 1001, "gid": 0})
+        broker.wait_for_success(HEALTH)
+        listing = ("moldau -b broker:9092 -X security.protocol=SASL_SSL -X sasl.username=alice -X sasl.password={} "
+                   "-X ssl.ca.location=/bitnami/kafka/config/certs/kafka.truststore.pem "
+                   "-X sasl.mechanism={} topic list").format
+        for mechanism in ("PLAIN", "SCRAM-SHA-512"):
+            broker.shell(listing("hunter2", mechanism))
+            self.assertEqual(broker.try_shell(listing("other", mechanism)).returncode, 1)
+        self.assertTrue((volume / "data/meta.properties").exists())
+        self.assertNotIn("hunter2", broker.log)
+
     def test_no_variables_and_any_user_id_give_a_node_that_debeziums_variables_can_use(self):
         broker = self.start("broker", {}, {DATA: self.engine.new_volume("default", DATA)}, user={"uid": 12345, "gid": 0})
         # It advertises localhost, so the worker shares its network.

@@ -17,6 +17,7 @@ printf '%s\\n' "$@"
 """
 NODE = {"KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "1", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
         "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9093", "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093"}
+BITNAMI = {name.replace("KAFKA_", "KAFKA_CFG_"): value for name, value in NODE.items()}
 WORKER = {"CONNECT_BOOTSTRAP_SERVERS": "broker:9092"}
 DEBEZIUM = {"BOOTSTRAP_SERVERS": "broker:9092", "CONFIG_STORAGE_TOPIC": "configs", "OFFSET_STORAGE_TOPIC": "offsets"}
 
@@ -28,7 +29,7 @@ class Scripts(unittest.TestCase):
         self.write("moldau", RECORDER).chmod(0o755)
 
     def write(self, name, text):
-        (self.folder / name).parent.mkdir(exist_ok=True)
+        (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
         (self.folder / name).write_text(text)
         return self.folder / name
 
@@ -38,7 +39,8 @@ class Scripts(unittest.TestCase):
 
     def start(self, variables, *words):
         paths = ("properties_folder=$PWD broker_file=$PWD/mounted worker_file=$PWD/mounted-worker "
-                 "secrets_folder=$PWD/secrets broker_fallback_file=$PWD/fallback data_folders=($PWD/data $PWD/other-data)")
+                 "secrets_folder=$PWD/secrets broker_fallback_file=$PWD/fallback data_folders=($PWD/data $PWD/other-data) "
+                 "bitnami_volume=$PWD/volume bitnami_config_folders=($PWD/config) bitnami_init_folder=$PWD/init")
         script = f'source {SCRIPTS}/moldau-container; {paths}; main "$@"'
         return self.call(["bash", "-c", script, "test", *words], variables)
 
@@ -90,7 +92,7 @@ class Broker(Scripts):
     def test_security_that_cannot_be_honoured_is_refused(self):
         for name, value in {"KAFKA_OPTS": "-Xmx1g\n-Djavax.net.ssl.trustStorePassword=hunter2", "KAFKA_ENABLE_FIPS": "true",
                             "EXTRA_ARGS": "-Djava.security.auth.login.config=hunter2", "KAFKA_CLIENT_PASSWORDS": "hunter2",
-                            "JAVA_TOOL_OPTIONS": "-Djdk.tls.disabledAlgorithms=hunter2", "KAFKA_CFG_SUPER_USERS": "hunter2",
+                            "JAVA_TOOL_OPTIONS": "-Djdk.tls.disabledAlgorithms=hunter2",
                             "KAFKA_SSL_KEYSTORE_FILENAME": "missing", "KAFKA_SSL_KEY_CREDENTIALS": "hunter2",
                             "STORAGE_FORMAT_ARGS": "--add-scram hunter2"}.items():
             self.assert_refused({**NODE, name: value}, name)
@@ -163,6 +165,118 @@ class Broker(Scripts):
     def test_a_dynamic_quorum_cannot_be_formatted(self):
         self.assert_refused({**NODE, "KAFKA_CONTROLLER_QUORUM_VOTERS": "", "CLUSTER_ID": "x",
                              "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "localhost:9093"}, "Remove CLUSTER_ID")
+
+
+class Bitnami(Scripts):
+    SASL = {**BITNAMI, "KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092,CONTROLLER://:9093,INTERNAL://:9094",
+            "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP":
+                "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT",
+            "KAFKA_CFG_INTER_BROKER_LISTENER_NAME": "INTERNAL", "KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+            "KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL": "PLAIN", "KAFKA_INTER_BROKER_PASSWORD": "b",
+            "KAFKA_CONTROLLER_PASSWORD": "c", "KAFKA_CLIENT_USERS": "alice", "KAFKA_CLIENT_PASSWORDS": "hunter2"}
+    TLS = {**BITNAMI, "KAFKA_CFG_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093,OUT://:9094",
+           "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUT:SSL"}
+
+    def test_properties_aliases_and_defaults(self):
+        self.assert_has({**BITNAMI, "KAFKA_CFG_LOG_RETENTION_MS": "5", "KAFKA_LOG_RETENTION_MS": "5",
+                         "KAFKA_NUM_PARTITIONS": "2", "KAFKA_MAX_MESSAGE_BYTES": "9", "KAFKA_ENABLE_KRAFT": "yes",
+                         "KAFKA_HEAP_OPTS": "-Xmx1g", "ALLOW_PLAINTEXT_LISTENER": "yes", "KAFKA_MOLDAU_CORES": "1"},
+                        {"node.id": "1", "log.retention.ms": "5", "num.partitions": "2", "message.max.bytes": "9",
+                         "offsets.topic.replication.factor": "1", "moldau.cores": "1", "enable.kraft": None,
+                         "controller.quorum.bootstrap.servers": None})
+
+    def test_variables_that_cannot_be_honoured_are_refused(self):
+        for name, value in {"KAFKA_LOG_RETENTION_MS": "1", "KAFKA_SUPER_USERS": "hunter2", "KAFKA_NODE_ID": "2",
+                            "KAFKA_ENABLE_KRAFT": "no", "KAFKA_ZOOKEEPER_PASSWORD": "hunter2",
+                            "ALLOW_PLAINTEXT_LISTENER": "no",
+                            "KAFKA_CLIENT_PASSWORDS": "hunter2", "KAFKA_CLIENT_PASSWORDS_FILE": "missing",
+                            "KAFKA_TLS_PLAINTEXT_CLIENT_AUTH": "required", "KAFKA_SKIP_KRAFT_STORAGE_INIT": "true",
+                            "KAFKA_INITIAL_CONTROLLERS": "1@a:9093:x", "KAFKA_MOUNTED_CONF_DIR": "/other"}.items():
+            self.assert_refused({**BITNAMI, name: value}, name)
+
+    def test_files_that_would_be_ignored_are_refused(self):
+        self.write("init/acls.sh", "")
+        self.assert_refused(BITNAMI, "can't be run")
+        self.write("config/server.properties", "")
+        self.assert_refused({}, "server.properties isn't read")
+
+    def test_the_cluster_id_formats_and_guards_the_data(self):
+        self.properties({**BITNAMI, "KAFKA_KRAFT_CLUSTER_ID": "first"})
+        self.assert_refused({**BITNAMI, "KAFKA_CLUSTER_ID": "second"}, "cluster first, but KAFKA_CLUSTER_ID is second")
+        self.assert_refused({**BITNAMI, "KAFKA_CLUSTER_ID": "first", "CLUSTER_ID": "second"}, "differ")
+
+    def test_a_dynamic_quorum(self):
+        node = {name: value for name, value in BITNAMI.items() if "VOTERS" not in name}
+        self.assert_has(node, {"controller.quorum.bootstrap.servers": "localhost:9093"})
+        node["KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS"] = "a:9093,b:9093"
+        self.properties({**node, "KAFKA_INITIAL_CONTROLLERS": "2@b:9093:x,1@a:9093:y"})
+        self.assert_refused({**node, "KAFKA_INITIAL_CONTROLLERS": "1@a:9093:y"}, "must list the addresses")
+
+    def test_a_volume_above_the_data_folder_gets_the_data(self):
+        self.assert_has(BITNAMI, {"log.dirs": f"{self.folder}/data"})
+        self.write("mountpoint", f'#!/bin/sh\n[ "$2" = {self.folder}/volume ]\n').chmod(0o755)
+        self.assert_has(BITNAMI, {"log.dirs": f"{self.folder}/volume/data"})
+
+    def test_each_listener_gets_only_its_own_users(self):
+        plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
+        self.assert_has({**self.SASL, "KAFKA_CONTROLLER_PASSWORD_FILE": self.write("password", "d\n"),
+                         "KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_CONNECTIONS_MAX_REAUTH_MS": "9"}, {
+            "listener.name.sasl_plaintext.plain.sasl.jaas.config": plain + 'user_alice="hunter2";',
+            "listener.name.internal.plain.sasl.jaas.config":
+                plain + 'username="user" password="b" user_alice="hunter2" user_user="b";',
+            "listener.name.controller.plain.sasl.jaas.config":
+                plain + 'username="controller_user" password="d" user_controller_user="d";',
+            "listener.name.controller.sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.sasl_plaintext.connections.max.reauth.ms": "9",
+            "moldau.initial.user": "alice", "moldau.initial.password": "hunter2"})
+        self.assertNotIn("hunter2", self.output)
+        self.assert_refused({**self.SASL, "KAFKA_INTER_BROKER_PASSWORD": ""}, "KAFKA_INTER_BROKER_PASSWORD")
+        self.assert_refused({**self.SASL, "KAFKA_CLIENT_PASSWORDS": 'hunter2"'}, "quote")
+
+    def test_several_scram_users_need_an_existing_cluster(self):
+        node = {**self.SASL, "KAFKA_CLIENT_USERS": "alice,bob", "KAFKA_CLIENT_PASSWORDS": "hunter2,x",
+                "KAFKA_CLUSTER_ID": "x"}
+        self.assert_refused(node, "only one SCRAM user")
+        self.assertEqual(list((self.folder / "data").iterdir()), [])
+        self.properties({**node, "KAFKA_CFG_SASL_ENABLED_MECHANISMS": "PLAIN"})
+        self.assert_has(node, {"moldau.initial.user": None})
+
+    def test_a_mounted_jaas_file_replaces_the_generated_entries(self):
+        file = self.write("config/kafka_jaas.conf", "")
+        self.assert_has(self.SASL, {"moldau.jaas.file": str(file), "listener.name.internal.plain.sasl.jaas.config": None})
+
+    def test_tls_requires_client_certificates_by_default(self):
+        self.assert_refused(self.TLS, "kafka.keystore.jks")
+        key, trust = (str(self.write(f"config/certs/kafka.{name}store.jks", "")) for name in ("key", "trust"))
+        self.assert_has({**self.TLS, "KAFKA_CERTIFICATE_PASSWORD": "hunter2"}, {
+            "ssl.client.auth": "required", "ssl.keystore.location": key, "ssl.truststore.location": trust,
+            "ssl.keystore.password": "hunter2", "ssl.truststore.password": "hunter2", "ssl.key.password": "hunter2"})
+        for name in ("keystore.key", "keystore.pem", "truststore.pem"):
+            self.write(f"config/certs/kafka.{name}", f"{name}\ntext\n")
+        self.assert_has({**self.TLS, "KAFKA_TLS_TYPE": "PEM", "KAFKA_TLS_OUT_CLIENT_AUTH": "none"}, {
+            "ssl.keystore.key": "keystore.key\\ntext", "ssl.keystore.certificate.chain": "keystore.pem\\ntext",
+            "ssl.truststore.certificates": "truststore.pem\\ntext", "listener.name.out.ssl.client.auth": "none"})
+
+
+class AllowedUrls(Scripts):
+    OPTION = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls="
+
+    def test_a_brokers_urls_must_be_listed_exactly(self):
+        name = "KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL"
+        node = {**NODE, name: "file:/keys?a=b"}
+        self.properties(node)
+        for allowed in ("file:/other,file:/keys?a=b", '"file:/keys?a=b"', "*"):
+            self.assert_has({**node, "KAFKA_OPTS": f"-Xmx1g {self.OPTION}{allowed}"},
+                            {"moldau.oauth.allowed.urls": allowed.strip('"')})
+        for allowed in ("", "file:/keys", "file:/keys?a=bc", "file:/*"):
+            self.assert_refused({**node, "KAFKA_OPTS": self.OPTION + allowed}, name)
+        self.assert_refused({**node, "KAFKA_OPTS": self.OPTION + "*", "JAVA_TOOL_OPTIONS": self.OPTION}, "twice")
+
+    def test_a_workers_file_is_checked_too(self):
+        self.write("mounted-worker",
+                   "# a comment \\\n producer.sasl.oauthbearer.token.endpoint.url : file\\:/a\\\n  b\r\n")
+        self.assertEqual(self.start({**WORKER, "KAFKA_OPTS": self.OPTION + "file:/ab"}).returncode, 0)
+        self.assert_refused({**WORKER, "KAFKA_OPTS": self.OPTION + "file:/a"}, "producer.sasl.oauthbearer.token")
 
 
 class Worker(Scripts):
