@@ -96,6 +96,10 @@ class Release(unittest.TestCase):
 
     def uninstall(self):
         logs = self.logs()
+        # Workers go first: without brokers, they retry storing their offsets until the grace period ends.
+        if workers := [pod for pod in self.pods() if pod.name.startswith("kafka-connect")]:
+            api.call("DELETE", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/kafka-connect")
+            wait_until("the workers have stopped", lambda: all(pod.has_ended for pod in workers))
         self.try_helm("uninstall", "kafka")
         runner.stop_pods(self.namespace)
         faults, runner.faults[:] = list(runner.faults), []
@@ -206,9 +210,9 @@ class Release(unittest.TestCase):
         self.admin("topic create orders events -p 6")
         self.admin("acl add shop --producer --consumer --topic orders --group shop")
         self.assert_succeeded(self.client.execute(self.tool("shop", password, "produce orders -p 0"), "a\nb\n"))
-        consume = self.tool("shop", password, "consume orders -g shop -c 2")
+        consume = self.tool("shop", password, "consume orders -g shop -o beginning -c 2")
         self.assertEqual(self.assert_succeeded(self.client.execute(consume)), "a\nb\n")
-        self.assert_failed(self.client.execute(self.tool("shop", password, "produce events"), "a\n"), "uthoriz")
+        self.assert_failed(self.client.execute(self.tool("shop", password, "produce events"), "a\n"), "isn't allowed")
         self.assert_failed(self.client.execute(self.tool("shop", "wrong", "topic list")), "log in")
         self.assertIn("moldau_uptime_seconds", self.assert_succeeded(self.curl(f"http://{broker.address}:9464/metrics")))
         without_certificate = ["moldau", "-b", f"kafka-0.kafka-pods.{self.domain}:9094", "-X", "security.protocol=SSL",
@@ -225,15 +229,17 @@ class Release(unittest.TestCase):
         self.assertEqual([self.secret("kafka-tls", "tls.key"), self.secret("kafka-node-tls", "node.pem")], generated)
         self.assertEqual(self.describe("cluster describe")["id"], cluster["id"])
         config = self.admin("config describe broker 0")
-        for line in (r"log.retention.bytes +1000000000000 ", r"min.insync.replicas +1 ", "auto.create.topics.enable +false"):
+        for line in ("log.retention.bytes +1000000000000 ", "min.insync.replicas +1 ", "auto.create.topics.enable +false"):
             self.assertRegex(config, line)
         self.assert_failed(self.client.execute(self.tool("shop", password, "topic list")), "log in")
         for change in ({"controllers": 1}, {"clusterId": "4L6g3nShT-eMCtK--X86sw"}):
             self.assert_failed(self.try_upgrade({**values, **change}), "can't be changed")
 
         # The volumes and the generated objects outlive the release.
-        self.assert_succeeded(self.try_helm("uninstall", "kafka", "--wait", "--cascade=foreground"))
-        self.upgrade(values)
+        self.assert_succeeded(self.try_helm("uninstall", "kafka"))
+        wait_until("the brokers have stopped", lambda: [pod.name for pod in runner.running(self.namespace)] == ["client"])
+        self.upgrade({**values, "config": {}})
+        self.assertRegex(self.admin("config describe cluster -"), r"min.insync.replicas +2 ")
         self.assertEqual(self.admin("consume orders -e"), "a\nb\n")
 
     def test_scaling_down_drains_first(self):
@@ -328,7 +334,8 @@ class Release(unittest.TestCase):
         self.start_client("outside")
 
         def tool(line, text="", password="admin-secret"):
-            return self.assert_succeeded(self.client.execute(self.tool("admin", password, line, "kafka-1.example:31091"), text))
+            words = self.tool("admin", password, line, "kafka-1.example:31091")
+            return self.assert_succeeded(self.client.execute(words, text))
 
         brokers = json.loads(tool("--output json cluster describe"))["brokers"]
         self.assertEqual([(one["host"], one["port"]) for one in brokers], list(zip(OUTSIDE_NAMES, range(31090, 31093))))
@@ -361,6 +368,8 @@ class Release(unittest.TestCase):
         self.assertEqual(advertised(f"{API_HOST}:32000"), (API_HOST, 32000))
         self.assertEqual(advertised(f"kafka.{self.domain}:9092"), (f"kafka-0.kafka-pods.{self.domain}", 9092))
 
+        # An upgrade also replaces a generated certificate that was deleted.
+        api.call("DELETE", f"{self.base}/secrets/kafka-node-tls")
         old = self.pod("kafka-0")
         self.assert_succeeded(self.try_upgrade({**values, "external": {
             "type": "LoadBalancer", "host": "kafka-{id}.example", "annotations": {"hostname": "kafka-{id}.example"},
@@ -392,7 +401,8 @@ class Release(unittest.TestCase):
                       "topic": "${dir:/etc/moldau/secrets/input:topic}"}
             self.assert_succeeded(self.curl(
                 f"https://kafka-connect-{number}.kafka-pods.{self.domain}:8083/connectors/lines-{number}/config",
-                *login, "--retry", "20", "--retry-all-errors", "--retry-delay", "1", "-X", "PUT", "--json", json.dumps(config)))
+                *login, "--retry", "20", "--retry-all-errors", "--retry-delay", "1",
+                "-X", "PUT", "--json", json.dumps(config)))
         self.assertEqual(sorted(self.admin("consume lines -c 4").split()), ["a", "a", "b", "b"])
 
         console = f"https://kafka-console.{self.domain}:8080"

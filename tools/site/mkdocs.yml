@@ -33,6 +33,7 @@ nav:
       - guide/console.md
       - guide/install.md
       - guide/containers.md
+      - guide/kubernetes.md
   - Replace Kafka:
       - guide/limits.md
       - guide/replace-in-compose.md

@@ -60,8 +60,8 @@ class Container:
         command = [expand(word, self.variables) for word in spec["command"] + spec.get("args", [])]
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                [*DIE_WITH_PARENT, "nsenter", f"--net={pod.network}", "unshare", "--mount", "--uts", "--pid", "--kill-child",
-                 "sh", "-ec", "\n".join(script), "sh", *self.enter, *command],
+                [*DIE_WITH_PARENT, "nsenter", f"--net={pod.network}", "unshare", "--mount", "--uts", "--pid",
+                 "--kill-child", "sh", "-ec", "\n".join(script), "sh", *self.enter, *command],
                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log)
         with self.process.stdout:
             self.pid = int(self.process.stdout.readline())
@@ -84,7 +84,8 @@ class Container:
                  "dev/fd": "/proc/self/fd"}
         files = {"etc/nsswitch.conf": "hosts: files\n", "etc/host.conf": "multi on\n", "dev/null": "", "dev/urandom": ""}
         binds = [("/usr", "/usr", True), ("/etc/alternatives", "/etc/alternatives", True),
-                 (self.pod.runner.prefix, "/opt/moldau", True), (ROOT / "packaging/container/scripts", "/opt/scripts", True),
+                 (self.pod.runner.prefix, "/opt/moldau", True),
+                 (ROOT / "packaging/container/scripts", "/opt/scripts", True),
                  (self.pod.runner.hosts.parent, "/run/dns", True), (self.pod.folder / "shm", "/dev/shm", False),
                  *((self.pod.volumes[one["name"]], one["mountPath"], one.get("readOnly"))
                    for one in self.spec.get("volumeMounts", []))]
@@ -163,8 +164,13 @@ class Pod(threading.Thread):
                 made = self.api.call("POST", f"{self.base}/serviceaccounts/{self.spec['serviceAccountName']}/token", {})
                 return {path: made["status"]["token"].encode()}
             case {"secret": reference} | {"configMap": reference}:
-                data = self.read("secrets" if "secret" in source else "configmaps",
-                                 reference.get("secretName") or reference["name"])
+                try:
+                    data = self.read("secrets" if "secret" in source else "configmaps",
+                                     reference.get("secretName") or reference["name"])
+                except ApiError as error:
+                    if error.status == 404 and reference.get("optional"):
+                        return {}
+                    raise
                 return {one["path"]: data[one["key"]] for one in reference["items"]} if "items" in reference else data
             case {"emptyDir": _} | {"persistentVolumeClaim": _}:
                 return {}

@@ -24,10 +24,14 @@ lift_cordon() {
   [ "$cordon" != "$chart_cordon" ] || moldau config delete broker "$1" cordoned.log.dirs
 }
 
-for file in /etc/moldau/users/*; do set_user "$file"; done
 # The cluster stores this property at its first start, and then ignores the brokers' files.
-if [ -n "$MIN_INSYNC_REPLICAS" ]; then
-  retry "the cluster to accept min.insync.replicas" moldau config set cluster - "min.insync.replicas=$MIN_INSYNC_REPLICAS"
-fi
+set_min_insync_replicas() {
+  local stored
+  stored=$(moldau config describe cluster - | awk '$1 == "min.insync.replicas" { print $2 }') || return
+  [ "$stored" = "$MIN_INSYNC_REPLICAS" ] || moldau config set cluster - "min.insync.replicas=$MIN_INSYNC_REPLICAS"
+}
+
+for file in /etc/moldau/users/*; do set_user "$file"; done
+retry "the cluster to accept min.insync.replicas" set_min_insync_replicas
 retry "the removed brokers to stop" unregister_surplus_brokers
 for ((id = 0; id < BROKERS; id++)); do retry "broker $id" lift_cordon "$id"; done

@@ -28,6 +28,6 @@ delete_removed_users() {
   done
 }
 
-current=$(current_brokers)
+current=$(current_brokers) || fail "the StatefulSet can't be read. If you have deleted it, upgrade once with --no-hooks."
 if [ "$current" -gt "$BROKERS" ]; then drain_surplus_brokers; fi
 delete_removed_users

@@ -14,7 +14,8 @@ current_brokers() {
 
 # surplus_brokers [STATE]: prints the ids of the registered brokers that this revision has no pod for.
 surplus_brokers() {
-  moldau cluster describe | awk -v count="$BROKERS" -v state="${1:-.}" '$1 ~ /^[0-9]+$/ && $1 >= count && $5 ~ state { print $1 }'
+  moldau cluster describe |
+    awk -v count="$BROKERS" -v state="${1:-.}" '$1 ~ /^[0-9]+$/ && $1 >= count && $5 ~ state { print $1 }'
 }
 
 # cordon_of ID: prints the broker's cordoned.log.dirs. Fails while the broker is down.

@@ -1,4 +1,4 @@
-{{/* The properties files. A pod restarts when its file changes, so the number of brokers must not appear in them. */}}
+{{/* The properties files. A pod restarts when its file changes, so they are the same for any number of brokers from three. */}}
 
 {{/* Prints a dictionary. toJson keeps large numbers from becoming 1e+09. */}}
 {{- define "moldau.properties" }}
@@ -13,6 +13,9 @@
 {{- range $name, $value := last . }}{{ $_ := set $all $name $value }}{{ end }}
 {{- include "moldau.properties" $all }}
 {{- end }}
+
+{{/* It follows the fixed number of controllers: raising it later would block writes to topics with one replica. */}}
+{{- define "moldau.defaultInSync" }}{{ min 2 (int .Values.controllers) }}{{ end }}
 
 {{- define "moldau.serverProperties" -}}
 {{- $protocol := include "moldau.protocol" . }}
@@ -38,7 +41,7 @@ listener.name.{{ . }}.ssl.keystore.location=/dev/shm/{{ ternary . "client" (ne $
 {{- end }}
 {{- end }}
 {{- $replicas := min 3 (int .Values.brokers) }}
-{{- $inSync := min 2 (int .Values.controllers) }}
+{{- $inSync := include "moldau.defaultInSync" . }}
 {{- $defaults := dict "default.replication.factor" $replicas "offsets.topic.replication.factor" $replicas
       "transaction.state.log.replication.factor" $replicas
       "min.insync.replicas" $inSync "transaction.state.log.min.isr" $inSync }}

@@ -37,7 +37,8 @@ spec:
             - {name: USERS, value: {{ include "moldau.userNames" $ | quote }}}
             - {name: PREVIOUS_USERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: users}}}
             {{- else }}
-            - {name: MIN_INSYNC_REPLICAS, value: {{ get $.Values.config "min.insync.replicas" | quote }}}
+            - name: MIN_INSYNC_REPLICAS
+              value: {{ get $.Values.config "min.insync.replicas" | default (include "moldau.defaultInSync" $) | quote }}
             {{- end }}
           volumeMounts:
             {{- include "moldau.mounts" (list "config" "node" "api") | nindent 12 }}
@@ -45,7 +46,10 @@ spec:
             - {name: users, mountPath: /etc/moldau/users, readOnly: true}
             {{- end }}
       volumes:
-        {{- include "moldau.volumes" $ | nindent 8 }}
+        - {name: tmp, emptyDir: {}}
+        - {name: config, configMap: {name: {{ $name }}-config}}
+        # Optional, so that an upgrade can replace this Secret after it was deleted.
+        - {name: node, secret: {secretName: {{ $name }}-node-tls, optional: true}}
         {{- include "moldau.apiVolume" $ | nindent 8 }}
         {{- if $setsUsers }}
         - name: users
