@@ -34,6 +34,7 @@ nav:
       - guide/install.md
       - guide/containers.md
       - guide/python.md
+      - guide/kubernetes.md
   - Replace Kafka:
       - guide/limits.md
       - guide/replace-in-compose.md
