@@ -5,7 +5,6 @@ While a ControlPlane is open, the calling thread and its children are in a new n
 
 import http.client
 import json
-import os
 import secrets
 import shutil
 import ssl
