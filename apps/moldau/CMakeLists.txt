@@ -19,7 +19,9 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/version.cpp PROPERTIES S
 
 # It runs before everything else, including a sanitizer's set-up, and on any processor.
 add_library(moldau_cpu_check OBJECT cpu_check.cpp)
-target_compile_options(moldau_cpu_check PRIVATE -mno-sse3 -mno-popcnt -fno-sanitize=all)
+if(MOLDAU_X86_64)
+  target_compile_options(moldau_cpu_check PRIVATE -mno-sse3 -mno-popcnt -fno-sanitize=all)
+endif()
 
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
 list(REMOVE_ITEM sources ${shared} cpu_check.cpp)

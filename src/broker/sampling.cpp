@@ -5,6 +5,8 @@
 #include <charconv>
 #include <memory>
 #include <numeric>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -21,8 +23,7 @@
 namespace moldau::broker {
 namespace {
 
-/// What /proc counts in on every Linux that we know.
-constexpr double page_bytes = 4096;
+/// The unit of processor times in /proc, on x86-64 and arm64.
 constexpr double ticks_per_second = 100;
 
 core_sample sample_core(shard& of) {
@@ -299,6 +300,26 @@ void read_disk_traffic(rt::file_system& files, node_sample::process& into) {
   into.disk_written_bytes = value_after("\nwrite_bytes: ");
 }
 
+/// /proc/self/stat has this in pages, which have 4, 16 or 64 KiB on arm64.
+std::optional<double> read_resident_bytes(rt::file_system& files) {
+  const auto opened = files.open("/proc/self/status", rt::open_mode::read);
+  if (!opened) return std::nullopt;
+  // The list of the user's groups comes first, and may be long.
+  std::string text;
+  std::array<std::byte, 4096> piece{};
+  while (true) {
+    const auto got = (*opened)->read_at(text.size(), piece);
+    if (!got) return std::nullopt;
+    text += as_text(bytes_view(piece.data(), *got));
+    if (*got < piece.size()) break;
+  }
+  const auto number_at = text.find_first_of("0123456789", text.find("\nVmRSS:"));
+  if (number_at == std::string::npos) return std::nullopt;
+  std::uint64_t size_kib = 0;
+  std::from_chars(text.data() + number_at, text.data() + text.size(), size_kib);
+  return static_cast<double>(size_kib * 1024);
+}
+
 void read_process(rt::file_system& files, node_sample& into) {
   const auto opened = files.open("/proc/self/stat", rt::open_mode::read);
   if (!opened) return;
@@ -321,10 +342,11 @@ void read_process(rt::file_system& files, node_sample& into) {
     fields.push_back(value);
     text.remove_prefix(field.size());
   }
-  // Fields 14 (utime), 15 (stime) and 24 (rss) of proc(5), of which the first two are gone.
+  // Fields 14 (utime) and 15 (stime) of proc(5), of which the first two are gone.
   constexpr std::size_t gone = 3;
-  if (fields.size() <= 24 - gone) return;
-  into.of_process = node_sample::process{.resident_bytes = fields[24 - gone] * page_bytes,
+  const std::optional<double> resident_bytes = read_resident_bytes(files);
+  if (fields.size() <= 15 - gone || !resident_bytes) return;
+  into.of_process = node_sample::process{.resident_bytes = *resident_bytes,
                                          .cpu_seconds = (fields[14 - gone] + fields[15 - gone]) / ticks_per_second,
                                          .open_files = std::nullopt,
                                          .open_files_max = files.open_files().max};

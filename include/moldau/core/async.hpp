@@ -13,6 +13,7 @@
 
 #include "moldau/core/async_state.hpp"
 #include "moldau/core/executor.hpp"
+#include "moldau/core/move_only_function.hpp"
 #include "moldau/core/result.hpp"
 
 namespace moldau {
@@ -59,11 +60,14 @@ class [[nodiscard]] async {
     state_->end_after(detail::wait_time(time));
     return std::move(*this);
   }
-  /// Fails the call with `errc::cancelled` when the token's source is asked to stop.
+#ifdef __cpp_lib_jthread
+  /// Fails the call with `errc::cancelled` when the token's source is asked to stop. libc++ 19 has `std::stop_token`
+  /// only with `-fexperimental-library`.
   async stopped_by(const std::stop_token& token) && {
     state_->end_with(token);
     return std::move(*this);
   }
+#endif
   /// Fails the call with `errc::cancelled` now, if its value hasn't come: whoever waits for it is told, and what it
   /// asked for isn't tried again.
   void cancel() { state_->cancel(); }
@@ -88,7 +92,7 @@ class [[nodiscard]] async {
   /// Calls `handler` with the `result<T>`.
   template <typename Handler>
   void then(Handler handler) && {
-    std::move_only_function<void()> call = [state = state_, handler = std::move(handler)]() mutable {
+    move_only_function<void()> call = [state = state_, handler = std::move(handler)]() mutable {
       handler(state->take());
     };
     if (!state_->when_set(call)) call();
@@ -109,7 +113,7 @@ class [[nodiscard]] async {
       bool await_suspend(std::coroutine_handle<> waiting) {
         // Once it is kept, another thread may resume this frame: nothing here may be touched behind that.
         waits = true;
-        std::move_only_function<void()> resume = [waiting] { waiting.resume(); };
+        move_only_function<void()> resume = [waiting] { waiting.resume(); };
         const auto alive = state;
         if (alive->when_set(resume)) return true;
         waits = false;
@@ -190,7 +194,7 @@ class promise {
   }
   [[nodiscard]] call_token token() const { return call_token(detail::counted<detail::async_base>(state_.get())); }
   /// Called, on any thread, when the caller cancels or its deadline passes.
-  void on_cancel(std::move_only_function<void()> what) const { state_->on_cancel(std::move(what)); }
+  void on_cancel(move_only_function<void()> what) const { state_->on_cancel(std::move(what)); }
 
  private:
   detail::counted<detail::async_state<T>> state_;

@@ -14,6 +14,7 @@
 
 #include "moldau/core/executor.hpp"
 #include "moldau/core/export.hpp"
+#include "moldau/core/move_only_function.hpp"
 #include "moldau/core/result.hpp"
 
 /// What `async` and `promise` are made of; not for use by itself.
@@ -63,7 +64,7 @@ class MOLDAU_API client_thread {
   /// False on that thread itself.
   [[nodiscard]] virtual bool may_wait() = 0;
   /// Calls `what` on that thread after that time, unless `forget` is called with the number before. Any thread.
-  virtual std::uint64_t call_after(std::chrono::nanoseconds time, std::move_only_function<void()> what) = 0;
+  virtual std::uint64_t call_after(std::chrono::nanoseconds time, move_only_function<void()> what) = 0;
   virtual void forget(std::uint64_t number) = 0;
 };
 
@@ -105,7 +106,7 @@ class MOLDAU_API async_base {
 
   /// Takes `next` to be run once the value is there; false, and it isn't taken, if that is so already. In a simulation
   /// it is let go of where no promise is left.
-  bool when_set(std::move_only_function<void()>& next) {
+  bool when_set(move_only_function<void()>& next) {
     const std::lock_guard held(mutex_);
     if (is_set_) return false;
     // Kept, it would hold this state for good: nobody is left who could set it.
@@ -129,7 +130,7 @@ class MOLDAU_API async_base {
   void expire() {
     give_up({errc::timed_out, "the call's deadline has passed; whether it was carried out isn't known"});
   }
-  void on_cancel(std::move_only_function<void()> what) {
+  void on_cancel(move_only_function<void()> what) {
     const std::lock_guard held(mutex_);
     if (!is_set_) limits().on_cancel = std::move(what);
   }
@@ -145,24 +146,26 @@ class MOLDAU_API async_base {
     held.unlock();
     home_->forget(number);
   }
+#ifdef __cpp_lib_jthread
   void end_with(const std::stop_token& token) {
     if (is_set()) return;
-    auto watch = std::make_unique<stop_watch>(token, stopper{counted<async_base>(this)});
+    auto watch = std::make_shared<std::stop_callback<stopper>>(token, stopper{counted<async_base>(this)});
     const std::lock_guard held(mutex_);
     if (!is_set_) limits().watches.push_back(std::move(watch));
   }
+#endif
 
  protected:
   struct stopper {
     counted<async_base> of;
     void operator()() const { of->cancel(); }
   };
-  using stop_watch = std::stop_callback<stopper>;
   /// What only calls have that somebody limits.
   struct call_limits {
-    std::move_only_function<void()> on_cancel;
+    move_only_function<void()> on_cancel;
     std::vector<std::uint64_t> deadlines;
-    std::vector<std::unique_ptr<stop_watch>> watches;
+    /// Stop callbacks. Their type is erased, so that the layout is the same without `std::stop_token`.
+    std::vector<std::shared_ptr<void>> watches;
   };
 
   virtual bool set_failure(error why) = 0;
@@ -211,7 +214,7 @@ class MOLDAU_API async_base {
     if (!limits_) limits_ = std::make_unique<call_limits>();
     return *limits_;
   }
-  [[nodiscard]] std::move_only_function<void()> take_next() {
+  [[nodiscard]] move_only_function<void()> take_next() {
     const std::lock_guard held(mutex_);
     return std::exchange(next_, nullptr);
   }
@@ -219,7 +222,7 @@ class MOLDAU_API async_base {
     if (auto next = take_next()) next();
   }
   void give_up(error why) {
-    std::move_only_function<void()> tell;
+    move_only_function<void()> tell;
     {
       const std::lock_guard held(mutex_);
       if (is_set_) return;
@@ -235,7 +238,7 @@ class MOLDAU_API async_base {
   const bool fails_when_abandoned_;
   bool is_set_ = false;
   std::condition_variable ready_;
-  std::move_only_function<void()> next_;
+  move_only_function<void()> next_;
   std::unique_ptr<call_limits> limits_;
 };
 

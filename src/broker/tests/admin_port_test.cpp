@@ -84,9 +84,13 @@ class AdminPortTest : public broker_fixture {
       auto stat = files.open("/proc/self/stat", rt::open_mode::create);
       EXPECT_TRUE(stat);
       const std::string_view text =
-          "4711 (my (odd) name) S 1 1 1 0 -1 4194304 1000 0 0 0 250 50 0 0 20 0 9 0 100 900000000 5000 "
+          "4711 (my (odd) name) S 1 1 1 0 -1 4194304 1000 0 0 0 250 50 0 0 20 0 9 0 100 900000000 1250 "
           "18446744073709551615";
       EXPECT_TRUE((*stat)->write_at(0, as_bytes(text)));
+      // 1,250 pages of 16 KiB.
+      const std::string status =
+          "Name:\tmoldau\nGroups:\t" + std::string(5000, '1') + "\nVmHWM:\t   30000 kB\nVmRSS:\t   20000 kB\n";
+      EXPECT_TRUE(files.write_file_atomically("/proc/self/status", as_bytes(status)));
       const std::string_view traffic =
           "rchar: 1\nwchar: 2\nread_bytes: 4096\nwrite_bytes: 8192\ncancelled_write_bytes: 5\n";
       EXPECT_TRUE(files.write_file_atomically("/proc/self/io", as_bytes(traffic)));

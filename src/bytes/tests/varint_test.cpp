@@ -51,6 +51,19 @@ TEST(Crc32c, MatchesTheStandardsExamples) {
   EXPECT_EQ(crc32c(ones), 0x62a8ab43U);
 }
 
+TEST(Crc32c, MatchesTheBitwiseDefinitionAtEveryLengthAndAlignment) {
+  std::vector<std::byte> data(2200);
+  for (std::size_t i = 0; i < data.size(); ++i) data[i] = static_cast<std::byte>(i * 131 + i / 256);
+  for (std::size_t start = 0; start < 8; ++start) {
+    std::uint32_t state = ~0U;
+    for (std::size_t size = 0; start + size < data.size(); ++size) {
+      ASSERT_EQ(crc32c(bytes_view(data).subspan(start, size)), ~state) << size << " bytes from " << start;
+      state ^= std::to_integer<std::uint32_t>(data[start + size]);
+      for (int bit = 0; bit < 8; ++bit) state = (state >> 1U) ^ ((state & 1U) * 0x82f63b78U);
+    }
+  }
+}
+
 TEST(Crc32c, GoesOnFromASeedAcrossBothPaths) {
   std::vector<std::byte> data(5000);
   for (std::size_t i = 0; i < data.size(); ++i) data[i] = static_cast<std::byte>(i * 7);
