@@ -26,6 +26,8 @@ using client::log_severity;
 constexpr std::size_t state_memory_min_bytes = std::size_t{8} << 20U;
 /// Longer times would overflow a clock that counts nanoseconds. It is a hundred years.
 constexpr std::int64_t interval_max_ms = std::int64_t{100} * 365 * 86'400'000;
+/// A broker may learn of a new topic some time after its creation was acknowledged.
+constexpr std::chrono::seconds new_topic_timeout{10};
 /// A thread that is fenced more often within this time stops the application.
 constexpr std::size_t fencings_max = 2;
 constexpr std::chrono::minutes fencing_memory{10};
@@ -202,12 +204,19 @@ rt::task<result<void>> application::impl::plan_and_fill_globals() {
   MOLDAU_CO_TRY_ASSIGN(client::admin admin, client::admin::make(clients_.calling_back_on(first.thread.get()).admin));
   const rt::time_point end =
       first.home->now() + std::chrono::milliseconds(std::min(clients_.admin.api_timeout_ms, interval_max_ms));
+  const rt::time_point new_topics_end = first.home->now() + new_topic_timeout;
   result<application_plan> plan;
-  while (true) {
+  for (bool has_warned = false;;) {
     plan = co_await prepare_topics(admin, flow_, options_);
     // A failover of the controller shouldn't keep an instance from starting.
-    const bool may_help = !plan && plan.error().retriable() && plan.error().code != errc::unknown_topic_or_partition;
-    if (!may_help || first.home->now() >= end) break;
+    if (plan || !plan.error().retriable() || first.home->now() >= end) break;
+    if (plan.error().code == errc::unknown_topic_or_partition) {
+      if (first.home->now() >= new_topics_end) break;
+      if (!std::exchange(has_warned, true)) {
+        options_.client.log(log_severity::warn, fmt::format("waiting up to {} s for new topics: {}",
+                                                            new_topic_timeout.count(), plan.error().message));
+      }
+    }
     co_await first.home->sleep_for(std::chrono::milliseconds(clients_.admin.retry_backoff_max_ms));
   }
   static_cast<void>(co_await admin.close());

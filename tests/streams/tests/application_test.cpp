@@ -252,9 +252,26 @@ TEST_F(Application, GoesOnIfItsLogFunctionThrows) {
 TEST_F(Application, AMissingTopicStopsTheStartWithASentence) {
   builder flow;
   flow.stream<std::string, std::string>("lnies").to("counts");
-  const auto app = application::start(flow, options());
+  application_options impatient = options();
+  impatient.client.api_timeout_ms = 1'000;
+  const auto app = application::start(flow, impatient);
   ASSERT_FALSE(app);
   EXPECT_EQ(app.error().message, "the application reads lnies, which doesn't exist: create it before the start");
+}
+
+// A broker may learn of a topic some time after its creation was acknowledged.
+TEST_F(Application, TheStartWaitsForANewTopic) {
+  builder flow;
+  flow.stream<std::string, std::string>("new").to("counts");
+  application_options with = options();
+  with.client.log = [&](client::log_severity, std::string_view line) {
+    if (line.contains("waiting up to 10 s for new topics")) EXPECT_TRUE(cluster_->create_topic({.name = "new"}));
+  };
+  auto app = application::start(flow, with);
+  ASSERT_TRUE(app) << app.error().message;
+  write("new", "x", "1");
+  EXPECT_EQ(wait_for({{"x", "1"}}), (counts{{"x", "1"}}));
+  EXPECT_TRUE(app->close());
 }
 
 TEST_F(Application, ARecordThatFailsStopsTheApplicationOrIsLeftOut) {
