@@ -23,11 +23,40 @@ CLI::App& deepest(CLI::App& root) {
   return *at;
 }
 
+/// CLI11 reads "[a,b]" as the two values a and b, which would delete the wrong group. A null character, which no
+/// argument contains, hides the closing bracket until the value has been stored.
+constexpr char bracket_guard = '\0';
+
+std::string without_bracket_guard(std::string word) {
+  if (word.ends_with(bracket_guard)) word.pop_back();
+  return word;
+}
+
+void remove_bracket_guards_from_values(CLI::App& command) {
+  for (CLI::Option* option : command.get_options()) option->transform(without_bracket_guard);
+  for (CLI::App* sub : command.get_subcommands([](const CLI::App*) { return true; }))
+    remove_bracket_guards_from_values(*sub);
+}
+
+void parse(CLI::App& root, const std::vector<const char*>& words) {
+  // CLI11 takes them in reverse order, without the program's name.
+  std::vector<std::string> arguments(words.rbegin(), words.rend());
+  if (!arguments.empty()) arguments.pop_back();
+  bool has_guards = false;
+  for (std::string& argument : arguments) {
+    if (!argument.ends_with(']')) continue;
+    argument += bracket_guard;
+    has_guards = true;
+  }
+  if (has_guards) remove_bracket_guards_from_values(root);
+  root.parse(std::move(arguments));
+}
+
 /// What was probably meant by the first word that nothing takes.
 std::string suggestion(CLI::App& root) {
   const auto left = root.remaining(true);
   if (left.empty()) return {};
-  const std::string word = left.front().substr(0, left.front().find('='));
+  const std::string word = without_bracket_guard(left.front().substr(0, left.front().find('=')));
   CLI::App& at = deepest(root);
   std::vector<std::string> names;
   if (word.starts_with('-')) {
@@ -67,7 +96,7 @@ bool refuses_command(tree& commands) {
   const auto left = commands.app().remaining();
   if (commands.refusal().empty() || !commands.app().get_subcommands().empty()) return false;
   if (left.empty() || left.front().starts_with('-')) return false;
-  io::tell(fmt::format("moldau: the command '{}' {}\n", left.front(), commands.refusal()));
+  io::tell(fmt::format("moldau: the command '{}' {}\n", without_bracket_guard(left.front()), commands.refusal()));
   return true;
 }
 
@@ -88,7 +117,7 @@ int run(int argc, char** argv, const hooks& given) {
   tree commands(given);
   const auto words = spelt_out(argc, argv);
   try {
-    commands.app().parse(static_cast<int>(words.size()), words.data());
+    parse(commands.app(), words);
   } catch (const CLI::Success& done) {
     // --help and --version.
     if (refuses_command(commands)) return exit_failed;

@@ -30,6 +30,15 @@ class Groups(WithBroker):
         self.read_all()
         self.assertIn([self.name, "Empty", "classic", "consumer"], self.ok("group", "list").rows)
 
+    def test_a_name_in_brackets_is_not_a_list(self):
+        bracketed = f"[{self.name},other]"
+        self.read_all()
+        self.ok("consume", self.name, "-g", bracketed, "-o", "beginning", "-e")
+        self.assertEqual(self.ok("group", "delete", bracketed).lines, [f"deleted {bracketed}"])
+        groups = [row[0] for row in self.ok("group", "list").rows]
+        self.assertIn(self.name, groups)
+        self.assertNotIn(bracketed, groups)
+
     def test_describes_lag(self):
         self.read_all()
         self.ok("produce", self.name, "-p", 1, stdin="y\nz\n")

@@ -32,6 +32,10 @@ class Topics(WithBroker):
         self.assertIn("moldau topic alter", done.err)
         self.ok("topic", "create", "twice", "--if-not-exists")
 
+    def test_a_name_in_brackets_is_refused(self):
+        self.assertIn("[left,right]", self.fails(1, "topic", "create", "[left,right]").err)
+        self.assertNotIn("left", [row[0] for row in self.ok("topic", "list").rows])
+
     def test_dry_run_makes_nothing(self):
         self.assertEqual(self.ok("topic", "create", "dry", "--dry-run").lines, ["would create dry"])
         self.assertNotIn("dry", [row[0] for row in self.ok("topic", "list").rows])
