@@ -149,7 +149,7 @@ class MOLDAU_API async_base {
 #ifdef __cpp_lib_jthread
   void end_with(const std::stop_token& token) {
     if (is_set()) return;
-    auto watch = std::make_shared<std::stop_callback<stopper>>(token, stopper{counted<async_base>(this)});
+    auto watch = std::make_unique<stop_watch>(token, stopper{counted<async_base>(this)});
     const std::lock_guard held(mutex_);
     if (!is_set_) limits().watches.push_back(std::move(watch));
   }
@@ -160,12 +160,16 @@ class MOLDAU_API async_base {
     counted<async_base> of;
     void operator()() const { of->cancel(); }
   };
+#ifdef __cpp_lib_jthread
+  using stop_watch = std::stop_callback<stopper>;
+#else
+  struct stop_watch {};
+#endif
   /// What only calls have that somebody limits.
   struct call_limits {
     move_only_function<void()> on_cancel;
     std::vector<std::uint64_t> deadlines;
-    /// Stop callbacks. Their type is erased, so that the layout is the same without `std::stop_token`.
-    std::vector<std::shared_ptr<void>> watches;
+    std::vector<std::unique_ptr<stop_watch>> watches;
   };
 
   virtual bool set_failure(error why) = 0;
