@@ -11,7 +11,6 @@
 #include "bytes/crc32c.hpp"
 #include "bytes/endian.hpp"
 #include "storage/file_names.hpp"
-#include "storage/journal_seal.hpp"
 
 namespace moldau::storage {
 namespace {
@@ -164,8 +163,9 @@ std::uint64_t journal_record_size(std::span<const journal_write> writes) {
   return (size + journal_block_bytes - 1) / journal_block_bytes * journal_block_bytes;
 }
 
-void encode_journal_record(const journal_record_header& header, std::span<const journal_write> writes,
-                           mutable_bytes into) {
+void encode_journal_record(const journal_record_header& header, const journal_seal& seal,
+                           std::span<const journal_write> writes, mutable_bytes into) {
+  MOLDAU_ASSERT(seal.lane_bytes <= journal_lane_bytes_max);
   MOLDAU_ASSERT(into.size() == journal_record_size(writes) && into.size() <= journal_record_bytes_max);
   std::uint32_t count = 0;
   for (std::size_t i = 0; i < writes.size(); ++i) count += starts_entry(writes, i) ? 1 : 0;
@@ -183,24 +183,13 @@ void encode_journal_record(const journal_record_header& header, std::span<const 
   }
   std::fill(end, into.data() + into.size(), std::byte{0});
   bytes::store_be(into.data(), journal_magic);
-  bytes::store_be(into.data() + header_field::sequence, header.sequence);
-  bytes::store_be(into.data() + header_field::first_needed, header.first_needed);
-  bytes::store_be(into.data() + header_field::position, header.position);
+  bytes::store_be(into.data() + header_field::sequence, seal.first_sequence + header.sequence);
+  bytes::store_be(into.data() + header_field::first_needed, seal.first_sequence + header.first_needed);
+  bytes::store_be(into.data() + header_field::position,
+                  header.position + ((seal.lane_bytes / journal_block_bytes) << position_bits));
   bytes::store_be(into.data() + header_field::record_size, static_cast<std::uint32_t>(into.size()));
   bytes::store_be(into.data() + header_field::entry_count, count);
   bytes::store_be(into.data() + header_field::checksum, header_checksum(into, count));
-}
-
-void seal_journal_record(const journal_seal& seal, mutable_bytes record) {
-  MOLDAU_ASSERT(seal.lane_bytes <= journal_lane_bytes_max);
-  const auto add = [&](std::size_t field, std::uint64_t amount) {
-    bytes::store_be(record.data() + field, bytes::load_be<std::uint64_t>(record.data() + field) + amount);
-  };
-  add(header_field::sequence, seal.first_sequence);
-  add(header_field::first_needed, seal.first_sequence);
-  add(header_field::position, (seal.lane_bytes / journal_block_bytes) << position_bits);
-  const auto count = bytes::load_be<std::uint32_t>(record.data() + header_field::entry_count);
-  bytes::store_be(record.data() + header_field::checksum, header_checksum(record, count));
 }
 
 result<journal_contents> read_journal(rt::file& lane) {

@@ -22,6 +22,9 @@ inline constexpr std::uint64_t journal_block_bytes = 4096;
 inline constexpr std::uint64_t journal_record_bytes_max = 1U << 20U;
 inline constexpr std::uint64_t journal_header_bytes = 40;
 inline constexpr std::uint64_t journal_entry_bytes = 24;
+inline constexpr std::uint64_t journal_lane_bytes_min = 64U << 10U;
+/// A record's header has 36 bits for a position in its lane.
+inline constexpr std::uint64_t journal_lane_bytes_max = std::uint64_t{32} << 30U;
 
 /// The file of one core's lane in a log directory: ".moldau-journal-3".
 [[nodiscard]] std::string journal_file_name(unsigned lane);
@@ -55,11 +58,19 @@ struct journal_record_header {
   std::uint64_t position = 0;
 };
 
+/// Ties a record to its lane, so that a replay notices forged headers and a truncated file.
+struct journal_seal {
+  /// Random and below 2^62. A client can't guess it, so its bytes from an earlier lap can't pass for a header.
+  std::uint64_t first_sequence = 0;
+  /// The durable size of the lane's file.
+  std::uint64_t lane_bytes = 0;
+};
+
 /// The size of the record with these writes, in whole blocks. Adjacent writes to one segment share an entry.
 [[nodiscard]] std::uint64_t journal_record_size(std::span<const journal_write> writes);
 /// `into` has `journal_record_size(writes)` bytes.
-void encode_journal_record(const journal_record_header& header, std::span<const journal_write> writes,
-                           mutable_bytes into);
+void encode_journal_record(const journal_record_header& header, const journal_seal& seal,
+                           std::span<const journal_write> writes, mutable_bytes into);
 
 /// An entry as its record's header lists it. Its bytes haven't been checked.
 struct journal_entry {

@@ -133,8 +133,7 @@ journal_record_header journal_lane::begin_record(std::span<const journal_write> 
 
 result<void> journal_lane::write(const journal_record_header& header, std::span<const journal_write> writes) {
   const mutable_bytes record = aligned_part(buffer_, journal_record_size(writes));
-  encode_journal_record(header, writes, record);
-  seal_journal_record(seal_, record);
+  encode_journal_record(header, seal_, writes, record);
   if (auto* const direct = dynamic_cast<rt::direct_writes*>(file_.get())) {
     return direct->write_durably(header.position, record);
   }

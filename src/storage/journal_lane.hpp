@@ -10,7 +10,6 @@
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
 #include "storage/journal_format.hpp"
-#include "storage/journal_seal.hpp"
 
 namespace moldau::storage {
 

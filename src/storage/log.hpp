@@ -417,6 +417,7 @@ class log final : private sync_group::member {
   rt::task<result<void>> delete_below_start();
   rt::task<result<void>> finish_oldest_rolled();
   rt::task<result<void>> load_times();
+  rt::task<result<void>> lock_and_load_times();
   rt::task<void> purge_deleted();
   void schedule_purge();
   void move_start(offset start);

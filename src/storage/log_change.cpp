@@ -321,6 +321,13 @@ rt::task<result<std::size_t>> log::apply_retention() {
   co_return before > segments_.size() ? before - segments_.size() : 0;
 }
 
+rt::task<result<void>> log::lock_and_load_times() {
+  // A truncation removes files before it drops their segments, which would look like a failed disk.
+  const auto held = co_await changing_.lock();
+  MOLDAU_CO_TRY(usable());
+  co_return co_await load_times();
+}
+
 rt::task<result<void>> log::load_times() {
   std::vector<std::shared_ptr<segment>> unknown;
   for (const auto& one : segments_) {

@@ -15,12 +15,7 @@ rt::task<result<log::compaction_need>> log::compaction_needed(offset cleaned_to)
   MOLDAU_CO_TRY(usable());
   const auto alone = co_await compacting_.lock();
   MOLDAU_CO_TRY(usable());
-  {
-    // A truncation removes files before it drops their segments, which would look like a failed disk.
-    const auto held = co_await changing_.lock();
-    MOLDAU_CO_TRY(usable());
-    MOLDAU_CO_TRY(co_await load_times());
-  }
+  MOLDAU_CO_TRY(co_await lock_and_load_times());
   const std::int64_t now_ms = world_.wall_ms();
   cleaned_to = std::min(cleaned_to, truncated_to_.value_or(cleaned_to));
   compaction_need need{.first_dirty = std::max(cleaned_to, log_start_), .first_uncleanable = last_stable_offset()};

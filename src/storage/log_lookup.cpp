@@ -54,7 +54,7 @@ offset_gate& readable(const storage_options& storage, offset_gate& written, offs
   return storage.write_while_syncing ? written : synced;
 }
 
-/// Whether `load_times` would read files. It must then hold the lock that keeps a truncation from removing them.
+/// Whether `load_times` would read files.
 bool lacks_times(const std::map<offset, std::shared_ptr<segment>>& segments) {
   return std::ranges::any_of(segments,
                              [](const auto& one) { return !one.second->largest_time && !one.second->indexes; });
@@ -70,11 +70,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
   MOLDAU_CO_TRY(usable());
   // Whoever asks takes a record that can't be read yet for none.
   MOLDAU_CO_TRY(co_await readable(storage_, written_, synced_).wait(log_end_));
-  if (lacks_times(segments_)) {
-    const auto held = co_await changing_.lock();
-    MOLDAU_CO_TRY(usable());
-    MOLDAU_CO_TRY(co_await load_times());
-  }
+  if (lacks_times(segments_)) MOLDAU_CO_TRY(co_await lock_and_load_times());
   const offset start = log_start_;
   std::vector<search_range> ranges;
   for (auto it = first_live(); it != segments_.end(); ++it) {
@@ -111,11 +107,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
 
 rt::task<result<std::optional<timestamp_offset>>> log::offset_of_max_timestamp() {
   MOLDAU_CO_TRY(usable());
-  if (lacks_times(segments_)) {
-    const auto held = co_await changing_.lock();
-    MOLDAU_CO_TRY(usable());
-    MOLDAU_CO_TRY(co_await load_times());
-  }
+  if (lacks_times(segments_)) MOLDAU_CO_TRY(co_await lock_and_load_times());
   std::shared_ptr<segment> latest;
   for (auto it = first_live(); it != segments_.end(); ++it) {
     const std::shared_ptr<segment>& one = it->second;

@@ -159,7 +159,7 @@ void check_journal(bytes_view content, std::uint32_t damaged_at) {
 
   const std::vector<journal_write> writes{{.marker_id = 7, .segment_position = damaged_at, .bytes = content}};
   std::vector<std::byte> record(journal_record_size(writes));
-  encode_journal_record({}, writes, record);
+  encode_journal_record({}, {}, writes, record);
   const auto whole = read(record);
   MOLDAU_ASSERT(whole.size() == 1 && whole[0].segment_position == damaged_at);
   MOLDAU_ASSERT(begins(content, bytes_view(record).subspan(whole[0].journal_position)));

@@ -251,7 +251,7 @@ TEST(Journal, AValueFromAnEarlierLapDoesNotPassForAHeader) {
   constexpr std::uint64_t highest = std::uint64_t{1} << 62U;
   constexpr std::uint64_t last_block = (64U << 10U) - journal_block_bytes;
   std::vector<std::byte> value(journal_block_bytes);
-  encode_journal_record({.sequence = highest, .first_needed = highest, .position = last_block}, {}, value);
+  encode_journal_record({.sequence = highest, .first_needed = highest, .position = last_block}, {}, {}, value);
   const auto lane = rig.host.core(0).files().open(std::string(first_lane), rt::open_mode::write);
   ASSERT_TRUE(lane && (*lane)->write_at(last_block, value));
   rig.start();
