@@ -298,7 +298,17 @@ rt::task<void> node::heartbeat_loop() {
     if (stopping_) co_return;
     is_heartbeat_due_ = false;
     const auto heard = co_await heartbeat();
-    if (!heard && !failure_ && !gives_up_ && !stopping_) log_.warn("{}", heard.error().message);
+    if (heard || failure_ || gives_up_ || stopping_) continue;
+    // The controller would refuse every further heartbeat, so this broker would never serve again.
+    const metadata::broker_registration* latest = view_.image->find_broker(id());
+    if (heard.error().code == errc::stale_broker_epoch && latest != nullptr && latest->epoch > broker_epoch_) {
+      fail_for_good({errc::stale_broker_epoch,
+                     fmt::format("another process has registered with the node.id {}, so this one stops: start it "
+                                 "again if that process has ended, or give it another node.id",
+                                 id().value())});
+      co_return;
+    }
+    log_.warn("{}", heard.error().message);
   }
 }
 

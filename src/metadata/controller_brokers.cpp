@@ -111,8 +111,11 @@ bool controller::has_live_session(const broker_registration& broker,
     // A controller that has just started on a broker's own node knows that the broker's last run is over: waiting for
     // its session to run out, as Kafka does, would cost every restart after a crash nine seconds.
     if (broker.id == options_.node) return false;
-    // A log directory is locked by the process that uses it.
-    if (!broker.directories.empty() && broker.directories == claimant.log_dirs) return false;
+    // A log directory is locked by the process that uses it. That proves nothing if the claimant has never seen the
+    // registered process: it runs on a copy, or this is the delayed request of a process that has ended.
+    if (!broker.directories.empty() && broker.directories == claimant.log_dirs && !predates(claimant, broker)) {
+      return false;
+    }
   }
   return now_ms - it->second.last_contact_ms < options_.session_timeout_ms;
 }

@@ -1,5 +1,6 @@
 """Nodes find one another, elect a controller, and say so when they can't."""
 
+import signal
 import time
 import unittest
 
@@ -88,6 +89,22 @@ class Nodes(ClusterTest):
         self.assertEqual(second.wait_for_exit(), 1)
         self.assertIn("another broker that runs in this cluster has the node.id 4", second.said())
         self.assertEqual(nodes[0].metadata()[4], fourth.port)
+
+    def test_a_broker_whose_id_was_taken_while_it_was_frozen_says_so_and_stops(self):
+        nodes = self.nodes(properties={"broker.session.timeout.ms": "3000", "broker.heartbeat.interval.ms": "300"})
+        self.start_all(nodes)
+        frozen = self.broker_only(4, {"broker.heartbeat.interval.ms": "300"}).start()
+        frozen.process.send_signal(signal.SIGSTOP)
+        self.spare_ports = self.spare_ports[2:]
+        second = self.broker_only(4, {"broker.heartbeat.interval.ms": "300"})
+        second.data = self.folder / "another" / "data"
+        second.properties["log.dirs"] = str(second.data)
+        second.write_config()
+        second.start()
+        frozen.process.send_signal(signal.SIGCONT)
+        self.assertEqual(frozen.wait_for_exit(), 1)
+        self.assertIn("another process has registered with the node.id 4", frozen.said())
+        self.assertEqual(second.metadata()[4], second.port)
 
     def test_a_broker_whose_quorum_is_unreachable_says_so_and_formats_nothing(self):
         self.nodes()

@@ -296,6 +296,18 @@ TEST_F(ControllerBrokers, LetsAProcessWithTheSameDirectoriesFollowOneWhoseConnec
   EXPECT_EQ(controller_->register_broker(registration(2, 9), now_ms_).response.error_code, errc::none);
 }
 
+TEST_F(ControllerBrokers, RefusesTheDelayedRegistrationOfAnEarlierProcess) {
+  auto earlier = registration(2, 8);
+  earlier.unknown_tags.push_back({.tag = incarnations_tag, .data = earlier.incarnation_id.bytes()});
+  const auto current = append(controller_->register_broker(registration(2, 9), now_ms_)).response;
+  ASSERT_EQ(current.error_code, errc::none);
+  EXPECT_EQ(append(controller_->register_broker(earlier, now_ms_)).response.error_code,
+            errc::duplicate_broker_registration);
+  EXPECT_EQ(controller_->latest().find_broker(broker_id(2))->epoch, current.broker_epoch);
+  // A restored backup sends the same request, and is accepted when the session has expired.
+  EXPECT_EQ(controller_->register_broker(earlier, now_ms_ + 9000).response.error_code, errc::none);
+}
+
 TEST_F(ControllerBrokers, FencesABrokerAtOnceWhoseProcessHasEnded) {
   add_broker(1);
   add_broker(2);
