@@ -22,6 +22,7 @@ endif()
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 include(GNUInstallDirs)
+add_subdirectory(cmake/requirements)
 include(cmake/moldau.cmake)
 
 # Everything that gets installed.

@@ -5,6 +5,7 @@ set(folder ${CMAKE_BINARY_DIR}/lib/connectors/parquet)
 set(arrow_libraries ${folder}/libparquet.so.2600 ${folder}/libarrow.so.2600)
 add_custom_command(OUTPUT ${arrow_libraries}
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/get_arrow.py ${folder} ${CMAKE_CURRENT_BINARY_DIR}/include
+          ${CMAKE_SYSTEM_PROCESSOR}
   DEPENDS get_arrow.py requirements.txt
   COMMENT "Getting Apache Arrow's libraries")
 add_custom_target(arrow_libraries DEPENDS ${arrow_libraries})

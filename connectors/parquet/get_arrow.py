@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""get_arrow.py LIBRARIES HEADERS: takes Apache Arrow's C++ libraries and headers out of its Python package.
+"""get_arrow.py LIBRARIES HEADERS [PROCESSOR]: takes Apache Arrow's C++ libraries and headers out of its Python package.
 
 The package is downloaded once, into ~/.cache/moldau/arrow, and must have the hash in requirements.txt.
 """
@@ -7,6 +7,7 @@ The package is downloaded once, into ~/.cache/moldau/arrow, and must have the ha
 import fcntl
 import hashlib
 import os
+import platform
 import subprocess
 import sys
 import tempfile
@@ -43,7 +44,9 @@ def destination(name: str, libraries: Path, headers: Path) -> Path | None:
     return None
 
 
-def main(libraries: Path, headers: Path) -> None:
+def main(libraries: Path, headers: Path, processor: str) -> None:
+    if processor != "x86_64":
+        sys.exit(f"get_arrow.py: the Parquet plug-in can only be built for x86-64, and this build is for {processor}")
     CACHE.mkdir(parents=True, exist_ok=True)
     with open(CACHE / ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -61,4 +64,4 @@ def main(libraries: Path, headers: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), Path(sys.argv[2]))
+    main(Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3] if len(sys.argv) > 3 else platform.machine())

@@ -1,11 +1,15 @@
 """Bare root file systems of other Linux systems, and commands inside them. Needs root."""
 
+import shlex
 import shutil
 import subprocess
 from pathlib import Path
 
+from tools.compile.sysroot import apt_options
+
 CACHE = Path.home() / ".cache" / "moldau" / "roots"
 SECONDS = 900
+PATH = "/usr/sbin:/usr/bin"
 # The mounts belong to a namespace of their own, so they end with the command.
 ENTER = """
 root=$1; shift
@@ -33,21 +37,23 @@ def debian_mirror():
     return output(*targets).split()[0]
 
 
-def make_debian(release, root):
+def make_debian(release, root, with_apt=False):
     """Unpacks the essential packages of a release such as "trixie" into `root`."""
-    archive = CACHE / f"{release}.tar"
+    name = f"{release}-apt" if with_apt else release
+    archive = CACHE / f"{name}.tar"
     if not archive.exists():
         install_packages("mmdebstrap")
         CACHE.mkdir(parents=True, exist_ok=True)
-        unfinished = CACHE / f"{release}.unfinished.tar"
-        # Proxies and the like.
-        options = [f"--aptopt={line}" for line in output("apt-config", "dump").splitlines()
-                   if line.startswith(("Acquire::http::", "Acquire::https::", "Acquire::Check-"))]
-        output("mmdebstrap", "--mode=root", "--variant=essential", "--dpkgopt=force-unsafe-io", *options, release,
+        unfinished = CACHE / f"{name}.unfinished.tar"
+        options = [f"--variant={'apt' if with_apt else 'essential'}", *(f"--aptopt={line}" for line in apt_options())]
+        output("mmdebstrap", "--mode=root", "--dpkgopt=force-unsafe-io", *options, release,
                unfinished, f"deb {debian_mirror()} {release} main")
         unfinished.rename(archive)
     root.mkdir()
     output("tar", "--extract", "--exclude=./dev/*", "--file", archive, "--directory", root)
+    if with_apt:
+        for file in ("etc/hosts", "etc/resolv.conf"):
+            shutil.copyfile(f"/{file}", root / file)
 
 
 def make_glibc_only(sysroot, root):
@@ -58,8 +64,18 @@ def make_glibc_only(sysroot, root):
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
 
 
+def command_in(root, *words, shared=None):
+    """The command that runs `words` in `root`. `shared` maps folders of the root to folders of this machine."""
+    mounts = ""
+    for inside, outside in (shared or {}).items():
+        for folder in (outside, root / inside):
+            folder.mkdir(parents=True, exist_ok=True)
+        mounts += shlex.join(["mount", "--bind", str(outside), str(root / inside)]) + " || exit\n"
+    return [shutil.which("unshare"), "--mount", "--propagation=private", "sh", "-c", mounts + ENTER, "sh", root,
+            *map(str, words)]
+
+
 def run_in(root, *words, environment=None):
     """Runs a command with `root` as its root, this machine's network, and no variables but `environment`."""
-    return subprocess.run([shutil.which("unshare"), "--mount", "--propagation=private", "sh", "-c", ENTER, "sh", root,
-                           *map(str, words)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, timeout=SECONDS, env={"PATH": "/usr/sbin:/usr/bin", **(environment or {})})
+    return subprocess.run(command_in(root, *words), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, timeout=SECONDS, env={"PATH": PATH, **(environment or {})})

@@ -4,12 +4,15 @@ import contextlib
 import fcntl
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
 import threading
 from collections.abc import Iterator
 from pathlib import Path
+
+from tools.compile import compilers
 
 
 @contextlib.contextmanager
@@ -37,13 +40,25 @@ def cached_value(build: Path, name: str) -> str | None:
     return found.group(1) if found else None
 
 
+def choose_compiler(build: Path) -> tuple[str, bool]:
+    """The compiler's path, and whether the folder has it already. A folder keeps its compiler unless CXX names another."""
+    cached = cached_value(build, "CMAKE_CXX_COMPILER")
+    cached = cached and shutil.which(cached)
+    if cached and not os.environ.get("CXX") and (build / "build.ninja").exists():
+        return cached, True
+    compiler = compilers.check_programs()
+    return compiler.path, compiler.path == cached
+
+
 def configure_command(root: Path, preset: str, with_tests: bool) -> list[str]:
     """The command that brings build/<preset> up to date: ninja's own check, unless the folder's settings must change."""
     build = root / "build" / preset
     options = []
     home = cached_value(build, "CMAKE_HOME_DIRECTORY")
-    # The build folder of a copied or moved checkout would compile the sources at the old path.
-    if home is not None and Path(home).resolve() != root.resolve():
+    compiler, has_compiler = choose_compiler(build)
+    # The build folder of a copied or moved checkout would compile the sources at the old path. With a new compiler,
+    # CMake would drop the preset's variables.
+    if home is not None and (Path(home).resolve() != root.resolve() or not has_compiler):
         options.append("--fresh")
     if with_tests and (options or cached_value(build, "MOLDAU_TESTS") != "ON" or not (build / "tests.jsonl").exists()):
         options.append("-DMOLDAU_TESTS=ON")
@@ -56,7 +71,9 @@ def configure_command(root: Path, preset: str, with_tests: bool) -> list[str]:
     has_preset = copy.exists() and copy.read_bytes() == (root / "CMakePresets.json").read_bytes()
     if home is not None and has_preset and not options and (build / "build.ninja").exists():
         return ["ninja", "-C", str(build), "build.ninja"]
-    return ["cmake", "--preset", preset, *options]
+    if not shutil.which("ccache"):
+        options.append("-DCMAKE_CXX_COMPILER_LAUNCHER=")
+    return ["cmake", "--preset", preset, f"-DCMAKE_CXX_COMPILER={compiler}", *options]
 
 
 def run_configure(root: Path, preset: str, command: list[str]) -> None:

@@ -1,0 +1,84 @@
+# Refuses a compiler or Boost that is too old, and names all missing libraries at once. Imported targets stay in this
+# folder: each folder finds its own packages again, except RE2 and Protobuf.
+
+# tools/compile/compilers.py has the same rules. GCC, up to version 16 at least, evaluates a co_await that short-circuiting
+# should skip. Only the libraries of cmake/subproject.cmake avoid such statements.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL Clang OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
+  message(FATAL_ERROR "moldau needs clang 19 or later, and ${CMAKE_CXX_COMPILER} is "
+                      "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}.")
+endif()
+
+set(missing "")
+
+include(CheckCXXSourceCompiles)
+if(NOT MOLDAU_HAS_LIBSTDCXX)
+  unset(MOLDAU_HAS_LIBSTDCXX CACHE)
+endif()
+set(CMAKE_REQUIRED_QUIET ON)
+set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
+check_cxx_source_compiles("#include <version>\nstatic_assert(_GLIBCXX_RELEASE >= 12);" MOLDAU_HAS_LIBSTDCXX)
+if(NOT MOLDAU_HAS_LIBSTDCXX)
+  string(APPEND missing "\n  libstdc++ 12 or later, as the compiler's standard library")
+endif()
+
+find_package(Boost 1.81 QUIET)
+if(NOT Boost_FOUND)
+  string(APPEND missing "\n  Boost 1.81 or later")
+  if(Boost_VERSION_STRING)
+    string(APPEND missing "; ${Boost_INCLUDE_DIR} has Boost ${Boost_VERSION_STRING}")
+  endif()
+  # The next run must search again, since a newer Boost may be installed elsewhere.
+  unset(Boost_INCLUDE_DIR CACHE)
+  unset(Boost_DIR CACHE)
+endif()
+
+set(packages CLI11 CURL date fmt nlohmann_json OpenSSL pugixml spdlog ZLIB)
+if(MOLDAU_TESTS)
+  list(APPEND packages GTest)
+endif()
+foreach(package IN LISTS packages)
+  find_package(${package} QUIET)
+  if(NOT ${package}_FOUND)
+    string(APPEND missing "\n  ${package} (CMake package)")
+  endif()
+endforeach()
+if(OPENSSL_FOUND AND OPENSSL_VERSION VERSION_LESS 3)
+  string(APPEND missing "\n  OpenSSL 3 or later; this is OpenSSL ${OPENSSL_VERSION}")
+endif()
+
+find_package(PkgConfig QUIET)
+if(PKG_CONFIG_FOUND)
+  foreach(module libisal liblz4 libmariadb libpcre2-8 libpq libzstd rocksdb snappy sqlite3 zlib)
+    pkg_check_modules(requirement_${module} QUIET ${module})
+    if(NOT requirement_${module}_FOUND)
+      string(APPEND missing "\n  ${module} (pkg-config module)")
+    endif()
+  endforeach()
+else()
+  string(APPEND missing "\n  pkg-config")
+endif()
+
+# Not by pkg-config: its -pthread doesn't fit the precompiled headers, and since RE2 depends on Abseil, pkgconf 1.8 is very
+# slow to list its libraries.
+find_library(MOLDAU_RE2_LIBRARY re2)
+find_path(MOLDAU_RE2_INCLUDE_DIR re2/re2.h)
+if(NOT MOLDAU_RE2_LIBRARY OR NOT MOLDAU_RE2_INCLUDE_DIR)
+  string(APPEND missing "\n  RE2 (re2/re2.h and libre2)")
+endif()
+# The archive: the shared library would cost every start of the program time and memory, with or without a registry.
+find_library(MOLDAU_PROTOBUF_ARCHIVE libprotobuf.a)
+if(NOT MOLDAU_PROTOBUF_ARCHIVE)
+  string(APPEND missing "\n  Protobuf 3.21 (libprotobuf.a)")
+endif()
+foreach(header date/ptz.h google/protobuf/compiler/parser.h xxhash.h)
+  string(MAKE_C_IDENTIFIER ${header} name)
+  find_path(MOLDAU_FOLDER_OF_${name} ${header})
+  if(NOT MOLDAU_FOLDER_OF_${name})
+    string(APPEND missing "\n  ${header} (header)")
+  endif()
+endforeach()
+
+if(missing)
+  message(FATAL_ERROR "The build needs these libraries, with their headers:${missing}\n"
+                      "tools/packages/build.txt names Debian's packages. CMAKE_PREFIX_PATH adds folders to the search.")
+endif()

@@ -1,0 +1,90 @@
+"""Finds the C++ compiler: the one that CXX names, or else a clang on the PATH."""
+
+import os
+import re
+import shutil
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+
+# The presets name this compiler, and all checks run with it.
+TESTED = "clang++-19"
+# cmake/requirements/CMakeLists.txt has the same rules.
+OLDEST_CLANG = 19
+NEEDED = f"clang {OLDEST_CLANG} or later"
+GCC_FAULT = "GCC, up to version 16 at least, runs a co_await that a condition should skip"
+
+
+@dataclass(frozen=True)
+class Compiler:
+    path: str
+    family: str
+    version: int
+
+    @property
+    def is_usable(self) -> bool:
+        return self.family == "clang" and self.version >= OLDEST_CLANG
+
+    def __str__(self) -> str:
+        return f"{self.path} is {self.family} {self.version}"
+
+
+def output(*words: str, source: str = "") -> str:
+    return subprocess.run(words, input=source, capture_output=True, text=True, check=False).stdout
+
+
+def identify(path: str) -> Compiler | None:
+    macros = output(path, "-E", "-P", "-x", "c++", "-", source="__clang_major__ __GNUC__\n")
+    found = re.fullmatch(r"(\d+|__clang_major__) (\d+)", macros.strip())
+    if not found:
+        return None
+    return Compiler(path, "clang", int(found[1])) if found[1].isdigit() else Compiler(path, "GCC", int(found[2]))
+
+
+def requested(name: str) -> Compiler:
+    """The compiler that CXX names. Exits if it can't build moldau."""
+    path = shutil.which(name)
+    if path is None:
+        raise SystemExit(f"dev: CXX is '{name}', but there is no such program. Options belong in CXXFLAGS.")
+    compiler = identify(os.path.abspath(path))
+    if compiler is None:
+        raise SystemExit(f"dev: CXX is '{name}', which isn't clang; moldau needs {NEEDED}")
+    if not compiler.is_usable:
+        reason = f" {GCC_FAULT}." if compiler.family == "GCC" else ""
+        raise SystemExit(f"dev: CXX: {compiler}, and moldau needs {NEEDED}.{reason} Unset CXX, or name such a clang.")
+    return compiler
+
+
+def installed() -> list[Compiler]:
+    """The compilers on the PATH, the newest first."""
+    names = {path.name for folder in os.get_exec_path() for path in Path(folder).glob("*++*")
+             if re.fullmatch(r"clang\+\+(-\d+)?|c\+\+", path.name)}
+    paths = filter(None, map(shutil.which, sorted(names, reverse=True)))
+    found = filter(None, map(identify, paths))
+    return sorted(found, key=lambda one: -one.version)
+
+
+def best() -> Compiler | None:
+    """The compiler for a new build folder; None if none is usable."""
+    if name := os.environ.get("CXX"):
+        return requested(name)
+    if path := shutil.which(TESTED):
+        return Compiler(path, "clang", 19)
+    return next((one for one in installed() if one.is_usable), None)
+
+
+def has_lld(compiler: Compiler) -> bool:
+    return "LLD" in output(compiler.path, "-fuse-ld=lld", "-Wl,--version")
+
+
+def check_programs() -> Compiler:
+    """Returns the best compiler, or exits with the names of all missing programs. CMake names the missing libraries."""
+    compiler = best()
+    missing = [name for name in ("cmake", "ninja", "pkg-config") if not shutil.which(name)]
+    if compiler is None:
+        missing.append(NEEDED + "".join(f"; {one}" for one in installed()))
+    if not (has_lld(compiler) if compiler else shutil.which("ld.lld")):
+        missing.append("lld")
+    if missing or compiler is None:
+        raise SystemExit("\n  ".join(["dev: the build needs programs that aren't on the PATH:", *missing]))
+    return compiler

@@ -1,0 +1,190 @@
+"""`./dev` on systems other than Debian 12, which are folders of mock programs here, and CMake's check of the libraries."""
+
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from tools.checks import folders
+from tools.compile import compilers, packages
+
+ROOT = Path(__file__).resolve().parents[2]
+DEBIAN_12 = [line[0] for line in packages.read_list("build.txt")]
+DEBIAN_13 = ["libboost-dev" if name == "libboost1.81-dev" else name for name in DEBIAN_12]
+
+
+class MockSystem(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.bin = self.folder / "bin"
+        self.bin.mkdir()
+        for name in ("bash", "dirname", "readlink", "env"):
+            (self.bin / name).symlink_to(shutil.which(name))
+        self.enterContext(mock.patch.dict(os.environ, {"PATH": str(self.bin)}, clear=True))
+        self.enterContext(mock.patch.object(packages, "SYSTEM_PREFIXES", [str(self.folder)]))
+
+    def add_program(self, name, script=""):
+        (self.bin / name).write_text(f"#!/bin/sh\n{script}\n")
+        (self.bin / name).chmod(0o755)
+        return str(self.bin / name)
+
+    def add_clang(self, name, version, linker="LLD"):
+        return self.add_program(name, f'if [ "$1" = -E ]; then echo {version} 4; else echo {linker}; fi')
+
+    def add_gcc(self, name, version):
+        return self.add_program(name, f"echo __clang_major__ {version}")
+
+    def add_build_tools(self):
+        for name in ("cmake", "ninja", "pkg-config", "ccache"):
+            self.add_program(name)
+
+    def refusal(self):
+        with self.assertRaises(SystemExit) as raised:
+            compilers.check_programs()
+        return str(raised.exception)
+
+
+class Compilers(MockSystem):
+    def setUp(self):
+        super().setUp()
+        self.add_build_tools()
+
+    def test_the_tested_compiler_comes_first_and_then_the_newest(self):
+        self.add_gcc("c++", 30)
+        self.add_clang("clang++-20", 20)
+        newest = self.add_clang("clang++", 21)
+        self.assertEqual(compilers.check_programs().path, newest)
+        tested = self.add_clang("clang++-19", 19)
+        self.assertEqual(compilers.check_programs().path, tested)
+
+    def test_cxx_is_honoured(self):
+        self.add_clang("clang++-19", 19)
+        mine = self.add_clang("mine", 22)
+        os.environ["CXX"] = "mine"
+        self.assertEqual(compilers.check_programs().path, mine)
+
+    def test_an_unusable_cxx_is_refused_by_name_though_another_compiler_would_do(self):
+        self.add_clang("clang++-19", 19)
+        for name, message in ((self.add_clang("old", 18), "old is clang 18, and moldau needs clang 19 or later"),
+                              (self.add_gcc("g++", 14), "g++ is GCC 14, and moldau needs clang 19 or later. GCC"),
+                              (self.add_program("other"), "other', which isn't clang"),
+                              ("clang++-19 -O3", "no such program. Options belong in CXXFLAGS")):
+            with self.subTest(name):
+                os.environ["CXX"] = name
+                self.assertIn(message, self.refusal())
+
+    def test_a_compiler_without_lld_is_refused(self):
+        self.add_clang("clang++", 20, linker="")
+        self.assertEqual(self.refusal().splitlines()[1:], ["  lld"])
+
+    def test_a_build_folder_keeps_its_compiler_until_cxx_names_another(self):
+        tested, other = self.add_clang("clang++-19", 19), self.add_clang("clang++-20", 20)
+        build = self.folder / "build/release"
+        build.mkdir(parents=True)
+
+        def command(cxx):
+            os.environ["CXX"] = cxx
+            return folders.configure_command(self.folder, "release", with_tests=False)
+
+        self.assertEqual(command(other), ["cmake", "--preset", "release", f"-DCMAKE_CXX_COMPILER={other}"])
+        (build / "CMakeCache.txt").write_text(
+            f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nCMAKE_CXX_COMPILER:STRING={other}\n")
+        for path in (build / "build.ninja", build / "presets.json", self.folder / "CMakePresets.json"):
+            path.touch()
+        self.assertEqual([command(cxx)[0] for cxx in ("", other, "clang++-20")], ["ninja"] * 3)
+        self.assertEqual(command("clang++-19")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh"])
+        (self.folder / "CMakePresets.json").write_text("changed")
+        self.assertEqual(command("")[3:], [f"-DCMAKE_CXX_COMPILER={other}"])
+        os.remove(other)
+        (self.bin / "ccache").unlink()
+        self.assertEqual(command("")[3:], [f"-DCMAKE_CXX_COMPILER={tested}", "--fresh", "-DCMAKE_CXX_COMPILER_LAUNCHER="])
+
+
+class Packages(MockSystem):
+    def choose(self, offered, installed=()):
+        self.add_program("dpkg-query", "".join(f"echo {name} installed\n" for name in installed))
+        self.add_program("apt-cache", "".join(f"echo ' {name} | 1.0 | mirror'\n" for name in offered))
+        return packages.choose(packages.build_packages())
+
+    def add_boost(self, version, prefix="."):
+        header = self.folder / prefix / "include/boost/version.hpp"
+        header.parent.mkdir(parents=True)
+        header.write_text(f"#define BOOST_VERSION {version}\n")
+
+    def test_each_release_gets_its_own_names(self):
+        self.assertEqual(self.choose([*DEBIAN_12, "libboost-dev"]), DEBIAN_12)
+        self.assertEqual(self.choose(DEBIAN_13), DEBIAN_13)
+
+    def test_a_complete_system_needs_nothing(self):
+        self.add_boost(108300)
+        self.assertEqual(self.choose(DEBIAN_13, installed=DEBIAN_13), [])
+
+    def test_an_old_boost_is_replaced(self):
+        self.add_boost(107400)
+        self.assertEqual(self.choose([*DEBIAN_12, "libboost-dev"], installed=DEBIAN_13), ["libboost1.81-dev"])
+
+    def test_a_boost_of_the_users_is_taken(self):
+        self.add_boost(109000, "mine")
+        os.environ["BOOST_ROOT"] = str(self.folder / "mine")
+        self.assertEqual(set(DEBIAN_12) - set(self.choose(DEBIAN_12)), {"libboost1.81-dev"})
+
+    def test_another_clang_replaces_the_packages_of_clang_19(self):
+        self.add_clang("clang++-21", 21, linker="")
+        chosen = set(self.choose([*DEBIAN_12, "lld", "lld-21"]))
+        self.assertEqual(set(DEBIAN_12) - chosen, {"clang-19", "lld-19", "llvm-19"})
+        self.assertEqual(chosen - set(DEBIAN_12), {"lld-21"})
+
+    def test_a_package_that_apt_lacks_is_named_and_the_rest_is_installed(self):
+        offered = [name for name in DEBIAN_12 if name != "libisal-dev"]
+        with mock.patch("sys.stderr") as stderr:
+            self.assertEqual(self.choose(offered), offered)
+        self.assertIn("apt offers no package libisal-dev", str(stderr.mock_calls))
+
+    def test_everything_is_missing_before_the_first_update(self):
+        self.assertEqual(self.choose([]), DEBIAN_12)
+
+
+class WithoutApt(MockSystem):
+    def up(self):
+        checkout = self.folder / "checkout"
+        shutil.copytree(ROOT / "tools", checkout / "tools")
+        done = subprocess.run([shutil.copy(ROOT / "dev", checkout), "up"], capture_output=True, text=True, timeout=60,
+                              check=False)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        return done.stderr
+
+    def test_all_missing_programs_are_named(self):
+        (self.bin / "python3").symlink_to(sys.executable)
+        self.add_program("ninja")
+        old = self.add_clang("clang++", 14)
+        self.assertEqual(self.up().splitlines(), [
+            "dev: the build needs programs that aren't on the PATH:", "  cmake", "  pkg-config",
+            f"  clang 19 or later; {old} is clang 14", "  lld"])
+
+    def test_a_missing_python_is_named(self):
+        self.assertIn("needs Python 3.11 or later, and there is no python3", self.up())
+
+    def test_an_old_python_is_named(self):
+        self.add_program("python3", '[ "$1" = --version ] && echo Python 3.9.2')
+        self.assertIn("needs Python 3.11 or later, and python3 is Python 3.9.2", self.up())
+
+
+class Libraries(unittest.TestCase):
+    def test_cmake_names_all_missing_libraries_and_an_old_boost(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "include/boost").mkdir(parents=True)
+        (folder / "include/boost/config.hpp").touch()
+        (folder / "include/boost/version.hpp").write_text(
+            '#define BOOST_VERSION 107400\n#define BOOST_LIB_VERSION "1_74"\n')
+        only_there = [f"-DCMAKE_FIND_ROOT_PATH_MODE_{kind}=ONLY" for kind in ("INCLUDE", "LIBRARY", "PACKAGE")]
+        done = subprocess.run(["cmake", "--preset", "release", "-B", folder / "build", f"-DCMAKE_FIND_ROOT_PATH={folder}",
+                               *only_there], cwd=ROOT, env=os.environ | {"PKG_CONFIG_LIBDIR": str(folder)},
+                              capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        for name in ("Boost 1.81 or later;", "has Boost 1.74.0", "fmt (CMake package)", "libisal (pkg-config module)",
+                     "rocksdb (pkg-config module)", "RE2", "Protobuf", "xxhash.h"):
+            self.assertIn(name, done.stderr)
