@@ -1,6 +1,10 @@
 # Headers that most sources include are parsed once a build. `debug` does without, so that a source which forgets an
 # include is found.
 option(MOLDAU_PRECOMPILE "Precompile the headers that most sources include" ON)
+# Cold code and the simulator have their own -O. Clang 19 lets them share the header, and clang 22 refuses that.
+if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 20)
+  set(MOLDAU_PRECOMPILE OFF)
+endif()
 if(MOLDAU_PRECOMPILE)
   set(common <algorithm> <array> <atomic> <charconv> <chrono> <cmath> <condition_variable> <coroutine> <cstdint>
              <cstring> <deque> <expected> <filesystem> <functional> <limits> <list> <map> <memory> <mutex> <numeric>
