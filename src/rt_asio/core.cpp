@@ -31,6 +31,7 @@ core_world::core_world(unsigned index, const core_list& all, worker_pool& worker
       net_(make_transport(*this)) {}
 
 core_world::~core_world() {
+  reserved_.stop();
   // Name look-ups that still run post to this world until the transport is gone.
   net_.reset();
   while (waking_.load(std::memory_order_acquire) > 0) std::this_thread::yield();
@@ -138,6 +139,7 @@ void core_world::stop() {
 }
 
 void core_world::drop_pending() {
+  reserved_.stop();
   std::vector<rt::work> dropped;
   {
     const std::lock_guard lock(mutex_);
@@ -204,6 +206,10 @@ void core_world::on_ready(std::uint32_t) {
 
 void core_world::run_on_worker(rt::work what, rt::work then) {
   workers_.run(std::move(what), *this, std::move(then));
+}
+
+void core_world::run_on_reserved_worker(rt::work what, rt::work then) {
+  reserved_.run(std::move(what), *this, std::move(then));
 }
 
 }  // namespace moldau::rt_asio

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "bytes/block_cache.hpp"
+#include "rt/reserved_world.hpp"
 #include "rt/spawn.hpp"
 #include "rt/world.hpp"
 #include "rt_asio/poller.hpp"
@@ -23,7 +24,7 @@ using core_list = std::vector<std::unique_ptr<core_world>>;
 
 /// One core: an event loop, and the world that work on it sees. Its own thread waits for its events. While that thread
 /// sleeps, another one may borrow the core (`core_borrower`).
-class core_world final : public rt::world, private poller::watcher {
+class core_world final : public rt::world, public rt::reserved_workers, private poller::watcher {
  public:
   core_world(unsigned index, const core_list& all, worker_pool& workers, const base::logger& log, bool may_borrow);
   ~core_world() override;
@@ -58,6 +59,7 @@ class core_world final : public rt::world, private poller::watcher {
   rt::transport& net() override { return *net_; }
   const base::logger& log() const override { return log_; }
   void run_on_worker(rt::work what, rt::work then) override;
+  void run_on_reserved_worker(rt::work what, rt::work then) override;
 
  private:
   enum class loop_state : unsigned char {
@@ -79,6 +81,7 @@ class core_world final : public rt::world, private poller::watcher {
   const unsigned index_;
   const core_list& all_;
   worker_pool& workers_;
+  worker_pool reserved_{rt::reserved_workers::count, false};
   const bool may_borrow_;
   const base::logger log_;
   posix_file_system files_;

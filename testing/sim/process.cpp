@@ -80,7 +80,11 @@ rt::file_system& core_world::files() {
 }
 
 void core_world::run_on_worker(rt::work what, rt::work then) {
-  if (!process_.dead()) process_.run_on_worker(*this, std::move(what), std::move(then));
+  if (!process_.dead()) process_.run_on_worker(*this, false, std::move(what), std::move(then));
+}
+
+void core_world::run_on_reserved_worker(rt::work what, rt::work then) {
+  if (!process_.dead()) process_.run_on_worker(*this, true, std::move(what), std::move(then));
 }
 
 void core_world::stop_for(rt::duration time) {
@@ -107,35 +111,39 @@ void process::end() {
 void process::bury() {
   if (std::exchange(buried_, true)) return;
   const rt::detached_frames::scope scope(&frames_);
-  waiting_.clear();
-  running_.clear();
+  for (worker_pool* pool : {&workers_, &reserved_}) {
+    pool->waiting.clear();
+    pool->running.clear();
+  }
   shared_.queue.drop(*this);
   frames_.destroy_all();
 }
 
-void process::run_on_worker(core_world& home, rt::work what, rt::work then) {
-  waiting_.push_back({&home, std::move(what), std::move(then)});
-  hand_out_work();
+void process::run_on_worker(core_world& home, bool is_reserved, rt::work what, rt::work then) {
+  worker_pool& pool = is_reserved ? reserved_ : workers_;
+  pool.waiting.push_back({&home, std::move(what), std::move(then)});
+  hand_out_work(pool);
 }
 
-void process::hand_out_work() {
-  while (!waiting_.empty() && running_.size() < shared_.settings.workers_per_host) {
+void process::hand_out_work(worker_pool& pool) {
+  const unsigned bound = &pool == &reserved_ ? rt::reserved_workers::count : shared_.settings.workers_per_host;
+  while (!pool.waiting.empty() && pool.running.size() < bound) {
     const std::uint64_t id = ++jobs_;
-    running_.emplace(id, std::move(waiting_.front()));
-    waiting_.pop_front();
+    pool.running.emplace(id, std::move(pool.waiting.front()));
+    pool.waiting.pop_front();
     const rt::duration delay = shared_.queue.random().within(shared_.settings.worker_delay);
-    shared_.queue.at(shared_.queue.now() + delay, this, [this, id] { run_job(id); });
+    shared_.queue.at(shared_.queue.now() + delay, this, [this, &pool, id] { run_job(pool, id); });
   }
 }
 
-void process::run_job(std::uint64_t id) {
-  const rt::duration cost = shared_.queue.run_as(*this, std::move(running_.at(id).what));
+void process::run_job(worker_pool& pool, std::uint64_t id) {
+  const rt::duration cost = shared_.queue.run_as(*this, std::move(pool.running.at(id).what));
   if (dead()) return;
   const rt::duration delay = shared_.queue.random().within(shared_.settings.worker_delay);
-  shared_.queue.at(shared_.queue.now() + cost + delay, this, [this, id] {
-    auto done = running_.extract(id);
+  shared_.queue.at(shared_.queue.now() + cost + delay, this, [this, &pool, id] {
+    auto done = pool.running.extract(id);
     done.mapped().home->post(std::move(done.mapped().then));
-    hand_out_work();
+    hand_out_work(pool);
   });
 }
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "rt/reserved_world.hpp"
 #include "rt/world.hpp"
 #include "testing/sim/file_system.hpp"
 #include "testing/sim/log_book.hpp"
@@ -28,7 +29,7 @@ struct machinery {
 
 /// One core of a process, as its program sees it. Once the process is dead, calls do nothing and what they are given is
 /// destroyed.
-class core_world final : public rt::world {
+class core_world final : public rt::world, public rt::reserved_workers {
  public:
   core_world(const machinery& shared, host& on, process& in, unsigned index, std::uint64_t id);
 
@@ -44,6 +45,7 @@ class core_world final : public rt::world {
   [[nodiscard]] rt::transport& net() override { return transport_; }
   [[nodiscard]] const base::logger& log() const override { return log_; }
   void run_on_worker(rt::work what, rt::work then) override;
+  void run_on_reserved_worker(rt::work what, rt::work then) override;
 
   void stop_for(rt::duration time);
 
@@ -75,7 +77,7 @@ class process final : public actor {
   /// code, after the running event.
   void end();
   void bury() override;
-  void run_on_worker(core_world& home, rt::work what, rt::work then);
+  void run_on_worker(core_world& home, bool is_reserved, rt::work what, rt::work then);
 
  private:
   struct job {
@@ -84,16 +86,21 @@ class process final : public actor {
     rt::work then;
   };
 
-  void hand_out_work();
-  void run_job(std::uint64_t id);
+  struct worker_pool {
+    std::deque<job> waiting;
+    /// With a worker each; by number.
+    std::map<std::uint64_t, job> running;
+  };
+
+  void hand_out_work(worker_pool& pool);
+  void run_job(worker_pool& pool, std::uint64_t id);
 
   const machinery& shared_;
   rt::duration clock_origin_;
   simulated_file_system files_;
   std::vector<std::unique_ptr<core_world>> cores_;
-  std::deque<job> waiting_;
-  /// With a worker each; by number.
-  std::map<std::uint64_t, job> running_;
+  worker_pool workers_;
+  worker_pool reserved_;
   std::uint64_t jobs_ = 0;
   bool buried_ = false;
 };

@@ -47,9 +47,9 @@ metadata_log::metadata_log(rt::world& world, options chosen)
     : world_(world),
       options_(std::move(chosen)),
       logger_(world.log().named("metadata")),
-      files_(world, options_.directory),
+      files_(disk_world_, options_.directory),
       tail_(options_.storage.tail_cache_bytes_per_log, options_.storage.tail_cache_bytes_per_log),
-      sync_(world, options_.storage, [this](const error& why) { on_failed(why); }),
+      sync_(disk_world_, options_.storage, [this](const error& why) { on_failed(why); }),
       quorum_(options_.quorum),
       cluster_id_(options_.cluster_id),
       is_formatted_(!cluster_id_.empty()),
@@ -71,7 +71,7 @@ rt::task<result<void>> metadata_log::open() {
   MOLDAU_CO_TRY_ASSIGN(const offset written_end, co_await files_.scan());
   const offset snapshot_end = files_.snapshots().empty() ? offset(0) : files_.snapshots().rbegin()->end_offset;
   auto opened =
-      co_await storage::log::open({.world = &world_, .sync = &sync_, .tail = &tail_, .storage = &options_.storage},
+      co_await storage::log::open({.world = &disk_world_, .sync = &sync_, .tail = &tail_, .storage = &options_.storage},
                                   {.directory = files_.partition_directory(),
                                    .partition = {std::string(base::metadata_topic), partition_id(0)},
                                    .topic_id = metadata_topic_id,
@@ -110,7 +110,7 @@ rt::task<result<void>> metadata_log::open() {
   for (offset at = std::max(snapshot_end, log_->log_start()); at < end;) {
     MOLDAU_CO_TRY_ASSIGN(
         const shared_bytes bytes,
-        co_await read_log(world_, *log_, {.from = at, .max_bytes = control_read_bytes, .upper_bound = end}));
+        co_await read_log(disk_world_, *log_, {.from = at, .max_bytes = control_read_bytes, .upper_bound = end}));
     wire::batch_iterator batches(bytes);
     const offset before = at;
     for (;;) {

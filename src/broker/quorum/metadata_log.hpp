@@ -20,6 +20,7 @@
 #include "moldau/core/result.hpp"
 #include "raft/quorum.hpp"
 #include "rt/event.hpp"
+#include "rt/reserved_world.hpp"
 #include "rt/spawn.hpp"
 #include "rt/world.hpp"
 #include "storage/async_mutex.hpp"
@@ -213,13 +214,15 @@ class metadata_log final : private storage::log_listener {
   rt::task<void> pause(std::int64_t ms);
 
   rt::world& world_;
+  /// For the quorum's files. Votes and appends that waited behind the partitions' jobs would time out.
+  rt::reserved_world disk_world_{world_};
   options options_;
   base::logger logger_;
   metadata_files files_;
   storage::tail_budget tail_;
   storage::sync_group sync_;
   std::unique_ptr<storage::log> log_;
-  shared_reads reads_for_followers_{world_};
+  shared_reads reads_for_followers_{disk_world_};
   raft::quorum quorum_;
   raft::control_history control_;
   std::string cluster_id_;

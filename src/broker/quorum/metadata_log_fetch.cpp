@@ -211,7 +211,7 @@ rt::task<result<void>> metadata_log::truncate_to_common(raft::log_request reques
     // The leader's epoch may end inside a batch of an earlier epoch here, and the log drops whole batches only.
     MOLDAU_CO_TRY_ASSIGN(
         const shared_bytes bytes,
-        co_await read_log(world_, *log_, {.from = to.end, .max_bytes = 1, .upper_bound = log_->log_end()}));
+        co_await read_log(disk_world_, *log_, {.from = to.end, .max_bytes = 1, .upper_bound = log_->log_end()}));
     MOLDAU_CO_TRY_ASSIGN(const auto batch, wire::batch_iterator(bytes).next());
     if (stopping_ || failed_) co_return fail(errc::closed, "this node is stopping");
     if (!quorum_.follows(request)) co_return result<void>{};

@@ -14,6 +14,7 @@
 
 #include "base/metrics.hpp"
 #include "rt/owning_core.hpp"
+#include "rt/reserved_world.hpp"
 #include "rt_asio/poller.hpp"
 #include "rt_asio/signal_safe_post.hpp"
 #include "rt_asio/tests/support.hpp"
@@ -328,6 +329,19 @@ TEST(WorkerPool, StartsNoMoreThreadsThanItsBound) {
   h.run();
   EXPECT_GE(seen.size(), 1U);
   EXPECT_LE(seen.size(), 3U);
+}
+
+TEST(WorkerPool, ReservedWorkersRunWhileAllOthersAreBusy) {
+  host h({.cores = 1, .workers = 1});
+  std::promise<void> reserved_ran;
+  const std::future<void> wait_for_reserved = reserved_ran.get_future();
+  std::future_status seen = std::future_status::timeout;
+  h.core(0).post([&] {
+    h.core(0).run_on_worker([&] { seen = wait_for_reserved.wait_for(10s); }, [&] { h.stop(); });
+    rt::reserved_world(h.core(0)).run_on_worker([&] { reserved_ran.set_value(); }, [] {});
+  });
+  h.run();
+  EXPECT_EQ(seen, std::future_status::ready);
 }
 
 TEST(WorkerPool, GoesOnWithTheThreadsItHasWhereTheSystemGivesNoMore) {
