@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Mapping
 
 from .__main__ import PROGRAM
 from ._network import HOST, fetch_metadata, http_problem, reserve_port
-from ._properties import Value, to_strings
+from ._properties import Value, is_valid_unicode, path_to_string, to_strings
 from ._server import ClusterError, Server, describe_exit
 from ._workspace import Workspace
 
@@ -190,7 +190,8 @@ class Cluster:
             command.append(f"--partitions={partitions}")
         if replication_factor is not None:
             command.append(f"--replication-factor={replication_factor}")
-        command += [f"--config={key}={value}" for key, value in to_strings(config).items()]
+        # Arguments are encoded by the locale, but the tool expects UTF-8.
+        command += [os.fsdecode(f"--config={key}={value}".encode()) for key, value in to_strings(config).items()]
         log = workspace.folder / f"tool-{uuid.uuid4()}.log"
         # The user's settings for the tool, such as MOLDAU_COMMAND_CONFIG, are meant for another cluster.
         environment = {key: value for key, value in os.environ.items() if not key.startswith("MOLDAU_")}
@@ -262,8 +263,12 @@ class Cluster:
 
     def _start_nodes(self) -> None:
         workspace = self._open_workspace()
-        if "," in str(workspace.folder):
-            raise ClusterError(f"log.dirs can't name {workspace.folder}: set TMPDIR to a folder without a comma")
+        folder = path_to_string(workspace.folder)
+        if not is_valid_unicode(folder):
+            raise ClusterError(f"log.dirs can't name {os.fsencode(workspace.folder)!r}: "
+                               "set TMPDIR to a folder whose path is valid UTF-8")
+        if "," in folder:
+            raise ClusterError(f"log.dirs can't name {folder}: set TMPDIR to a folder without a comma")
         nodes = [Node(number, self._sockets, self._has_registry) for number in range(1, self._node_count + 1)]
         for node in nodes:
             properties = {
@@ -274,7 +279,7 @@ class Cluster:
                 "listeners": f"PLAINTEXT://{node.address},CONTROLLER://{HOST}:{node._controller_port}",
                 "controller.listener.names": "CONTROLLER",
                 "controller.quorum.voters": ",".join(f"{voter.id}@{HOST}:{voter._controller_port}" for voter in nodes),
-                "log.dirs": str(workspace.folder / f"node-{node.id}"),
+                "log.dirs": f"{folder}/node-{node.id}",
                 "moldau.admin.port": str(node._admin_port),
             }
             if self._has_registry:

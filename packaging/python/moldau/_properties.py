@@ -12,7 +12,22 @@ Value = Union[str, int, float, bool, "os.PathLike[str]"]
 
 
 def to_strings(properties: Mapping[str, Value] | None) -> dict[str, str]:
-    return {name: _to_string(name, value) for name, value in (properties or {}).items()}
+    strings = {}
+    for name, value in (properties or {}).items():
+        strings[name] = _to_string(name, value)
+        if not is_valid_unicode(name + strings[name]):
+            raise ValueError(f"the property {name!r} isn't valid UTF-8: {value!r}")
+    return strings
+
+
+def is_valid_unicode(text: str) -> bool:
+    """Python represents undecodable bytes as surrogates, which a properties file can't hold."""
+    return re.search(r"[\ud800-\udfff]", text) is None
+
+
+def path_to_string(path: os.PathLike[str]) -> str:
+    """moldau encodes paths as UTF-8, whatever Python's locale is."""
+    return os.fsencode(path).decode("utf-8", "surrogateescape")
 
 
 def _to_string(name: str, value: object) -> str:
@@ -23,7 +38,7 @@ def _to_string(name: str, value: object) -> str:
     if isinstance(value, (int, float)):
         return str(value)
     if isinstance(value, os.PathLike):
-        return os.fsdecode(value)
+        return path_to_string(value)
     raise TypeError(f"the property {name} must be a string, number, boolean or path, not {type(value).__name__}")
 
 

@@ -4,6 +4,10 @@ import json
 import os
 import signal
 import socket
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
 from urllib.request import Request, urlopen
 
 import moldau
@@ -63,6 +67,7 @@ def test_properties_and_topics_arrive_unchanged(monkeypatch):
     ({"topics": "events"}, TypeError, "list or a mapping"),
     ({"properties": {"log.dirs": "data"}}, ValueError, "log.dirs can't be set"),
     ({"properties": {"broker.rack": None}}, TypeError, "broker.rack must be"),
+    ({"properties": {"broker.rack": Path("\udcff")}}, ValueError, "'broker.rack' isn't valid UTF-8"),
     ({"connect_properties": {"group.id": "a"}}, ValueError, "connect=True"),
     ({"properties": {"num.partitions": "many"}}, moldau.ClusterError, r"(?s)status 2.*node 1 \| .*num.partitions"),
     ({"properties": {"num.partitons": 2}}, moldau.ClusterError, "Did you mean num.partitions"),
@@ -75,6 +80,30 @@ def test_bad_options_are_refused(options, error, message):
         moldau.Cluster(**options).start()
     with pytest.raises(ChildProcessError):
         os.waitpid(-1, os.WNOHANG)
+
+
+@pytest.mark.parametrize("name, message", [(b"caf\xe9", r"caf\\xe9.*TMPDIR.*valid UTF-8"), (b"a,b", "TMPDIR.*comma")])
+def test_an_unusable_tmpdir_is_named(name, message, tmp_path, monkeypatch):
+    folder = tmp_path / os.fsdecode(name)
+    folder.mkdir()
+    monkeypatch.setattr(tempfile, "tempdir", str(folder))
+    with pytest.raises(moldau.ClusterError, match=message):
+        moldau.Cluster().start()
+    assert list(folder.iterdir()) == []
+
+
+def test_a_utf8_tmpdir_works_in_an_ascii_locale(tmp_path):
+    folder = tmp_path / os.fsdecode("café".encode())
+    folder.mkdir()
+    script = """if True:
+        import glob, moldau, os, sys
+        assert sys.getfilesystemencoding() == "ascii"
+        with moldau.Cluster(topics=["events"]):
+            assert glob.glob(os.environ["TMPDIR"] + "/moldau-*/node-1/meta.properties")
+    """
+    subprocess.run([sys.executable, "-c", script], check=True, timeout=120, env={
+        **os.environ, "TMPDIR": str(folder), "LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"})
+    assert list(folder.iterdir()) == []
 
 
 def test_killed_node_keeps_its_port_and_data(moldau_cluster):
