@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# build.sh PACKAGE FOLDER: builds the image from the Debian package moldau, as root, and writes it into FOLDER as
-# moldau.oci.tar and moldau.docker.tar. The other packages come from this machine's Debian sources.
+# build.sh ARCHIVE FOLDER: builds the image from a portable archive, as root, and writes it into FOLDER as moldau.oci.tar
+# and moldau.docker.tar. The system around it comes from this machine's Debian sources. ARCHIVE may also be the Debian
+# package moldau.
 set -euo pipefail
 umask 022
 here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
@@ -10,10 +11,12 @@ fail() {
   exit 1
 }
 
-[ $# = 2 ] || fail "usage: build.sh PACKAGE FOLDER"
+[ $# = 2 ] || fail "usage: build.sh ARCHIVE FOLDER"
 [ "$(id -u)" = 0 ] || fail "building the image needs root"
-package=$1
+product=$1
 output=$(realpath "$2")
+[ -f "$product" ] || fail "there is no file $product"
+[ -d "$output" ] || fail "there is no folder $2"
 
 debian_sources() {
   # shellcheck disable=SC2016 # apt expands these.
@@ -26,19 +29,38 @@ work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
 chmod 755 "$work"
 
+# Health checks in compose files call curl and nc, and the Helm chart's scripts call openssl.
+options=(--include="ca-certificates,curl,netcat-openbsd,openssl,passwd,tzdata")
+if [[ $product == *.deb ]]; then
+  version=$(dpkg-deb --field "$product" Version)
+  install -m 644 "$product" "$work/moldau.deb"
+  options+=(--hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount --include="$work/moldau.deb")
+else
+  mkdir "$work/moldau"
+  tar --extract --no-same-owner --strip-components=1 --file "$product" --directory "$work/moldau"
+  version=$(grep -soP '"version": "\K[^"]+' "$work/moldau/share/moldau/platform.json") ||
+    fail "$product isn't a portable archive: ./dev package portable makes one"
+fi
+
 [ -n "$(debian_sources)" ] || apt-get -q update
 debian_sources >"$work/sources.list"
 [ -s "$work/sources.list" ] || fail "apt has no source of Debian's packages on this machine"
 # Proxies and the like.
 apt-config dump | grep -E '^Acquire::(https?::|Check-)' >"$work/apt.conf" || true
 echo 'Acquire::Retries "5";' >>"$work/apt.conf"
-install -m 644 "$package" "$work/moldau.deb"
 
-# Health checks in compose files call curl and nc.
+release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 mmdebstrap --mode=root --variant=essential --format=directory --aptopt="$work/apt.conf" \
-  --dpkgopt=force-unsafe-io --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
-  --include="ca-certificates,curl,netcat-openbsd" --include="$work/moldau.deb" \
-  bookworm "$work/root" "$work/sources.list" </dev/null
+  --dpkgopt=force-unsafe-io "${options[@]}" "$release" "$work/root" "$work/sources.list" </dev/null
+
+if [ -d "$work/moldau" ]; then
+  # Below /usr, the archive's libraries would be found by the system's programs too.
+  mv "$work/moldau" "$work/root/opt/moldau"
+  # The Debian package's paths lead there, for users who add connectors to /usr/lib/moldau.
+  for path in bin/moldau lib/moldau share/moldau share/doc/moldau; do
+    ln -sT "/opt/moldau/$path" "$work/root/usr/$path"
+  done
+fi
 
 # These describe the build machine. The image has no apt.
 rm -rf "$work"/root/{etc/apt,etc/hostname,etc/resolv.conf,var/lib/apt,var/cache/apt,var/log/*}
@@ -53,7 +75,7 @@ cp -r "$here/scripts" "$work/context"
 # These options need neither a Docker engine nor overlay mounts. Only Docker's format has health checks.
 buildah=(buildah --root "$work/storage" --runroot "$work/run" --storage-driver vfs)
 "${buildah[@]}" build --isolation chroot --format docker --tag moldau --file "$here/Containerfile" \
-  --build-arg "VERSION=$(dpkg-deb --field "$package" Version)" "$work/context"
+  --build-arg "VERSION=$version" "$work/context"
 rm -f "$output"/moldau.{oci,docker}.tar
 "${buildah[@]}" push --quiet --disable-compression --format oci moldau "oci-archive:$output/moldau.oci.tar:latest"
 "${buildah[@]}" push --quiet moldau "docker-archive:$output/moldau.docker.tar:moldau:latest"

@@ -43,9 +43,10 @@ check_worker() {
 
 # Exits with 0 or 1: Docker reserves the other codes.
 check_health() {
-  local process words
+  local process words is_starting=false
   for process in /proc/[0-9]*; do
     mapfile -d '' words 2>/dev/null <"$process/cmdline" || continue
+    if [[ ${words[1]:-} -ef $scripts/moldau-container && ${words[2]:-} != health ]]; then is_starting=true; fi
     [[ ${#words[@]} -ge 3 && ${words[0]##*/} == moldau ]] || continue
     if [[ ${words[1]} == start && -f ${words[2]} ]]; then
       (check_broker "${words[2]}") && exit 0
@@ -57,7 +58,7 @@ check_health() {
     exit 1
   done
   # A container that only runs tools has nothing to check.
-  if has_broker_settings || has_worker_settings; then
+  if $is_starting || has_broker_settings || has_worker_settings; then
     echo "moldau isn't running yet"
     exit 1
   fi

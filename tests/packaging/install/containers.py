@@ -1,7 +1,7 @@
 """Runs an OCI image in a chroot with its own processes, mounts, host name and network, as an engine would.
 
 The network is a bridge in a namespace of its own, so no container reaches this machine or anything beyond it. All
-containers share one read-only root. An OCI runtime would depend on the machine's cgroups: crun refuses hybrid ones.
+containers share one read-only root. It needs no cgroups, unlike the runc of tests/platforms/test_image_runc.py.
 """
 
 import json
@@ -27,7 +27,7 @@ class Engine(ExitStack):
         run("umoci", "unpack", "--image", f"{folder}/layout:latest", folder / "bundle")
         self.root = folder / "bundle/rootfs"
         # The image's user, environment and command.
-        self.settings = json.loads((folder / "bundle/config.json").read_text())["process"]
+        self.settings = self.read_runtime_config()["process"]
         self.addresses = {host: f"192.0.2.{number}" for number, host in enumerate(hosts, 1)}
         (self.root / "etc/hosts").write_text("".join(
             f"{address} {host}\n" for host, address in {"localhost": "127.0.0.1", **self.addresses}.items()))
@@ -42,6 +42,9 @@ class Engine(ExitStack):
         self.switch = self.new_namespace()
         self.configure(self.switch, "link add bridge0 type bridge", "link set bridge0 up")
         return self
+
+    def read_runtime_config(self):
+        return json.loads((self.folder / "bundle/config.json").read_text())
 
     def new_namespace(self):
         """The id of a process that holds a new network namespace until its input closes."""
@@ -102,9 +105,12 @@ class Container:
     def log(self):
         return self.log_file.read_text()
 
+    def command(self, *words):
+        """The command line that runs `words` in this container."""
+        return ["nsenter", f"--target={self.pid}", "--mount", "--uts", "--ipc", "--pid", "--net", *self.enter, *words]
+
     def try_shell(self, script, text=""):
-        return subprocess.run(["nsenter", f"--target={self.pid}", "--mount", "--uts", "--ipc", "--pid", "--net",
-                               *self.enter, "bash", "-eo", "pipefail", "-c", script], input=text,
+        return subprocess.run(self.command("bash", "-eo", "pipefail", "-c", script), input=text,
                               capture_output=True, text=True, timeout=180)
 
     def shell(self, script, text=""):

@@ -1,9 +1,15 @@
-"""Builds the image from the Debian package, and runs containers of it. Needs root and MOLDAU_BUILD."""
+"""Builds the image from an archive of this build, and runs containers of it. Needs root and MOLDAU_BUILD.
 
+tests/platforms/test_image_runc.py repeats these tests with runc, on the image of the real portable archive.
+"""
+
+import base64
 import json
 import os
 import shutil
 import signal
+import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -15,6 +21,7 @@ from testbed.waiting import wait_until
 
 DATA = "/var/lib/kafka/data"
 HEALTH = "moldau-container health"
+BUILD_IMAGE = ROOT / "packaging/container/build.sh"
 # The single node of the compose examples for the image apache/kafka.
 APACHE_EXAMPLE = {
     "CLUSTER_ID": "4L6g3nShT-eMCtK--X86sw",
@@ -36,26 +43,28 @@ APACHE_EXAMPLE = {
 }
 
 
-def build_image(folder):
-    run("cpack", "--config", Path(os.environ["MOLDAU_BUILD"]) / "CPackConfig.cmake", "-B", folder,
-        "-D", "CPACK_COMPONENTS_ALL=program;debian", "-D", "CPACK_DEBIAN_COMPRESSION_TYPE=none")
-    run(ROOT / "packaging/container/build.sh", *folder.glob("moldau_*.deb"), folder)
-    return folder
-
-
 @unittest.skipUnless(os.geteuid() == 0, "building and running the image needs root")
 class Image(unittest.TestCase):
+    container_class = Container
+
+    @classmethod
+    def build_image(cls):
+        """Returns the folder with the image's archives."""
+        archive = run(sys.executable, "-B", ROOT / "packaging/portable/pack.py", os.environ["MOLDAU_BUILD"], cls.folder)
+        run(BUILD_IMAGE, archive.strip(), cls.folder)
+        return cls.folder
+
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(tempfile.mkdtemp(prefix="moldau-image-"))
         cls.addClassCleanup(shutil.rmtree, cls.folder, ignore_errors=True)
         # MOLDAU_IMAGE names a folder with the archives of an earlier build.
-        cls.archives = Path(os.environ.get("MOLDAU_IMAGE") or build_image(cls.folder))
+        cls.archives = Path(os.environ.get("MOLDAU_IMAGE") or cls.build_image())
         cls.engine = cls.enterClassContext(
             Engine(cls.archives / "moldau.oci.tar", cls.folder, ["broker", "connect", "node1", "node2", "node3"]))
 
     def start(self, *arguments, **options):
-        container = Container(self.engine, *arguments, **options)
+        container = self.container_class(self.engine, *arguments, **options)
         self.addCleanup(container.stop, signal.SIGKILL)
         return container
 
@@ -94,6 +103,15 @@ class Image(unittest.TestCase):
         broker = self.start("broker", APACHE_EXAMPLE, {DATA: self.engine.new_volume("unused", DATA)})
         broker.wait_for_success(HEALTH)
         self.assertIn("/tmp/kraft-combined-logs isn't on a volume", broker.log)
+
+    def test_a_node_without_variables_is_not_healthy_before_it_has_started(self):
+        # The image's command calls mktemp, and stays there.
+        programs = self.engine.new_volume("programs", "/usr/local/bin")
+        (programs / "mktemp").write_text("#!/bin/sh\ntouch /tmp/starting; exec sleep infinity\n")
+        (programs / "mktemp").chmod(0o755)
+        broker = self.start("broker", {}, {"/usr/local/bin": programs})
+        broker.wait_for_success("test -e /tmp/starting")
+        self.assertEqual(broker.try_shell(HEALTH).returncode, 1)
 
     def test_a_volume_of_another_user_is_refused(self):
         volume = self.folder / "of-root"
@@ -170,6 +188,51 @@ class Image(unittest.TestCase):
         plugins = worker.shell("curl -sf localhost:8083/connector-plugins")
         for name in ("Jdbc", "Postgres", "MySql", "S3", "FileStream"):
             self.assertIn(name, plugins)
+
+    def test_only_glibc_comes_from_the_system_and_the_debian_packages_paths_work(self):
+        broker = self.start("broker", APACHE_EXAMPLE)
+        broker.wait_for_success(HEALTH)
+        mapped = set(broker.shell("awk '$6 ~ /[.]so/ { print $6 }' /proc/1/maps").split())
+        self.assertIn("/opt/moldau/lib/libssl.so.3", mapped)
+        self.assertLessEqual({Path(path).name.partition(".")[0] for path in mapped if not path.startswith("/opt/moldau/")},
+                             {"ld-linux-x86-64", "libc", "libdl", "libm", "libpthread", "libresolv", "librt"})
+        broker.shell("ls /usr/lib/moldau/connectors/example.so /usr/share/doc/moldau/licenses/README /usr/share/moldau/ "
+                     "/usr/share/zoneinfo/Europe/Berlin /etc/ssl/certs/ca-certificates.crt; openssl version")
+
+    def test_kafkas_allowed_urls_option_limits_the_oauth_keys(self):
+        secrets = self.engine.new_volume("keys", "/etc/kafka/secrets")
+        modulus = run("openssl", "rsa", "-noout", "-modulus", input=run("openssl", "genrsa", "2048")).split("=")[1]
+        key = {"kty": "RSA", "kid": "1", "e": "AQAB",
+               "n": base64.urlsafe_b64encode(bytes.fromhex(modulus)).decode().strip("=")}
+        for name in ("first", "second", "other"):
+            (secrets / name).write_text(json.dumps({"keys": [key]}))
+        run("chmod", "-R", "a+r", secrets)
+        url = "file:/etc/kafka/secrets/{}".format
+
+        def start(keys):
+            return self.start("broker", {
+                **APACHE_EXAMPLE, "KAFKA_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:29093,OAUTH://:9094",
+                "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,OAUTH:SASL_PLAINTEXT",
+                "KAFKA_ADVERTISED_LISTENERS": "PLAINTEXT://broker:9092,OAUTH://broker:9094",
+                "KAFKA_SASL_ENABLED_MECHANISMS": "OAUTHBEARER", "KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL": url(keys),
+                "KAFKA_SASL_OAUTHBEARER_EXPECTED_AUDIENCE": "kafka",
+                "KAFKA_OPTS": f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={url('first')},{url('second')}",
+            }, {"/etc/kafka/secrets": secrets})
+
+        refused = start("other")
+        self.assertEqual(refused.process.wait(120), 2, refused.log)
+        self.assertIn("KAFKA_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL isn't in -Dorg.apache.kafka", refused.log)
+        broker = start("first")
+        broker.wait_for_success(HEALTH)
+        change = "moldau config set broker 1 listener.name.oauth.sasl.oauthbearer.jwks.endpoint.url="
+        broker.shell(change + url("second"))
+        self.assertIn("isn't in moldau.oauth.allowed.urls", broker.try_shell(change + url("other")).stderr)
+
+    def test_another_archive_is_refused(self):
+        run("tar", "--create", "--file", self.folder / "other.tar", "-C", ROOT, "packaging/container")
+        done = subprocess.run([BUILD_IMAGE, self.folder / "other.tar", self.folder], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("isn't a portable archive", done.stderr)
 
     def test_a_worker_that_waits_for_its_brokers_obeys_sigterm(self):
         worker = self.start("connect", {"CONNECT_BOOTSTRAP_SERVERS": "localhost:9092"})
