@@ -1,6 +1,6 @@
 """Installs the Helm chart with helm on a real control plane, and runs its pods without a kubelet. Needs root.
 
-MOLDAU_PREFIX names an installed tree; without it, the test builds and installs one.
+The pods run the files of the container image. image.py names the variables that save the builds.
 """
 
 import base64
@@ -19,6 +19,8 @@ from testbed import ROOT
 from testbed.certificates import Authority
 from testbed.waiting import wait_until
 
+from . import roots
+from .image import find_or_build_image
 from .kubernetes.control_plane import API_HOST, ApiError, ControlPlane
 from .kubernetes.runner import Runner
 
@@ -38,11 +40,11 @@ def setUpModule():
     unittest.addModuleCleanup(os.umask, os.umask(0o022))
     folder = Path(tempfile.mkdtemp(prefix="moldau-kubernetes-"))
     unittest.addModuleCleanup(shutil.rmtree, folder)
-    prefix = Path(os.environ.get("MOLDAU_PREFIX") or folder / "prefix")
-    if not os.environ.get("MOLDAU_PREFIX"):
-        subprocess.run([ROOT / "dev", "install", prefix], check=True, stdout=subprocess.DEVNULL)
+    (folder / "layout").mkdir()
+    roots.output("tar", "--extract", "--file", find_or_build_image(folder) / "moldau.oci.tar", "-C", folder / "layout")
+    roots.output("umoci", "unpack", "--image", f"{folder}/layout:latest", folder / "image")
     api = unittest.enterModuleContext(ControlPlane(folder)).start()
-    runner = unittest.enterModuleContext(Runner(api, folder / "pods", prefix, OUTSIDE_NAMES)).start(ZONES)
+    runner = unittest.enterModuleContext(Runner(api, folder / "pods", folder / "image/rootfs", OUTSIDE_NAMES)).start(ZONES)
 
 
 def values_file(values):
@@ -59,14 +61,30 @@ class Values(unittest.TestCase):
             ({"image": {"repository": "moldau"}}, "tag"),
             ({"controllers": 2}, "controllers"),
             ({"brokers": 2}, "less than controllers"),
-            ({"resources": {"memory": "512m"}}, "memory"),
+            ({"enabled": False}, "condition: moldau.enabled"),
+            ({"fullnameOverride": "Kafka"}, "The name Kafka must"),
+            ({"nameOverride": "a" * 35}, "at most 40"),
+            ({"resources": {"memory": "512m"}}, "at least 128Mi. The suffix m means thousandths"),
+            ({"resources": {"memory": "128M"}}, 'resources.memory is "128M", but must be at least 128Mi'),
+            ({"resources": {"memory": "2GB"}}, "a quantity such as 512Mi"),
+            ({"resources": {"memory": "-1Gi"}}, "a quantity such as 512Mi"),
+            ({"storage": {"size": 10}}, "storage.size is 10, but must be at least"),
+            ({"resources": {"cpu": ""}}, "a quantity such as 250m"),
+            ({"resources": {"cpuLimit": 0}}, "resources.cpuLimit is 0, but must be at least 1m"),
+            ({"resources": {"cpuLimit": "0"}}, "at least 1m"),
+            ({"resources": {"cpu": 2, "cpuLimit": "1500m"}}, "resources.cpu (2) can't be more than"),
+            ({"connect": {"resources": {"cpuLimit": 0.05}}}, "connect.resources.cpu (100m) can't be more than"),
+            ({"console": {"resources": {"memory": "0.1Gi"}}}, "console.resources.memory"),
             ({"terminationGracePeriodSeconds": 1}, "terminationGracePeriodSeconds"),
             ({"runAsUser": 0}, "runAsUser"),
-            ({"config": {"log.dirs": "/tmp"}}, "log.dirs"),
+            ({"config": {"log.dirs": "/tmp"}}, "log.dirs can't be set"),
             ({"config": {"listener.name.internal.ssl.client.auth": "none"}}, "ssl.client.auth"),
             ({"config": {"num.partitions": "1\nsuper.users=User:eve"}}, "num.partitions"),
             ({"config": {"log.retention.bytes": 2**63 - 1}}, "log.retention.bytes"),
             ({"config": {"min.insync.replicas": 4}}, "more than the number of brokers"),
+            *(({"config": {"min.insync.replicas": value}}, "a whole number") for value in (0, "0", "", False, -1, 1.5)),
+            ({"config": {"default.replication.factor": 0}}, "a whole number"),
+            ({"connect": {"config": {"offset.storage.replication.factor": 4}}}, "more than the number of brokers"),
             ({"connect": {"config": {"producer.security.protocol": "PLAINTEXT"}}}, "security.protocol"),
             ({"auth": {"users": [{"name": "moldau-node", "secret": "s"}]}}, "users"),
             ({"auth": {"users": [{"name": "a", "secret": "s"}, {"name": "a", "secret": "t"}]}}, "twice"),
@@ -81,6 +99,26 @@ class Values(unittest.TestCase):
                 done = api.helm("template", "kafka", CHART, values_file(values))
                 self.assertEqual(done.returncode, 1)
                 self.assertIn(text, done.stderr)
+
+    def test_ordinary_quantities_zeros_and_names_arrive_unchanged(self):
+        for values, text in (
+            *(({"resources": {"memory": size}}, f"memory: {json.dumps(size)}\n")
+              for size in ("2G", "0.5Gi", ".125Gi", "135M", "131072Ki", "1e9", "1Ti", 2**31)),
+            ({"storage": {"size": "512Mi"}}, 'storage: "512Mi"'),
+            ({"resources": {"cpu": "700m", "cpuLimit": 0.7}}, 'cpu: "0.7"'),
+            ({"resources": {"cpu": 0.7, "cpuLimit": "700m"}}, 'cpu: "700m"'),
+            ({"fsGroup": 0}, "fsGroup: 0\n"),
+            ({"drain": {"throttle": 0}}, 'THROTTLE, value: "0"'),
+            ({"drain": {"throttle": 10**8}}, 'THROTTLE, value: "100000000"'),
+            ({"config": {"connections.max.reauth.ms": 0}}, "connections.max.reauth.ms=0\n"),
+            ({"connect": {"config": {"offset.storage.replication.factor": -1}}}, "offset.storage.replication.factor=-1\n"),
+            ({"nameOverride": "events"}, "serviceName: kafka-events-pods\n"),
+            ({"nameOverride": "events", "fullnameOverride": "bus"}, "serviceName: bus-pods\n"),
+        ):
+            with self.subTest(values):
+                done = api.helm("template", "kafka", CHART, values_file(values))
+                self.assertEqual(done.returncode, 0, done.stderr)
+                self.assertIn(text, done.stdout)
 
 
 class Release(unittest.TestCase):
@@ -139,9 +177,9 @@ class Release(unittest.TestCase):
     def secret(self, name, key):
         return base64.b64decode(api.call("GET", f"{self.base}/secrets/{name}")["data"][key]).decode()
 
-    def admin(self, line, text=""):
+    def admin(self, line, text="", pod="kafka-0"):
         """Runs the tool as `kubectl exec kafka-0 -- moldau` does."""
-        return self.assert_succeeded(self.pod("kafka-0").container.execute(["moldau", *line.split()], text))
+        return self.assert_succeeded(self.pod(pod).container.execute(["moldau", *line.split()], text))
 
     def describe(self, line):
         return json.loads(self.admin(f"--output json {line}"))
@@ -159,6 +197,10 @@ class Release(unittest.TestCase):
                             "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}}]}})
         wait_until("the client is scheduled", lambda: any(pod.name == "client" for pod in self.pods()))
         self.client = self.pod("client").wait_until_running().container
+
+    def uninstall_beside_client(self):
+        self.assert_succeeded(self.try_helm("uninstall", "kafka"))
+        wait_until("the brokers have stopped", lambda: [pod.name for pod in runner.running(self.namespace)] == ["client"])
 
     def tool(self, user, password, line, server=None):
         properties = ["security.protocol=SASL_SSL", "ssl.ca.location=/ca/ca.crt", "sasl.mechanism=SCRAM-SHA-512",
@@ -236,11 +278,88 @@ class Release(unittest.TestCase):
             self.assert_failed(self.try_upgrade({**values, **change}), "can't be changed")
 
         # The volumes and the generated objects outlive the release.
-        self.assert_succeeded(self.try_helm("uninstall", "kafka"))
-        wait_until("the brokers have stopped", lambda: [pod.name for pod in runner.running(self.namespace)] == ["client"])
+        self.uninstall_beside_client()
         self.upgrade({**values, "config": {}})
         self.assertRegex(self.admin("config describe cluster -"), r"min.insync.replicas +2 ")
         self.assertEqual(self.admin("consume orders -e"), "a\nb\n")
+
+    def test_a_reinstallation_on_old_volumes_deletes_the_users_that_were_removed(self):
+        def values(*names):
+            return {"brokers": 1, "controllers": 1,
+                    "auth": {"users": [{"name": name, "secret": "login"} for name in names]}}
+
+        def assert_logins(*allowed):
+            for name in ("shop", "former", "later", "manual"):
+                done = self.client.execute(self.tool(name, "secret", "topic list"))
+                if name in allowed:
+                    self.assert_succeeded(done)
+                else:
+                    self.assert_failed(done, "log in")
+
+        self.put_secret("login", {"password": "secret"})
+        self.upgrade(values("shop", "former", "later"))
+        self.start_client("kafka-tls")
+        self.admin("user set manual", "secret\n")
+        self.admin("user set former", "secret\n")
+        assert_logins("shop", "former", "later", "manual")
+        self.uninstall_beside_client()
+        self.upgrade(values("shop", "later"))
+        assert_logins("shop", "later", "manual")
+
+        # Only the volume remains, and the first revision runs no hook. Nor may a bad password delay the deletion.
+        cluster_id = self.describe("cluster describe")["id"]
+        self.uninstall_beside_client()
+        api.call("DELETE", f"{self.base}/configmaps/kafka-identity")
+        restored = {**values("shop"), "clusterId": cluster_id}
+        self.assert_succeeded(self.try_upgrade(restored, "--wait", "--no-hooks"))
+        self.put_secret("login", {"password": "\n"}, "PUT")
+        self.assert_failed(self.try_upgrade(restored), "post-upgrade hooks failed")
+        assert_logins("shop", "manual")
+
+        # A deleted user's name is free for the operator.
+        self.admin("user set former", "secret\n")
+        self.upgrade({**restored, "auth": {}})
+        assert_logins("former", "manual")
+
+    def test_two_aliases_in_a_parent_chart_are_separate_clusters(self):
+        parent = folder / f"{self.namespace}-parent"
+        shutil.copytree(CHART, parent / "charts/moldau")
+        (parent / "Chart.yaml").write_text(json.dumps({
+            "apiVersion": "v2", "name": "shop", "version": "1.0.0",
+            "dependencies": [{"name": "moldau", "version": "*", "alias": alias, "condition": f"{alias}.enabled"}
+                             for alias in ("orders", "auditLog")]}))
+        small = {"image": IMAGE, "enabled": True, "brokers": 1, "controllers": 1, "storage": {"size": "512Mi"},
+                 "resources": {"memory": "0.5Gi", "cpu": 0.5, "cpuLimit": "500m"}}
+
+        def upgrade(**audit):
+            values = {"global": {"team": "shop"}, "orders": small, "auditLog": {**small, **audit}}
+            return self.try_helm("upgrade", "--install", "kafka", parent, values_file(values), "--wait")
+
+        def wait_for_pods(*names):
+            wait_until(f"only {names} run", lambda: {pod.name for pod in runner.running(self.namespace)} == set(names),
+                       details=self.logs)
+
+        orders, audit = "kafka-orders-0", "kafka-auditlog-0"
+        self.assert_succeeded(upgrade(enabled=False))
+        wait_for_pods(orders)
+        self.assertEqual(self.pod(orders).spec["containers"][0]["resources"]["limits"], {"memory": "512Mi", "cpu": "500m"})
+        self.assert_succeeded(upgrade())
+        wait_for_pods(orders, audit)
+        self.admin("topic create orders", pod=orders)
+        self.admin("topic create audit", pod=audit)
+        for service in api.call("GET", f"{self.base}/services")["items"]:
+            name = service["metadata"]["name"]
+            self.assertEqual([pod.name for pod in runner.endpoints(service)], [name.removesuffix("-pods") + "-0"])
+        for rename in ({"fullnameOverride": "other"}, {"nameOverride": "other"}):
+            self.assert_failed(upgrade(**rename), "can't be renamed")
+
+        for enable in (lambda: self.try_helm("rollback", "kafka", "--wait"), upgrade):
+            self.assert_succeeded(upgrade(enabled=False))
+            wait_for_pods(orders)
+            self.assert_succeeded(enable())
+            for pod, topic in ((orders, "orders"), (audit, "audit")):
+                topics = json.loads(self.admin("--output json topic list", pod=pod))
+                self.assertEqual([one["name"] for one in topics], [topic])
 
     def test_scaling_down_drains_first(self):
         self.upgrade({"brokers": 4})

@@ -1,5 +1,12 @@
 # docs/guide/kubernetes.md explains these values. values.schema.json refuses all others.
 
+# For a parent chart's `condition: moldau.enabled`.
+enabled: true
+# Objects are named after the release, or RELEASE-NAME in a subchart, where NAME is its alias or moldau.
+# nameOverride gives RELEASE-NAME with this NAME, and fullnameOverride the whole name. Both are fixed at installation.
+nameOverride: ""
+fullnameOverride: ""
+
 image:
   # No image is published: build one with `./dev package image`, and push it to your registry. Both are required.
   repository: ""
@@ -21,7 +28,7 @@ clusterDomain: cluster.local
 config: {}
 
 resources:
-  # Request and limit. A broker uses half of it, and leaves the rest to the page cache.
+  # Request and limit, at least 128Mi. A broker uses half of it, and leaves the rest to the page cache.
   memory: 1Gi
   cpu: 250m
   # With a limit, a broker uses only that many cores.
@@ -73,7 +80,7 @@ external:
   allowInsecure: false
 
 drain:
-  # Bytes per second for each broker while scaling down; "0" is no limit.
+  # Bytes per second for each broker while scaling down; 0 is no limit.
   throttle: 100M
 
 connect:

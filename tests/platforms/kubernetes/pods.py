@@ -1,7 +1,7 @@
 """Runs one pod as a kubelet would: its volumes, variables, init containers, command, probes and termination.
 
-A container is a read-only chroot with its own mounts and processes, on the pod's network. Instead of the image it has
-this machine's /usr, the installed program and the image's scripts. Resource limits and seccomp aren't applied.
+A container is a read-only chroot of the image's files, with its own mounts and processes, on the pod's network. Resource
+limits and seccomp aren't applied.
 """
 
 import base64
@@ -17,7 +17,6 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from testbed import ROOT
 from testbed.waiting import wait_until
 
 from .control_plane import API_HOST, API_PORT, ApiError, configure_network
@@ -50,7 +49,7 @@ class Container:
         for entry in spec.get("env", []):
             self.variables[entry["name"]] = self.value_of(entry)
         context = pod.spec["securityContext"]
-        environment = {"PATH": "/opt/bin:/usr/bin", "KUBERNETES_SERVICE_HOST": API_HOST,
+        environment = {"PATH": "/usr/bin", "KUBERNETES_SERVICE_HOST": API_HOST,
                        "KUBERNETES_SERVICE_PORT": API_PORT, **self.variables}
         self.enter = ["chroot", self.root, "setpriv", f"--reuid={context['runAsUser']}", "--regid=1000",
                       f"--groups={context['fsGroup']}", "--no-new-privs", "--pdeathsig=keep", "env", "-i",
@@ -79,23 +78,19 @@ class Container:
 
     def prepare_root(self):
         """Returns the commands that mount it."""
-        links = {"bin": "usr/bin", "lib": "usr/lib", "lib64": "usr/lib64", "etc/hosts": "/run/dns/hosts",
-                 "opt/bin/moldau": "/opt/moldau/bin/moldau", "opt/bin/moldau-container": "/opt/scripts/moldau-container",
-                 "dev/fd": "/proc/self/fd"}
-        files = {"etc/nsswitch.conf": "hosts: files\n", "etc/host.conf": "multi on\n", "dev/null": "", "dev/urandom": ""}
-        binds = [("/usr", "/usr", True), ("/etc/alternatives", "/etc/alternatives", True),
-                 (self.pod.runner.prefix, "/opt/moldau", True),
-                 (ROOT / "packaging/container/scripts", "/opt/scripts", True),
-                 (self.pod.runner.hosts.parent, "/run/dns", True), (self.pod.folder / "shm", "/dev/shm", False),
+        binds = [(self.pod.runner.hosts.parent, "/run/dns", True), (self.pod.folder / "shm", "/dev/shm", False),
                  *((self.pod.volumes[one["name"]], one["mountPath"], one.get("readOnly"))
                    for one in self.spec.get("volumeMounts", []))]
-        if not self.root.exists():
-            for folder in ("/proc", "/opt/bin", *(target for _, target, _ in binds)):
-                Path(f"{self.root}{folder}").mkdir(parents=True, exist_ok=True)
-            for name, target in links.items():
-                (self.root / name).symlink_to(target)
-            for name, text in files.items():
-                (self.root / name).write_text(text)
+        # A copy for each container, because the chart's scripts test which mount points exist.
+        subprocess.run(["cp", "--archive", "--link", self.pod.runner.image_root, self.root], check=True)
+        for _, target, _ in binds:
+            Path(f"{self.root}{target}").mkdir(parents=True, exist_ok=True)
+        for name in ("etc/hosts", "etc/host.conf"):
+            (self.root / name).unlink(missing_ok=True)
+        (self.root / "etc/hosts").symlink_to("/run/dns/hosts")
+        (self.root / "dev/fd").symlink_to("/proc/self/fd")
+        for name, text in {"etc/host.conf": "multi on\n", "dev/null": "", "dev/urandom": ""}.items():
+            (self.root / name).write_text(text)
         binds = [(self.root, "", True), ("/dev/null", "/dev/null", False), ("/dev/urandom", "/dev/urandom", False), *binds]
         return [*(shlex.join(["mount", "--bind", "-o", "ro" if is_read_only else "rw", str(source), f"{self.root}{target}"])
                   for source, target, is_read_only in binds), f"mount -t proc proc {self.root}/proc"]

@@ -15,9 +15,9 @@ from .pods import Pod, port_number, replace_file
 class Runner(ExitStack):
     """`outside_names` resolve to the address that all nodes share."""
 
-    def __init__(self, api, folder, prefix, outside_names):
+    def __init__(self, api, folder, image_root, outside_names):
         super().__init__()
-        self.api, self.folder, self.prefix, self.outside_names = api, folder, prefix, outside_names
+        self.api, self.folder, self.image_root, self.outside_names = api, folder, image_root, outside_names
         self.hosts = folder / "dns/hosts"
         self.hosts.parent.mkdir(parents=True)
         # Every pod that has run, by its uid.

@@ -31,7 +31,31 @@ set_min_insync_replicas() {
   [ "$stored" = "$MIN_INSYNC_REPLICAS" ] || moldau config set cluster - "min.insync.replicas=$MIN_INSYNC_REPLICAS"
 }
 
-for file in /etc/moldau/users/*; do set_user "$file"; done
+# The chart records its users in the cluster, so the records last as long as the logins: through a failed upgrade, an
+# uninstallation or a restore of the volumes. Each record is an ACL that affects no client.
+record_prefix=moldau-helm-user:
+
+# change_record add|remove USER
+change_record() {
+  moldau acl "$1" moldau-helm --deny --operation Describe --transactional-id "$record_prefix$2" >/dev/null
+}
+
+delete_removed_users() {
+  local recorded existing name
+  recorded=$(moldau acl list moldau-helm | sed -n "s/.* $record_prefix//p") || return
+  for name in $recorded; do
+    [ ! -e "/etc/moldau/users/$name" ] || continue
+    existing=$(moldau user list | awk -v name="$name" 'NR > 1 && $1 == name ""') || return
+    if [ -n "$existing" ]; then moldau user delete "$name" || return; fi
+    change_record remove "$name" || return
+  done
+}
+
+if [ -d /etc/moldau/users ]; then retry "the cluster to delete the removed users" delete_removed_users; fi
+for file in /etc/moldau/users/*; do
+  retry "the cluster to record the user ${file##*/}" change_record add "${file##*/}"
+  set_user "$file"
+done
 retry "the cluster to accept min.insync.replicas" set_min_insync_replicas
 retry "the removed brokers to stop" unregister_surplus_brokers
 for ((id = 0; id < BROKERS; id++)); do retry "broker $id" lift_cordon "$id"; done

@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2086,SC2154 # Lists of ids are split into words. hooks.sh comes first.
-# Runs before Helm changes anything, and stops the upgrade if it fails. It needs the cluster only to remove brokers or
-# users, so an upgrade can still repair a cluster that is down.
+# Runs before Helm changes anything, and stops the upgrade if it fails. It needs the cluster only to remove brokers, so
+# an upgrade can still repair a cluster that is down.
 
 is_cordoned() { [ -n "$(cordon_of "$1")" ]; }
 
@@ -19,15 +19,7 @@ drain_surplus_brokers() {
   wait $!
 }
 
-delete_removed_users() {
-  local name existing
-  for name in $PREVIOUS_USERS; do
-    [[ " $USERS " != *" $name "* ]] || continue
-    existing=$(moldau user list | awk -v name="$name" 'NR > 1 && $1 == name')
-    if [ -n "$existing" ]; then moldau user delete "$name"; fi
-  done
-}
-
+# Without the ConfigMap, the previous revision had this subchart disabled.
+[ -e "$MOLDAU_COMMAND_CONFIG" ] || exit 0
 current=$(current_brokers) || fail "the StatefulSet can't be read. If you have deleted it, upgrade once with --no-hooks."
 if [ "$current" -gt "$BROKERS" ]; then drain_surplus_brokers; fi
-delete_removed_users

@@ -1,10 +1,21 @@
 {{/* Names, and parts that several pods share. Templates that take a list get the root context first. */}}
 
+{{/* In a subchart, .Chart.Name is the alias, which may have capitals and underscores. */}}
+{{- define "moldau.name" }}{{ .Values.nameOverride | default (lower .Chart.Name | replace "_" "-") }}{{ end }}
+
+{{/* The beginning of every object's name. A subchart leaves the release's bare name to its parent. */}}
+{{- define "moldau.fullname" }}
+{{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
+{{- else if and .Chart.IsRoot (not .Values.nameOverride) }}{{ .Release.Name }}
+{{- else }}{{ .Release.Name }}-{{ include "moldau.name" . }}
+{{- end }}
+{{- end }}
+
 {{- define "moldau.serviceDomain" }}{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}{{ end }}
 
-{{- define "moldau.podDomain" }}{{ .Release.Name }}-pods.{{ include "moldau.serviceDomain" . }}{{ end }}
+{{- define "moldau.podDomain" }}{{ include "moldau.fullname" . }}-pods.{{ include "moldau.serviceDomain" . }}{{ end }}
 
-{{- define "moldau.tlsSecret" }}{{ .Values.tls.secret | default (print .Release.Name "-tls") }}{{ end }}
+{{- define "moldau.tlsSecret" }}{{ .Values.tls.secret | default (print (include "moldau.fullname" .) "-tls") }}{{ end }}
 
 {{- define "moldau.protocol" }}
 {{- if .Values.auth.enabled }}SASL_{{ end }}{{ ternary "SSL" "PLAINTEXT" .Values.tls.enabled }}
@@ -16,25 +27,27 @@
 {{- define "moldau.bootstrap" }}
 {{- $ := first . }}{{ $port := last . }}
 {{- range $id := until (int $.Values.controllers) }}
-{{- if $id }},{{ end }}{{ $.Release.Name }}-{{ $id }}.{{ include "moldau.podDomain" $ }}:{{ $port }}
+{{- if $id }},{{ end }}{{ include "moldau.fullname" $ }}-{{ $id }}.{{ include "moldau.podDomain" $ }}:{{ $port }}
 {{- end }}
 {{- end }}
 
-{{- define "moldau.userNames" }}
-{{- range $index, $user := .Values.auth.users }}{{ if $index }} {{ end }}{{ $user.name }}{{ end }}
+{{/* Two clusters of one release may share the first two labels. */}}
+{{- define "moldau.clusterSelector" -}}
+app.kubernetes.io/name: {{ include "moldau.name" . | quote }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+moldau/cluster: {{ include "moldau.fullname" . | quote }}
 {{- end }}
 
 {{/* (root, component) */}}
 {{- define "moldau.selector" -}}
-app.kubernetes.io/name: moldau
-app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+{{ include "moldau.clusterSelector" (first .) }}
 app.kubernetes.io/component: {{ last . }}
 {{- end }}
 
 {{/* (root, suffix of the name, component) */}}
 {{- define "moldau.metadata" -}}
 {{- $ := first . -}}
-name: {{ print $.Release.Name (index . 1) | quote }}
+name: {{ print (include "moldau.fullname" $) (index . 1) | quote }}
 namespace: {{ $.Release.Namespace | quote }}
 labels:
   {{- include "moldau.selector" (list $ (last .)) | nindent 2 }}
@@ -87,9 +100,9 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 resources:
-  requests: {memory: {{ $resources.memory }}, cpu: {{ quote $resources.cpu }}}
+  requests: {memory: {{ toJson $resources.memory }}, cpu: {{ quote $resources.cpu }}}
   limits:
-    memory: {{ $resources.memory }}
+    memory: {{ toJson $resources.memory }}
     {{- with $resources.cpuLimit }}
     cpu: {{ quote . }}
     {{- end }}
@@ -116,8 +129,8 @@ resources:
 
 {{- define "moldau.volumes" -}}
 - {name: tmp, emptyDir: {}}
-- {name: config, configMap: {name: {{ .Release.Name }}-config}}
-- {name: node, secret: {secretName: {{ .Release.Name }}-node-tls}}
+- {name: config, configMap: {name: {{ include "moldau.fullname" . }}-config}}
+- {name: node, secret: {secretName: {{ include "moldau.fullname" . }}-node-tls}}
 {{- end }}
 
 {{- define "moldau.apiVolume" -}}
@@ -148,7 +161,7 @@ resources:
 {{- if .Values.auth.adminSecret -}}
 - secret: {name: {{ quote .Values.auth.adminSecret }}, items: [{key: password, path: admin}]}
 {{- else -}}
-- secret: {name: {{ .Release.Name }}-passwords, items: [{key: admin, path: admin}]}
+- secret: {name: {{ include "moldau.fullname" . }}-passwords, items: [{key: admin, path: admin}]}
 {{- end }}
 {{- end }}
 
@@ -160,7 +173,7 @@ resources:
     sources:
       {{- include "moldau.adminPassword" $ | nindent 6 }}
       {{- range rest . }}
-      - secret: {name: {{ $.Release.Name }}-passwords, items: [{key: {{ . }}, path: {{ . }}}]}
+      - secret: {name: {{ include "moldau.fullname" $ }}-passwords, items: [{key: {{ . }}, path: {{ . }}}]}
       {{- end }}
 {{- end }}
 

@@ -1,10 +1,14 @@
-{{- $name := .Release.Name }}
+{{- $name := include "moldau.fullname" . }}
 {{- range list "broker" "hook" }}
 ---
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   {{- include "moldau.metadata" (list $ (print "-" .) .) | nindent 2 }}
+  {{- if eq . "hook" }}
+  # A rollback that enables a subchart again runs a Job before it creates anything. The account's Role isn't kept.
+  annotations: {helm.sh/resource-policy: keep}
+  {{- end }}
 automountServiceAccountToken: false
 {{- end }}
 ---

@@ -1,4 +1,4 @@
-{{- $name := .Release.Name }}
+{{- $name := include "moldau.fullname" . }}
 {{- $selector := include "moldau.selector" (list . "broker") | fromYaml }}
 {{- $external := .Values.external }}
 {{- $annotations := dict "checksum/config" (include "moldau.serverProperties" . | sha256sum) }}
@@ -9,6 +9,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   {{- include "moldau.metadata" (list . "" "broker") | nindent 2 }}
+  # Lets an upgrade recognise this cluster under another name.
+  annotations: {moldau/templates: {{ quote .Template.BasePath }}}
 spec:
   replicas: {{ .Values.brokers }}
   serviceName: {{ $name }}-pods
@@ -139,7 +141,7 @@ spec:
         storageClassName: {{ quote . }}
         {{- end }}
         resources:
-          requests: {storage: {{ .Values.storage.size }}}
+          requests: {storage: {{ toJson .Values.storage.size }}}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

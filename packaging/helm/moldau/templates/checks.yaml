@@ -1,15 +1,50 @@
-{{- /* Rules that concern several values. values.schema.json has those for single values. */}}
+{{- /* Rules that concern several values, or need an explanation. values.schema.json has the others. */}}
 {{- $external := .Values.external }}
 
-{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" .Release.Name) }}
-{{- fail "The release's name must begin with a letter, and have at most 40 letters, digits and hyphens." }}
+{{- if not .Values.enabled }}
+{{- fail (printf "enabled=false needs `condition: %s.enabled` on the parent chart's dependency." .Chart.Name) }}
+{{- end }}
+{{- if not (and .Values.image.repository .Values.image.tag) }}
+{{- fail "Set image.repository and image.tag. No image is published: build one with `./dev package image`, and push it." }}
+{{- end }}
+{{- $name := include "moldau.fullname" . }}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$" $name) }}
+{{- fail (printf "The name %s must begin with a letter, and have at most 40 lower-case letters, digits and hyphens. Choose another with fullnameOverride." $name) }}
 {{- end }}
 {{- if lt (int .Values.brokers) (int .Values.controllers) }}
 {{- fail (printf "brokers can't be less than controllers (%v): the first brokers are the controller quorum." .Values.controllers) }}
 {{- end }}
-{{- range $name, $value := .Values.config }}
-{{- if and (regexMatch "(replication\\.factor|min\\.insync\\.replicas|min\\.isr)$" $name) (gt (int $value) (int $.Values.brokers)) }}
-{{- fail (printf "config: %s is more than the number of brokers." $name) }}
+
+{{- $managed := dict
+      "config" `^((node|broker)\.id|process\.roles|(advertised\.)?listeners|early\.start\.listeners|(security\.)?inter\.broker\.(protocol|listener\.name)|controller\.listener\.names|controller\.quorum\.(voters|bootstrap\.servers|auto\.join\.enable)|(cordoned\.|metadata\.)?log\.dirs?|broker\.rack|super\.users|authorizer\.class\.name|config\.providers.*|(listener|ssl|sasl|zookeeper|moldau\.(admin|initial|jaas|schema\.registry))\..*)$`
+      "connect.config" `^(((producer|consumer|admin)\.)?(bootstrap\.servers|security\.protocol|(ssl|sasl)\..*)|(admin\.)?listeners.*|config\.providers.*|(rest|moldau\.(rest|jaas))\..*)$` }}
+{{- range $path, $config := dict "config" .Values.config "connect.config" .Values.connect.config }}
+{{- range $property, $value := $config }}
+{{- if regexMatch (get $managed $path) $property }}
+{{- fail (printf "%s: %s can't be set, because the chart manages it." $path $property) }}
+{{- end }}
+{{- /* Connect takes -1 for the brokers' default. */}}
+{{- if and (regexMatch `(replication\.factor|min\.insync\.replicas|min\.isr)$` $property)
+      (not (and (hasSuffix ".storage.replication.factor" $property) (eq (toString $value) "-1"))) }}
+{{- if not (regexMatch "^[1-9][0-9]{0,5}$" (toString $value)) }}
+{{- fail (printf "%s: %s is %s, but must be a whole number from 1 to the number of brokers." $path $property (toJson $value)) }}
+{{- else if gt (int $value) (int $.Values.brokers) }}
+{{- fail (printf "%s: %s is more than the number of brokers." $path $property) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- $_ := include "moldau.checkedQuantity" (list "storage.size" .Values.storage.size "64Mi") }}
+{{- range $path, $resources := dict "resources" .Values.resources "connect.resources" .Values.connect.resources
+      "console.resources" .Values.console.resources }}
+{{- $_ := include "moldau.checkedQuantity" (list (print $path ".memory") $resources.memory "128Mi") }}
+{{- $request := include "moldau.checkedQuantity" (list (print $path ".cpu") $resources.cpu "1m") }}
+{{- if ne (toString $resources.cpuLimit) "" }}
+{{- $limit := include "moldau.checkedQuantity" (list (print $path ".cpuLimit") $resources.cpuLimit "1m") }}
+{{- if gt (float64 $request) (float64 $limit) }}
+{{- fail (printf "%s.cpu (%v) can't be more than %s.cpuLimit (%v)." $path $resources.cpu $path $resources.cpuLimit) }}
+{{- end }}
 {{- end }}
 {{- end }}
 
@@ -19,7 +54,8 @@
 {{- if and (not .Values.auth.enabled) (or .Values.auth.users .Values.auth.superUsers) }}
 {{- fail "auth.users and auth.superUsers need auth.enabled." }}
 {{- end }}
-{{- $names := include "moldau.userNames" . | splitList " " }}
+{{- $names := list }}
+{{- range .Values.auth.users }}{{ $names = append $names .name }}{{ end }}
 {{- if ne (len $names) (len (uniq $names)) }}
 {{- fail "auth.users names a user twice." }}
 {{- end }}

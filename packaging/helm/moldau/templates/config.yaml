@@ -3,8 +3,6 @@ kind: ConfigMap
 metadata:
   {{- include "moldau.metadata" (list . "-config" "broker") | nindent 2 }}
 data:
-  # The next upgrade deletes those of these users that it no longer lists.
-  users: {{ include "moldau.userNames" . | quote }}
   server.properties: |
     {{- include "moldau.serverProperties" . | nindent 4 }}
   connect-distributed.properties: |

@@ -8,7 +8,7 @@ metadata:
   {{- include "moldau.metadata" (list . "-connect" "connect") | nindent 2 }}
 spec:
   replicas: {{ .Values.connect.workers }}
-  serviceName: {{ .Release.Name }}-pods
+  serviceName: {{ include "moldau.fullname" . }}-pods
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{ toJson $selector }}

@@ -1,7 +1,7 @@
 {{- if .Values.console.enabled }}
 {{- $selector := include "moldau.selector" (list . "console") | fromYaml }}
 {{- $annotations := dict "checksum/config" (include "moldau.consoleProperties" . | sha256sum) }}
-{{- $service := print .Release.Name "-console" }}
+{{- $service := print (include "moldau.fullname" .) "-console" }}
 {{- $qualified := print $service "." .Release.Namespace }}
 apiVersion: apps/v1
 kind: Deployment
@@ -28,7 +28,7 @@ spec:
             - --tls=/etc/moldau/config/console-tls.properties
             {{- end }}
             {{- if .Values.connect.workers }}
-            - --connect={{ include "moldau.scheme" . }}://{{ .Release.Name }}-connect.{{ include "moldau.serviceDomain" . }}:8083
+            - --connect={{ include "moldau.scheme" . }}://{{ include "moldau.fullname" . }}-connect.{{ include "moldau.serviceDomain" . }}:8083
             {{- end }}
             {{- if .Values.console.readOnly }}
             - --read-only

@@ -1,5 +1,8 @@
-{{- $name := .Release.Name }}
-{{- range $hook, $events := dict "before-upgrade" "pre-upgrade,pre-rollback" "after-upgrade" "post-install,post-upgrade,post-rollback" }}
+{{- $name := include "moldau.fullname" . }}
+{{- /* An upgrade that first enables a subchart has nothing to drain, and no account to run the Job with. */}}
+{{- $isNew := and .Release.IsUpgrade (not (lookup "v1" "ServiceAccount" .Release.Namespace (print $name "-hook"))) }}
+{{- $before := ternary "pre-rollback" "pre-upgrade,pre-rollback" $isNew }}
+{{- range $hook, $events := dict "before-upgrade" $before "after-upgrade" "post-install,post-upgrade,post-rollback" }}
 {{- $setsUsers := and (eq $hook "after-upgrade") $.Values.auth.enabled }}
 ---
 apiVersion: batch/v1
@@ -31,14 +34,11 @@ spec:
           env:
             {{- include "moldau.nodeToolEnv" $ | nindent 12 }}
             - {name: BROKERS, value: {{ quote $.Values.brokers }}}
-            - {name: THROTTLE, value: {{ quote $.Values.drain.throttle }}}
+            - {name: THROTTLE, value: {{ toJson $.Values.drain.throttle | trimAll "\"" | quote }}}
             - {name: SCALE_PATH, value: /apis/apps/v1/namespaces/{{ $.Release.Namespace }}/statefulsets/{{ $name }}/scale}
-            {{- if eq $hook "before-upgrade" }}
-            - {name: USERS, value: {{ include "moldau.userNames" $ | quote }}}
-            - {name: PREVIOUS_USERS, valueFrom: {configMapKeyRef: {name: {{ $name }}-config, key: users}}}
-            {{- else }}
+            {{- if eq $hook "after-upgrade" }}
             - name: MIN_INSYNC_REPLICAS
-              value: {{ get $.Values.config "min.insync.replicas" | default (include "moldau.defaultInSync" $) | quote }}
+              value: {{ dig "min.insync.replicas" (include "moldau.defaultInSync" $) $.Values.config | quote }}
             {{- end }}
           volumeMounts:
             {{- include "moldau.mounts" (list "config" "node" "api") | nindent 12 }}
@@ -47,7 +47,8 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
-        - {name: config, configMap: {name: {{ $name }}-config}}
+        # Optional, because it is missing while a subchart is disabled.
+        - {name: config, configMap: {name: {{ $name }}-config, optional: true}}
         # Optional, so that an upgrade can replace this Secret after it was deleted.
         - {name: node, secret: {secretName: {{ $name }}-node-tls, optional: true}}
         {{- include "moldau.apiVolume" $ | nindent 8 }}

@@ -2,7 +2,17 @@
 Objects that are generated once. Later revisions look them up, and they outlive `helm uninstall`, as the volumes do.
 They are immutable, so the API server refuses new values from a rendering that couldn't look them up.
 */}}
-{{- $name := .Release.Name }}
+{{- $name := include "moldau.fullname" . }}
+{{- if .Release.IsUpgrade }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $notes := .metadata.annotations | default dict }}
+{{- if and (eq (get $notes "meta.helm.sh/release-name") $.Release.Name) (eq (get $notes "moldau/templates") $.Template.BasePath) }}
+{{- if ne .metadata.name $name }}
+{{- fail (printf "The cluster was installed as %s, and can't be renamed to %s: it would start empty. Restore nameOverride and fullnameOverride." .metadata.name $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- $fixed := dict "controllers" (toString .Values.controllers) "clusterDomain" .Values.clusterDomain }}
 {{- with .Values.clusterId }}{{ $_ := set $fixed "clusterId" . }}{{ end }}
 {{- $stored := (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-identity")).data | default dict }}

@@ -8,8 +8,7 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: moldau
-    app.kubernetes.io/instance: {{ quote .Release.Name }}
+    {{- include "moldau.clusterSelector" . | nindent 4 }}
 ---
 # The bootstrap address of clients inside Kubernetes.
 apiVersion: v1
@@ -37,7 +36,7 @@ spec:
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
   selector:
-    statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $id }}
+    statefulset.kubernetes.io/pod-name: {{ include "moldau.fullname" $ }}-{{ $id }}
   ports:
     - name: tcp-external
       port: 9095
