@@ -34,6 +34,7 @@ class Engine(ExitStack):
         for name in ("null", "urandom"):
             (self.root / "dev" / name).touch()
         (self.root / "dev/shm").mkdir()
+        (self.root / "dev/fd").symlink_to("/proc/self/fd")
         self.networks = {}
         self.started = 0
 
