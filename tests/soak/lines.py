@@ -163,7 +163,7 @@ def run_platform(name: str, _done: int, _most: int) -> float:
 
 def platform_lines() -> list[Line]:
     """One line for each tests/platforms/test_*.py. These tests build what they need."""
-    code = sources.digest(ROOT, PROGRAM, ["packaging", "tests/platforms"])
+    code = sources.digest(ROOT, PROGRAM, ["dev", "packaging", "tests/platforms", "tools/compile"])
     names = sorted(path.stem.removeprefix("test_") for path in (ROOT / "tests" / "platforms").glob("test_*.py"))
     return [Line(f"platforms.{name}", 1, "runs", code, functools.partial(run_platform, name)) for name in names]
 

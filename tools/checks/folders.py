@@ -60,15 +60,17 @@ def configure_command(root: Path, preset: str, with_tests: bool) -> list[str]:
     # CMake would drop the preset's variables.
     if home is not None and (Path(home).resolve() != root.resolve() or not has_compiler):
         options.append("--fresh")
-    if with_tests and (options or cached_value(build, "MOLDAU_TESTS") != "ON" or not (build / "tests.jsonl").exists()):
-        options.append("-DMOLDAU_TESTS=ON")
+    # A changed preset must reach a folder that exists already, so the folder keeps a copy.
+    copy = build / "presets.json"
+    has_preset = copy.exists() and copy.read_bytes() == (root / "CMakePresets.json").read_bytes()
     # CMake itself reads CXXFLAGS only for a new folder.
     flags = os.environ.get("CXXFLAGS")
     if flags is not None and cached_value(build, "CMAKE_CXX_FLAGS") != flags.strip():
         options.append(f"-DCMAKE_CXX_FLAGS={flags.strip()}")
-    # A changed preset must reach a folder that exists already, so the folder keeps a copy.
-    copy = build / "presets.json"
-    has_preset = copy.exists() and copy.read_bytes() == (root / "CMakePresets.json").read_bytes()
+    has_tests = cached_value(build, "MOLDAU_TESTS") == "ON" and (build / "tests.jsonl").exists()
+    # Applying the preset turns the tests off.
+    if with_tests and (options or not has_preset or not has_tests):
+        options.append("-DMOLDAU_TESTS=ON")
     if home is not None and has_preset and not options and (build / "build.ninja").exists():
         return ["ninja", "-C", str(build), "build.ninja"]
     if not shutil.which("ccache"):

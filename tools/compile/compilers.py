@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -41,18 +42,20 @@ def identify(path: str) -> Compiler | None:
     return Compiler(path, "clang", int(found[1])) if found[1].isdigit() else Compiler(path, "GCC", int(found[2]))
 
 
-def requested(name: str) -> Compiler:
-    """The compiler that CXX names. Exits if it can't build moldau."""
+def requested(name: str) -> Compiler | None:
+    """The compiler that CXX names. None, with a warning, if it can't build moldau: CXX is often set for other projects."""
     path = shutil.which(name)
+    compiler = identify(os.path.abspath(path)) if path else None
+    if compiler is not None and compiler.is_usable:
+        return compiler
     if path is None:
-        raise SystemExit(f"dev: CXX is '{name}', but there is no such program. Options belong in CXXFLAGS.")
-    compiler = identify(os.path.abspath(path))
-    if compiler is None:
-        raise SystemExit(f"dev: CXX is '{name}', which isn't clang; moldau needs {NEEDED}")
-    if not compiler.is_usable:
-        reason = f" {GCC_FAULT}." if compiler.family == "GCC" else ""
-        raise SystemExit(f"dev: CXX: {compiler}, and moldau needs {NEEDED}.{reason} Unset CXX, or name such a clang.")
-    return compiler
+        problem = f"there is no program '{name}'. Options belong in CXXFLAGS."
+    elif compiler is None:
+        problem = f"'{name}' isn't clang, and moldau needs {NEEDED}."
+    else:
+        problem = f"{compiler}, and moldau needs {NEEDED}." + (f" {GCC_FAULT}." if compiler.family == "GCC" else "")
+    print(f"dev: warning: CXX isn't used: {problem}", file=sys.stderr)
+    return None
 
 
 def installed() -> list[Compiler]:
@@ -66,8 +69,8 @@ def installed() -> list[Compiler]:
 
 def best() -> Compiler | None:
     """The compiler for a new build folder; None if none is usable."""
-    if name := os.environ.get("CXX"):
-        return requested(name)
+    if (name := os.environ.get("CXX")) and (compiler := requested(name)):
+        return compiler
     if path := shutil.which(TESTED):
         return Compiler(path, "clang", 19)
     return next((one for one in installed() if one.is_usable), None)

@@ -1,5 +1,7 @@
 """`./dev` on systems other than Debian 12, which are folders of mock programs here, and CMake's check of the libraries."""
 
+import contextlib
+import io
 import os
 import shutil
 import subprocess
@@ -67,19 +69,31 @@ class Compilers(MockSystem):
         os.environ["CXX"] = "mine"
         self.assertEqual(compilers.check_programs().path, mine)
 
-    def test_an_unusable_cxx_is_refused_by_name_though_another_compiler_would_do(self):
-        self.add_clang("clang++-19", 19)
+    def test_an_unusable_cxx_is_named_in_a_warning_and_the_default_is_used(self):
+        default = self.add_clang("clang++-19", 19)
         for name, message in ((self.add_clang("old", 18), "old is clang 18, and moldau needs clang 19 or later"),
                               (self.add_gcc("g++", 14), "g++ is GCC 14, and moldau needs clang 19 or later. GCC"),
-                              (self.add_program("other"), "other', which isn't clang"),
-                              ("clang++-19 -O3", "no such program. Options belong in CXXFLAGS")):
-            with self.subTest(name):
+                              (self.add_program("other"), "other' isn't clang"),
+                              ("clang++-19 -O3", "no program 'clang++-19 -O3'. Options belong in CXXFLAGS")):
+            with self.subTest(name), contextlib.redirect_stderr(io.StringIO()) as warning:
                 os.environ["CXX"] = name
-                self.assertIn(message, self.refusal())
+                self.assertEqual(compilers.check_programs().path, default)
+                self.assertIn(message, warning.getvalue())
 
     def test_a_compiler_without_lld_is_refused(self):
         self.add_clang("clang++", 20, linker="")
         self.assertEqual(self.refusal().splitlines()[1:], ["  lld"])
+
+    def test_a_changed_preset_keeps_the_tests_on(self):
+        compiler = self.add_clang("clang++-19", 19)
+        build = self.folder / "build/release"
+        build.mkdir(parents=True)
+        (build / "CMakeCache.txt").write_text(f"CMAKE_HOME_DIRECTORY:INTERNAL={self.folder}\nMOLDAU_TESTS:BOOL=ON\n"
+                                              f"CMAKE_CXX_COMPILER:STRING={compiler}\n")
+        for name in ("build.ninja", "presets.json", "tests.jsonl"):
+            (build / name).touch()
+        (self.folder / "CMakePresets.json").write_text("changed")
+        self.assertIn("-DMOLDAU_TESTS=ON", folders.configure_command(self.folder, "release", with_tests=True))
 
     def test_a_build_folder_keeps_its_compiler_until_cxx_names_another(self):
         tested, other = self.add_clang("clang++-19", 19), self.add_clang("clang++-20", 20)
