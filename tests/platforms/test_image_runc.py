@@ -7,19 +7,14 @@ import json
 import os
 import sqlite3
 import subprocess
-import sys
 from contextlib import closing
 
-from testbed import ROOT
 from testbed.process import die_with_parent
 from testbed.waiting import wait_until
 
+from tests.packaging.install import containers, test_image
 from tests.platforms import roots
 from tests.platforms.image import find_or_build_image
-
-sys.path.append(str(ROOT / "tests/packaging/install"))
-import containers  # noqa: E402
-import test_image  # noqa: E402
 
 MEBIBYTE = 2**20
 

@@ -11,9 +11,10 @@ import signal
 import subprocess
 from contextlib import ExitStack, suppress
 
-from support import run
 from testbed.process import die_with_parent
 from testbed.waiting import wait_until
+
+from tests.packaging.install.support import run
 
 
 class Engine(ExitStack):

@@ -14,10 +14,11 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from containers import Container, Engine
-from support import read_yaml, run
 from testbed import ROOT
 from testbed.waiting import wait_until
+
+from tests.packaging.install.containers import Container, Engine
+from tests.packaging.install.support import read_yaml, run
 
 DATA = "/var/lib/kafka/data"
 HEALTH = "moldau-container health"
