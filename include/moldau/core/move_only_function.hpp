@@ -14,11 +14,12 @@ using std::move_only_function;
 
 #else
 
+/// The part of `std::move_only_function` that moldau's headers use, for standard libraries that lack it, such as
+/// libc++.
 template <typename Signature>
 class move_only_function;
 
-/// The part of `std::move_only_function` that moldau's headers use, for standard libraries that lack it, such as
-/// libc++.
+/// Owns and calls one callable, which need not be copyable.
 template <typename Result, typename... Arguments>
 class move_only_function<Result(Arguments...)> {
  public:
