@@ -1,4 +1,4 @@
-"""`./dev up` in a bare Debian 13. MOLDAU_FIRST_ONLY=1 leaves out the parts that are built behind the broker."""
+"""`./dev up` in a bare Debian 13."""
 
 import os
 import shutil
@@ -81,7 +81,6 @@ class Debian13(unittest.TestCase):
             self.moldau("produce", "greetings", "-p", 0, "-z", codec, stdin=f"hello {codec}\n")
         self.assertEqual(self.moldau("consume", "greetings", "-e").splitlines(), [f"hello {codec}" for codec in codecs])
 
-    @unittest.skipIf(os.environ.get("MOLDAU_FIRST_ONLY"), "MOLDAU_FIRST_ONLY is set")
     def test_the_other_parts_are_built_and_run_the_demo(self):
         def is_built():
             self.up.check_alive()
