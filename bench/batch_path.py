@@ -9,7 +9,6 @@ import contextlib
 import json
 import os
 import re
-import shutil
 import signal
 import socket
 import statistics
@@ -17,13 +16,13 @@ import struct
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 from bench import cluster, machine, method
+from bench.perf import require_perf, running_perf
 from testbed.ports import free_port
 from testbed.probes import read_exactly
-from testbed.process import die_with_parent
 
 PARTITIONS = 8
 RECORD_BYTES = 1024
@@ -63,23 +62,6 @@ def function_probes(program: str) -> Iterator[dict[str, str]]:
         yield events
     finally:
         subprocess.run(["perf", "probe", "--quiet", "--del", f"{group}:*"], check=False)
-
-
-@contextlib.contextmanager
-def running_perf(arguments: Sequence[object]) -> Iterator[None]:
-    """Runs `perf stat` or `perf record` for as long as the block."""
-    command = [str(part) for part in ["perf", *arguments, "--delay=-1", "--control=fd:0,1"]]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                          preexec_fn=die_with_parent) as perf:
-        assert perf.stdin and perf.stdout
-        try:
-            print("enable", file=perf.stdin, flush=True)
-            if "ack" not in perf.stdout.readline():
-                raise SystemExit(f"bench: perf doesn't start:\n{perf.communicate()[1]}")
-            yield
-        finally:
-            perf.send_signal(signal.SIGINT)
-            perf.wait()
 
 
 def create_topic_led_by_first(node: machine.Broker, topic: str) -> None:
@@ -220,8 +202,7 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true", help="without the counts of function calls")
     parser.add_argument("--profile", type=Path, metavar="FILE", help="also record a profile, for `perf report -i FILE`")
     options = parser.parse_args()
-    if os.geteuid() != 0 or not shutil.which("perf"):
-        raise SystemExit("bench: the counts need root, and perf from the package linux-perf")
+    require_perf("the counts")
     # Unwind at SIGTERM too, which stops the nodes and removes the probes.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
     programs = {title: str(Path(program).resolve())

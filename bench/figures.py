@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from bench import method
+from bench.perf import require_perf, running_perf
 
 OURS = "moldau"
 LIMIT = "limit"
@@ -37,6 +38,8 @@ def make_parser(description: str | None) -> argparse.ArgumentParser:
     parser.add_argument("--rows", action="extend", type=lambda text: text.split(","), default=[], metavar="PATTERN,...",
                         help="shell patterns of row names")
     parser.add_argument("--keep-figures", metavar="FILE", help="every round's figures, as JSON")
+    parser.add_argument("--profile", type=Path, metavar="FOLDER",
+                        help="after each workload, profile the whole machine during one more pass of each contender")
     return parser
 
 
@@ -69,6 +72,8 @@ class Figures:
         self.unsettled: dict[str, dict[str, str]] = {}
         self.lines: list[str] = []
         self.failures = 0
+        if options.profile:
+            require_perf("profiles")
 
     def wanted(self, *rows: str) -> bool:
         """Whether --rows selects one of them."""
@@ -95,6 +100,18 @@ class Figures:
                 unsettled.setdefault(who, "and drifted through the rounds")
         for row, rounds in found.items():
             self.add_row(row, rounds, unsettled)
+        if self.options.profile:
+            self.record_profiles(next(iter(found)), contenders, run_pass)
+
+    def record_profiles(self, row: str, contenders: Sequence[str], run_pass: Pass) -> None:
+        """Sampling slows these passes, so their figures don't count."""
+        self.options.profile.mkdir(parents=True, exist_ok=True)
+        for who in contenders:
+            if who != LIMIT:
+                file = self.options.profile / f"{row}.{who}.data"
+                with running_perf(["record", "--all-cpus", "-g", "--freq=999", "-o", file]):
+                    figures = run_pass(who)
+                print(f"# profile {file}", *(f"{name} {figure:.6g}" for name, figure in figures.items()), flush=True)
 
     def add_highest(self, row: str) -> None:
         """Makes a row of each round's highest figure among the rows ROW.*, if there are any."""
