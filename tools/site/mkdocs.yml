@@ -101,6 +101,8 @@ nav:
       - guide/connect/http-source.md
       - guide/connect/clickhouse.md
       - guide/connect/search.md
+      - guide/connect/mqtt.md
+      - guide/connect/datagen.md
   - Reference:
       - Overview: reference/index.md
       - reference/broker.md

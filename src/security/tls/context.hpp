@@ -44,7 +44,7 @@ class context {
   [[nodiscard]] tls::side side() const { return side_; }
   [[nodiscard]] bool verifies_host_name() const { return verifies_host_name_; }
   [[nodiscard]] const std::optional<certificate_info>& certificate() const { return certificate_; }
-  /// For this folder only.
+  /// For this folder, and for connectors that run TLS on a blocking socket.
   [[nodiscard]] ssl_ctx_st* native() const { return native_; }
 
  private:

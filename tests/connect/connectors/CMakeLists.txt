@@ -2,6 +2,8 @@
 set(common PROGRAM ENVIRONMENT MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
 moldau_test(connectors.examples KIND faults UNITTEST test_examples PACKAGES test_databases TIMEOUT 300 ${common})
 moldau_test(connectors.http KIND faults UNITTEST test_http TIMEOUT 300 ${common})
+moldau_test(connectors.datagen KIND faults UNITTEST test_datagen TIMEOUT 300 ${common})
+moldau_test(connectors.mqtt KIND faults UNITTEST test_mqtt PACKAGES test_mqtt ${common})
 # It downloads chDB, which is large.
 moldau_test(connectors.clickhouse KIND interop UNITTEST test_clickhouse ${common}
             ENVIRONMENT MOLDAU_CLICKHOUSE_TESTS=$<TARGET_FILE:clickhouse_connector_tests>)

@@ -1,0 +1,1 @@
+moldau_connector(datagen SYSTEM moldau_schema_mapping)
