@@ -23,6 +23,7 @@ from bench import cluster, machine, method
 from bench.perf import require_perf, running_perf
 from testbed.ports import free_port
 from testbed.probes import read_exactly
+from testbed.process import die_with_parent
 
 PARTITIONS = 8
 RECORD_BYTES = 1024
