@@ -19,9 +19,9 @@ class Datagen(ExampleTest):
             "max.interval": 0, "iterations": count, "random.seed": self.seed, "producer.override.batch.size": 500})
         self.tool(self.broker, "topic", "create", "orders", "-p", 1)
         for _ in range(2):
-            before = len(self.records("orders"))
+            wanted = min(len(self.records("orders")) + 1, count)
             self.start_worker(config)
-            self.until_there("more orders have arrived", lambda least=min(before + 1, count): len(self.records("orders")) >= least)
+            self.until_there("more orders have arrived", lambda least=wanted: len(self.records("orders")) >= least)
             self.kill_worker()
         self.start_worker(config)
         self.until_there("all orders have arrived", lambda: len(dict(self.records("orders"))) == count)
@@ -37,7 +37,8 @@ class Datagen(ExampleTest):
         schema.write_text(re.findall(r"```json\n(.*?)```", page, re.DOTALL)[0])
         self.tool(self.broker, "topic", "create", "orders", "-p", 1)
         self.start_worker(self.write("readings.properties", example("datagen.md", "orders-datagen.properties") | {
-            "quickstart": None, "schema.filename": schema, "schema.keyfield": "sensor", "max.interval": 5, "iterations": 20}))
+            "quickstart": None, "schema.filename": schema, "schema.keyfield": "sensor", "max.interval": 5,
+            "iterations": 20}))
         self.until_there("all readings have arrived", lambda: len(self.records("orders")) == 20)
         for number, (key, text) in enumerate(self.records("orders"), 1):
             reading = json.loads(text)

@@ -29,12 +29,13 @@ class MqttTest(ExampleTest):
         self.worker.wait_until_ready()
 
     def start_source(self, more=None):
-        self.await_subscription(lambda: self.start_connector(SOURCE, more))
+        self.await_packet("SUBACK", lambda: self.start_connector(SOURCE, more))
 
-    def await_subscription(self, action):
-        before = self.server.count_in_log("Sending SUBACK to moldau-")
+    def await_packet(self, packet, action):
+        line = f"Sending {packet} to moldau-"
+        before = self.server.count_in_log(line)
         action()
-        self.until_there("the source has subscribed", lambda: self.server.count_in_log("Sending SUBACK to moldau-") > before)
+        self.until_there(f"the server has sent {packet}", lambda: self.server.count_in_log(line) > before)
 
     def records(self, topic="sensors", form="%s"):
         return self.tool(self.broker, "consume", topic, "-e", "-f", f"{form}\\n").lines
@@ -50,9 +51,10 @@ class MqttTest(ExampleTest):
     def subscribe(self):
         """Returns a function that lists the topics and payloads so far. The subscriber's session outlives a restart."""
         output = self.folder / "received"
+        command = ["mosquitto_sub", "-h", "127.0.0.1", "-p", str(self.server.port), "-t", "#", "-q", "1", "-c", "-i",
+                   "judge", "-F", "%t %x"]
         with open(output, "wb") as file:
-            subscriber = subprocess.Popen(["mosquitto_sub", "-h", "127.0.0.1", "-p", str(self.server.port), "-t", "#", "-q",
-                                           "1", "-c", "-i", "judge", "-F", "%t %x"], stdout=file, preexec_fn=die_with_parent)
+            subscriber = subprocess.Popen(command, stdout=file, preexec_fn=die_with_parent)
         self.addCleanup(subscriber.wait)
         self.addCleanup(subscriber.kill)
         self.until("the subscriber is ready", lambda: self.server.count_in_log("Sending SUBACK to judge"))
@@ -87,9 +89,7 @@ class Source(MqttTest):
         await_all()
         # The worker takes these, but they never reach Kafka's log.
         os.kill(self.broker.pid, signal.SIGSTOP)
-        before = self.server.count_in_log("Sending PUBLISH to moldau-")
-        publish(500)
-        self.until_there("the server has sent some", lambda: self.server.count_in_log("Sending PUBLISH to moldau-") > before)
+        self.await_packet("PUBLISH", lambda: publish(500))
         self.until_there("the task reports the stall", lambda: "waiting for the brokers" in str(self.task_status(SOURCE)))
         self.kill_worker()
         self.broker.kill()
@@ -146,7 +146,7 @@ class Source(MqttTest):
         self.server.publish("sensors/a", b"first")
         self.until_there("the first has arrived", self.records)
         self.server.kill()
-        self.await_subscription(self.server.start)
+        self.await_packet("SUBACK", self.server.start)
         self.assertIn("no longer has the session", self.worker.log_text())
         self.server.publish("sensors/a", b"x" * 70_000)
         self.until_there("the task has failed", lambda: self.task_status(SOURCE)["state"] == "FAILED")
