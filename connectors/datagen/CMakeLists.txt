@@ -1,1 +1,2 @@
 moldau_connector(datagen SYSTEM moldau_schema_mapping)
+target_include_directories(moldau_connector_datagen_code PUBLIC ${PROJECT_SOURCE_DIR}/connectors)

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/code_point.hpp"
 #include "moldau/connect/config.hpp"
 #include "moldau/connect/utf8.hpp"
 
@@ -46,8 +47,7 @@ class text_pattern::parser {
 
   char32_t take_character() {
     const std::size_t size = connect::utf8_length(rest_);
-    char32_t code = static_cast<unsigned char>(rest_[0]) & (size == 1 ? 0x7fU : 0x7fU >> size);
-    for (const char byte : rest_.substr(1, size - 1)) code = code << 6U | (static_cast<unsigned char>(byte) & 0x3fU);
+    const char32_t code = code_point(rest_.substr(0, size));
     rest_.remove_prefix(size);
     return code;
   }

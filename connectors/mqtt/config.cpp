@@ -206,4 +206,14 @@ std::vector<connect::config_mistake> check_client(const connect::settings& with)
   return out;
 }
 
+std::vector<connect::config_mistake> check_source(const connect::settings& with) {
+  std::vector<connect::config_mistake> out = check_client(with);
+  if (connect::detail::equals_without_case(connect::detail::trim(with.text("transaction.boundary")), "interval")) {
+    out.push_back({"transaction.boundary",
+                   "Use poll. Messages are acknowledged after their commit, and the MQTT server sends only a few until "
+                   "then, so its queue would overflow"});
+  }
+  return out;
+}
+
 }  // namespace moldau::connectors::mqtt

@@ -45,5 +45,6 @@ struct client_options {
 [[nodiscard]] connect::config_definition sink_definition();
 /// Checks the combinations of settings, and the key stores. It doesn't connect.
 [[nodiscard]] std::vector<connect::config_mistake> check_client(const connect::settings& with);
+[[nodiscard]] std::vector<connect::config_mistake> check_source(const connect::settings& with);
 
 }  // namespace moldau::connectors::mqtt

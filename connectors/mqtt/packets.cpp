@@ -5,6 +5,7 @@
 #include <ranges>
 
 #include "common/assert.hpp"
+#include "common/code_point.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::mqtt {
@@ -245,8 +246,11 @@ std::string check_topic_text(std::string_view text) {
   if (text.size() > string_bytes_max) return "it is longer than 65535 bytes";
   if (!connect::is_utf8(text)) return "it isn't UTF-8";
   // Servers may close the connection over these.
-  if (std::ranges::any_of(text, [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; })) {
-    return "it has a control character";
+  for (std::size_t size = 0; !text.empty(); text.remove_prefix(size)) {
+    size = connect::utf8_length(text);
+    const char32_t code = code_point(text.substr(0, size));
+    if (code < 0x20 || (code >= 0x7f && code <= 0x9f)) return "it has a control character";
+    if ((code >= 0xfdd0 && code <= 0xfdef) || (code & 0xfffeU) == 0xfffe) return "it has a Unicode non-character";
   }
   return {};
 }
@@ -359,6 +363,18 @@ std::string describe_reason(std::uint8_t code, std::string_view server_text) {
   out.append(" (0x").append({digits[code >> 4U], digits[code & 0xfU], ')'});
   if (!server_text.empty()) out.append(": ").append(server_text);
   return out;
+}
+
+bool matches_filter(std::string_view name, std::string_view filter) {
+  auto levels = std::views::split(name, '/');
+  auto level = levels.begin();
+  for (const auto part : std::views::split(filter, '/')) {
+    const std::string_view wanted(part.begin(), part.end());
+    if (wanted == "#") return true;
+    if (level == levels.end() || (wanted != "+" && !std::ranges::equal(wanted, *level))) return false;
+    ++level;
+  }
+  return level == levels.end();
 }
 
 std::string check_topic_name(std::string_view name) {

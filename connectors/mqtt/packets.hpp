@@ -119,6 +119,7 @@ struct outgoing_message {
 /// Such as "not authorized (0x87)", with the server's own text.
 [[nodiscard]] std::string describe_reason(std::uint8_t code, std::string_view server_text = {});
 
+[[nodiscard]] bool matches_filter(std::string_view name, std::string_view filter);
 /// The reason why MQTT forbids this topic name or filter; empty if it is valid.
 [[nodiscard]] std::string check_topic_name(std::string_view name);
 [[nodiscard]] std::string check_topic_filter(std::string_view filter);

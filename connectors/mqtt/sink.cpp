@@ -20,6 +20,11 @@ std::tuple<std::string, std::int32_t, std::int64_t> position_of(const connect::r
   return {one.original_topic, one.original_partition, one.original_offset};
 }
 
+std::string position_text(const connect::record& one) {
+  return one.original_topic + "-" + std::to_string(one.original_partition) + " offset " +
+         std::to_string(one.original_offset);
+}
+
 }  // namespace
 
 result<std::vector<connect::properties>> mqtt_sink::task_configs(std::int32_t most) {
@@ -34,6 +39,9 @@ result<void> mqtt_sink_task::start(const connect::settings& with, connect::sink_
   is_retained_ = with.flag("mqtt.retained.enabled");
   if (const std::int64_t number = with.integer(task_number_key); number > 0) {
     options_.login.client_id += "-" + std::to_string(number);
+  }
+  if (options_.qos == 0) {
+    context.log(connect::severity::warning, "With mqtt.qos=0, the server can drop a message without telling the sink");
   }
   // In a kept session, the server would take a new message of QoS 2 for a duplicate if its id was in use at a crash.
   options_.login.has_clean_session = true;
@@ -58,9 +66,17 @@ result<void> mqtt_sink_task::ensure_connection() {
 
 result<void> mqtt_sink_task::put(std::span<const connect::record> records) {
   if (records.empty()) return {};
-  if (const result<void> done = publish_all(records); !done) {
-    connection_.reset();
-    unconfirmed_.clear();
+  const bool is_retry = outage_.backoff_ms() > 0;
+  const clock::time_point begun = clock::now();
+  result<void> done = publish_all(records, is_retry);
+  // The task's status keeps the first error, which should name the record that broke the connection.
+  if (!done && done.error().retriable() && !is_retry && clock::now() - begun < options_.timeout &&
+      !context_->is_stopping()) {
+    drop_connection();
+    done = publish_all(records, true);
+  }
+  if (!done) {
+    drop_connection();
     const auto failure = outage_.note(done.error(), options_);
     context_->retry_after_ms(outage_.backoff_ms());
     return failure;
@@ -70,17 +86,44 @@ result<void> mqtt_sink_task::put(std::span<const connect::record> records) {
   return {};
 }
 
-result<void> mqtt_sink_task::publish_all(std::span<const connect::record> records) {
+void mqtt_sink_task::drop_connection() {
+  connection_.reset();
+  unconfirmed_.clear();
+}
+
+result<void> mqtt_sink_task::publish_all(std::span<const connect::record> records, bool is_retry) {
   MOLDAU_TRY(ensure_connection());
   const std::size_t window = options_.login.version == protocol::v3_1_1
                                  ? window_of_3_1_1
                                  : std::min<std::size_t>(window_max, connection_->welcome().properties.receive_max);
+  // A retry begins with single records, in case the server closed the connection over one of them.
+  std::size_t singles_left = is_retry ? window_max : 0;
   for (const connect::record& one : records) {
     if (settled_.contains(position_of(one))) continue;
+    if (singles_left > 0) {
+      --singles_left;
+      MOLDAU_TRY(publish_alone(one));
+      continue;
+    }
     while (unconfirmed_.size() >= window) MOLDAU_TRY(await_confirmation());
     MOLDAU_TRY(publish(one));
     if (connection_->queued_bytes() >= flush_bytes) MOLDAU_TRY(connection_->flush());
   }
+  return await_all_confirmations();
+}
+
+result<void> mqtt_sink_task::publish_alone(const connect::record& one) {
+  MOLDAU_TRY(publish(one));
+  if (const result<void> done = await_all_confirmations(); !done) {
+    const std::size_t size = one.value.bytes().size();
+    return fail(done.error().code, done.error().message + ", while publishing " + position_text(one) +
+                                       (size > 0 ? ", a value of " + std::to_string(size) + " bytes" : ""));
+  }
+  settled_.insert(position_of(one));
+  return {};
+}
+
+result<void> mqtt_sink_task::await_all_confirmations() {
   if (options_.qos == 0) connection_->ping();
   while (!unconfirmed_.empty() || connection_->awaits_ping()) MOLDAU_TRY(await_confirmation());
   return {};
@@ -146,9 +189,7 @@ result<void> mqtt_sink_task::await_confirmation() {
 }
 
 result<void> mqtt_sink_task::refuse(const connect::record& one, const std::string& why) {
-  MOLDAU_TRY(context_->report(
-      one, {errc::invalid_record, one.original_topic + "-" + std::to_string(one.original_partition) + " offset " +
-                                      std::to_string(one.original_offset) + " can't be published: " + why}));
+  MOLDAU_TRY(context_->report(one, {errc::invalid_record, position_text(one) + " can't be published: " + why}));
   settled_.insert(position_of(one));
   return {};
 }

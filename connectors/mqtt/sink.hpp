@@ -37,8 +37,11 @@ class mqtt_sink_task : public connect::sink_task {
   using position = std::tuple<std::string, std::int32_t, std::int64_t>;
 
   result<void> ensure_connection();
-  result<void> publish_all(std::span<const connect::record> records);
+  void drop_connection();
+  result<void> publish_all(std::span<const connect::record> records, bool is_retry);
   result<void> publish(const connect::record& one);
+  result<void> publish_alone(const connect::record& one);
+  result<void> await_all_confirmations();
   result<void> await_confirmation();
   result<void> refuse(const connect::record& one, const std::string& why);
 

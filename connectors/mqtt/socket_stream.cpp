@@ -29,6 +29,16 @@ std::unexpected<error> socket_error(int number) {
   return connect::retriable(std::generic_category().message(number));
 }
 
+/// Names this connector's setting instead of the Kafka client's.
+std::unexpected<error> tls_error(const client_options& options) {
+  constexpr std::string_view kafka_key = "ssl.keystore.location";
+  error why = security::tls::explain_failure(*options.tls);
+  if (const std::size_t at = why.message.find(kafka_key); at != std::string::npos) {
+    why.message.replace(at, kafka_key.size(), "mqtt.ssl.key.store.path");
+  }
+  return std::unexpected(std::move(why));
+}
+
 }  // namespace
 
 void socket_stream::free_tls::operator()(ssl_st* tls) const {
@@ -101,7 +111,7 @@ result<void> socket_stream::shake_hands(const std::string& host) {
     const int outcome = SSL_connect(tls);
     if (outcome != 1 && SSL_get_error(tls, outcome) != SSL_ERROR_WANT_READ) {
       const long verdict = SSL_get_verify_result(tls);
-      if (verdict == X509_V_OK) return std::unexpected(security::tls::explain_failure(*options_.tls));
+      if (verdict == X509_V_OK) return tls_error(options_);
       ERR_clear_error();
       return connect::fatal("its certificate is refused: " + std::string(X509_verify_cert_error_string(verdict)) +
                             ". Check mqtt.ssl.trust.store.path and the host name");
@@ -163,7 +173,7 @@ result<void> socket_stream::write(std::string_view bytes) {
     std::size_t taken = 0;
     ERR_clear_error();
     if (SSL_write_ex(tls_.get(), bytes.data(), std::min(bytes.size(), chunk_bytes), &taken) != 1) {
-      return std::unexpected(security::tls::explain_failure(*options_.tls));
+      return tls_error(options_);
     }
     bytes.remove_prefix(taken);
     MOLDAU_TRY(send_encrypted());
@@ -183,7 +193,7 @@ result<void> socket_stream::read(std::string& into, clock::time_point deadline) 
     }
     const int why = SSL_get_error(tls_.get(), 0);
     if (why == SSL_ERROR_ZERO_RETURN) return connect::retriable("it closed the connection");
-    if (why != SSL_ERROR_WANT_READ) return std::unexpected(security::tls::explain_failure(*options_.tls));
+    if (why != SSL_ERROR_WANT_READ) return tls_error(options_);
     MOLDAU_TRY_ASSIGN(const bool has_arrived, receive_encrypted(deadline));
     if (!has_arrived) return {};
   }

@@ -21,7 +21,7 @@ constexpr std::chrono::milliseconds idle_poll_time{200};
 constexpr std::chrono::milliseconds busy_poll_time{1};
 
 /// A member of a shared subscription takes messages away from the others.
-std::string without_sharing(const std::string& filter) {
+std::string_view without_sharing(std::string_view filter) {
   if (filter.starts_with("$queue/")) return filter.substr(7);
   return filter.starts_with("$share/") ? filter.substr(filter.find('/', 7) + 1) : filter;
 }
@@ -37,7 +37,7 @@ result<void> mqtt_source_task::start(const connect::settings& with, connect::sou
     // The running connector keeps its session and its messages.
     options_.login.client_id = "moldau-check-" + std::to_string(std::random_device()());
     options_.login.has_clean_session = true;
-    std::ranges::transform(filters_, filters_.begin(), without_sharing);
+    for (std::string& filter : filters_) filter = std::string(without_sharing(filter));
     return {};
   }
   if (options_.qos == 0 || options_.login.has_clean_session) {
@@ -45,6 +45,13 @@ result<void> mqtt_source_task::start(const connect::settings& with, connect::sou
                 "With mqtt.qos=0 or mqtt.clean.session.enabled=true, a restart or a lost connection loses messages");
   }
   if (options_.login.has_clean_session) return {};
+
+  if (std::ranges::any_of(filters_, [](const std::string& one) { return one != without_sharing(one); })) {
+    context.log(
+        severity::warning,
+        "This connector's session keeps its part of the shared subscription even while the connector is stopped "
+        "or deleted. Remove the session when you delete the connector");
+  }
 
   partition_ = value::map({{"client.id", options_.login.client_id}});
   const value stored = context.stored_offset(partition_);
@@ -119,6 +126,7 @@ result<void> mqtt_source_task::handle(const packet& got, std::vector<record>& in
       if (got.qos > 0 && !unacknowledged_ids_.insert(got.id).second) return {};
       ++sequence_;
       if (got.qos > 0) unacknowledged_.push_back({.sequence = sequence_, .id = got.id, .qos = got.qos});
+      warn_of_stale_filter(got.topic);
       into.push_back(make_record(got));
       return {};
     case packet_type::pubrel:
@@ -147,6 +155,16 @@ result<void> mqtt_source_task::handle(const packet& got, std::vector<record>& in
     into.push_back({.topic = {}, .source_partition = partition_, .source_offset = std::exchange(unstored_offset_, {})});
   }
   return {};
+}
+
+void mqtt_source_task::warn_of_stale_filter(std::string_view topic) {
+  const auto matches = [&](std::string_view filter) { return matches_filter(topic, without_sharing(filter)); };
+  if (has_warned_of_stale_filter_ || std::ranges::any_of(filters_, matches)) return;
+  has_warned_of_stale_filter_ = true;
+  context_->log(severity::warning,
+                "The topic " + std::string(topic) +
+                    " matches no filter of mqtt.topics. If such messages keep arriving, the session has "
+                    "an older subscription: add its filter to mqtt.topics, and then remove it again");
 }
 
 result<void> mqtt_source_task::check_subscription(const packet& response) {
@@ -188,7 +206,10 @@ record mqtt_source_task::make_record(const packet& message) const {
   if (extra.correlation_data) {
     out.headers.push_back({"mqtt.correlation.data", bytes, value::bytes(as_bytes(*extra.correlation_data))});
   }
-  for (const auto& [name, content] : extra.user) out.headers.push_back({std::string(name), text, content});
+  for (const auto& [name, content] : extra.user) {
+    // A publisher must not be able to imitate the headers above.
+    out.headers.push_back({(name.starts_with("mqtt.") ? "mqtt.user." : "") + std::string(name), text, content});
+  }
   return out;
 }
 

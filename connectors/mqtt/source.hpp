@@ -19,7 +19,7 @@ class mqtt_source_task : public connect::source_task {
  public:
   [[nodiscard]] static connect::config_definition definition() { return source_definition(); }
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
-    return check_client(with);
+    return check_source(with);
   }
 
   result<void> start(const connect::settings& with, connect::source_context& context) override;
@@ -37,6 +37,7 @@ class mqtt_source_task : public connect::source_task {
   result<void> subscribe();
   result<void> read_messages(std::vector<connect::record>& into);
   result<void> handle(const packet& got, std::vector<connect::record>& into);
+  void warn_of_stale_filter(std::string_view topic);
   result<void> check_subscription(const packet& response);
   [[nodiscard]] connect::record make_record(const packet& message) const;
 
@@ -49,6 +50,7 @@ class mqtt_source_task : public connect::source_task {
   /// The offset to store once the server has confirmed the filters.
   connect::value unstored_offset_;
   bool expects_session_ = false;
+  bool has_warned_of_stale_filter_ = false;
 
   std::unique_ptr<connection> connection_;
   outage outage_;

@@ -70,8 +70,24 @@ TEST(MqttTopics, WildcardsAreWholeLevelsOfFiltersOnly) {
     EXPECT_EQ(check_topic_filter(valid), "") << valid;
   for (const char* invalid : {"", "a#", "#/a", "a/b+", "+a", "a\nb"})
     EXPECT_NE(check_topic_filter(invalid), "") << invalid;
-  EXPECT_NE(check_topic_name("a/+"), "");
+  for (const char* invalid : {"a/+", "a\u0085", "\ufdd0", "\ufdef", "\ufffe", "\U0001ffff"})
+    EXPECT_NE(check_topic_name(invalid), "") << invalid;
+  EXPECT_EQ(check_topic_name("\u00a0\u0105\ufdcf\ufdf0\ufffd\u4fff\U0001f600"), "");
   EXPECT_NE(check_topic_name(std::string(65'536, 'a')), "");
+}
+
+TEST(MqttTopics, FiltersMatchByLevel) {
+  for (const char* filter : {"#", "a/#", "a/b/#", "+/b", "a/+", "a/b"})
+    EXPECT_TRUE(matches_filter("a/b", filter)) << filter;
+  for (const char* filter : {"a", "+", "a/b/+", "a/bc", "b/#", "a/b/c/#"})
+    EXPECT_FALSE(matches_filter("a/b", filter)) << filter;
+}
+
+TEST(MqttSettings, TransactionsThatHoldBackAcknowledgementsAreRefused) {
+  const auto mistakes =
+      check_source({source_definition(), {{"mqtt.server.uri", "tcp://host"}, {"transaction.boundary", "Interval"}}});
+  ASSERT_EQ(mistakes.size(), 1U);
+  EXPECT_EQ(mistakes[0].name, "transaction.boundary");
 }
 
 TEST(MqttSettings, UrisHaveDefaultPortsAndNoLogins) {

@@ -125,17 +125,27 @@ class Source(MqttTest):
         self.until_there("the last has arrived", lambda: "last" in self.records())
         self.assertEqual([*map(str, range(300)), "last"], self.records())
 
+    def test_a_subscription_that_outlives_an_offset_reset_warns(self):
+        self.start_server()
+        self.start_source({"mqtt.topics": "old/+"})
+        self.worker.stop()
+        (self.folder / "offsets").unlink(missing_ok=True)
+        self.start_source()
+        self.server.publish("old/a", b"unwanted")
+        self.until_there("the task warns", lambda: "old/a matches no filter" in self.worker.log_text())
+
     def test_bytes_topics_and_properties_arrive_unchanged(self):
         self.start_server()
         self.start_source({"mqtt.version": "5"})
         payloads = [b"", b"\0\xff\n", *(self.random.randbytes(size) for size in (127, 16_384, 300_000))]
         for payload in payloads:
             self.server.publish("sensors/Süd 1", payload, "-V", "5", "-D", "publish", "user-property", "unit", "°C",
-                                "-D", "publish", "content-type", "x/y")
+                                "-D", "publish", "content-type", "x/y", "-D", "publish", "user-property", "mqtt.qos", "0")
         self.until_there("all have arrived", lambda: len(self.records(form="%k")) == len(payloads))
         self.assertEqual({"sensors/Süd 1"}, set(self.records(form="%k")))
         for headers in self.records(form="%h"):
-            self.assertRegex(headers, "mqtt.qos=1,mqtt.retained=false,mqtt.duplicate=false,mqtt.content.type=x/y,unit=°C")
+            self.assertRegex(headers, "mqtt.qos=1,mqtt.retained=false,mqtt.duplicate=false,mqtt.content.type=x/y,unit=°C,"
+                                      "mqtt.user.mqtt.qos=0$")
         values = subprocess.run([os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", "sensors", "-e", "-f",
                                  "%R%s"], stdout=subprocess.PIPE, check=True).stdout
         self.assertEqual(b"".join(len(one).to_bytes(4) + one for one in payloads), values)
@@ -184,6 +194,8 @@ class Source(MqttTest):
         self.assert_task_fails("source-1", secure | {"mqtt.password": "wrong"}, "not authorized")
         self.assert_task_fails("source-2", secure | {"mqtt.ssl.trust.store.path": stranger.certificate},
                                "certificate is refused")
+        self.assert_task_fails("source-4", secure | {"mqtt.ssl.key.store.path": "", "mqtt.ssl.key.store.password": ""},
+                               "(mqtt.ssl.key.store.path)")
         self.assert_task_fails("source-3", secure | {"mqtt.server.uri": f"ssl://localhost:{self.server.guarded_port}"},
                                "hostname mismatch")
 
@@ -243,6 +255,15 @@ class Sink(MqttTest):
         self.assertEqual(["x" * 2000], self.records("refused"))
         self.assertEqual(b"last\n", self.server.run_client("mosquitto_sub", "-t", "devices/commands", "-C", 1))
         self.assert_task_fails("sink-1", guarded | {"transforms.route.replacement": "secret/$1"}, "not authorized")
+
+    def test_a_record_over_which_a_3_1_1_server_disconnects_is_named(self):
+        self.start_server("max_packet_size 1000")
+        received = self.subscribe()
+        self.tool(self.broker, "produce", "commands", stdin=f"a\nb\n{'x' * 5000}\nc\n")
+        self.start_connector(SINK)
+        self.until_there("the status names the record",
+                         lambda: "commands-0 offset 2, a value of 5000 bytes" in str(self.task_status(SINK)))
+        self.until_there("the earlier records have arrived", lambda: {one for _, one in received()} == {b"a", b"b"})
 
 
 if __name__ == "__main__":
