@@ -1,5 +1,7 @@
 #include "broker/auto_create.hpp"
 
+#include <algorithm>
+
 #include "broker/controller_call.hpp"
 #include "broker/forwarding.hpp"
 #include "broker/shard.hpp"
@@ -42,6 +44,22 @@ create_topics_request::creatable_topic wanted_topic(std::string_view name, const
     out.configs.push_back({.name = "compression.type", .value = "uncompressed"});
     out.configs.push_back({.name = "min.insync.replicas", .value = text_of("transaction.state.log.min.isr")});
     out.configs.push_back({.name = "unclean.leader.election.enable", .value = "false"});
+  } else if (name == "__share_group_state") {
+    // Unless they are set, both follow the offsets topic, so that a small cluster's older properties file works.
+    const auto capped = [&](std::string_view property, std::int32_t cap) {
+      return own(property) == by_default ? std::min(config.int32(property), cap) : config.int32(property);
+    };
+    const std::int32_t replicas =
+        capped("share.coordinator.state.topic.replication.factor", config.int32("offsets.topic.replication.factor"));
+    const std::string in_sync = std::to_string(capped("share.coordinator.state.topic.min.isr", (replicas + 1) / 2));
+    out.num_partitions = config.int32("share.coordinator.state.topic.num.partitions");
+    out.replication_factor = static_cast<std::int16_t>(replicas);
+    out.configs.push_back({.name = "cleanup.policy", .value = "delete"});
+    out.configs.push_back({.name = "retention.ms", .value = "-1"});
+    out.configs.push_back({.name = "retention.bytes", .value = "-1"});
+    out.configs.push_back({.name = "segment.bytes", .value = text_of("share.coordinator.state.topic.segment.bytes")});
+    out.configs.push_back({.name = "compression.type", .value = "producer"});
+    out.configs.push_back({.name = "min.insync.replicas", .value = arena.store(std::string_view(in_sync))});
   }
   return out;
 }
@@ -70,6 +88,16 @@ rt::task<void> auto_create(shard& at, std::vector<std::string> names, const requ
     log_failures(at, co_await forward_message<wire::protocol::create_topics_response>(
                          at, *on_behalf_of, message, create_topics_request::max_stable_version));
   }
+}
+
+rt::task<void> auto_create_dead_letter_topic(shard& at, std::string name) {
+  wire::arena arena;
+  create_topics_request message;
+  message.timeout_ms = 30'000;
+  message.topics.push_back(wanted_topic(name, at.config(), arena));
+  message.topics.back().configs = {{.name = "errors.deadletterqueue.group.enable", .value = "true"},
+                                   {.name = "cleanup.policy", .value = "delete"}};
+  log_failures(at, co_await ask_controller(at, message));
 }
 
 }  // namespace moldau::broker

@@ -16,5 +16,7 @@ struct request;
 ///
 /// The controller authorizes the client of `on_behalf_of`, or this node if that is null.
 rt::task<void> auto_create(shard& at, std::vector<std::string> names, const request* on_behalf_of = nullptr);
+/// The same for a topic that takes share groups' dead letters.
+rt::task<void> auto_create_dead_letter_topic(shard& at, std::string name);
 
 }  // namespace moldau::broker

@@ -21,7 +21,8 @@ namespace {
 bool may_overlap(const request& what) {
   using wire::protocol::api_key;
   const auto key = static_cast<api_key>(what.api_key);
-  return key == api_key::produce || key == api_key::write_txn_markers || key == api_key::add_partitions_to_txn;
+  return key == api_key::produce || key == api_key::write_txn_markers || key == api_key::add_partitions_to_txn ||
+         (key >= api_key::initialize_share_group_state && key <= api_key::read_share_group_state_summary);
 }
 
 /// Whether `begun`, the first bytes of a request, names one that a produce may be waiting for: a follower's, or the

@@ -53,4 +53,35 @@ const T& keep(request& what, T value) {
   return out;
 }
 
+/// The response to a heartbeat of a consumer group or a share group.
+template <typename Response>
+[[nodiscard]] Response heartbeat_response(request& what, result<coord::consumer_heartbeat_result> done) {
+  if (!done) done = coord::consumer_heartbeat_result{.error = done.error().code, .error_message = done.error().message};
+  const coord::consumer_heartbeat_result& from = keep(what, *std::move(done));
+  Response out;
+  out.error_code = from.error;
+  if (from.error != errc::none) {
+    if (!from.error_message.empty()) out.error_message = from.error_message;
+    return out;
+  }
+  out.member_id = from.member_id;
+  out.member_epoch = from.member_epoch;
+  out.heartbeat_interval_ms = from.heartbeat_interval_ms;
+  if (from.assignment) {
+    out.assignment.emplace().topic_partitions =
+        coord::entries_by_topic<typename Response::topic_partitions>(*from.assignment);
+  }
+  return out;
+}
+
+/// A part of a response, or one that has only the error.
+template <typename Part>
+[[nodiscard]] Part value_or_error(request& what, result<Part> done) {
+  if (done) return *std::move(done);
+  Part out;
+  out.error_code = done.error().code;
+  if (!done.error().message.empty()) out.error_message = what.arena.store(std::string_view(done.error().message));
+  return out;
+}
+
 }  // namespace moldau::broker

@@ -15,6 +15,7 @@
 #include "broker/replication/partition_roles.hpp"
 #include "broker/replication/replica_fetcher.hpp"
 #include "broker/replication/replica_monitor.hpp"
+#include "broker/share/share_service.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/transactions/transaction_service.hpp"
 #include "broker/wiring/group_service.hpp"
@@ -69,7 +70,8 @@ shard::shard(rt::world& world, node& owner, options options)
       fetcher_(std::make_unique<replica_fetcher>(*this, options.replica_fetchers)),
       monitor_(std::make_unique<replica_monitor>(*this)),
       groups_(std::make_unique<group_service>(*this)),
-      transactions_(std::make_unique<transaction_service>(*this)) {}
+      transactions_(std::make_unique<transaction_service>(*this)),
+      shares_(std::make_unique<share_service>(*this)) {}
 
 shard::~shard() = default;
 
@@ -120,6 +122,7 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
   if (led && role.leader != around_->self) {
     groups_->close(*partition);
     transactions_->close(*partition);
+    shares_->end_lead(*partition);
   }
   co_await partition->assume(std::move(role));
   if (partition->closed()) co_return;
@@ -127,6 +130,7 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
   if (!led && partition->leads() && node_.broker_epoch() >= 0) {
     groups_->open(*partition);
     transactions_->open(*partition);
+    shares_->open(*partition);
   }
   fetcher_->update(*partition);
   monitor_->update(*partition);
@@ -169,6 +173,7 @@ rt::task<void> shard::close_partition(topic_id_partition id) {
   monitor_->forget(id);
   groups_->close(*gone);
   transactions_->close(*gone);
+  shares_->end_lead(*gone);
   co_await fetcher_->close(std::move(gone));
 }
 
@@ -194,6 +199,7 @@ void shard::publish(cluster_view view, const metadata::image_changes& changes) {
   }
   groups_->on_publish(changes.topics_deleted);
   transactions_->on_publish();
+  shares_->on_publish();
   fetcher_->try_again();
 }
 
@@ -218,6 +224,7 @@ rt::task<void> shard::run_connection(std::unique_ptr<rt::connection> socket, std
   metrics_->connection_opened();
   co_await (*place)->run();
   sessions_->connection_closed(&(*place)->peer());
+  shares_->connection_closed((*place)->peer());
   connections_.erase(place);
   metrics_->connection_closed();
   node_.connection_closed(world_, host, listener);
@@ -262,6 +269,7 @@ void shard::note_client(const request& what) {
       break;
     case api_key::heartbeat:
     case api_key::consumer_group_heartbeat:
+    case api_key::share_group_heartbeat:
     case api_key::sync_group:
       within = next_heartbeat_within;
       break;
@@ -271,6 +279,8 @@ void shard::note_client(const request& what) {
     case api_key::join_group:
     case api_key::txn_offset_commit:
     case api_key::end_txn:
+    case api_key::share_fetch:
+    case api_key::share_acknowledge:
       break;
     default:
       return;
@@ -305,6 +315,7 @@ rt::task<void> shard::close() {
   co_await fetcher_->stop();
   resign_all();
   co_await groups_->stop();
+  co_await shares_->shut_down();
   co_await transactions_->shut_down();
   for (auto& [id, partition] : partitions_) co_await partition->close();
   partitions_.clear();

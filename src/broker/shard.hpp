@@ -44,6 +44,7 @@ class node;
 class replica_fetcher;
 class replica_monitor;
 class shard_metrics;
+class share_service;
 class transaction_service;
 struct topic_view;
 
@@ -95,6 +96,7 @@ class shard final : public request_handler {
   /// Any core may ask it whether it has reports.
   [[nodiscard]] const replica_monitor& monitor() const { return *monitor_; }
   [[nodiscard]] group_service& groups() { return *groups_; }
+  [[nodiscard]] share_service& shares() { return *shares_; }
   [[nodiscard]] transaction_service& transactions() { return *transactions_; }
 
   [[nodiscard]] const metadata::image& image() const { return *view_.image; }
@@ -194,6 +196,7 @@ class shard final : public request_handler {
   rt::callback_list on_stop_;
   std::unique_ptr<group_service> groups_;
   std::unique_ptr<transaction_service> transactions_;
+  std::unique_ptr<share_service> shares_;
   rt::event watch_tick_;
   std::unique_ptr<rt::timer> watch_timer_;
   bool stopping_ = false;

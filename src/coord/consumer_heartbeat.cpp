@@ -134,7 +134,8 @@ result<consumer_heartbeat_result> group_coordinator::renew_consumer(const consum
                                                                     const caller& from, const topic_rights& rights) {
   const bool is_joining = request.member_epoch == 0;
   const auto existing = require_consumer_group(request.group_id);
-  if (!existing && (!is_joining || find_foreign(request.group_id) != nullptr)) return std::unexpected(existing.error());
+  const bool is_other_type = find_foreign(request.group_id) != nullptr || require_share_group(request.group_id);
+  if (!existing && (!is_joining || is_other_type)) return std::unexpected(existing.error());
   // A new group takes its place only once its records are in the log.
   auto created = existing ? nullptr : std::make_unique<consumer_group>(std::string(request.group_id));
   consumer_group& group = existing ? **existing : *created;
@@ -258,14 +259,17 @@ void group_coordinator::expire_consumer(consumer_group& group, const timer_key& 
 
 result<void> group_coordinator::store(consumer_edit& edit) {
   if (edit.records().empty()) return {};
+  MOLDAU_TRY(append_now(edit.records(), {.apply = false}));
+  edit.keep();
+  return {};
+}
+
+result<void> group_coordinator::append_now(std::vector<record> records, runtime::write_options options) {
   // An append fails before `flush` returns. Once it has succeeded the change stays, however long its commit takes.
   const auto failure = std::make_shared<errc>(errc::none);
-  runtime_.write(edit.records(), {.apply = false}, [failure](errc error) { *failure = error; });
+  runtime_.write(std::move(records), options, [failure](errc error) { *failure = error; });
   runtime_.flush();
-  if (*failure == errc::none) {
-    edit.keep();
-    return {};
-  }
+  if (*failure == errc::none) return {};
   return fail(append_error_to_response(*failure),
               *failure == errc::record_list_too_large
                   ? "The group's records exceed max.message.bytes of __consumer_offsets."

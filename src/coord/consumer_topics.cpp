@@ -87,6 +87,17 @@ std::int64_t topic_catalog::hash(const name_set& topics) {
   return input.empty() ? 0 : static_cast<std::int64_t>(input.hash());
 }
 
+std::vector<described_consumer_group::topic> topic_catalog::describe(const partition_set& partitions) const {
+  std::vector<described_consumer_group::topic> out;
+  for (const topic_id_partition& one : partitions) {
+    const metadata::topic* topic = image_->find_topic(one.topic);
+    if (topic == nullptr) continue;
+    if (out.empty() || out.back().id != one.topic) out.push_back({.id = one.topic, .name = topic->name});
+    out.back().partitions.push_back(one.partition);
+  }
+  return out;
+}
+
 name_set topic_catalog::match(const regex& pattern, const topic_rights& rights) const {
   name_set out;
   image_->topic_ids.for_each([&](const std::string& name, const topic_id&) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "coord/consumer_api.hpp"
 #include "coord/regex.hpp"
@@ -30,6 +31,8 @@ class topic_catalog {
   /// Kafka's metadata hash (KIP-1101) over the ids, sizes and racks of those of the topics that exist.
   [[nodiscard]] std::int64_t hash(const name_set& topics);
   [[nodiscard]] name_set match(const regex& pattern, const topic_rights& rights) const;
+  /// Leaves out deleted topics.
+  [[nodiscard]] std::vector<described_consumer_group::topic> describe(const partition_set& partitions) const;
 
  private:
   [[nodiscard]] std::uint64_t hash_of(const metadata::topic& topic);

@@ -3,12 +3,6 @@
 #include <algorithm>
 #include <ranges>
 
-#include "wire/coordinator/share_group_current_member_assignment_key.hpp"
-#include "wire/coordinator/share_group_member_metadata_key.hpp"
-#include "wire/coordinator/share_group_metadata_key.hpp"
-#include "wire/coordinator/share_group_state_partition_metadata_key.hpp"
-#include "wire/coordinator/share_group_target_assignment_member_key.hpp"
-#include "wire/coordinator/share_group_target_assignment_metadata_key.hpp"
 #include "wire/coordinator/streams_group_current_member_assignment_key.hpp"
 #include "wire/coordinator/streams_group_member_metadata_key.hpp"
 #include "wire/coordinator/streams_group_metadata_key.hpp"
@@ -22,7 +16,7 @@ namespace {
 
 namespace records = wire::coordinator;
 
-/// What a record says of the group, whichever of the two protocols it is of.
+/// What a record says of the group.
 enum class part : std::uint8_t { group, member, target, current, other };
 
 struct known_record {
@@ -32,17 +26,6 @@ struct known_record {
 
 std::optional<known_record> look_up(std::int16_t record_type) {
   switch (record_type) {
-    case records::share_group_metadata_key::type_id:
-      return known_record{group_type::share, part::group};
-    case records::share_group_member_metadata_key::type_id:
-      return known_record{group_type::share, part::member};
-    case records::share_group_target_assignment_metadata_key::type_id:
-      return known_record{group_type::share, part::target};
-    case records::share_group_current_member_assignment_key::type_id:
-      return known_record{group_type::share, part::current};
-    case records::share_group_target_assignment_member_key::type_id:
-    case records::share_group_state_partition_metadata_key::type_id:
-      return known_record{group_type::share, part::other};
     case records::streams_group_metadata_key::type_id:
       return known_record{group_type::streams, part::group};
     case records::streams_group_member_metadata_key::type_id:
@@ -134,7 +117,6 @@ const std::int32_t* foreign_group::member_epoch(std::string_view member) const {
 
 std::string_view foreign_group::state() const {
   if (members_.empty()) return "Empty";
-  if (type_ == group_type::share) return "Stable";
   if (epoch_ > target_epoch_) return "Assigning";
   const bool settled = std::ranges::all_of(
       assignments_, [&](const auto& one) { return one.second.stable && one.second.epoch == target_epoch_; });
@@ -151,8 +133,8 @@ void foreign_group::end_sessions() {
 std::vector<record> foreign_group::tombstones() const {
   std::vector<record> out;
   out.reserve(keys_.size());
-  // A key begins with its type, and those of the parts are larger than that of the group (but for share groups, which
-  // nobody deletes here): backwards, assignments go before their members, and members before their group. In another
+  // A key begins with its type, and those of the parts are larger than that of the group:
+  // backwards, assignments go before their members, and members before their group. In another
   // order Kafka couldn't load the partition any more.
   for (const auto& one : std::views::reverse(keys_)) {
     out.push_back({shared_bytes::copy_of(as_bytes(one.first)), std::nullopt});

@@ -15,12 +15,12 @@ namespace moldau::coord {
 enum class group_type : std::uint8_t { classic, consumer, share, streams };
 [[nodiscard]] std::string_view name(group_type type);
 
-/// A group of a protocol that isn't served here (share and streams groups), as its records show it: enough to
+/// A group of a protocol that isn't served here (a streams group), as its records show it: enough to
 /// list it, to refuse what would harm it, and to remove it when a person says so. Its records are never touched
 /// otherwise.
 class foreign_group {
  public:
-  /// Whose group a record type belongs to, by the number in its key; nothing for classic, consumer and unknown ones.
+  /// Whose group a record type belongs to, by the number in its key; nothing for served and unknown ones.
   [[nodiscard]] static std::optional<group_type> type_of(std::int16_t record_type);
 
   explicit foreign_group(group_type type) : type_(type) {}

@@ -46,19 +46,6 @@ record group_tombstone(std::string_view group) {
   return {encode_key(records::group_metadata_key{.group = group}), std::nullopt};
 }
 
-/// Leaves out deleted topics.
-std::vector<described_consumer_group::topic> describe_partitions(const partition_set& partitions,
-                                                                 const metadata::image& image) {
-  std::vector<described_consumer_group::topic> out;
-  for (const topic_id_partition& one : partitions) {
-    const metadata::topic* topic = image.find_topic(one.topic);
-    if (topic == nullptr) continue;
-    if (out.empty() || out.back().id != one.topic) out.push_back({.id = one.topic, .name = topic->name});
-    out.back().partitions.push_back(one.partition);
-  }
-  return out;
-}
-
 }  // namespace
 
 group_filter::group_filter(std::span<const std::string_view> of_state, std::span<const std::string_view> of_type) {
@@ -75,11 +62,13 @@ bool group_filter::takes(const listed_group& one) const {
 
 bool group_coordinator::entry::is_empty() const {
   if (classic) return classic->is(classic_state::empty);
+  if (share) return share->members.empty();
   return consumer ? consumer->members().empty() : !foreign->has_members();
 }
 
 std::vector<record> group_coordinator::entry::tombstones() const {
   if (classic) return {group_tombstone(classic->id())};
+  if (share) return share->tombstones();
   return consumer ? tombstones_of(*consumer) : foreign->tombstones();
 }
 
@@ -94,6 +83,9 @@ std::vector<listed_group> group_coordinator::list(const group_filter& wanted) co
     } else if (entry.consumer) {
       one.type = one.protocol_type = name(group_type::consumer);
       one.state = entry.consumer->state();
+    } else if (entry.share) {
+      one.type = one.protocol_type = name(group_type::share);
+      one.state = entry.share->state();
     } else {
       // The type's name is that of its protocol too.
       one.type = one.protocol_type = name(entry.foreign->type());
@@ -155,8 +147,8 @@ described_consumer_group group_coordinator::describe_consumer(std::string_view i
                            .client_host = subscription.client_host,
                            .topics = subscription.topics,
                            .regex = subscription.regex,
-                           .assignment = describe_partitions(owned, image()),
-                           .target = describe_partitions(group->target_of(name), image()),
+                           .assignment = topics_.describe(owned),
+                           .target = topics_.describe(group->target_of(name)),
                            .is_classic = subscription.is_classic()});
   }
   return out;
@@ -174,14 +166,12 @@ void group_coordinator::remove_groups(std::span<const std::string_view> groups, 
       out.push_back(errc::group_id_not_found);
       continue;
     }
-    const foreign_group* other = found->second.foreign.get();
     if (!found->second.is_empty()) {
       out.push_back(errc::non_empty_group);
       continue;
     }
-    if (other != nullptr && other->type() == group_type::share) {
-      // Its state in the share coordinator would stay behind.
-      out.push_back(errc::unsupported_version);
+    if (found->second.share && !found->second.share->stored.empty()) {
+      out.push_back(errc::would_block);
       continue;
     }
     std::ranges::move(offset_tombstones(id), std::back_inserter(written));
@@ -201,10 +191,8 @@ void group_coordinator::drop_expired() {
   for (const auto& [id, entry] : groups_) {
     const classic_group* classic = entry.classic.get();
     const foreign_group* other = entry.foreign.get();
-    // The subscriptions of share and streams groups aren't known here. A share group has no offsets here.
-    if (other != nullptr && (other->has_members() || other->sessions_ended() || other->type() == group_type::share)) {
-      continue;
-    }
+    // Share groups never expire. The subscriptions of streams groups aren't known here.
+    if (entry.share || (other != nullptr && (other->has_members() || other->sessions_ended()))) continue;
     // A group of members that isn't empty expires only what no member consumes, and only where that can be told.
     const bool empty = entry.is_empty();
     if (!empty && classic != nullptr &&

@@ -16,7 +16,7 @@ namespace records = wire::coordinator;
 
 /// The newest version without tagged fields, which Kafka writes.
 constexpr std::int16_t group_value_version = 3;
-/// Kafka's default of `group.share.session.timeout.ms` and `group.streams.session.timeout.ms`.
+/// Kafka's default of `group.streams.session.timeout.ms`.
 constexpr std::int64_t foreign_session_timeout_ms = 45'000;
 
 }  // namespace
@@ -54,6 +54,11 @@ void group_coordinator::loaded(instant now) {
       start_timer(timer_kind::foreign_sessions, {}, {}, foreign_session_timeout_ms);
     }
     if (entry.consumer) start_consumer_timers(*entry.consumer);
+    if (entry.share) {
+      for (const auto& [name, member] : entry.share->members) {
+        start_timer(timer_kind::session, id, name, share_settings_.session_timeout.of(image(), id));
+      }
+    }
     if (!entry.classic) continue;
     classic_group& group = *entry.classic;
     for (const auto& [name, member] : group.members()) reset_session(group, member);
@@ -105,6 +110,10 @@ void group_coordinator::poll(instant now) {
     }
     if (consumer_group* modern = consumer(due->group)) {
       expire_consumer(*modern, *due);
+      continue;
+    }
+    if (const auto share = require_share_group(due->group)) {
+      expire_share_member(**share, due->member);
       continue;
     }
     classic_group* group = classic(due->group);
@@ -245,6 +254,8 @@ void group_coordinator::apply(bytes_view key, std::optional<bytes_view> value, r
     default:
       if (consumer_group::has_record_type(type)) {
         apply_consumer(key, value);
+      } else if (share_group::has_record_type(type)) {
+        apply_share(key, value);
       } else {
         apply_foreign(type, key, value);
       }
@@ -297,6 +308,7 @@ void group_coordinator::apply_group(bytes_view key, std::optional<bytes_view> va
   }
   entry& place = groups_[std::string(of->group)];
   place.foreign.reset();
+  place.share.reset();
   place.consumer.reset();
   place.classic = std::make_unique<classic_group>(std::string(of->group), *read);
 }
@@ -333,7 +345,7 @@ void group_coordinator::apply_foreign(std::int16_t type, bytes_view key, std::op
     found = groups_.emplace(std::string(id), entry()).first;
   }
   entry& place = found->second;
-  if (place.consumer || (place.classic && !place.classic->is_simple())) return;
+  if (place.consumer || place.share || (place.classic && !place.classic->is_simple())) return;
   if (place.classic) {
     // A simple group stands for offsets alone, and they are this group's.
     if (!value) return;

@@ -21,6 +21,9 @@
 #include "coord/group_api.hpp"
 #include "coord/offset_store.hpp"
 #include "coord/runtime.hpp"
+#include "coord/share/share_api.hpp"
+#include "coord/share/share_group.hpp"
+#include "coord/share/share_settings.hpp"
 #include "coord/timers.hpp"
 #include "wire/protocol/heartbeat_request.hpp"
 #include "wire/protocol/join_group_request.hpp"
@@ -28,7 +31,8 @@
 
 namespace moldau::wire::protocol {
 struct consumer_group_heartbeat_request;
-}
+struct share_group_heartbeat_request;
+}  // namespace moldau::wire::protocol
 
 namespace moldau::coord {
 
@@ -59,8 +63,8 @@ struct group_options {
   std::function<std::uint64_t()> random;
 };
 
-/// The group coordinator of one partition of `__consumer_offsets`: classic groups, consumer groups (KIP-848) and
-/// committed offsets. `coordinator` says how it is driven.
+/// The group coordinator of one partition of `__consumer_offsets`: classic groups, consumer groups (KIP-848), share
+/// groups (KIP-932) and committed offsets. `coordinator` says how it is driven.
 class group_coordinator final : public coordinator, private state_machine {
  public:
   group_coordinator(group_options options, runtime::appender append, base::logger log);
@@ -80,15 +84,30 @@ class group_coordinator final : public coordinator, private state_machine {
   void unload() override;
 
   /// Call before `loaded`, and whenever the cluster's metadata changes. Groups follow at their next heartbeats.
-  void set_cluster(std::shared_ptr<const metadata::image> image, consumer_settings settings) {
+  void set_cluster(std::shared_ptr<const metadata::image> image, consumer_settings settings,
+                   share_group_settings share_settings = {}) {
     topics_.set_image(std::move(image));
     consumer_settings_ = std::move(settings);
+    share_settings_ = share_settings;
   }
   [[nodiscard]] const metadata::image& image() const { return topics_.image(); }
 
   // The consumer protocol.
   void consumer_heartbeat(const wire::protocol::consumer_group_heartbeat_request& request, const caller& from,
                           const topic_rights& rights, instant now, reply<consumer_heartbeat_result> done);
+
+  // Share groups. A change of offsets needs a group without members; a reset creates a missing group.
+  void share_heartbeat(const wire::protocol::share_group_heartbeat_request& request, const caller& from, instant now,
+                       reply<share_heartbeat_result> done);
+  void reset_share_offsets(std::string_view id, const std::map<topic_id_partition, offset>& starts, instant now,
+                           reply<result<share_work>> done);
+  /// Without `topics`: of all.
+  void delete_share_offsets(std::string_view id, const std::optional<std::set<topic_id>>& topics, instant now,
+                            reply<result<share_work>> done);
+  void finish_share_work(const share_work& work, const topic_errors& failed, instant now, reply<errc> done);
+  [[nodiscard]] described_consumer_group describe_share(std::string_view id) const;
+  /// The partitions that have been initialized.
+  [[nodiscard]] partition_set share_partitions(std::string_view id) const;
 
   // The classic protocol, also in a consumer group.
   void join(const wire::protocol::join_group_request& request, const caller& from, instant now,
@@ -109,7 +128,7 @@ class group_coordinator final : public coordinator, private state_machine {
   [[nodiscard]] std::vector<listed_group> list(const group_filter& wanted) const;
   [[nodiscard]] described_group describe(std::string_view group, std::int16_t api_version) const;
   [[nodiscard]] described_consumer_group describe_consumer(std::string_view group) const;
-  /// Answers one code a group, in order.
+  /// Answers one code a group, in order. A share group gets `would_block` until its offsets have been deleted.
   void remove_groups(std::span<const std::string_view> groups, instant now, reply<std::vector<errc>> done);
 
   // What the owner drives.
@@ -140,10 +159,11 @@ class group_coordinator final : public coordinator, private state_machine {
     std::string member;
     friend auto operator<=>(const timer_key&, const timer_key&) = default;
   };
-  /// One of the three.
+  /// One of the four.
   struct entry {
     std::unique_ptr<classic_group> classic;
     std::unique_ptr<consumer_group> consumer;
+    std::unique_ptr<share_group> share;
     std::unique_ptr<foreign_group> foreign;
 
     [[nodiscard]] bool is_empty() const;
@@ -172,6 +192,7 @@ class group_coordinator final : public coordinator, private state_machine {
   void apply_offset(bytes_view key, std::optional<bytes_view> value, record_place place);
   void apply_group(bytes_view key, std::optional<bytes_view> value);
   void apply_consumer(bytes_view key, std::optional<bytes_view> value);
+  void apply_share(bytes_view key, std::optional<bytes_view> value);
   void apply_foreign(std::int16_t type, bytes_view key, std::optional<bytes_view> value);
 
   [[nodiscard]] classic_group* classic(std::string_view group);
@@ -232,6 +253,8 @@ class group_coordinator final : public coordinator, private state_machine {
   void expire_consumer(consumer_group& group, const timer_key& due);
   /// Appends the edit's records as one batch, and keeps the edit if that succeeds. Errors are a response's.
   result<void> store(consumer_edit& edit);
+  /// Appends records as one batch, without waiting for their commit. Errors are a response's.
+  result<void> append_now(std::vector<record> records, runtime::write_options options = {});
   void reset_session(const consumer_group& group, const consumer_member& member);
   void start_consumer_timers(const consumer_group& group);
   void cancel_member_timers(const std::string& group, const std::string& member);
@@ -251,6 +274,21 @@ class group_coordinator final : public coordinator, private state_machine {
   leave_result remove_from_consumer_group(consumer_group& group, std::span<const leaving_member> members);
   void expect_classic_join(const consumer_group& group, const consumer_member& member);
 
+  // Share groups; see share/share_members.cpp and share/share_offsets.cpp.
+  [[nodiscard]] result<share_group*> require_share_group(std::string_view id) const;
+  [[nodiscard]] result<share_group*> require_idle_share_group(std::string_view id) const;
+  result<share_heartbeat_result> renew_share_member(const wire::protocol::share_group_heartbeat_request& request,
+                                                    const caller& from);
+  result<void> update_share_targets(const share_group& group);
+  result<void> remove_share_member(const share_group& group, const std::string& member, std::string_view reason);
+  void expire_share_member(const share_group& group, const std::string& member);
+  /// The group's stored partitions, with the missing ones of these topics marked as initializing.
+  [[nodiscard]] stored_partitions with_topics_initializing(const share_group& group, const name_set& topics) const;
+  result<share_work> begin_share_work(share_group& group, const stored_partitions& next,
+                                      const std::map<topic_id_partition, offset>& resets);
+  void reply_with_work(result<share_work> work, reply<result<share_work>> done);
+  void abandon_share_work(const share_work& work);
+
   void drop_expired();
   [[nodiscard]] errc check_commit(const commit_request& request, const caller& from) const;
   [[nodiscard]] errc check_fetch(const fetch_request& request, bool& unknown) const;
@@ -264,6 +302,7 @@ class group_coordinator final : public coordinator, private state_machine {
   offset_store offsets_;
   topic_catalog topics_;
   consumer_settings consumer_settings_;
+  share_group_settings share_settings_;
   instant now_;
 };
 

@@ -49,7 +49,9 @@ void group_coordinator::join(const join_group_request& request, const caller& fr
       request.session_timeout_ms > options_.max_session_timeout_ms) {
     return done(refuse(errc::invalid_session_timeout, request.member_id));
   }
-  if (find_foreign(request.group_id) != nullptr) return done(refuse(errc::inconsistent_group_protocol));
+  if (find_foreign(request.group_id) != nullptr || require_share_group(request.group_id)) {
+    return done(refuse(errc::inconsistent_group_protocol));
+  }
   consumer_group* const modern = consumer(request.group_id);
   if (modern != nullptr && !modern->members().empty()) {
     auto joined = join_consumer_group(*modern, request, from, protocols_of(request));

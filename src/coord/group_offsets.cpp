@@ -77,8 +77,9 @@ errc check_consumer_commit(const consumer_group& group, const commit_request& re
 errc group_coordinator::check_commit(const commit_request& request, const caller& from) const {
   const bool is_transactional = request.transaction.is_set();
   if (is_transactional && request.group.empty()) return errc::invalid_group_id;
-  if (is_anonymous_transaction(request)) return errc::none;
   const auto found = groups_.find(request.group);
+  if (found != groups_.end() && found->second.share) return errc::group_id_not_found;
+  if (is_anonymous_transaction(request)) return errc::none;
   if (found == groups_.end()) {
     // Without a generation it comes from an admin, or from a consumer that assigns by itself: a simple group.
     if (request.generation < 0) return errc::none;
@@ -161,6 +162,7 @@ errc group_coordinator::check_fetch(const fetch_request& request, bool& unknown)
   const auto found = groups_.find(request.group);
   unknown = found == groups_.end();
   if (unknown || found->second.classic) return errc::none;
+  if (found->second.share) return errc::group_id_not_found;
   if (!request.member_id && request.member_epoch < 0) return errc::none;
   if (found->second.consumer) {
     const consumer_member* member = found->second.consumer->find(request.member_id.value_or(""));
@@ -220,12 +222,12 @@ void group_coordinator::delete_offsets(const delete_offsets_request& request, in
   const auto refuse = [&](errc why) { done({.error = why, .offsets = {}}); };
   if (request.group.empty()) return refuse(errc::invalid_group_id);
   const auto found = groups_.find(request.group);
-  if (found == groups_.end()) return refuse(errc::group_id_not_found);
+  if (found == groups_.end() || found->second.share) return refuse(errc::group_id_not_found);
   const classic_group* group = found->second.classic.get();
   if (group != nullptr && !group->is(classic_state::empty) && !group->uses_consumer_protocol()) {
     return refuse(errc::non_empty_group);
   }
-  // The subscriptions of share and streams groups aren't known here: their members count as reading every topic.
+  // The subscriptions of streams groups aren't known here: their members count as reading every topic.
   const auto subscribed = [&](std::string_view topic) {
     if (found->second.consumer) return found->second.consumer->is_subscribed_to(topic);
     return group != nullptr ? group->is_subscribed_to(topic) : found->second.foreign->has_members();

@@ -122,6 +122,16 @@ const definition* find_resource_definition(config_resource_type type, std::strin
   return nullptr;
 }
 
+result<void> check_dead_letter_topic(const config::broker_config& broker, std::string_view name) {
+  const std::string& prefix = broker.string("errors.deadletterqueue.topic.name.prefix");
+  if (name.starts_with("__"))
+    return fail(errc::invalid_config, "errors.deadletterqueue.topic.name must not begin with __");
+  if (name.starts_with(prefix)) return {};
+  return fail(errc::invalid_config, fmt::format("errors.deadletterqueue.topic.name must begin with {:?}, the broker's "
+                                                "errors.deadletterqueue.topic.name.prefix",
+                                                prefix));
+}
+
 result<void> validate_group_config(const config::broker_config& broker, const config_map& all) {
   const auto rows = config::group_property_rows();
   for (const auto& [name, text] : all) {
@@ -133,6 +143,9 @@ result<void> validate_group_config(const config::broker_config& broker, const co
   for (const auto& [name, text] : all) {
     MOLDAU_TRY_ASSIGN(const config::value parsed, config::parse_value(*find(rows, name), text));
     if (const auto* number = std::get_if<std::int64_t>(&parsed)) numbers[name] = *number;
+    if (name == "errors.deadletterqueue.topic.name" && !std::get<std::string>(parsed).empty()) {
+      MOLDAU_TRY(check_dead_letter_topic(broker, std::get<std::string>(parsed)));
+    }
     if (name != offset_reset || is_offset_reset(std::get<std::string>(parsed))) continue;
     return fail(errc::invalid_config,
                 fmt::format("Invalid value {0} for configuration {1}: Invalid value `{0}` for configuration {1}. The "

@@ -30,4 +30,7 @@ enum class config_operation : std::int8_t { set = 0, remove = 1, append = 2, sub
                                                                    const config_map& overrides);
 [[nodiscard]] std::vector<config::described_config> describe_client_metrics(const config_map& overrides);
 
+/// Whether a share group may send dead letters to a topic of that name. Errors: `invalid_config`.
+[[nodiscard]] result<void> check_dead_letter_topic(const config::broker_config& broker, std::string_view name);
+
 }  // namespace moldau::metadata

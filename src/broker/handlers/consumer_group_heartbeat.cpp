@@ -55,23 +55,8 @@ rt::task<result<coord::consumer_heartbeat_result>> send_consumer_heartbeat(
 
 rt::task<consumer_group_heartbeat_response> answer_consumer_group_heartbeat(
     shard& at, request& what, const consumer_group_heartbeat_request& message) {
-  auto done = co_await send_consumer_heartbeat(at, what, message);
-  if (!done) done = coord::consumer_heartbeat_result{.error = done.error().code, .error_message = done.error().message};
-  const coord::consumer_heartbeat_result& from = keep(what, *std::move(done));
-  consumer_group_heartbeat_response out;
-  out.error_code = from.error;
-  if (from.error != errc::none) {
-    if (!from.error_message.empty()) out.error_message = from.error_message;
-    co_return out;
-  }
-  out.member_id = from.member_id;
-  out.member_epoch = from.member_epoch;
-  out.heartbeat_interval_ms = from.heartbeat_interval_ms;
-  if (from.assignment) {
-    out.assignment.emplace().topic_partitions =
-        coord::entries_by_topic<consumer_group_heartbeat_response::topic_partitions>(*from.assignment);
-  }
-  co_return out;
+  co_return heartbeat_response<consumer_group_heartbeat_response>(what,
+                                                                  co_await send_consumer_heartbeat(at, what, message));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "broker/access/authorize.hpp"
 #include "broker/group_call.hpp"
 #include "broker/handlers.hpp"
+#include "broker/share/state_calls.hpp"
 #include "wire/protocol/delete_groups_request.hpp"
 #include "wire/protocol/delete_groups_response.hpp"
 
@@ -12,6 +13,22 @@ namespace {
 
 using wire::protocol::delete_groups_request;
 using wire::protocol::delete_groups_response;
+
+rt::task<errc> remove_group(shard& at, std::string_view group) {
+  const auto done = co_await ask_group<std::vector<errc>>(
+      at, group, [&](auto& coordinator, coord::instant now, coord::reply<std::vector<errc>> reply) {
+        coordinator.remove_groups(std::span(&group, 1), now, std::move(reply));
+      });
+  co_return done ? done->front() : done.error().code;
+}
+
+rt::task<errc> remove_group_and_share_state(shard& at, std::string_view group) {
+  errc outcome = co_await remove_group(at, group);
+  if (outcome != errc::would_block) co_return outcome;
+  const auto deleted = co_await delete_share_state(at, group, std::nullopt);
+  outcome = deleted ? co_await remove_group(at, group) : deleted.error().code;
+  co_return outcome == errc::would_block ? errc::coordinator_not_available : outcome;
+}
 
 rt::task<delete_groups_response> answer_delete_groups(shard& at, request& what, const delete_groups_request& message) {
   delete_groups_response out;
@@ -22,11 +39,8 @@ rt::task<delete_groups_response> answer_delete_groups(shard& at, request& what, 
       out.results.push_back({.group_id = group, .error_code = errc::group_authorization_failed});
       continue;
     }
-    const auto done = co_await ask_group<std::vector<errc>>(
-        at, group, [&](auto& coordinator, coord::instant now, coord::reply<std::vector<errc>> reply) {
-          coordinator.remove_groups(std::span(&group, 1), now, std::move(reply));
-        });
-    out.results.push_back({.group_id = group, .error_code = done ? done->front() : done.error().code});
+    const errc outcome = co_await remove_group_and_share_state(at, group);
+    out.results.push_back({.group_id = group, .error_code = outcome});
   }
   co_return out;
 }

@@ -6,6 +6,8 @@
 #include "broker/group_call.hpp"
 #include "broker/handlers.hpp"
 #include "broker/node.hpp"
+#include "broker/share/share_service.hpp"
+#include "broker/share/state_calls.hpp"
 #include "broker/transactions/transaction_calls.hpp"
 #include "broker/wiring/group_service.hpp"
 #include "wire/protocol/find_coordinator_request.hpp"
@@ -44,15 +46,18 @@ find_coordinator_response::coordinator locate(shard& at, request& what, std::str
   if (type == share_key && what.api_version >= share_since && !authorize(at, what, privileges::cluster_action)) {
     return deny_key(privileges::cluster_action);
   }
-  if (type == share_key && what.api_version >= share_since) {
-    return refused(key, errc::unsupported_version, "This broker has no share groups yet.");
+  const bool is_share = type == share_key && what.api_version >= share_since;
+  if (is_share && std::ranges::count(key, ':') < 2) {
+    return refused(key, errc::invalid_request, "A share coordinator's key is group:topicId:partition.");
   }
-  if (type != group_key && type != transaction_key)
+  if (type != group_key && type != transaction_key && !is_share)
     return refused(key, errc::invalid_request, "No coordinator has that type of key.");
   const auto missing = [&] {
     return refused(key, errc::coordinator_not_available, "The coordinator is not available.");
   };
-  const auto place = type == group_key ? place_of_group(at, key) : place_of_transaction(at, key);
+  const auto place = is_share            ? place_of_share_state(at, key)
+                     : type == group_key ? place_of_group(at, key)
+                                         : place_of_transaction(at, key);
   const metadata::topic* topic = place ? at.image().find_topic(place->topic) : nullptr;
   const metadata::partition* partition = topic == nullptr ? nullptr : topic->find(place->partition);
   const auto* broker = partition == nullptr ? nullptr : at.image().find_broker(partition->leader);
@@ -70,13 +75,15 @@ find_coordinator_response::coordinator locate(shard& at, request& what, std::str
 rt::task<find_coordinator_response> answer_find_coordinator(shard& at, request& what,
                                                             const find_coordinator_request& message) {
   const bool is_group = message.key_type == group_key;
+  const bool is_share = message.key_type == share_key && what.api_version >= share_since;
   const auto is_allowed = [&](std::string_view key) {
+    if (is_share) return has_cluster_privilege(at, what, privileges::cluster_action);
     return authorize(at, what, is_group ? privileges::describe_group : privileges::describe_transaction, key,
                      audit::no);
   };
   // A coordinator's topic is made when the first client asks for one.
-  const std::string_view topic = is_group ? offsets_topic : transaction_state_topic;
-  if ((is_group || message.key_type == transaction_key) && at.find_topic(topic) == nullptr &&
+  const std::string_view topic = is_share ? share_state_topic : is_group ? offsets_topic : transaction_state_topic;
+  if ((is_group || is_share || message.key_type == transaction_key) && at.find_topic(topic) == nullptr &&
       (what.api_version >= batched_since ? std::ranges::any_of(message.coordinator_keys, is_allowed)
                                          : is_allowed(message.key))) {
     co_await auto_create(at, {std::string(topic)});

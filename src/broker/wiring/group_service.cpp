@@ -28,7 +28,8 @@ group_service::group_service(shard& at)
 std::unique_ptr<coord::coordinator> group_service::make_coordinator(partition_id, coord::runtime::appender appender) {
   auto made = std::make_unique<coord::group_coordinator>(options_of(shard_.config(), world_), std::move(appender),
                                                          world_.log().named("groups"));
-  made->set_cluster(shard_.view().image, coord::consumer_settings::of(shard_.config()));
+  made->set_cluster(shard_.view().image, coord::consumer_settings::of(shard_.config()),
+                    coord::share_group_settings::of(shard_.config()));
   return made;
 }
 
@@ -55,8 +56,9 @@ void group_service::warn_if_brokers_are_missing() {
 void group_service::on_publish(const std::map<topic_id, std::string>& topics_deleted) {
   warn_if_brokers_are_missing();
   const auto settings = coord::consumer_settings::of(shard_.config());
+  const auto share_settings = coord::share_group_settings::of(shard_.config());
   for (const auto& [partition, one] : slots_) {
-    if (one->coordinator) coordinator_in(*one).set_cluster(shard_.view().image, settings);
+    if (one->coordinator) coordinator_in(*one).set_cluster(shard_.view().image, settings, share_settings);
   }
   refresh();
   if (topics_deleted.empty()) return;

@@ -19,6 +19,8 @@ constexpr definition topic_table[] = {
      "Level if the topic is recompressed with zstd."},
     {"delete.retention.ms", int64, "86400000", at_least(0), medium, cluster_wide, built,
      "Milliseconds that a tombstone stays after compaction."},
+    {"errors.deadletterqueue.group.enable", boolean, "false", any, medium, cluster_wide, built,
+     "Whether share groups may write their dead letters to this topic."},
     {"file.delete.delay.ms", int64, "60000", at_least(0), medium, cluster_wide, built,
      "Milliseconds between taking a segment out of the log and removing its files."},
     {"flush.messages", int64, "9223372036854775807", at_least(1), medium, cluster_wide, built,

@@ -22,8 +22,9 @@ TEST(Definitions, AreAsManyAsKafkaHasAndMoldauAdds) {
   }
   EXPECT_EQ(own, 40U);
   // Kafka defines super.users and allow.everyone.if.no.acl.found in its authorizer, not among its 340.
-  EXPECT_EQ(broker_definitions().size() - own, 342U);
-  EXPECT_EQ(topic_definitions().size(), 33U);
+  // It hides the share coordinator's prune interval, and 4.4 adds those of dead letters.
+  EXPECT_EQ(broker_definitions().size() - own, 345U);
+  EXPECT_EQ(topic_definitions().size(), 34U);
 }
 
 TEST(Definitions, AreEachThereOnceWithASentence) {

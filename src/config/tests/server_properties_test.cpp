@@ -67,12 +67,12 @@ TEST(ServerProperties, OfTheDebianPackageLetOneNodeCreateItsInternalTopics) {
   }
 }
 
-TEST(ServerProperties, OfKafkaWarnOfShareGroupsAlone) {
+TEST(ServerProperties, OfKafkaGiveNoWarning) {
   EXPECT_THAT(warned_names(std::string(stock) + "transaction.state.log.replication.factor=1\n"
                                                 "transaction.state.log.min.isr=1\n"
                                                 "share.coordinator.state.topic.replication.factor=1\n"
                                                 "share.coordinator.state.topic.min.isr=1\n"),
-              ElementsAre("share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr"));
+              ElementsAre());
 }
 
 TEST(ServerProperties, StartWithAWarningIfConsumerGroupSettingsAreWrong) {

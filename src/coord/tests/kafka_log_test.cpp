@@ -253,10 +253,10 @@ TEST(KafkasLog, KeepsShareGroups) {
   const wire::coordinator::share_group_metadata_key key{.group_id = "shared"};
   const wire::coordinator::share_group_metadata_value value{.epoch = 3};
   log.coordinator->replay(encode_key(key), encode_value(value, 0), {});
-  ASSERT_NE(log.coordinator->find_foreign("shared"), nullptr);
+  ASSERT_EQ(log.coordinator->describe_share("shared").epoch, 3);
   log.coordinator->loaded({.monotonic_ms = 0, .wall_ms = 0});
   log.coordinator->poll({.monotonic_ms = 700'000, .wall_ms = years});
-  EXPECT_NE(log.coordinator->find_foreign("shared"), nullptr);
+  EXPECT_EQ(log.coordinator->describe_share("shared").epoch, 3);
 }
 
 TEST(KafkasLog, ConsumerGroupIsDeletedInTheOrderInWhichKafkaTakesIt) {

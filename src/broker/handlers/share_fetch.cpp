@@ -1,0 +1,250 @@
+#include <algorithm>
+#include <chrono>
+#include <list>
+#include <map>
+#include <memory>
+
+#include "broker/access/throttle.hpp"
+#include "broker/handlers.hpp"
+#include "broker/long_poll.hpp"
+#include "broker/metrics.hpp"
+#include "broker/serve.hpp"
+#include "broker/share/share_call.hpp"
+#include "broker/share/share_service.hpp"
+#include "wire/protocol/share_fetch_request.hpp"
+#include "wire/protocol/share_fetch_response.hpp"
+
+namespace moldau::broker {
+namespace {
+
+using wire::protocol::share_fetch_request;
+using wire::protocol::share_fetch_response;
+
+constexpr std::int8_t record_limit_mode = 1;
+
+struct share_fetched_partition {
+  topic_id_partition id;
+  unsigned core = 0;
+  result<void> outcome = {};
+  /// Its error doesn't end the wait.
+  bool is_loading = false;
+  record_claim claim = {};
+  share_partition::delivery delivery = {};
+};
+
+class share_fetch_call {
+ public:
+  share_fetch_call(shard& at, request& what, share_fetch_request& message)
+      : shard_(at),
+        what_(what),
+        message_(message),
+        call_(at, what),
+        deadline_(what.received + std::chrono::milliseconds(std::max(message.max_wait_ms, 0))),
+        hooks_(at.world().core_count()) {}
+
+  rt::task<result<response>> run() {
+    if (const auto begun = co_await begin(); !begun) {
+      // Otherwise the client would ask again at once.
+      if (begun.error().code == errc::share_session_limit_reached) co_await sleep(std::make_shared<long_poll>());
+      share_fetch_response out{.error_code = begun.error().code, .error_message = call_.keep_message(begun.error())};
+      co_return encode_response(what_, out);
+    }
+    // The locks of the next records begin only when the response can leave.
+    co_await call_.acknowledge();
+    if (!message_.is_renew_ack && message_.share_session_epoch != share_sessions::close_epoch) co_await fetch_records();
+    co_return encode();
+  }
+
+ private:
+  rt::task<result<void>> begin() {
+    MOLDAU_CO_TRY(call_.read(message_));
+    if (message_.is_renew_ack && (message_.max_bytes != 0 || message_.min_bytes != 0 || message_.max_records != 0 ||
+                                  message_.max_wait_ms != 0)) {
+      co_return fail(errc::invalid_request, "With IsRenewAck, MaxBytes, MinBytes, MaxRecords and MaxWaitMs must be 0.");
+    }
+    if (message_.share_acquire_mode < 0 || message_.share_acquire_mode > record_limit_mode) {
+      co_return fail(errc::invalid_request, "ShareAcquireMode must be 0 or 1.");
+    }
+    std::vector<topic_id_partition> forgotten;
+    for (const auto& topic : message_.forgotten_topics_data) {
+      for (const partition_id partition : topic.partitions) forgotten.push_back({topic.topic_id, partition});
+    }
+    co_return co_await call_.advance_session(message_.share_session_epoch, true, forgotten);
+  }
+
+  rt::task<void> sleep(std::shared_ptr<long_poll> poll) {
+    message_.topics = decltype(message_.topics)();
+    message_.forgotten_topics_data = decltype(message_.forgotten_topics_data)();
+    release_request(shard_, what_);
+    return long_poll::sleep(std::move(poll), shard_, what_, deadline_);
+  }
+
+  /// A client that has left, or has opened another session, would never see the records.
+  [[nodiscard]] bool is_abandoned() const {
+    return what_.peer->gone || shard_.stopping() || *call_.session().has_ended;
+  }
+
+  void resolve() {
+    const auto& partitions = *call_.session().partitions;
+    items_.clear();
+    cores_.clear();
+    for (std::size_t i = 0; i < partitions.size(); ++i) {
+      const topic_id_partition& id = partitions[(i + call_.session().turn) % partitions.size()];
+      share_fetched_partition& one = items_.emplace_back(id, shard_.core_of(id), call_.check_readable(id));
+      if (one.outcome && std::ranges::find(cores_, one.core) == cores_.end()) cores_.push_back(one.core);
+    }
+  }
+
+  rt::task<void> fetch_records() {
+    const std::uint64_t allowance = fetch_allowance(shard_, what_);
+    max_bytes_ = std::min<std::uint64_t>(allowance, std::clamp(message_.max_bytes, 0, shard_.fetch_bytes_max()));
+    const auto min_bytes =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(std::max(message_.min_bytes, 0), max_bytes_));
+    records_left_ = allowance == 0 ? 0 : message_.max_records;
+    const auto has_failed = [](const share_fetched_partition& one) { return !one.outcome && !one.is_loading; };
+    while (!is_abandoned()) {
+      resolve();
+      const auto poll = std::make_shared<long_poll>();
+      const bool is_last = shard_.world().now() >= deadline_ || records_left_ <= 0 || items_.empty();
+      ready_bytes_ = 0;
+      const bool must_count = min_bytes > 1 && !is_last;
+      for (std::size_t i = 0; must_count && i < cores_.size(); ++i) {
+        co_await shard_.world().call_on(cores_[i], [&] { return visit(cores_[i], poll, min_bytes); });
+      }
+      for (std::size_t i = 0; (!must_count || ready_bytes_ >= min_bytes) && i < cores_.size() && records_left_ > 0;
+           ++i) {
+        co_await shard_.world().call_on(cores_[i], [&] { return visit(cores_[i], is_last ? nullptr : poll, 0); });
+      }
+      if (is_last || size_bytes_ > 0 || std::ranges::any_of(items_, has_failed)) break;
+      co_await sleep(poll);
+    }
+    for (unsigned core = 0; core < hooks_.size(); ++core) {
+      if (hooks_[core].empty()) continue;
+      co_await shard_.world().call_on(core, [&]() -> rt::task<void> {
+        hooks_[core].clear();
+        co_return;
+      });
+    }
+  }
+
+  /// Runs on `core`. It acquires records there, or only counts their bytes up to `counted_bytes`. Without records, it
+  /// has `poll` woken by the next change.
+  rt::task<void> visit(unsigned core, std::shared_ptr<long_poll> poll, std::uint32_t counted_bytes) {
+    share_service& service = shard_.on_core(core).shares();
+    hooks_[core].clear();
+    const auto wake = [&home = shard_.world(), poll] { home.post([poll] { poll->wake(); }); };
+    for (share_fetched_partition& one : items_) {
+      if (one.core != core || (!one.outcome && !one.is_loading) || records_left_ <= 0) continue;
+      const auto found = service.find_partition(call_.group(), one.id, true);
+      if (!found) {
+        one.outcome = std::unexpected(found.error());
+        one.is_loading = false;
+        continue;
+      }
+      share_partition& partition = **found;
+      partition.attach(call_.session().holder);
+      const auto before = partition.progress();
+      if (counted_bytes > 0) {
+        ready_bytes_ += partition.deliverable_bytes(counted_bytes);
+      } else {
+        co_await acquire(service, partition, one);
+      }
+      if (poll == nullptr || size_bytes_ > 0) continue;
+      if (partition.progress() != before) wake();
+      rt::callback& on_release = hooks_[core].emplace_back(wake);
+      partition.watch(on_release, hooks_[core].emplace_back(wake));
+    }
+    if (size_bytes_ > 0) hooks_[core].clear();
+  }
+
+  rt::task<void> acquire(share_service& service, share_partition& partition, share_fetched_partition& one) {
+    one.claim = {.holder = call_.session().holder,
+                 .records_left = records_left_,
+                 .is_exact = message_.share_acquire_mode == record_limit_mode,
+                 .range_size = message_.batch_size > 0 ? message_.batch_size : INT32_MAX};
+    one.delivery = {.max_bytes = max_bytes_ - std::min(max_bytes_, size_bytes_), .may_exceed = size_bytes_ == 0};
+    one.outcome = co_await partition.fetch(one.claim, one.delivery);
+    one.is_loading = partition.load_error().has_value();
+    if (one.is_loading) one.outcome = std::unexpected(*partition.load_error());
+    if (one.claim.acquired.empty()) co_return;
+    records_left_ = one.claim.records_left;
+    size_bytes_ += one.delivery.size_bytes;
+    for (const acquired_range& range : one.claim.acquired) {
+      service.metrics().delivered->add(static_cast<std::uint64_t>(range.last - range.first + 1));
+    }
+  }
+
+  result<response> encode() {
+    struct entry {
+      const share_call::named_partition* acknowledged = nullptr;
+      share_fetched_partition* fetched = nullptr;
+    };
+    std::map<topic_id_partition, entry> entries;
+    for (const share_call::named_partition& one : call_.named()) {
+      // A partition that is named twice reports its first error.
+      const auto* earlier = one.has_acknowledgements ? entries[one.id].acknowledged : nullptr;
+      if (one.has_acknowledgements && (earlier == nullptr || earlier->outcome)) entries[one.id].acknowledged = &one;
+    }
+    const bool is_full = message_.share_session_epoch == share_sessions::open_epoch;
+    for (share_fetched_partition& one : items_) {
+      if (is_full || !one.outcome || !one.claim.acquired.empty()) entries[one.id].fetched = &one;
+    }
+    share_fetch_response out{.throttle_time_ms = charge_quota(shard_, what_, quota_kind::fetch, size_bytes_),
+                             .acquisition_lock_timeout_ms = call_.lock_duration_ms()};
+    std::vector<std::vector<rt::chunk>> externals;
+    for (const auto& [id, one] : entries) {
+      const error* fetch_error =
+          one.fetched != nullptr && !one.fetched->outcome ? &one.fetched->outcome.error() : nullptr;
+      const error* acknowledge_error =
+          one.acknowledged != nullptr && !one.acknowledged->outcome ? &one.acknowledged->outcome.error() : nullptr;
+      const auto has_moved = [](const error* why) {
+        return why != nullptr && why->code == errc::not_leader_or_follower;
+      };
+      auto& part = call_.add_to(out, id, has_moved(fetch_error) || has_moved(acknowledge_error));
+      part.records = bytes_view{};
+      if (acknowledge_error != nullptr) {
+        part.acknowledge_error_code = detail::on_the_wire(acknowledge_error->code);
+        part.acknowledge_error_message = call_.keep_message(*acknowledge_error);
+      }
+      if (fetch_error != nullptr) {
+        part.error_code = fetch_error->code;
+        part.error_message = call_.keep_message(*fetch_error);
+      } else if (one.fetched != nullptr && !one.fetched->claim.acquired.empty()) {
+        for (const acquired_range& range : one.fetched->claim.acquired) {
+          part.acquired_records.push_back({range.first, range.last, range.delivery_count});
+        }
+        const share_partition::delivery& delivery = one.fetched->delivery;
+        shard_.metrics().fetched(id.topic, delivery.size_bytes);
+        part.records = wire::records_field::external(delivery.size_bytes, externals.size());
+        externals.emplace_back(delivery.batches.begin(), delivery.batches.end());
+      }
+    }
+    return encode_response(what_, out, externals);
+  }
+
+  shard& shard_;
+  request& what_;
+  share_fetch_request& message_;
+  share_call call_;
+  rt::time_point deadline_;
+  std::vector<share_fetched_partition> items_;
+  /// In the order of their first partitions.
+  std::vector<unsigned> cores_;
+  /// By core, and made and destroyed on that core.
+  std::vector<std::list<rt::callback>> hooks_;
+  std::int64_t records_left_ = 0;
+  std::uint64_t max_bytes_ = 0;
+  std::uint64_t size_bytes_ = 0;
+  std::uint64_t ready_bytes_ = 0;
+};
+
+}  // namespace
+
+rt::task<answer> share_fetch(shard& at, request& what) {
+  auto message = decode_request<share_fetch_request>(at, what);
+  if (!message) co_return answer::close_connection();
+  share_fetch_call call(at, what, *message);
+  co_return answer_with(at, what, co_await call.run());
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,133 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/cluster_view.hpp"
+#include "broker/share/record_window.hpp"
+#include "replica/partition.hpp"
+#include "rt/callback_list.hpp"
+#include "rt/event.hpp"
+#include "storage/async_mutex.hpp"
+
+namespace moldau::broker {
+
+class shard;
+class share_service;
+
+/// One share group's records in one partition, for one leader epoch: it loads the `record_window` from the share
+/// coordinator, delivers from it, and stores its changes. Lives on the partition's core.
+class share_partition : public std::enable_shared_from_this<share_partition> {
+ public:
+  /// The batches that hold a claim's records, and the limit of their size.
+  struct delivery {
+    std::vector<shared_bytes> batches;
+    std::uint64_t size_bytes = 0;
+    std::uint64_t max_bytes = 0;
+    /// The first batch may exceed the limit (KIP-74).
+    bool may_exceed = false;
+  };
+  /// Names applied acknowledgements for `await_stored`.
+  struct receipt {
+    std::uint64_t generation = 0;
+    std::uint64_t version = 0;
+    /// The span of the rejected records; empty without any.
+    offset first_rejected{0};
+    offset last_rejected{-1};
+  };
+
+  share_partition(share_service& service, coord::share_key key, const replica::partition& of);
+
+  [[nodiscard]] const coord::share_key& key() const { return key_; }
+  [[nodiscard]] leader_epoch epoch() const { return epoch_; }
+
+  /// Call before each fetch. A new holder makes the partition compare its state with the coordinator's, because the
+  /// group's offsets may have been reset while it had no members.
+  void attach(lock_holder holder);
+  /// Why there is nothing to deliver, if the state can't be loaded.
+  [[nodiscard]] const std::optional<error>& load_error() const { return load_error_; }
+  /// About how many bytes could be delivered, up to `enough`.
+  [[nodiscard]] std::uint64_t deliverable_bytes(std::uint32_t enough);
+  /// Acquires records, if there are any. Errors: as `storage::log::read`, if nothing was acquired.
+  [[nodiscard]] rt::task<result<void>> fetch(record_claim& claim, delivery& into);
+  /// Changes whenever a fetch that found nothing may find something.
+  [[nodiscard]] std::pair<std::uint64_t, offset> progress() const;
+  /// `on_release` and `on_append` are each called once, at the next such change.
+  void watch(rt::callback& on_release, rt::callback& on_append);
+
+  /// Errors: `invalid_record_state`.
+  [[nodiscard]] result<receipt> acknowledge(lock_holder holder, std::span<const acknowledgement> ranges);
+  /// After an error the acknowledgements may or may not take effect.
+  /// Errors: `not_leader_or_follower`, `request_timed_out`.
+  [[nodiscard]] rt::task<result<void>> await_stored(receipt acknowledged, rt::time_point deadline);
+  void release_all(lock_holder holder);
+
+  /// The lead has ended. Unstored changes are lost.
+  void close();
+
+ private:
+  /// Counts the failures of a retried operation, and reports when they last.
+  class retry;
+
+  [[nodiscard]] std::int64_t now_ms() const;
+  [[nodiscard]] replica::partition* partition() const;
+  [[nodiscard]] offset readable_end(const replica::partition& of) const;
+  [[nodiscard]] bool can_deliver() const { return window_ && !is_loading_ && !is_store_failing_; }
+  void refresh_settings();
+  result<void> take_batch(const shared_bytes& bytes, offset& next, bool is_aborted, record_claim& claim,
+                          delivery& into);
+
+  // share_partition_state.cpp
+  rt::task<void> load(std::shared_ptr<share_partition> self);
+  [[nodiscard]] rt::task<result<void>> load_once();
+  [[nodiscard]] rt::task<result<offset>> choose_start();
+  rt::task<void> store(std::shared_ptr<share_partition> self);
+  rt::task<void> send_dead_letters(std::shared_ptr<share_partition> self);
+  /// Call after each change of the window: starts the writes and the timer that it needs.
+  void after_change();
+  void on_timer();
+  void drop_window();
+  /// Wakes `await_stored` and, with `has_records`, the fetches.
+  void notify(bool has_records);
+
+  share_service& service_;
+  shard& shard_;
+  coord::share_key key_;
+  std::string topic_;
+  leader_epoch epoch_;
+  /// The view that `settings_` come from.
+  std::weak_ptr<const metadata::image> settings_image_;
+  coord::delivery_settings settings_;
+
+  std::optional<record_window> window_;
+  /// Changes with the window.
+  std::uint64_t generation_ = 0;
+  std::int32_t state_epoch_ = 0;
+  std::uint64_t stored_version_ = 0;
+  std::optional<error> load_error_;
+  std::int64_t load_again_at_ms_ = 0;
+  std::string stuck_reason_;
+  std::set<lock_holder> holders_;
+  std::int64_t used_at_ms_ = 0;
+  bool is_loading_ = false;
+  bool is_storing_ = false;
+  bool is_store_failing_ = false;
+  bool is_sending_dead_letters_ = false;
+  bool is_closed_ = false;
+  bool has_warned_of_deletion_ = false;
+
+  /// One fetch reads at a time, so that two don't read the same records from the disk.
+  storage::async_mutex reading_;
+  std::uint64_t releases_ = 0;
+  rt::callback_list watchers_;
+  rt::event stored_;
+  std::unique_ptr<rt::timer> timer_;
+  std::int64_t timer_at_ms_ = 0;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,96 @@
+#include "coord/share/share_settings.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "config/broker_config.hpp"
+#include "config/text.hpp"
+#include "metadata/image.hpp"
+
+namespace moldau::coord {
+namespace {
+
+/// `property` is "share." and a name, to which the broker has a default and bounds.
+group_duration bounded_share_setting(const config::broker_config& broker, std::string_view property) {
+  const std::string_view name = property.substr(property.find('.') + 1);
+  const std::int32_t value = broker.int32(fmt::format("group.share.{}", name));
+  // The broker's own value counts even if it is outside its bounds.
+  return {property, value, std::min(value, broker.int32(fmt::format("group.share.min.{}", name))),
+          std::max(value, broker.int32(fmt::format("group.share.max.{}", name)))};
+}
+
+/// Java's "PnDTnHnMn.nS", which the controller has checked.
+std::int64_t java_duration_ms(std::string_view text) {
+  constexpr double longest_ms = 1e15;
+  double total = 0;
+  double number = 0;
+  double fraction = 0;
+  for (const char c : config::upper_case(text)) {
+    if (c >= '0' && c <= '9') {
+      fraction /= 10;
+      number = fraction > 0 ? number + ((c - '0') * fraction) : (number * 10) + (c - '0');
+    } else if (c == '.' || c == ',') {
+      fraction = 1;
+    } else {
+      total += number * (c == 'D' ? 86'400'000 : c == 'H' ? 3'600'000 : c == 'M' ? 60'000 : 1000);
+      number = 0;
+    }
+  }
+  return static_cast<std::int64_t>(std::min(total, longest_ms));
+}
+
+}  // namespace
+
+share_group_settings share_group_settings::of(const config::broker_config& broker) {
+  return {.session_timeout = bounded_share_setting(broker, "share.session.timeout.ms"),
+          .heartbeat_interval = bounded_share_setting(broker, "share.heartbeat.interval.ms"),
+          .assignment_interval = bounded_share_setting(broker, "share.assignment.interval.ms"),
+          .max_size = broker.int32("group.share.max.size")};
+}
+
+std::int32_t delivery_settings::lock_duration_of(const metadata::image& image, const config::broker_config& broker,
+                                                 std::string_view group) {
+  return bounded_share_setting(broker, "share.record.lock.duration.ms").of(image, group);
+}
+
+delivery_settings delivery_settings::of(const metadata::image& image, const config::broker_config& broker,
+                                        std::string_view group) {
+  const metadata::config_map& own = image.config_of(metadata::config_resource_type::group, group);
+  const auto text = [&](std::string_view property) {
+    const auto found = own.find(property);
+    return found == own.end() ? std::string_view() : config::trimmed(found->second);
+  };
+  const auto bounded = [&](std::string_view property) {
+    return bounded_share_setting(broker, property).of(image, group);
+  };
+  delivery_settings out;
+  out.lock_duration_ms = lock_duration_of(image, broker, group);
+  out.delivery_limit = bounded("share.delivery.count.limit");
+  out.max_locks = bounded("share.partition.max.record.locks");
+  out.may_renew = !config::equal_ignoring_case(text("share.renew.acknowledge.enable"), "false");
+  out.is_read_committed = text("share.isolation.level") == "read_committed";
+  constexpr std::string_view by_duration = "by_duration:";
+  if (const std::string_view reset = text("share.auto.offset.reset"); reset == "earliest") {
+    out.start_age_ms.reset();
+  } else if (reset.starts_with(by_duration)) {
+    out.start_age_ms = java_duration_ms(reset.substr(by_duration.size()));
+  }
+  out.backoff_ms = group_duration{"share.redelivery.backoff.ms", 0, 0, INT32_MAX}.of(image, group);
+  out.backoff_max_ms =
+      group_duration{"share.redelivery.backoff.max.ms", out.backoff_max_ms, 0, INT32_MAX}.of(image, group);
+  out.dead_letter_topic = text("errors.deadletterqueue.topic.name");
+  out.copies_dead_letters = config::equal_ignoring_case(text("errors.deadletterqueue.copy.record.enable"), "true");
+  return out;
+}
+
+std::string_view why_share_groups_are_off(const metadata::image& image, const config::broker_config& broker) {
+  if (image.feature_level("share.version") < 1) return "Share groups are off: the feature share.version is 0.";
+  const auto& assignors = broker.list("group.share.assignors");
+  if (assignors.size() != 1 || (assignors.front() != "simple" && !assignors.front().ends_with(".SimpleAssignor"))) {
+    return "Share groups are off: group.share.assignors must be simple.";
+  }
+  return {};
+}
+
+}  // namespace moldau::coord
