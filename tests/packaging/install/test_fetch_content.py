@@ -64,7 +64,10 @@ class FetchContent(unittest.TestCase):
 
     def test_gcc_builds_the_client_and_streams(self):
         # The sanitizer finds the double destructions of tools/lint/gcc12_coroutines.query.
-        build = self.build("g++-12", "-DMOLDAU_STREAMS=ON", "-DCMAKE_CXX_FLAGS=-fsanitize=address")
+        # They concern the heap, and checks of stacks and globals would only slow the compiler.
+        flags = ("-fsanitize=address -fno-sanitize-address-use-after-scope --param=asan-stack=0 --param=asan-globals=0 "
+                 "--param=asan-instrumentation-with-call-threshold=0")
+        build = self.build("g++-12", "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
         with Node("moldau", build / "broker") as broker:
             self.assertEqual(run(build / "outside", broker.bootstrap, "fetched"), "answer = 42\n")
             self.assertEqual(run(build / "word_count", broker.bootstrap), "to 1\nbe 1\nor 1\nnot 1\nto 2\nbe 2\n")
