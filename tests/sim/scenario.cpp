@@ -6,6 +6,7 @@
 #include "tests/sim/changing_rollback.hpp"
 #include "tests/sim/changing_run.hpp"
 #include "tests/sim/replicated_run.hpp"
+#include "tests/sim/share_run.hpp"
 #include "tests/sim/transaction_run.hpp"
 
 namespace moldau::scenarios {
@@ -127,6 +128,12 @@ const std::vector<scenario>& all_scenarios() {
        // Slow networks and disks leave time for few transactions.
        .settings = [](std::uint64_t seed) { return seed % 3 == 0 ? sim::rough(seed) : sim::calm(); },
        .own_run = run_transactions},
+      {.name = "shares",
+       .about = "a share group on three brokers, with added partitions, retention, compaction and dead letters",
+       .faults = {fault::kill, fault::kill, fault::power_cut, fault::stop, fault::pause, fault::partition, fault::cut},
+       .strikes = 3,
+       .settings = [](std::uint64_t seed) { return seed % 4 == 0 ? sim::rough(seed) : sim::calm(); },
+       .own_run = run_shares},
       {.name = "absences",
        .about = "compaction and transactions while replicas are away or copy slowly, and derived files are damaged",
        .faults = {fault::kill, fault::power_cut, fault::stop},

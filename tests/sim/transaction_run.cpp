@@ -12,6 +12,7 @@
 #include "broker/transactions/transaction_service.hpp"
 #include "metadata/image.hpp"
 #include "replica/partition.hpp"
+#include "tests/sim/broker_faults.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/transaction_clients.hpp"
 #include "wire/protocol/find_coordinator_request.hpp"
@@ -73,10 +74,7 @@ class transaction_run {
   }
 
  private:
-  rt::duration up_to(rt::duration most) {
-    return rt::duration(
-        static_cast<rt::duration::rep>(world_.random().below(static_cast<std::uint64_t>(most.count()))));
-  }
+  rt::duration up_to(rt::duration most) { return random_duration(world_, most); }
 
   void await(std::string_view what, const std::function<bool()>& holds) {
     if (!brokers_.live_until(holds, transaction_progress_limit) && found_.passed())
@@ -185,40 +183,13 @@ class transaction_run {
     return leader;
   }
 
-  void strike(fault how, std::size_t victim) {
-    sim::host& host = brokers_.at(victim).host();
-    const sim::host& other = brokers_.at((victim + 1 + world_.random().below(2)) % 3).host();
-    clients_.core().log().info("fault: {} {}", name(how), host.name());
-    if (!host.running()) return;
-    switch (how) {
-      case fault::kill:
-        return host.kill();
-      case fault::power_cut:
-        return host.crash();
-      case fault::stop:
-        return brokers_.at(victim).stop();
-      case fault::pause:
-        return host.pause(up_to(6s));
-      case fault::cut:
-        return world_.net().cut(host, other, world_.random().chance(0.5));
-      case fault::partition:
-        // Clients still reach it.
-        world_.net().partition(host, other);
-        for (std::size_t i = 0; i < brokers_.size(); ++i) {
-          if (i != victim && world_.random().chance(0.7)) world_.net().partition(host, brokers_.at(i).host());
-        }
-        return;
-      default:
-        found_.fail(fmt::format("this scenario doesn't know the fault {}", name(how)));
-    }
-  }
-
   void strike() {
     brokers_.live(up_to(2s));
     const std::size_t victim = world_.random().chance(0.7) ? aim_at_coordinator() : world_.random().below(3);
     const fault how = what_.faults.at(world_.random().below(what_.faults.size()));
-    strike(how, victim);
-    for (std::size_t i = 1; i < 3 && world_.random().chance(0.2); ++i) strike(how, (victim + i) % 3);
+    strike_broker(world_, brokers_, how, victim, found_);
+    for (std::size_t i = 1; i < 3 && world_.random().chance(0.2); ++i)
+      strike_broker(world_, brokers_, how, (victim + i) % 3, found_);
     brokers_.live(up_to(6s));
     world_.net().heal_all();
     brokers_.revive();
