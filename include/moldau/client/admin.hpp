@@ -214,11 +214,19 @@ struct described_group {
   broker_id coordinator = no_broker;
   /// If they were asked for.
   std::vector<acl_operation> authorized_operations = {};
-  /// "classic" or "consumer" (KIP-848).
+  /// "classic", "consumer" (KIP-848) or "share" (KIP-932).
   std::string type = "classic";
-  /// Of a consumer group: its epoch, and the epoch of its target assignment.
+  /// Of a consumer or share group: its epoch, and the epoch of its target assignment.
   std::optional<std::int32_t> epoch = {};
   std::optional<std::int32_t> assignment_epoch = {};
+};
+
+/// A share group's progress in one partition.
+struct share_offset {
+  /// The group has finished all records before it. Empty while the group hasn't stored one.
+  std::optional<moldau::offset> start = {};
+  /// The records that the group hasn't finished. Empty without a start offset, and with brokers before 4.2.
+  std::optional<std::int64_t> lag = {};
 };
 
 /// A member that shall leave its group: by its instance id if it has one, otherwise by its member id.
@@ -490,6 +498,15 @@ class admin {
                                                                   std::map<topic_partition, committed_offset> offsets);
   MOLDAU_API async<outcomes<topic_partition>> delete_group_offsets(std::string group,
                                                                    std::vector<topic_partition> partitions);
+  /// The start offset and the lag of each partition that a share group has state for. Brokers from 4.1.
+  MOLDAU_API async<outcomes<topic_partition, share_offset>> share_group_offsets(std::string group);
+  /// Sets a share group's start offsets, and forgets its acknowledgements and delivery counts in those partitions. An
+  /// unknown group is created. Errors: `non_empty_group`.
+  MOLDAU_API async<outcomes<topic_partition>> alter_share_group_offsets(
+      std::string group, std::map<topic_partition, moldau::offset> offsets);
+  /// Deletes a share group's state for whole topics. Errors: `non_empty_group`, `group_id_not_found`.
+  MOLDAU_API async<outcomes<std::string>> delete_share_group_offsets(std::string group,
+                                                                     std::vector<std::string> topics);
 
   /// The transactional ids of all coordinators, sorted. Brokers from 3.0. Errors: `invalid_argument` for a state that
   /// the brokers don't know.

@@ -238,6 +238,28 @@ async<outcomes<topic_partition>> admin::delete_group_offsets(std::string group,
       });
 }
 
+async<outcomes<topic_partition, share_offset>> admin::share_group_offsets(std::string group) {
+  return impl_->home().start<outcomes<topic_partition, share_offset>>(
+      [self = impl_, group = std::move(group)](call_token call) mutable {
+        return self->share_group_offsets(std::move(call), std::move(group));
+      });
+}
+
+async<outcomes<topic_partition>> admin::alter_share_group_offsets(std::string group,
+                                                                  std::map<topic_partition, offset> offsets) {
+  return impl_->home().start<outcomes<topic_partition>>(
+      [self = impl_, group = std::move(group), offsets = std::move(offsets)](call_token call) mutable {
+        return self->alter_share_group_offsets(std::move(call), std::move(group), std::move(offsets));
+      });
+}
+
+async<outcomes<std::string>> admin::delete_share_group_offsets(std::string group, std::vector<std::string> topics) {
+  return impl_->home().start<outcomes<std::string>>(
+      [self = impl_, group = std::move(group), topics = std::move(topics)](call_token call) mutable {
+        return self->delete_share_group_offsets(std::move(call), std::move(group), std::move(topics));
+      });
+}
+
 async<described_cluster> admin::describe_cluster(describe_options with) {
   return impl_->home().start<described_cluster>(
       [self = impl_, with](call_token call) { return self->describe_cluster(std::move(call), with); });

@@ -88,6 +88,15 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
   rt::task<result<outcomes<topic_partition>>> delete_group_offsets(call_token call, std::string group,
                                                                    std::vector<topic_partition> partitions);
 
+  // admin_share_groups.cpp
+  /// Errors: `group_id_not_found` for a group of another type too, and on a broker without share groups.
+  rt::task<result<described_group>> describe_share_group(call_token call, std::string id, describe_options with);
+  rt::task<result<outcomes<topic_partition, share_offset>>> share_group_offsets(call_token call, std::string group);
+  rt::task<result<outcomes<topic_partition>>> alter_share_group_offsets(call_token call, std::string group,
+                                                                        std::map<topic_partition, offset> offsets);
+  rt::task<result<outcomes<std::string>>> delete_share_group_offsets(call_token call, std::string group,
+                                                                     std::vector<std::string> topics);
+
   // admin_transactions.cpp
   rt::task<result<std::vector<listed_transaction>>> list_transactions(call_token call, transaction_filter only);
   rt::task<result<outcomes<std::string, described_transaction>>> describe_transactions(call_token call,
