@@ -59,6 +59,13 @@ constexpr std::array apis{
     // Without the filter by pattern.
     up_to(1, entry(api::list_transactions, handle_list_transactions, not_in_2_8)),
     entry(api::list_config_resources, handle_list_config_resources, not_in_2_8),
+    entry(api::share_group_heartbeat, handle_share_group_heartbeat, not_in_2_8),
+    entry(api::share_group_describe, handle_share_group_describe, not_in_2_8),
+    entry(api::share_fetch, handle_share_fetch, not_in_2_8),
+    entry(api::share_acknowledge, handle_share_acknowledge, not_in_2_8),
+    entry(api::describe_share_group_offsets, handle_describe_share_group_offsets, not_in_2_8),
+    entry(api::alter_share_group_offsets, handle_alter_share_group_offsets, not_in_2_8),
+    entry(api::delete_share_group_offsets, handle_delete_share_group_offsets, not_in_2_8),
 };
 
 }  // namespace

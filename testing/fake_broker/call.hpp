@@ -25,6 +25,8 @@ struct call {
   std::int16_t version = 0;
   std::int32_t correlation_id = 0;
   std::string client_id;
+  /// Its key in `cluster::connections`.
+  std::uint64_t connection = 0;
   bytes_view body;
   /// An injected error that answers it.
   std::optional<errc> refused;

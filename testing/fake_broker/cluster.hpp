@@ -18,6 +18,7 @@
 #include "testing/fake_broker/fetch_sessions.hpp"
 #include "testing/fake_broker/group.hpp"
 #include "testing/fake_broker/partition_log.hpp"
+#include "testing/fake_broker/share_group.hpp"
 #include "testing/fake_broker/transaction_coordinator.hpp"
 
 namespace moldau::testing::fake {
@@ -65,6 +66,7 @@ struct cluster {
   std::map<broker_id, broker> brokers;
   std::map<std::string, topic, std::less<>> topics;
   std::map<std::string, group, std::less<>> groups;
+  std::map<std::string, share_group, std::less<>> share_groups;
   std::map<std::string, broker_id, std::less<>> coordinators;
   std::map<std::string, feature, std::less<>> features;
   std::int64_t features_epoch = 0;

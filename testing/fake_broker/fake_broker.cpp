@@ -254,6 +254,14 @@ void fake_broker::disconnect_all() {
 fake_group fake_broker::group(const std::string& id) const {
   return body_->locked([&](cluster& in) {
     fake_group out;
+    if (const auto shared = in.share_groups.find(id); shared != in.share_groups.end()) {
+      for (const auto& [member_id, member] : shared->second.members) {
+        if (member.expires_at > in.world.now()) out.members.push_back({.id = member_id, .client_id = member.client_id});
+      }
+      out.state = out.members.empty() ? "Empty" : "Stable";
+      out.generation = shared->second.epoch;
+      return out;
+    }
     const auto found = in.groups.find(id);
     if (found == in.groups.end()) return out;
     fake::group& of = found->second;
@@ -290,6 +298,9 @@ void fake_broker::remove_member(const std::string& group, const std::string& mem
   body_->locked([&](cluster& in) {
     if (const auto found = in.groups.find(group); found != in.groups.end()) {
       found->second.remove(member, in.world.now());
+    }
+    if (const auto found = in.share_groups.find(group); found != in.share_groups.end()) {
+      found->second.members.erase(member);
     }
     in.changed();
   });

@@ -145,6 +145,7 @@ class connection {
               .version = request.version,
               .correlation_id = request.correlation_id,
               .client_id = client_id,
+              .connection = number_,
               .body = reader.rest()};
     if (struck && struck->what == fault::kind::error) {
       what.refused = struck->code;

@@ -59,6 +59,13 @@ enum class api : std::int16_t {
   describe_transactions = 65,
   list_transactions = 66,
   list_config_resources = 74,
+  share_group_heartbeat = 76,
+  share_group_describe = 77,
+  share_fetch = 78,
+  share_acknowledge = 79,
+  describe_share_group_offsets = 90,
+  alter_share_group_offsets = 91,
+  delete_share_group_offsets = 92,
 };
 
 /// Whose versions of the protocol the brokers speak.
@@ -200,11 +207,19 @@ struct fake_broker_options {
   std::int64_t marker_delay_ms = 0;
   /// The epoch that a new transactional id begins with; at 32766 the producer id changes. Default: 0.
   std::int16_t first_transaction_epoch = 0;
+
+  /// How long a member of a share group holds a record, in ms. Default: 30000. `group.share.record.lock.duration.ms`
+  std::int32_t share_lock_duration_ms = 30'000;
+  /// A share group gives a record up after this many deliveries. Default: 5. `group.share.delivery.count.limit`
+  std::int16_t share_delivery_limit = 5;
+  /// Whether share groups begin at the start of a partition instead of its end. Default: false.
+  /// `share.auto.offset.reset`
+  bool share_from_earliest = false;
 };
 
 /// A Kafka cluster in memory, for tests: brokers on real sockets (or on a simulated host's), with topics, idempotent
-/// produce, transactions, fetch sessions and long polls, consumer groups of the classic protocol, offsets and admin
-/// calls; and with what real ones can't offer: a look inside, and faults on demand.
+/// produce, transactions, fetch sessions and long polls, consumer groups of the classic protocol, share groups,
+/// offsets and admin calls; and with what real ones can't offer: a look inside, and faults on demand.
 ///
 ///     auto cluster = fake_broker::start({.topics = {{.name = "t", .partitions = 3}}}).value();
 ///     auto p = client::producer::make({.client = {.bootstrap_servers = cluster.bootstrap_servers()}}).value();

@@ -1,5 +1,6 @@
 #include "testing/fake_broker/apis.hpp"
 #include "testing/fake_broker/group_call.hpp"
+#include "testing/fake_broker/share_call.hpp"
 #include "wire/protocol/delete_groups_request.hpp"
 #include "wire/protocol/delete_groups_response.hpp"
 
@@ -15,7 +16,11 @@ outcome handle_delete_groups(call& what) {
           const errc code = what.judge([&] {
             if (const errc wrong = coordinates(what, id); wrong != errc::none) return wrong;
             group* const of = find_group(what, id);
-            if (of == nullptr) return errc::group_id_not_found;
+            if (of == nullptr) {
+              const errc wrong = check_empty_share_group(what, id, false);
+              if (wrong == errc::none) what.in.share_groups.erase(std::string(id));
+              return wrong;
+            }
             of->tick(what.now());
             if (!of->members().empty()) return errc::non_empty_group;
             what.in.groups.erase(std::string(id));
