@@ -64,6 +64,7 @@ nav:
       - guide/client/first-programs.md
       - guide/client/producers.md
       - guide/client/consumers.md
+      - guide/client/share-consumer.md
       - guide/client/transactions.md
       - guide/client/admin.md
       - guide/client/errors.md

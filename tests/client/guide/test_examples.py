@@ -46,6 +46,9 @@ class Examples(unittest.TestCase):
         self.assertEqual(self.run_example("pattern"), "sensors.cellar\nsensors.roof\n")
         self.assertEqual(self.run_example("long_work"), "converted a long one\n")
 
+    def test_share_consumer(self):
+        self.assertEqual(self.run_example("share_consumer"), "invoice 17 is printed at attempt 2\n")
+
     def test_groups_of_ones_own(self):
         self.assertEqual(self.run_example("assignor"), "the large one has all, the small one 0\n")
         lines = self.run_example("group_member").splitlines()

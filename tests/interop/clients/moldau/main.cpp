@@ -42,6 +42,7 @@ int main(int argc, char** argv) {
   check_producing();
   check_consuming();
   check_groups();
+  check_sharing();
   check_administration();
   end();
   return 0;

@@ -57,6 +57,7 @@ class sequence {
 void check_producing();
 void check_consuming();
 void check_groups();
+void check_sharing();
 void check_administration();
 
 /// Members of groups that commands on standard input let join and leave; see client_mixed.py.
