@@ -70,6 +70,8 @@ struct consume_arguments {
   std::string key_type = "string";
   std::string value_type = "string";
   bool committed_only = false;
+  /// `group` is a share group.
+  bool share = false;
 };
 int consume(const context& in, const consume_arguments& told);
 
@@ -80,6 +82,8 @@ struct group_arguments {
   /// Where to reset to: "earliest", "latest", an offset, "+n", "-n" or "@time".
   std::string to;
   bool execute = false;
+  /// A reset of an unknown group creates a share group.
+  bool share = false;
 };
 int group_list(const context& in);
 int group_describe(const context& in, const group_arguments& told);

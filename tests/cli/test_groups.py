@@ -46,6 +46,27 @@ class Groups(WithBroker):
         self.assertIn([self.name, "1", "1", "3", "2", "-", "-"],
                       [line.split() for line in self.ok("group", "describe", self.name).lines])
 
+    def test_reads_describes_resets_and_deletes_a_share_group(self):
+        def progress():
+            group, = self.ok("--output", "json", "group", "describe", self.name).json
+            return {p["partition"]: (p["start"], p["lag"]) for p in group["partitions"]}
+
+        share = ("consume", self.name, "-g", self.name, "--share")
+        self.assertIn("share.auto.offset.reset", self.fails(2, *share, "-o", "beginning").err)
+        self.ok("config", "set", "group", self.name, "share.auto.offset.reset=earliest")
+        self.assertEqual(sorted(self.ok(*share, "-c", 4).lines), ["a", "b", "c", "x"])
+        self.assertIn([self.name, "Empty", "share", "share"], self.ok("group", "list").rows)
+        self.assertEqual(progress(), {0: (3, 0), 1: (1, 0)})
+        self.ok("group", "reset", self.name, "-t", f"{self.name}:0", "--to", "-2", "--execute")
+        self.assertIn([self.name, "0", "1", "2", "0"], self.ok("group", "describe", self.name).rows)
+        for value in "bc":
+            record = self.ok(*share, "-c", 1, "--json").json
+            self.assertEqual((record["value"], record["delivery_count"]), (value, 1))
+        self.assertIn("whole topics", self.fails(2, "group", "delete-offsets", self.name, "-t", f"{self.name}:0").err)
+        self.ok("group", "delete-offsets", self.name, "-t", self.name)
+        self.assertEqual(progress(), {})
+        self.assertEqual(self.ok("group", "delete", self.name).lines, [f"deleted {self.name}"])
+
     def test_commits_only_what_was_printed(self):
         self.ok("consume", self.name, "-g", self.name, "-o", "beginning", "-c", 1)
         committed = [c for c, _, _ in self.partitions().values()]

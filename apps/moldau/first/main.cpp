@@ -12,6 +12,7 @@
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
 #include "cli/records/schema_records.hpp"
+#include "cli/records/share_consume.hpp"
 #include "cli/run.hpp"
 
 namespace moldau {
@@ -38,6 +39,10 @@ void tree::add_commands() {
 
 std::string advice_on_connecting(const context&) {
   return "is the broker running, and is --bootstrap-server its address?";
+}
+
+int consume_shared(const context&, const consume_arguments&, record_text&) {
+  return report({errc::invalid_config, fmt::format("consume --share {}", not_built)});
 }
 
 result<schema_encoder> schema_encoder::open(const context&, const std::string&, const std::string&, std::string) {

@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "cli/admin/share_group.hpp"
 #include "cli/commands.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
@@ -173,7 +174,7 @@ void print_group(const client::described_group& group, const std::vector<progres
   fmt::print("{}", out.to_text());
 }
 
-/// Share and streams groups are listed, but a request to describe them says that they don't exist. So does a consumer
+/// Streams groups are listed, but a request to describe them says that they don't exist. So does a consumer
 /// group whose coordinator lacks that protocol: it has offsets, and comes without its members and coordinator.
 result<client::described_group> find_listed(const std::vector<client::listed_group>& all, const std::string& id,
                                             error why) {
@@ -229,7 +230,7 @@ result<offsets_by_partition> targets(client::admin& admin, const std::string& to
     offset at(number);
     if (relative) {
       const auto from = committed.find(partition);
-      if (from == committed.end()) continue;
+      if (from == committed.end() || from->second.offset == no_offset) continue;
       at = from->second.offset + number;
     }
     out[partition] = std::clamp(at, begins.at(partition), ends.at(partition));
@@ -332,6 +333,10 @@ int group_describe(const context& in, const group_arguments& told) {
         io::tell(fmt::format("  did you mean '{}'?\n", near));
       continue;
     }
+    if (group->type == "share") {
+      code = std::max(code, describe_share_group(in, *admin, *group, told.members, shown));
+      continue;
+    }
     const auto rows = progress_of(*admin, *group);
     if (!rows) {
       code = report(in, rows.error(), id);
@@ -370,7 +375,10 @@ int group_reset(const context& in, const group_arguments& told) {
   auto admin = connect_admin(in);
   if (!admin) return report(admin.error());
   const std::string& id = told.names.front();
-  const auto committed = admin->group_offsets(id).get();
+  const auto is_share = is_share_group(*admin, id, told.share);
+  if (!is_share) return report(in, is_share.error(), id);
+  if (told.share && !*is_share) return report_usage(fmt::format("group '{}' exists, and isn't a share group", id));
+  const auto committed = *is_share ? share_start_offsets(*admin, id) : admin->group_offsets(id).get();
   if (!committed) return report(in, committed.error(), id);
   const auto partitions = partitions_to_reset(*admin, told, *committed);
   if (!partitions) return report(in, partitions.error());
@@ -388,7 +396,8 @@ int group_reset(const context& in, const group_arguments& told) {
   if (told.execute) {
     std::map<topic_partition, client::committed_offset> offsets;
     for (const auto& [partition, at] : *to) offsets[partition] = {.offset = at, .metadata = {}};
-    const auto done = admin->alter_group_offsets(id, std::move(offsets)).get();
+    const auto done = *is_share ? admin->alter_share_group_offsets(id, *to).get()
+                                : admin->alter_group_offsets(id, std::move(offsets)).get();
     if (!done) return report(in, done.error(), id);
     for (const auto& [partition, outcome] : *done) {
       if (outcome) continue;
@@ -402,15 +411,16 @@ int group_reset(const context& in, const group_arguments& told) {
     if (failed.size() == to->size() && in.output == output_form::table) return code;
   }
   json shown = json::array();
-  table out({"TOPIC", "PARTITION", "COMMITTED", told.execute ? "RESET TO" : "WOULD RESET TO"});
+  table out({"TOPIC", "PARTITION", *is_share ? "START" : "COMMITTED", told.execute ? "RESET TO" : "WOULD RESET TO"});
   for (const auto& [partition, at] : *to) {
     if (failed.contains(partition)) continue;
     const auto before = committed->find(partition);
-    const auto was = before == committed->end() ? std::nullopt : std::optional(before->second.offset);
+    const bool has_offset = before != committed->end() && before->second.offset != no_offset;
+    const auto was = has_offset ? std::optional(before->second.offset) : std::nullopt;
     out.add({partition.topic, std::to_string(partition.partition.value()), or_dash(was), std::to_string(at.value())});
     shown.push_back({{"topic", partition.topic},
                      {"partition", partition.partition.value()},
-                     {"committed", was ? json(was->value()) : json(nullptr)},
+                     {*is_share ? "start" : "committed", was ? json(was->value()) : json(nullptr)},
                      {"to", at.value()},
                      {"done", told.execute}});
   }
@@ -426,6 +436,9 @@ int group_reset(const context& in, const group_arguments& told) {
 int group_delete_offsets(const context& in, const group_arguments& told) {
   auto admin = connect_admin(in);
   if (!admin) return report(admin.error());
+  const auto is_share = is_share_group(*admin, told.names.front(), false);
+  if (!is_share) return report(in, is_share.error(), told.names.front());
+  if (*is_share) return delete_share_offsets(in, *admin, told);
   const auto partitions = partitions_to_reset(*admin, told, {});
   if (!partitions) return report(in, partitions.error());
   const auto done =

@@ -76,7 +76,7 @@ void tree::add_topic() {
 }
 
 void tree::add_group() {
-  CLI::App& group = add_folder("group", "Consumer groups: members, progress, offsets");
+  CLI::App& group = add_folder("group", "Consumer and share groups: members, progress, offsets");
   add(group, "list", "Names and states of all groups", [this] { return group_list(context_); });
 
   CLI::App& describe = add(group, "describe", "Committed offsets, lag and members of groups",
@@ -94,12 +94,15 @@ void tree::add_group() {
   reset.add_option("--to", group_.to, "earliest, latest, an offset, +n, -n, or @time")->required();
   repeated(reset.add_option("-t,--topic", group_.topics,
                             "topic, or topic:partition[,partition]; by default all that have a committed offset"));
+  reset.add_flag("--share", group_.share, "If the group doesn't exist yet, create it as a share group");
   reset.add_flag("--execute", group_.execute, "Carry it out");
 
   CLI::App& offsets = add(group, "delete-offsets", "Delete a group's offsets of some topics",
                           [this] { return group_delete_offsets(context_, group_); });
   offsets.add_option("name", group_.names, "Group")->required()->expected(1);
-  repeated(offsets.add_option("-t,--topic", group_.topics, "topic, or topic:partition[,partition]"))->required();
+  repeated(offsets.add_option("-t,--topic", group_.topics,
+                              "topic, or topic:partition[,partition]; for a share group only whole topics"))
+      ->required();
 }
 
 void tree::add_config() {

@@ -59,8 +59,12 @@ void tree::add_produce() {
 void tree::add_consume() {
   CLI::App& consume_app = add(app_, "consume", "Print records", [this] { return consume(context_, consume_); });
   consume_app.add_option("topic", consume_.topics, "Topics")->required();
-  consume_app.add_option("-g,--group", consume_.group,
-                         "Read as a member of this group and commit the records that were printed");
+  CLI::Option* const group = consume_app.add_option(
+      "-g,--group", consume_.group, "Read as a member of this group and commit the records that were printed");
+  consume_app
+      .add_flag("--share", consume_.share,
+                "The group is a share group: read the topics as a queue, and accept the records that were printed")
+      ->needs(group);
   repeated(consume_app.add_option("-p,--partition", consume_.partitions, "Only these partitions"))->check(count());
   consume_app.add_option(
       "-o,--offset", consume_.from,

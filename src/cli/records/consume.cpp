@@ -15,29 +15,14 @@
 #include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
-#include "cli/records/format.hpp"
-#include "cli/records/schema_records.hpp"
-#include "cli/text/json_text.hpp"
+#include "cli/records/record_text.hpp"
+#include "cli/records/share_consume.hpp"
 #include "cli/text/timestamps.hpp"
 #include "moldau/client/consumer.hpp"
 
 namespace moldau::cli {
 
 namespace {
-
-/// `key` and `value` are JSON already. They aren't parsed again, which could round their numbers.
-std::string record_json(std::string_view topic, partition_id partition, const record_view& record, std::string_view key,
-                        std::string_view value) {
-  std::string out =
-      fmt::format(R"({{"topic":{},"partition":{},"offset":{},"timestamp":{},"key":{},"value":{})", to_line(topic),
-                  partition.value(), record.offset.value(), record.timestamp_ms, key, value);
-  json headers = json::array();
-  for (const header_view& header : record.headers) {
-    headers.push_back(json::array({header.key, text_or_null(header.value)}));
-  }
-  if (!headers.empty()) out += R"(,"headers":)" + to_line(headers);
-  return out + "}\n";
-}
 
 /// Where `-o` says to begin, for each partition.
 result<std::map<topic_partition, offset>> positions(client::consumer& consumer, const std::string& from,
@@ -81,27 +66,8 @@ bool is_passing(const error& why) {
 class printer {
  public:
   /// Progress is shown where it can't run into the records.
-  printer(const consume_arguments& told, bool as_json)
-      : told_(told), json_(as_json), work_("consuming", !io::is_output_seen()) {}
-
-  result<void> open() {
-    MOLDAU_TRY_ASSIGN(auto parsed, record_format::parse(told_.format.value_or("%s\\n")));
-    format_ = std::move(parsed);
-    MOLDAU_TRY_ASSIGN(key_type_, record_type_of(decodes_keys_ ? "string" : told_.key_type));
-    MOLDAU_TRY_ASSIGN(value_type_, record_type_of(decodes_values_ ? "string" : told_.value_type));
-    format_.set_types(key_type_, value_type_);
-    return {};
-  }
-
-  /// Starts a thread, if a schema registry is needed.
-  result<void> open_schemas(const context& in) {
-    if (!decodes_keys_ && !decodes_values_) return {};
-    MOLDAU_TRY_ASSIGN(schemas_, schema_decoder::open(in));
-    return {};
-  }
-
-  /// Whether a key or value didn't fit its schema.
-  [[nodiscard]] bool has_undecoded() const { return has_undecoded_; }
+  printer(const consume_arguments& told, record_text& text)
+      : told_(told), text_(text), work_("consuming", !io::is_output_seen()) {}
 
   /// Prints a batch; false once there are as many as were asked for.
   result<bool> print(const client::record_batch& batch) {
@@ -115,7 +81,7 @@ class printer {
         break;
       }
       ++printed_;
-      MOLDAU_TRY(append(text, batch, record));
+      MOLDAU_TRY(text_.append(text, batch.topic(), batch.partition(), record));
     }
     behind_[{batch.topic(), batch.partition()}] = batch.high_watermark() - batch.next_offset();
     MOLDAU_TRY(io::write_out(text));
@@ -168,44 +134,9 @@ class printer {
   }
 
  private:
-  result<void> append(std::string& to, const client::record_batch& batch, const record_view& record) {
-    MOLDAU_TRY_ASSIGN(const auto key, decoded(decodes_keys_ ? record.key : std::nullopt, batch, record));
-    MOLDAU_TRY_ASSIGN(const auto value, decoded(decodes_values_ ? record.value : std::nullopt, batch, record));
-    if (json_) {
-      to += record_json(batch.topic(), batch.partition(), record, key ? *key : to_line(json_as(key_type_, record.key)),
-                        value ? *value : to_line(json_as(value_type_, record.value)));
-      return {};
-    }
-    record_view shown = record;
-    if (key) shown.key = as_bytes(*key);
-    if (value) shown.value = as_bytes(*value);
-    format_.append(to, batch.topic(), batch.partition(), shown);
-    return {};
-  }
-
-  /// JSON by the schema that the bytes name. Bytes that don't fit come out as "0x…", so that they don't hide the other
-  /// records. Errors: the registry is unavailable.
-  result<std::optional<std::string>> decoded(std::optional<bytes_view> bytes, const client::record_batch& batch,
-                                             const record_view& record) {
-    if (!bytes) return std::nullopt;
-    auto text = schemas_->decode(*bytes);
-    if (text || text.error().code != errc::invalid_record) return text;
-    has_undecoded_ = true;
-    io::note(fmt::format("offset {} of partition {} of '{}' can't be decoded: {}", record.offset.value(),
-                         batch.partition().value(), batch.topic(), text.error().message));
-    return to_line(json_as(record_type::hex, bytes));
-  }
-
   const consume_arguments& told_;
-  const bool decodes_keys_ = told_.key_type == "registry";
-  const bool decodes_values_ = told_.value_type == "registry";
-  std::optional<schema_decoder> schemas_;
-  bool has_undecoded_ = false;
-  bool json_;
+  record_text& text_;
   io::progress work_;
-  record_format format_;
-  record_type key_type_ = record_type::string;
-  record_type value_type_ = record_type::string;
   std::uint64_t printed_ = 0;
   /// Behind what was printed since the last commit.
   std::map<topic_partition, client::committed_offset> next_;
@@ -460,8 +391,10 @@ int consume(const context& in, const consume_arguments& told) {
   const bool as_json = told.json || in.output == output_form::json;
   if (as_json && told.format) return report_usage("--format excludes --output json");
   if (told.count && *told.count == 0) return exit_ok;
-  printer out(told, as_json);
-  if (auto opened = out.open(); !opened) return report(opened.error());
+  record_text text(told, as_json);
+  if (auto opened = text.open(); !opened) return report(opened.error());
+  if (told.share) return consume_shared(in, told, text);
+  printer out(told, text);
 
   auto properties = in.client_properties();
   if (!properties) return report(properties.error());
@@ -499,7 +432,7 @@ int consume(const context& in, const consume_arguments& told) {
     interrupted = true;
     wake.call();
   });
-  if (auto opened = out.open_schemas(in); !opened) return report(opened.error());
+  if (auto opened = text.open_schemas(in); !opened) return report(opened.error());
   auto consumer = client::consumer::make(*std::move(options));
   if (!consumer) return report(consumer.error());
   const waker::scope woken(wake, *consumer);
@@ -516,7 +449,7 @@ int consume(const context& in, const consume_arguments& told) {
   static_cast<void>(io::flush_out());
   // A reader such as `head` that has seen enough is no failure.
   if (!done && done.error().code != errc::closed) return report(in, done.error(), "consuming");
-  return out.has_undecoded() ? exit_failed : exit_ok;
+  return text.has_undecoded() ? exit_failed : exit_ok;
 }
 
 }  // namespace moldau::cli
