@@ -51,7 +51,10 @@ struct topic_sample {
 };
 
 struct group_position {
+  /// Of a share group: its start offset.
   count committed = {};
+  /// A share group's lag as its coordinator reports it, without the finished records after the start offset.
+  count share_lag = {};
   count end_offset = {};
   count lag = {};
   std::string member = {};
@@ -68,7 +71,7 @@ struct group_input {
   bool is_stalled = false;
 };
 
-enum class group_kind : unsigned char { consumer, streams, other };
+enum class group_kind : unsigned char { consumer, streams, share, other };
 
 struct group_sample {
   group_kind kind = group_kind::consumer;

@@ -137,6 +137,7 @@ void check_partitions(cluster_sample& out) {
 
 group_kind kind_of(const client::listed_group& group) {
   if (group.type == "streams") return group_kind::streams;
+  if (group.type == "share") return group_kind::share;
   return group.protocol_type.empty() || group.protocol_type == "consumer" ? group_kind::consumer : group_kind::other;
 }
 
@@ -188,6 +189,7 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   read_groups(out);
   // Commits come before end offsets, so that no lag is negative.
   read_commits(out);
+  read_share_offsets(out);
   read_offsets(out);
   read_transactions(out);
 
@@ -239,8 +241,8 @@ void cluster_sampler::read_groups(cluster_sample& out) {
     }
     for (const client::listed_group& group : *groups) {
       const bool is_new = out.groups.insert({group.id, {.kind = kind_of(group), .state = group.state}}).second;
-      // The client can't describe the groups of KIP-932 and KIP-1071.
-      if (is_new && group.type != "share" && group.type != "streams") names.push_back(group.id);
+      // The client can't describe the groups of KIP-1071.
+      if (is_new && group.type != "streams") names.push_back(group.id);
     }
   }
   auto described = admin_.describe_groups(std::move(names)).get();
@@ -262,6 +264,7 @@ void cluster_sampler::read_commits(cluster_sample& out) {
   for (auto next = out.groups.begin(); next != out.groups.end() && !is_silent;) {
     std::vector<std::pair<group_sample*, async<commits>>> pending;
     for (; next != out.groups.end() && pending.size() < concurrent_commit_reads; ++next) {
+      if (next->second.kind == group_kind::share) continue;
       if (next->second.kind != group_kind::other)
         pending.emplace_back(&next->second, admin_.group_offsets(next->first));
     }
@@ -276,6 +279,31 @@ void cluster_sampler::read_commits(cluster_sample& out) {
       group->has_offsets = true;
       for (const auto& [which, committed] : *offsets) {
         group->inputs[which.topic].partitions[which.partition].committed = committed.offset.value();
+      }
+    }
+  }
+}
+
+void cluster_sampler::read_share_offsets(cluster_sample& out) {
+  std::vector<std::pair<group_sample*, async<client::outcomes<topic_partition, client::share_offset>>>> pending;
+  for (auto& [name, group] : out.groups) {
+    if (group.kind == group_kind::share) pending.emplace_back(&group, admin_.share_group_offsets(name));
+  }
+  for (auto& [group, call] : pending) {
+    const auto offsets = call.get();
+    if (!offsets) {
+      warn_missing(out, "offsets of share groups", offsets.error());
+      continue;
+    }
+    group->has_offsets = true;
+    for (const auto& [which, found] : *offsets) {
+      group_position& position = group->inputs[which.topic].partitions[which.partition];
+      if (!found) {
+        group->has_offsets = false;
+        warn_missing(out, "offsets of share groups", found.error());
+      } else if (found->start) {
+        position.committed = found->start->value();
+        position.share_lag = found->lag;
       }
     }
   }

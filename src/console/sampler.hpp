@@ -26,6 +26,7 @@ class cluster_sampler {
   [[nodiscard]] result<void> read_topics(cluster_sample& out);
   void read_groups(cluster_sample& out);
   void read_commits(cluster_sample& out);
+  void read_share_offsets(cluster_sample& out);
   void read_offsets(cluster_sample& out);
   void read_transactions(cluster_sample& out);
   void add_quorum(cluster_sample& out, const result<client::described_quorum>& quorum) const;

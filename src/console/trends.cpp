@@ -52,7 +52,9 @@ bool is_stalled(const group_position& position, bool has_members, std::int64_t n
 void measure_position(group_position& now, const group_position& before, const partition_sample& partition,
                       std::int64_t now_ms) {
   now.end_offset = partition.end_offset;
-  if (now.end_offset && now.committed) {
+  if (now.share_lag) {
+    now.lag = now.share_lag;
+  } else if (now.end_offset && now.committed) {
     // Deleted records no longer wait.
     now.lag = std::max<std::int64_t>(*now.end_offset - std::max(*now.committed, partition.start_offset.value_or(0)), 0);
   } else if (now.end_offset && now.end_offset == partition.start_offset) {

@@ -68,6 +68,7 @@ std::set<std::string> sink_groups(const connect_samples& connect) {
 json group_summary(const std::string& name, const group_sample& group, const std::set<std::string>& sinks) {
   const char* const kind = sinks.contains(name)                ? "sink"
                            : group.kind == group_kind::streams ? "streams"
+                           : group.kind == group_kind::share   ? "share"
                            : group.kind == group_kind::other   ? "other"
                                                                : "group";
   return {{"name", name},

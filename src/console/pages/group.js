@@ -27,6 +27,7 @@ function committedOffset({ topic, partition, committed_offset: offset }) {
 
 /** @param {Group} group */
 function groupView(group) {
+  const isShared = group.kind === "share";
   const offsets = table({
     label: "Offsets",
     rows: group.partitions,
@@ -36,9 +37,10 @@ function groupView(group) {
       { title: "Topic", sort: (row) => row.topic, cell: (row) => nameLink("topic", row.topic) },
       { title: "Partition", number: (row) => row.partition, format: String },
       { title: "Lag", number: (row) => row.lag },
-      { title: "Committed offset", numeric: true, cell: committedOffset },
+      { title: isShared ? "Start offset" : "Committed offset", numeric: true, cell: committedOffset },
       { title: "End offset", numeric: true, cell: (row) => row.end_offset ?? UNKNOWN },
-      { title: "Member", sort: (row) => row.member, cell: (row) => memberId(row.member) },
+      // The members of a share group share partitions.
+      { title: isShared ? "One member" : "Member", sort: (row) => row.member, cell: (row) => memberId(row.member) },
     ],
   });
   const members = table({

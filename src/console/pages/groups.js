@@ -8,7 +8,7 @@ import { html } from "./preact.js";
 import { table } from "./table.js";
 import { loaded, nameLink, pageHeader, searchBox, stateBadge, statusCell } from "./widgets.js";
 
-export const GROUP_KINDS = { group: "Consumers", streams: "Streams", sink: "Sink connector", other: "Other" };
+export const GROUP_KINDS = { group: "Consumers", share: "Share group", streams: "Streams", sink: "Sink connector", other: "Other" };
 
 /**
  * @param {GroupSummary[]} groups

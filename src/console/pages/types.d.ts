@@ -121,7 +121,7 @@ export interface TopicSetting {
 
 interface GroupTotals {
   name: string;
-  kind: "group" | "streams" | "sink" | "other";
+  kind: "group" | "share" | "streams" | "sink" | "other";
   state: string | null;
   lag: Count;
   rate: Count;

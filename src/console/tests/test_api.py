@@ -154,6 +154,20 @@ class OneNode(unittest.TestCase):
         self.assertEqual((node["id"], node["state"], node["is_voter"]), (1, "up", True))
         self.assertGreater(node["disks"][0]["total_bytes"], node["disks"][0]["size_bytes"])
 
+    def test_share_groups_have_members_and_lag(self) -> None:
+        self.tool("topic", "create", "jobs", "-p", 1)
+        self.tool("produce", "jobs", stdin="a\nb\nc\n")
+        self.tool("group", "reset", "queue", "--share", "--topic", "jobs", "--to", "1", "--execute")
+        group = self.console.until("group", lambda it: it["lag"] == 2, name="queue")
+        self.assertEqual((group["kind"], group["members"], group["partitions"][0]["committed_offset"]), ("share", [], "1"))
+        command = [os.environ["MOLDAU_BIN"], "consume", "jobs", "-g", "queue", "--share", "-b", self.broker.bootstrap]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=ENVIRONMENT, preexec_fn=die_with_parent) as worker:
+            try:
+                self.console.until("group", lambda it: it["lag"] == 0 and len(it["members"]) == 1, name="queue")
+            finally:
+                worker.terminate()
+        self.assertEqual(worker.returncode, 0)
+
     def test_records_are_paged_tailed_and_filtered(self) -> None:
         self.tool("topic", "create", "paged", "-p", 3)
         lines = [json.dumps({"partition": i % 3, "timestamp": 1000 + i, "value": f"v{i}"}) for i in range(60)]
