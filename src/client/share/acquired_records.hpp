@@ -13,14 +13,15 @@
 
 namespace moldau::client {
 
-/// One partition's part of a ShareFetch response. Immutable once its records are handed out.
+/// One partition's part of a ShareFetch response. Its records share it.
 struct share_acquisition {
   std::shared_ptr<const topic_partition> name;
   topic_id_partition key;
   /// The broker that holds the locks, and the number of the session there.
   broker_id broker;
   std::uint64_t session = 0;
-  rt::time_point received_at{};
+  /// When the locks began, or were renewed for records that no poll has returned. Only the client's thread uses it.
+  mutable rt::time_point locked_at{};
   rt::duration lock_duration{};
   std::vector<body_ptr> bodies = {};
 };

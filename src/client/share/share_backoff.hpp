@@ -19,6 +19,8 @@ class share_backoff {
     not_before_ = of.world().now() + with_jitter(of.world(), wait_ms);
   }
   void reset() { *this = {}; }
+  /// Whether the failures outlast an ordinary move of a leader or coordinator, and so deserve a warning.
+  [[nodiscard]] bool is_persistent() const { return failures_ >= 5; }
   [[nodiscard]] rt::time_point not_before() const { return not_before_; }
 
  private:

@@ -118,6 +118,7 @@ class share_consumer::impl : public std::enable_shared_from_this<share_consumer:
   void take_back(polled_share& unseen);
   void take_back_last_poll();
   void accept_last_poll();
+  void renew_all();
   void drop_undeliverable();
   void enqueue(const share_acquisition& of, acknowledged_range range, acknowledgement_lane lane);
   void report(const topic_partition& partition, result<void> outcome);

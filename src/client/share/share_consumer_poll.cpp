@@ -58,7 +58,7 @@ void share_consumer::impl::finish_poll_if_due() {
     const share_acquisition& of = *record.acquisition;
     // This replaces an earlier delivery whose lock has expired.
     held_.insert_or_assign(held_.end(), {of.key, record.offset}, held_record{record.acquisition});
-    renew_at_ = std::min(renew_at_, of.received_at + of.lock_duration / 3);
+    renew_at_ = std::min(renew_at_, of.locked_at + of.lock_duration / 3);
   }
   if (waiting_commits_ == 0) {
     for (auto& [partition, outcome] : std::exchange(results_, {})) {
@@ -111,7 +111,7 @@ void share_consumer::impl::drop_undeliverable() {
   std::erase_if(ready_, [&](const share_record& record) {
     const share_acquisition& of = *record.acquisition;
     // Another member may have the record by now.
-    if (sessions_.at(of.broker).number != of.session || time >= of.received_at + of.lock_duration) return true;
+    if (sessions_.at(of.broker).number != of.session || time >= of.locked_at + of.lock_duration) return true;
     if (!is_closing_ && std::ranges::binary_search(membership_.topics(), of.name->topic)) return false;
     enqueue(of, {record.offset, record.offset, acknowledgement::release}, acknowledgement_lane::returns);
     return true;
@@ -155,14 +155,22 @@ void share_consumer::impl::finish_handled(const share_record& record, const resu
   if (!record.acquisition || is_closing_ || held_.contains({record.acquisition->key, record.offset})) {
     acknowledge(record, outcome ? acknowledgement::accept : acknowledgement::release);
   }
-  if (now() < renew_at_) return;
-  // Otherwise the records behind slow ones would use up their deliveries without ever reaching the handler.
+  if (now() >= renew_at_) renew_all();
+}
+
+/// Otherwise the records behind slow ones would use up their deliveries without ever reaching the handler.
+void share_consumer::impl::renew_all() {
   renew_at_ = rt::time_point::max();
-  for (const auto& [key, held] : held_) {
-    const share_acquisition& of = *held.acquisition;
-    if (sessions_.at(of.broker).number != of.session) continue;
-    enqueue(of, {key.second, key.second, acknowledgement::renew}, acknowledgement_lane::renewals);
+  const auto renew = [&](const share_acquisition& of, offset at) {
+    if (sessions_.at(of.broker).number != of.session) return;
+    enqueue(of, {at, at, acknowledgement::renew}, acknowledgement_lane::renewals);
     renew_at_ = std::min(renew_at_, now() + of.lock_duration / 3);
+  };
+  for (const auto& [key, held] : held_) renew(*held.acquisition, key.second);
+  drop_undeliverable();
+  for (const share_record& record : ready_) {
+    renew(*record.acquisition, record.offset);
+    record.acquisition->locked_at = now();
   }
   wake();
 }

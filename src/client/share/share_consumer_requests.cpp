@@ -91,12 +91,13 @@ rt::task<void> share_consumer::impl::fetch(broker_id broker, std::set<topic_id_p
     error why = cluster_->with_cause(done.error());
     why.message = fmt::format("share group '{}': fetching from broker {} failed: {}", options_.group_id, broker.value(),
                               why.message);
-    if (std::exchange(session.logged_failure, why.message) != why.message) {
+    session.fetch_retry.on_failure(*cluster_);
+    const bool is_ordinary = why.code != errc::timed_out && !session.fetch_retry.is_persistent();
+    if (!is_ordinary && std::exchange(session.logged_failure, why.message) != why.message) {
       cluster_->log(log_severity::warn, why.message);
     }
     // A broker that can't read a partition's log reports corrupt_message, which Kafka counts as retriable.
     if (!may_retry(why.code) || why.code == errc::corrupt_message) failure_ = std::move(why);
-    session.fetch_retry.on_failure(*cluster_);
     needs_refresh_ = true;
   }
   wake();
@@ -160,7 +161,7 @@ result<void> share_consumer::impl::take_fetched(broker_id broker, const peer::re
                             .key = {topic.topic_id, one.partition_index},
                             .broker = broker,
                             .session = sessions_.at(broker).number,
-                            .received_at = now(),
+                            .locked_at = now(),
                             .lock_duration = wait_time(lock_ms > 0 ? lock_ms : INT32_MAX)});
       const bytes_view batches = one.records.bytes();
       acquired_records taken = decoder_.decode(acquisition, batches.empty() ? shared_bytes() : got.bytes.slice(batches),

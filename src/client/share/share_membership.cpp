@@ -147,7 +147,8 @@ void share_membership::handle_failure(error why) {
   } else if (why.code != errc::coordinator_load_in_progress) {
     cluster_->forget_coordinator(options_.group_id);
   }
-  if (!is_stopping_ && std::exchange(logged_failure_, why.message) != why.message) {
+  const bool is_ordinary = may_retry(why.code) && why.code != errc::timed_out && !retry_.is_persistent();
+  if (!is_stopping_ && !is_ordinary && std::exchange(logged_failure_, why.message) != why.message) {
     cluster_->log(log_severity::warn, "a heartbeat failed: " + why.message);
   }
 }

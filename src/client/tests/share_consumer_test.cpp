@@ -271,10 +271,13 @@ TEST_F(ShareConsumer, AdminDescribesAltersAndDeletesTheGroup) {
 
 TEST_F(ShareConsumer, ProcessingRenewsTheLocksOfRecordsBehindSlowOnes) {
   append("abcde");
+  append("x", other_jobs);
+  cluster.inject({.what = fault::kind::delay, .of = api::share_fetch, .on = cluster.leader(other_jobs), .by = 1s});
   auto c = join();
   c.process(poll(c), [&](const share_record&) { sleep(12s); });
   EXPECT_EQ(commit(c), errc::none);
   EXPECT_EQ(progress().lag, 0);
+  EXPECT_THAT(deliveries(poll(c)), ElementsAre("x/1"));
 }
 
 TEST(ShareConsumerThread, RunAcknowledgesByTheHandlersOutcomeUntilAWakeup) {
