@@ -56,8 +56,9 @@ class Groups(WithBroker):
         self.ok("config", "set", "group", self.name, "share.auto.offset.reset=earliest")
         self.assertEqual(sorted(self.ok(*share, "-c", 4).lines), ["a", "b", "c", "x"])
         self.assertIn([self.name, "Empty", "share", "share"], self.ok("group", "list").rows)
-        self.assertEqual(progress(), {0: (3, 0), 1: (1, 0)})
-        self.ok("group", "reset", self.name, "-t", f"{self.name}:0", "--to", "-2", "--execute")
+        # Kafka's stored start offset trails the last acknowledgement; its lag doesn't.
+        self.assertEqual({partition: lag for partition, (_, lag) in progress().items()}, {0: 0, 1: 0})
+        self.ok("group", "reset", self.name, "-t", f"{self.name}:0", "--to", 1, "--execute")
         self.assertIn([self.name, "0", "1", "2", "0"], self.ok("group", "describe", self.name).rows)
         for value in "bc":
             record = self.ok(*share, "-c", 1, "--json").json

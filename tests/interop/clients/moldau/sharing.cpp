@@ -2,6 +2,7 @@
 #include <fmt/ranges.h>
 
 #include "moldau/client/share_consumer.hpp"
+#include "moldau/client/transaction.hpp"
 #include "records.hpp"
 #include "talk.hpp"
 
@@ -48,9 +49,10 @@ void acknowledge_in_every_way() {
   consumer.accept(expect_deliveries(consumer, "2/2").front());
   same("members", 1U, good(good(admin.describe_groups({"shared"}).get()).at("shared")).members.size());
   // The transaction's marker at offset 5 is finished only if the consumer acknowledges it as a gap.
+  // The lag shows that; Kafka's stored start offset trails the last acknowledgement.
   wait_for("the group has finished all offsets", [&] {
     that(good(consumer.poll(std::chrono::milliseconds(100)).get()).records.empty(), "no record comes again");
-    return good(good(admin.share_group_offsets("shared").get()).at(queue)).start == offset(6);
+    return good(good(admin.share_group_offsets("shared").get()).at(queue)).lag == 0;
   });
   good(consumer.close().get(), "closing");
 }
