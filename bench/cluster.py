@@ -3,7 +3,7 @@
 
 Rows: cluster.{produce,cpu_per_gb,memory}.{java,librdkafka}.{100b,1k}, cluster.spread.{produce,cpu_per_gb},
 cluster.memory.spread, cluster.memory, cluster.{p99,p50}, cluster.paced.{rate,cpu_per_gb}, cluster.transactions,
-cluster.failover, and beside 10,000 idle partitions cluster.many.{write_cost,failover}.
+share.{per_cpu,rate}, cluster.failover, and beside 10,000 idle partitions cluster.many.{write_cost,failover}.
 docs/internals/benchmarks.md defines them.
 
 The peer `kafka` has its defaults, `kafka_tuned` other threads, socket buffers and JVM options, and `kafka_flush`
@@ -23,7 +23,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from bench import chart, in_sync, machine, method, transactions
+from bench import chart, in_sync, machine, method, shares, transactions
 from bench.figures import LIMIT, OURS, Figures, add_peers_option, make_parser
 from testbed import ROOT, install
 from testbed.node import BrokerFailed, new_cluster_id
@@ -35,7 +35,7 @@ NODES = 3
 REPLICATED = {"offsets.topic.replication.factor": "3", "default.replication.factor": "3", "min.insync.replicas": "2",
               # Kafka's default; the tests' brokers have a shorter one.
               "broker.session.timeout.ms": "9000", "broker.heartbeat.interval.ms": "2000",
-              **transactions.PROPERTIES}
+              **transactions.PROPERTIES, **shares.PROPERTIES}
 FLUSHING = "kafka_flush"
 PEERS = ("kafka", machine.TUNED, FLUSHING)
 CLIENT_LIMIT = "client_limit"
@@ -341,6 +341,7 @@ class ClusterBench(Figures):
         # Without the flushing peer: its setting wouldn't cover the transaction log.
         plain = {who: cluster for who, cluster in self.clusters.items() if who != FLUSHING}
         transactions.measure(self, self.folder, plain, self.ready_topic)
+        shares.measure(self, self.folder, plain, self.ready_topic)
         # Late, because a restarted JVM is cold. Timeouts decide this row, not compiled code.
         if self.wanted("cluster.failover"):
             with self.attempt("cluster.failover"):

@@ -32,15 +32,15 @@ class Commits:
     record_bytes: int = 100
 
 
-def java_client(folder: Path) -> machine.Resident:
-    """java/TransactionLoop.java, in a JVM that stays warm."""
-    source, classes = machine.HERE / "java" / "TransactionLoop.java", install.PEERS / "transaction-loop"
+def java_program(name: str, folder: Path) -> machine.Resident:
+    """A class of the folder java, in a JVM that stays warm."""
+    source, classes = machine.HERE / "java" / f"{name}.java", install.PEERS / name
     install.ensure("kafka")
     install.apt("openjdk-17-jdk-headless", "javac")
-    install.step("transaction-loop", [source], lambda: install.run(
+    install.step(name, [source], lambda: install.run(
         "javac", "-nowarn", "-proc:none", "-d", classes, "-cp", install.KAFKA_CLASSPATH, source, attempts=1))
-    command = ["java", "-Xmx1g", LOG4J_OFF, "-cp", f"{classes}:{install.KAFKA_CLASSPATH}", "TransactionLoop"]
-    return machine.Resident(command, folder / "transactions.log")
+    command = ["java", "-Xmx1g", LOG4J_OFF, "-cp", f"{classes}:{install.KAFKA_CLASSPATH}", name]
+    return machine.Resident(command, folder / f"{name}.log")
 
 
 def run_pass(jvm: machine.Resident, clusters: Mapping[str, Any], ready_topic: ReadyTopic, load: Commits,
@@ -57,6 +57,6 @@ def measure(bench: Figures, folder: Path, clusters: Mapping[str, Any], ready_top
     if not bench.wanted(ROW):
         return
     load = Commits(transactions=100) if bench.options.quick else Commits()
-    with bench.attempt(ROW), java_client(folder) as jvm:
+    with bench.attempt(ROW), java_program("TransactionLoop", folder) as jvm:
         bench.measure(list(clusters), functools.partial(run_pass, jvm, clusters, ready_topic, load),
                       warm=list(clusters), settle=[ROW])

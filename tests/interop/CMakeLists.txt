@@ -13,7 +13,7 @@ moldau_group_sources(interop_client)
 moldau_test(interop.peers KIND interop PYTHON peers/install.py SETUP interop_peers LOCKS maven)
 set(common KIND interop PROGRAM REQUIRES interop_peers)
 
-foreach(suite java confluent aiokafka franz sarama kafkajs kcat tools directory access)
+foreach(suite java confluent aiokafka franz sarama kafkajs kcat tools directory share_groups access)
   moldau_test(interop.${suite} PYTHON run.py --broker moldau ${suite} TIMEOUT 300 ${common})
 endforeach()
 moldau_test(interop.secure_clients PYTHON secure_clients_test.py -v TIMEOUT 600 ${common})

@@ -14,6 +14,7 @@ TOPICS = ("t", "hidden", "doomed", "doomed-by-id")
 GROUPS = ("g", "hidden", "doomed", "trimmed")
 OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"
 SOME_ID = bytes(range(16))
+SHARE_OFFSETS = {"group_id": "queue", "topics": [{"topic_name": "t", "partitions": [{}]}]}
 
 
 @dataclasses.dataclass
@@ -30,6 +31,7 @@ class Case:
     differs: str = ""
     # The newest version that needs these ACLs.
     version_max: int = 1000
+    version_min: int = 0
 
 
 def batch(transactional=False):
@@ -130,6 +132,31 @@ def group_cases(ids):
         Case("OffsetDelete", {"group_id": "trimmed", "topics": [{"name": "t", "partitions": [{}]}]},
              ("Delete Group trimmed", "Read Topic t")),
         Case("DeleteGroups", {"groups_names": ["doomed"]}, ("Delete Group doomed",)),
+    ]
+
+
+def share_cases(ids):
+    """The group "queue" has an offset for "t", and no members."""
+    session = {"group_id": "queue", "member_id": "AAAAAAAAAAAAAAAAAAAAAQ"}
+    by_id = [{"topic_id": ids["t"], "partitions": [{}]}]
+    named = {"group_id": "queue", "topics": [{"topic_name": "t", "partitions": [0]}]}
+    states = ("InitializeShareGroupState", "ReadShareGroupState", "WriteShareGroupState", "ReadShareGroupStateSummary",
+              "DeleteShareGroupState")
+    read, describe = ("Read Group queue", "Read Topic t"), ("Describe Group queue", "Describe Topic t")
+    return [
+        Case("ShareGroupHeartbeat", {**session, "group_id": "workers", "subscribed_topic_names": ["t"], "rack_id": None},
+             ("Read Group workers", "Describe Topic t")),
+        Case("ShareGroupDescribe", {"group_ids": ["queue"], "include_authorized_operations": True}, describe[:1]),
+        Case("ShareFetch", {**session, "topics": by_id, "max_records": 1, "batch_size": 1}, read),
+        Case("ShareAcknowledge", {**session, "member_id": "AAAAAAAAAAAAAAAAAAAAAg", "share_session_epoch": 1}, read[:1]),
+        Case("DescribeShareGroupOffsets", {"groups": [named]}, describe),
+        Case("DescribeShareGroupOffsets", {"groups": [{**named, "topics": None}]}, describe, fields=("topic_name",)),
+        Case("AlterShareGroupOffsets", SHARE_OFFSETS, read),
+        Case("DeleteShareGroupOffsets", {"group_id": "queue", "topics": [{"topic_name": "t"}]},
+             ("Delete Group queue", "Read Topic t")),
+        Case("FindCoordinator", {"key_type": 2, "key": "", "coordinator_keys": ["queue:AAAAAAAAAAAAAAAAAAAAAg:0"]},
+             ("ClusterAction Cluster",), version_min=6),
+        *(Case(api, {"group_id": "stored", "topics": by_id}, ("ClusterAction Cluster",)) for api in states),
     ]
 
 
@@ -237,4 +264,5 @@ def node_cases():
 
 def all_cases(ids):
     """`ids`: the ids of TOPICS by name."""
-    return data_cases(ids) + group_cases(ids) + transaction_cases() + config_cases() + admin_cases(ids) + node_cases()
+    return (data_cases(ids) + group_cases(ids) + share_cases(ids) + transaction_cases() + config_cases() + admin_cases(ids)
+            + node_cases())

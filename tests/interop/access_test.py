@@ -100,6 +100,7 @@ class Secured:
         self.until("InitProducerId", 4, {"transactional_id": "known", "transaction_timeout_ms": 1000})
         for group in access_cases.GROUPS:
             self.until("OffsetCommit", 8, access_cases.commit(ids, group, *access_cases.TOPICS[:2]))
+        self.until("AlterShareGroupOffsets", 0, access_cases.SHARE_OFFSETS)
         acls = [acl_of(user, need) for needs, user in USERS.items() for need in needs]
         self.until("CreateAcls", 3, {"creations": acls})
         everything = {"resource_type_filter": 1, "resource_name_filter": None, "pattern_type_filter": 1, "operation": 1,
@@ -143,7 +144,8 @@ def send_cases(node, served):
     out = {}
     for number, case in enumerate(access_cases.all_cases(node.prepare())):
         for listener in case.on or node.ports:
-            versions = [version for version in served.get((listener, case.api), ()) if version <= case.version_max]
+            versions = [version for version in served.get((listener, case.api), ())
+                        if case.version_min <= version <= case.version_max]
             for needs in users_of(case):
                 for version in versions[-1:] if needs else versions:
                     try:

@@ -7,6 +7,7 @@ NAME is a client (java, confluent, aiokafka, franz, sarama, kafkajs, kcat), `too
 one. `moldau` is our own client, `mixed` has it in groups with others, `leaders` runs it on three brokers of Apache Kafka;
 they need its program, MOLDAU_CLIENT. The broker is moldau when MOLDAU_BIN names its binary, else Apache Kafka, which has to pass everything too.
 `consumer_groups` runs KIP-848 groups on both brokers in turn, with our client among others.
+`share_groups` runs share consumers and their tools on both brokers in turn.
 `access` compares moldau's access control with Apache Kafka's, and needs both.
 
 A client program gets a bootstrap address and prints a line for each thing that it has found out:
@@ -128,6 +129,10 @@ def run_suite(name, kind, folder, report):
         import consumer_groups_test
 
         return consumer_groups_test.run(kind, folder, report)
+    if name == "share_groups":
+        import share_groups_test
+
+        return share_groups_test.run(kind, folder, report)
     if name == "leaders":
         import client_leaders
 
@@ -144,7 +149,7 @@ def run_suite(name, kind, folder, report):
 
 CLIENTS = ["java", "confluent", "aiokafka", "franz", "sarama", "kafkajs", "kcat"]
 NAMES = [*CLIENTS, "tools", "directory"]
-OUR_NAMES = ["moldau", "mixed", "leaders", "consumer_groups", "access"]
+OUR_NAMES = ["moldau", "mixed", "leaders", "consumer_groups", "share_groups", "access"]
 
 
 def main():

@@ -29,6 +29,7 @@ nav:
       - guide/getting-started.md
       - guide/topics.md
       - guide/groups.md
+      - guide/queues.md
       - guide/demo.md
       - guide/console.md
       - guide/install.md
@@ -129,6 +130,7 @@ nav:
       - internals/benchmarks.md
       - internals/journal.md
       - internals/groups.md
+      - internals/share-groups.md
       - internals/transactions.md
       - internals/client-recovery.md
       - internals/console.md

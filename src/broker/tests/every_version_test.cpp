@@ -25,6 +25,8 @@
 #include "wire/protocol/alter_partition_response.hpp"
 #include "wire/protocol/alter_replica_log_dirs_request.hpp"
 #include "wire/protocol/alter_replica_log_dirs_response.hpp"
+#include "wire/protocol/alter_share_group_offsets_request.hpp"
+#include "wire/protocol/alter_share_group_offsets_response.hpp"
 #include "wire/protocol/alter_user_scram_credentials_request.hpp"
 #include "wire/protocol/alter_user_scram_credentials_response.hpp"
 #include "wire/protocol/api_versions_request.hpp"
@@ -55,6 +57,10 @@
 #include "wire/protocol/delete_groups_response.hpp"
 #include "wire/protocol/delete_records_request.hpp"
 #include "wire/protocol/delete_records_response.hpp"
+#include "wire/protocol/delete_share_group_offsets_request.hpp"
+#include "wire/protocol/delete_share_group_offsets_response.hpp"
+#include "wire/protocol/delete_share_group_state_request.hpp"
+#include "wire/protocol/delete_share_group_state_response.hpp"
 #include "wire/protocol/delete_topics_request.hpp"
 #include "wire/protocol/delete_topics_response.hpp"
 #include "wire/protocol/describe_acls_request.hpp"
@@ -73,6 +79,8 @@
 #include "wire/protocol/describe_producers_response.hpp"
 #include "wire/protocol/describe_quorum_request.hpp"
 #include "wire/protocol/describe_quorum_response.hpp"
+#include "wire/protocol/describe_share_group_offsets_request.hpp"
+#include "wire/protocol/describe_share_group_offsets_response.hpp"
 #include "wire/protocol/describe_topic_partitions_request.hpp"
 #include "wire/protocol/describe_topic_partitions_response.hpp"
 #include "wire/protocol/describe_transactions_request.hpp"
@@ -99,6 +107,8 @@
 #include "wire/protocol/incremental_alter_configs_response.hpp"
 #include "wire/protocol/init_producer_id_request.hpp"
 #include "wire/protocol/init_producer_id_response.hpp"
+#include "wire/protocol/initialize_share_group_state_request.hpp"
+#include "wire/protocol/initialize_share_group_state_response.hpp"
 #include "wire/protocol/join_group_request.hpp"
 #include "wire/protocol/join_group_response.hpp"
 #include "wire/protocol/leave_group_request.hpp"
@@ -123,12 +133,24 @@
 #include "wire/protocol/offset_fetch_response.hpp"
 #include "wire/protocol/offset_for_leader_epoch_request.hpp"
 #include "wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "wire/protocol/read_share_group_state_request.hpp"
+#include "wire/protocol/read_share_group_state_response.hpp"
+#include "wire/protocol/read_share_group_state_summary_request.hpp"
+#include "wire/protocol/read_share_group_state_summary_response.hpp"
 #include "wire/protocol/remove_raft_voter_request.hpp"
 #include "wire/protocol/remove_raft_voter_response.hpp"
 #include "wire/protocol/sasl_authenticate_request.hpp"
 #include "wire/protocol/sasl_authenticate_response.hpp"
 #include "wire/protocol/sasl_handshake_request.hpp"
 #include "wire/protocol/sasl_handshake_response.hpp"
+#include "wire/protocol/share_acknowledge_request.hpp"
+#include "wire/protocol/share_acknowledge_response.hpp"
+#include "wire/protocol/share_fetch_request.hpp"
+#include "wire/protocol/share_fetch_response.hpp"
+#include "wire/protocol/share_group_describe_request.hpp"
+#include "wire/protocol/share_group_describe_response.hpp"
+#include "wire/protocol/share_group_heartbeat_request.hpp"
+#include "wire/protocol/share_group_heartbeat_response.hpp"
 #include "wire/protocol/sync_group_request.hpp"
 #include "wire/protocol/sync_group_response.hpp"
 #include "wire/protocol/txn_offset_commit_request.hpp"
@@ -141,6 +163,8 @@
 #include "wire/protocol/update_raft_voter_response.hpp"
 #include "wire/protocol/vote_request.hpp"
 #include "wire/protocol/vote_response.hpp"
+#include "wire/protocol/write_share_group_state_request.hpp"
+#include "wire/protocol/write_share_group_state_response.hpp"
 #include "wire/protocol/write_txn_markers_request.hpp"
 #include "wire/protocol/write_txn_markers_response.hpp"
 
@@ -158,6 +182,7 @@ class EveryVersionTest : public broker_fixture {
   EveryVersionTest() {
     start(
         "group.initial.rebalance.delay.ms=0\ntransaction.state.log.num.partitions=1\n"
+        "share.coordinator.state.topic.num.partitions=1\n"
         "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n");
     protocol::create_topics_request request;
     auto& wanted = request.topics.emplace_back();
@@ -456,6 +481,40 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
   check<consumer_group_describe_request, consumer_group_describe_response>([](auto& r, std::int16_t) {
     r.group_ids = {"modern", "g", "no-such"};
     r.include_authorized_operations = true;
+  });
+
+  // Share groups.
+  const partition_id first(0);
+  const partition_id missing(7);
+  check<alter_share_group_offsets_request, alter_share_group_offsets_response>([&](auto& r, std::int16_t) {
+    r = {"queue", {{"t", {{first, offset(0)}, {missing, offset(0)}}}}};
+  });
+  check<share_fetch_request, share_fetch_response>([&](auto& r, std::int16_t) {
+    r = {.group_id = "queue", .member_id = "m", .max_wait_ms = 500, .max_records = 1};
+    r.topics.push_back({topic_, {{first}, {missing}}});
+  });
+  check<share_acknowledge_request, share_acknowledge_response>(
+      [](auto& r, std::int16_t) { r = {.group_id = "queue", .member_id = "m", .share_session_epoch = 1}; });
+  check<describe_share_group_offsets_request, describe_share_group_offsets_response>([&](auto& r, std::int16_t) {
+    r.groups = {{"queue", std::nullopt}, {"no-such", {{{"t", {first, missing}}}}}};
+  });
+  check<delete_share_group_offsets_request, delete_share_group_offsets_response>(
+      [](auto& r, std::int16_t) { r = {"queue", {{"t"}, {"no-such"}}}; });
+  check<share_group_heartbeat_request, share_group_heartbeat_response>([](auto& r, std::int16_t) {
+    r = {.group_id = "queue", .member_id = "m", .subscribed_topic_names = {{"t"}}};
+  });
+  check<share_group_describe_request, share_group_describe_response>(
+      [](auto& r, std::int16_t) { r = {{"queue", "g", "no-such"}, true}; });
+  const auto name_partitions = [&](auto& r, std::int16_t) {
+    r.group_id = "stored";
+    r.topics.push_back({topic_, {{first}, {missing}}});
+  };
+  check<initialize_share_group_state_request, initialize_share_group_state_response>(name_partitions);
+  check<write_share_group_state_request, write_share_group_state_response>(name_partitions);
+  check<read_share_group_state_request, read_share_group_state_response>(name_partitions);
+  check<read_share_group_state_summary_request, read_share_group_state_summary_response>(name_partitions);
+  check<delete_share_group_state_request, delete_share_group_state_response>([&](auto& r, std::int16_t) {
+    r = {"stored", {{topic_, {{first}, {missing}}}}};
   });
 
   // Transactions.

@@ -9,7 +9,7 @@
 set -euo pipefail
 
 crate=rdkafka-sys
-crate_version=4.10.0+2.12.1
+crate_version=4.11.1+2.16.0
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 peers=${MOLDAU_PEERS_DIR:-${XDG_CACHE_HOME:-$HOME/.cache}/moldau/peers}
 mkdir -p "$peers/librdkafka" && work=$(cd "$peers/librdkafka" && pwd)
