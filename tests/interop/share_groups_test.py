@@ -43,10 +43,9 @@ class Queues:
             client.call("CreateTopics", 7, new_topic(name))
         self.tool("configs", "--alter", "--group", name, "--add-config",
                   ",".join(["share.auto.offset.reset=earliest", *settings]))
-        self.tool("console-producer", "--topic", name, "--command-property", "linger.ms=60000", stdin="\n".join(values))
+        self.tool("console-producer", "--topic", name, "--sync", "--timeout", "0", stdin="\n".join(values))
 
     def described(self, group):
-        """Without the leader epoch, which rises with each start."""
         rows = masked(self.tool("share-groups", "--describe", "--group", group, "--offsets"))
         return rows + masked(self.tool("share-groups", "--describe", "--group", group, "--state"))
 
@@ -85,7 +84,8 @@ def renew_within_a_record_limit(queues, java):
 
 
 def write_dead_letters(queues, worker):
-    queues.tool("topics", "--create", "--topic", "dlq.jobs", "--config", "errors.deadletterqueue.group.enable=true")
+    queues.tool("topics", "--create", "--topic", "dlq.jobs")
+    queues.tool("configs", "--alter", "--topic", "dlq.jobs", "--add-config", "errors.deadletterqueue.group.enable=true")
     queues.create("failing", "ab", "errors.deadletterqueue.topic.name=dlq.jobs", "share.delivery.count.limit=2",
                   "errors.deadletterqueue.copy.record.enable=true")
     work(worker, "failing", "a/1 b/1", "REJECT RELEASE")

@@ -171,7 +171,7 @@ def run(kind, chosen):
     if replicated := [n for n in chosen or numbers() if n in THREE_NODES]:
         run_on_three_nodes(kind, replicated, folder)
     for name, scenario, properties, fits in (
-            ("plain", "default", {}, lambda n: n not in NO_AUTO_CREATE | JOINED | THREE_NODES),
+            ("plain", "default", {"group.share.min.record.lock.duration.ms": "1000"}, lambda n: n not in NO_AUTO_CREATE | JOINED | THREE_NODES),
             ("joined", "default", {"group.initial.rebalance.delay.ms": "3000"}, lambda n: n in JOINED),
             ("noautocreate", "noautocreate", {"auto.create.topics.enable": "false"},
              lambda n: n in NO_AUTO_CREATE | BOTH_SCENARIOS)):
