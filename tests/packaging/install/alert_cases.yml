@@ -20,6 +20,7 @@ tests:
       - {series: 'moldau_log_directory_usable_bytes{job="moldau",instance="a",directory="/d"}', values: 50x59 1x59}
       - {series: 'moldau_log_directory_total_bytes{job="moldau",instance="a",directory="/d"}', values: 100x119}
       - {series: 'moldau_replicas_needing_repair{job="moldau",instance="a"}', values: 0x59 5x59}
+      - {series: 'moldau_share_operations_stuck{job="moldau",instance="a"}', values: 0x59 1x59}
       - {series: 'kafka_server_replicamanager_partitionswithlatetransactionscount{job="moldau",instance="a"}', values: 0x59 1x59}
       - {series: 'kafka_log_logflushstats_logflush_seconds_bucket{job="moldau",instance="a",le="0.5"}', values: 0+10x59 590x59}
       - {series: 'kafka_log_logflushstats_logflush_seconds_bucket{job="moldau",instance="a",le="1"}', values: 0+10x119}
@@ -96,6 +97,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a}
             exp_annotations: {summary: "5 replicas on a are still damaged or incomplete."}
+      - alertname: MoldauShareGroupStuck
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a}
+            exp_annotations: {summary: "a can't store a share group's state or dead letters; its log says why."}
       - alertname: MoldauHangingTransaction
         eval_time: 70m
         exp_alerts:
