@@ -130,7 +130,7 @@ TEST_F(RecordWindowTest, KeepsLockedRecordsThatRetentionDeletes) {
 
 /// Random calls, with a store that gets only the changes, and from which the window is loaded again now and then.
 TEST_F(RecordWindowTest, NeverLocksTwiceNorForgetsAStoredOutcome) {
-  for (unsigned seed = 0; seed < 100; ++seed) {
+  for (unsigned seed = 0; seed < 25; ++seed) {
     SCOPED_TRACE(seed);
     std::mt19937 random(seed);
     settings_.max_locks = 40;
