@@ -48,6 +48,7 @@ rt::task<result<alter_share_group_offsets_response>> reset_share_group(
       }));
   if (!work) co_return std::unexpected(work.error());
   MOLDAU_CO_TRY_ASSIGN(const coord::topic_errors failed, co_await run_share_work(at, *work));
+  co_await at.world().sleep_for(share_state_lease);
   for (auto& topic : out.responses) {
     const auto failure = failed.find(topic.topic_id);
     for (auto& part : topic.partitions) {

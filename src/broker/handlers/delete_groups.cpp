@@ -23,25 +23,29 @@ rt::task<errc> remove_group(shard& at, std::string_view group) {
 }
 
 rt::task<errc> remove_group_and_share_state(shard& at, std::string_view group) {
-  errc outcome = co_await remove_group(at, group);
-  if (outcome != errc::would_block) co_return outcome;
   const auto deleted = co_await delete_share_state(at, group, std::nullopt);
-  outcome = deleted ? co_await remove_group(at, group) : deleted.error().code;
+  const errc outcome = deleted ? co_await remove_group(at, group) : deleted.error().code;
   co_return outcome == errc::would_block ? errc::coordinator_not_available : outcome;
 }
 
 rt::task<delete_groups_response> answer_delete_groups(shard& at, request& what, const delete_groups_request& message) {
   delete_groups_response out;
   std::set<std::string_view> seen;
+  bool had_share_state = false;
   for (const std::string_view group : message.groups_names) {
     if (!seen.insert(group).second) continue;
     if (!authorize(at, what, privileges::delete_group, group)) {
       out.results.push_back({.group_id = group, .error_code = errc::group_authorization_failed});
       continue;
     }
-    const errc outcome = co_await remove_group_and_share_state(at, group);
+    errc outcome = co_await remove_group(at, group);
+    if (outcome == errc::would_block) {
+      had_share_state = true;
+      outcome = co_await remove_group_and_share_state(at, group);
+    }
     out.results.push_back({.group_id = group, .error_code = outcome});
   }
+  if (had_share_state) co_await at.world().sleep_for(share_state_lease);
   co_return out;
 }
 

@@ -31,6 +31,7 @@ rt::task<result<delete_share_group_offsets_response>> delete_share_topics(
   }
   MOLDAU_CO_TRY_ASSIGN(const coord::topic_errors outcomes,
                        co_await delete_share_state(at, message.group_id, std::move(topics)));
+  co_await at.world().sleep_for(share_state_lease);
   for (auto& part : out.responses) {
     if (part.error_code != errc::none) continue;
     const auto outcome = outcomes.find(part.topic_id);

@@ -101,7 +101,10 @@ class share_fetch_call {
     const auto min_bytes =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(std::max(message_.min_bytes, 0), max_bytes_));
     records_left_ = allowance == 0 ? 0 : message_.max_records;
-    const auto has_failed = [](const share_fetched_partition& one) { return !one.outcome && !one.is_loading; };
+    // Clients repeat a denied fetch at once, so a denial doesn't end the wait.
+    const auto has_failed = [](const share_fetched_partition& one) {
+      return !one.outcome && !one.is_loading && one.outcome.error().code != errc::topic_authorization_failed;
+    };
     while (!is_abandoned()) {
       resolve();
       const auto poll = std::make_shared<long_poll>();
@@ -142,7 +145,7 @@ class share_fetch_call {
         continue;
       }
       share_partition& partition = **found;
-      partition.attach(call_.session().holder);
+      partition.attach(call_.session().holder, what_.received);
       const auto before = partition.progress();
       if (counted_bytes > 0) {
         ready_bytes_ += partition.deliverable_bytes(counted_bytes);

@@ -67,6 +67,15 @@ class letter_batch {
     return builder_.append(now_ms_, source.key, source.value, headers).has_value();
   }
 
+  /// Moves `next` up to `end`, past offsets that the log lacks. Rejected ones had a record until compaction removed it.
+  bool add_missing(offset& next, offset end) {
+    for (; range_.was_rejected && next < end; ++next) {
+      if (!add(next, nullptr, " The record has been deleted.")) return false;
+    }
+    next = std::max(next, end);
+    return true;
+  }
+
   /// Adds the records from `next` to `last`, as far as they fit, and moves `next` past them.
   bool add_from(const shared_bytes& bytes, offset& next, offset last, bool copies, wire::codec_context& codecs) {
     const wire::batch_view batch(bytes);
@@ -79,14 +88,14 @@ class letter_batch {
       is_damaged = !has_record;
       if (is_damaged || !*has_record || record.offset > last) break;
       if (record.offset < next) continue;
-      if (!add(record.offset, copies ? &record : nullptr)) return false;
+      if (!add_missing(next, record.offset) || !add(record.offset, copies ? &record : nullptr)) return false;
       next = record.offset + 1;
     }
-    for (next = std::max(next, std::min(batch.base_offset(), last + 1)); is_damaged && next <= last; ++next) {
+    if (!add_missing(next, std::min(batch.base_offset(), last + 1))) return false;
+    for (; is_damaged && next <= last; ++next) {
       if (!add(next, nullptr, " The record can't be read.")) return false;
     }
-    next = std::max(next, last + 1);
-    return true;
+    return add_missing(next, last + 1);
   }
 
   [[nodiscard]] wire::batch_builder& builder() { return builder_; }
@@ -182,7 +191,7 @@ rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord
                          co_await read_batches(at.world(), source->log(),
                                                {next, last + 1, source->high_watermark(), dead_letter_read_bytes}));
     // Compaction has removed them, unless this leader has yet to learn that they are committed.
-    if (batches.empty() && source->high_watermark() > last) next = last + 1;
+    if (batches.empty() && source->high_watermark() > last) letters.add_missing(next, last + 1);
     for (const shared_bytes& batch : batches) {
       if (!letters.add_from(batch, next, last, settings.copies_dead_letters, at.codecs())) break;
     }

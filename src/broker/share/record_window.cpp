@@ -62,7 +62,7 @@ record_window::runs::iterator record_window::split(offset at) {
 }
 
 bool record_window::is_throttled(const run& one) const {
-  return one.delivery_count >= std::max(2, (settings_.delivery_limit + 1) / 2);
+  return one.delivery_count >= std::min(std::max(2, (settings_.delivery_limit + 1) / 2), settings_.delivery_limit - 1);
 }
 
 std::int64_t record_window::backoff_deadline_ms(std::int16_t delivery_count, std::int64_t now_ms) const {
@@ -179,8 +179,8 @@ result<void> record_window::check_held(lock_holder holder, const acknowledgement
                 fmt::format("The member doesn't hold the record at offset {}; its lock may have expired.", at.value()));
   };
   if (range.last >= end_) return refuse(range.last);
-  // As in Kafka, records below the start need no acknowledgement.
-  if (range.last < start_) return {};
+  // The start never passes a locked record, even if retention has deleted it.
+  if (range.first < start_) return refuse(range.first);
   for (auto it = run_at(range.first); it != runs_.end() && it->first <= range.last; ++it) {
     if (it->second.holder != holder) return refuse(std::max(it->first, range.first));
   }
@@ -191,9 +191,8 @@ result<void> record_window::acknowledge(lock_holder holder, std::span<const ackn
                                         std::int64_t now_ms) {
   for (const acknowledgement& range : ranges) MOLDAU_TRY(check_held(holder, range));
   for (const acknowledgement& range : ranges) {
-    if (range.last < start_) continue;
     split(range.last + 1);
-    for (auto it = split(std::max(range.first, start_)); it != runs_.end() && it->first <= range.last; ++it) {
+    for (auto it = split(range.first); it != runs_.end() && it->first <= range.last; ++it) {
       MOLDAU_ASSERT(it->second.state == record_state::acquired);
       switch (range.type) {
         case acknowledgement_type::gap:

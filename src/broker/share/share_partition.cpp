@@ -48,13 +48,11 @@ void share_partition::refresh_settings() {
   settings_ = coord::delivery_settings::of(*image, shard_.config(), key_.group);
 }
 
-void share_partition::attach(lock_holder holder) {
+void share_partition::attach(lock_holder holder, rt::time_point received) {
   refresh_settings();
   used_at_ms_ = now_ms();
   const bool is_new = holders_.insert(holder).second;
-  if (is_loading_ || !(is_new || (!window_ && used_at_ms_ >= load_again_at_ms_))) return;
-  is_loading_ = true;
-  service_.spawn(load(shared_from_this()));
+  if (is_new || (window_ ? received > lease_end_ : used_at_ms_ >= load_again_at_ms_)) start_load();
 }
 
 std::uint64_t share_partition::deliverable_bytes(std::uint32_t enough) {

@@ -46,9 +46,9 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   [[nodiscard]] const coord::share_key& key() const { return key_; }
   [[nodiscard]] leader_epoch epoch() const { return epoch_; }
 
-  /// Call before each fetch. A new holder makes the partition compare its state with the coordinator's, because the
-  /// group's offsets may have been reset while it had no members.
-  void attach(lock_holder holder);
+  /// Call before each fetch, with the time of its request. A new holder or an expired `share_state_lease` makes the
+  /// partition compare its state with the coordinator's, because the group's offsets may have been reset.
+  void attach(lock_holder holder, rt::time_point received);
   /// Why there is nothing to deliver, if the state can't be loaded.
   [[nodiscard]] const std::optional<error>& load_error() const { return load_error_; }
   /// About how many bytes could be delivered, up to `enough`.
@@ -83,9 +83,12 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
                           delivery& into);
 
   // share_partition_state.cpp
+  void start_load();
   rt::task<void> load(std::shared_ptr<share_partition> self);
   [[nodiscard]] rt::task<result<void>> load_once();
   [[nodiscard]] rt::task<result<offset>> choose_start();
+  [[nodiscard]] bool needs_store() const { return window_ && window_->version() > stored_version_ && !is_storing_; }
+  void start_store();
   rt::task<void> store(std::shared_ptr<share_partition> self);
   rt::task<void> send_dead_letters(std::shared_ptr<share_partition> self);
   /// Call after each change of the window: starts the writes and the timer that it needs.
@@ -109,6 +112,8 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   std::uint64_t generation_ = 0;
   std::int32_t state_epoch_ = 0;
   std::uint64_t stored_version_ = 0;
+  offset stored_start_ = no_offset;
+  rt::time_point lease_end_ = rt::time_point::min();
   std::optional<error> load_error_;
   std::int64_t load_again_at_ms_ = 0;
   std::string stuck_reason_;

@@ -58,18 +58,28 @@ class share_partition::retry {
   bool is_stuck_ = false;
 };
 
+void share_partition::start_load() {
+  if (!std::exchange(is_loading_, true)) service_.spawn(load(shared_from_this()));
+}
+
 rt::task<void> share_partition::load([[maybe_unused]] std::shared_ptr<share_partition> self) {
   retry attempts(*this, "load its state");
+  rt::time_point sent = shard_.world().now();
   result<void> loaded = co_await load_once();
   while (!loaded && is_share_coordinator_away(loaded.error().code) &&
          co_await attempts.back_off(std::string(name(loaded.error().code)))) {
+    sent = shard_.world().now();
     loaded = co_await load_once();
   }
   attempts.reset();
   is_loading_ = false;
   if (is_closed_) co_return;
   load_error_.reset();
-  if (!loaded) {
+  if (loaded) {
+    lease_end_ = std::max(lease_end_, sent + share_state_lease);
+    // Even if the read took longer than its lease.
+    if (needs_store()) start_store();
+  } else {
     drop_window();
     load_again_at_ms_ = now_ms() + share_backoff_max_ms;
     // Java's client fails on the coordinator's own codes.
@@ -85,14 +95,16 @@ rt::task<void> share_partition::load([[maybe_unused]] std::shared_ptr<share_part
 rt::task<result<void>> share_partition::load_once() {
   const bool was_stored = window_ && window_->version() == stored_version_;
   const std::uint64_t version = stored_version_;
+  const offset known_start = stored_start_;
   coord::share_state_request request{coord::share_operation::read, key_, {.epoch = epoch_}};
   auto read = co_await ask_share_coordinator(shard_, request);
   if (is_closed_) co_return fail(errc::fenced_leader_epoch);
   if (read.error != errc::none) co_return fail(read.error);
   coord::share_state& stored = read.state;
-  if (window_ && stored.state_epoch == state_epoch_ && stored.start != no_offset) {
+  // A group that was deleted and made again may have reached the same epoch.
+  if (window_ && stored.state_epoch == state_epoch_ && stored.start >= known_start &&
+      stored.start <= window_->start()) {
     if (!was_stored || window_->version() != version) co_return result<void>{};
-    // A group that was deleted and made again may have reached the same epoch.
     const coord::share_state own = window_->changes_since(std::nullopt);
     const coord::share_state other = record_window(settings_, stored, 0).changes_since(std::nullopt);
     if (own.start == other.start && own.ranges == other.ranges) co_return result<void>{};
@@ -114,6 +126,7 @@ rt::task<result<void>> share_partition::load_once() {
   window_.emplace(settings_, stored, now_ms());
   state_epoch_ = stored.state_epoch;
   stored_version_ = 0;
+  stored_start_ = stored.start;
   co_return result<void>{};
 }
 
@@ -129,6 +142,11 @@ rt::task<result<offset>> share_partition::choose_start() {
   co_return found ? std::min(found->offset, end) : end;
 }
 
+void share_partition::start_store() {
+  is_storing_ = true;
+  service_.spawn(store(shared_from_this()));
+}
+
 rt::task<void> share_partition::store([[maybe_unused]] std::shared_ptr<share_partition> self) {
   retry attempts(*this, "store its state");
   // One write at a time: the changes that arrive meanwhile share the next one.
@@ -138,6 +156,7 @@ rt::task<void> share_partition::store([[maybe_unused]] std::shared_ptr<share_par
     coord::share_state_request request{coord::share_operation::write, key_, window_->changes_since(stored_version_)};
     request.state.state_epoch = state_epoch_;
     request.state.epoch = epoch_;
+    const rt::time_point sent = shard_.world().now();
     const errc outcome = (co_await ask_share_coordinator(shard_, request)).error;
     if (generation != generation_) continue;
     if (is_share_coordinator_away(outcome)) {
@@ -146,6 +165,8 @@ rt::task<void> share_partition::store([[maybe_unused]] std::shared_ptr<share_par
       if (!co_await attempts.back_off(std::string(name(outcome)))) break;
     } else if (outcome == errc::none) {
       stored_version_ = version;
+      stored_start_ = request.state.start;
+      if (sent <= lease_end_) lease_end_ = sent + share_state_lease;
       attempts.reset();
       notify(std::exchange(is_store_failing_, false));
     } else {
@@ -199,8 +220,10 @@ void share_partition::after_change() {
     timer_at_ms_ = due_ms;
     timer_ = shard_.world().post_at(rt::time_point(std::chrono::milliseconds(due_ms)), [this] { on_timer(); });
   }
-  if (window_ && window_->version() > stored_version_ && !std::exchange(is_storing_, true)) {
-    service_.spawn(store(shared_from_this()));
+  if (needs_store() && shard_.world().now() > lease_end_) {
+    start_load();
+  } else if (needs_store()) {
+    start_store();
   }
   if (window_ && window_->first_dead() && !std::exchange(is_sending_dead_letters_, true)) {
     service_.spawn(send_dead_letters(shared_from_this()));

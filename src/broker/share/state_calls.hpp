@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -21,6 +22,10 @@ inline constexpr std::uint32_t replace_rule_tag = 10'000;
 
 /// The partition of `__share_group_state` that holds a `coordinator_key`; nothing before that topic exists.
 [[nodiscard]] std::optional<topic_id_partition> place_of_share_state(shard& at, std::string_view key);
+
+/// A leader compares its copy of a partition's state with the coordinator's before it uses a copy that is older than
+/// this. Resets and deletions wait as long before they respond, so no later fetch is served from the replaced state.
+inline constexpr std::chrono::milliseconds share_state_lease{1000};
 
 enum class share_route : bool { this_broker, any_broker };
 

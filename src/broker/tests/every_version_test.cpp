@@ -486,23 +486,20 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
   // Share groups.
   const partition_id first(0);
   const partition_id missing(7);
-  check<alter_share_group_offsets_request, alter_share_group_offsets_response>([&](auto& r, std::int16_t) {
-    r = {"queue", {{"t", {{first, offset(0)}, {missing, offset(0)}}}}};
-  });
+  check<alter_share_group_offsets_request, alter_share_group_offsets_response>(
+      [&](auto& r, std::int16_t) { r = {"queue", {{"t", {{first, offset(0)}, {missing, offset(0)}}}}}; });
   check<share_fetch_request, share_fetch_response>([&](auto& r, std::int16_t) {
     r = {.group_id = "queue", .member_id = "m", .max_wait_ms = 500, .max_records = 1};
     r.topics.push_back({topic_, {{first}, {missing}}});
   });
   check<share_acknowledge_request, share_acknowledge_response>(
       [](auto& r, std::int16_t) { r = {.group_id = "queue", .member_id = "m", .share_session_epoch = 1}; });
-  check<describe_share_group_offsets_request, describe_share_group_offsets_response>([&](auto& r, std::int16_t) {
-    r.groups = {{"queue", std::nullopt}, {"no-such", {{{"t", {first, missing}}}}}};
-  });
+  check<describe_share_group_offsets_request, describe_share_group_offsets_response>(
+      [&](auto& r, std::int16_t) { r.groups = {{"queue", std::nullopt}, {"no-such", {{{"t", {first, missing}}}}}}; });
   check<delete_share_group_offsets_request, delete_share_group_offsets_response>(
       [](auto& r, std::int16_t) { r = {"queue", {{"t"}, {"no-such"}}}; });
-  check<share_group_heartbeat_request, share_group_heartbeat_response>([](auto& r, std::int16_t) {
-    r = {.group_id = "queue", .member_id = "m", .subscribed_topic_names = {{"t"}}};
-  });
+  check<share_group_heartbeat_request, share_group_heartbeat_response>(
+      [](auto& r, std::int16_t) { r = {.group_id = "queue", .member_id = "m", .subscribed_topic_names = {{"t"}}}; });
   check<share_group_describe_request, share_group_describe_response>(
       [](auto& r, std::int16_t) { r = {{"queue", "g", "no-such"}, true}; });
   const auto name_partitions = [&](auto& r, std::int16_t) {
@@ -513,9 +510,8 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
   check<write_share_group_state_request, write_share_group_state_response>(name_partitions);
   check<read_share_group_state_request, read_share_group_state_response>(name_partitions);
   check<read_share_group_state_summary_request, read_share_group_state_summary_response>(name_partitions);
-  check<delete_share_group_state_request, delete_share_group_state_response>([&](auto& r, std::int16_t) {
-    r = {"stored", {{topic_, {{first}, {missing}}}}};
-  });
+  check<delete_share_group_state_request, delete_share_group_state_response>(
+      [&](auto& r, std::int16_t) { r = {"stored", {{topic_, {{first}, {missing}}}}}; });
 
   // Transactions.
   const auto new_producer = [&](std::string_view id) {

@@ -62,6 +62,21 @@ TEST_F(RecordWindowTest, HalvesRedeliveriesAndDeliversTheLastAlone) {
   EXPECT_EQ(window_->take_events().exhausted, 2);
 }
 
+TEST_F(RecordWindowTest, DeliversTheLastAloneWithALimitOfTwo) {
+  settings_.delivery_limit = 2;
+  EXPECT_EQ(fetch(1, 100), "0-15/1 ");
+  window_->release_all(1, now_ms_);
+  EXPECT_EQ(fetch(1, 100), "0-0/2 ");
+}
+
+TEST_F(RecordWindowTest, RefusesALateAcknowledgementOfAFinishedRecord) {
+  fetch(1, 16);
+  pass(30'000);
+  fetch(2, 16);
+  ASSERT_TRUE(acknowledge(2, 0, 15, accept));
+  EXPECT_FALSE(acknowledge(1, 0, 0, reject));
+}
+
 TEST_F(RecordWindowTest, AppliesAllRangesOrNone) {
   fetch(1, 4, true);
   fetch(2, 4, true);
@@ -154,7 +169,7 @@ TEST_F(RecordWindowTest, NeverLocksTwiceNorForgetsAStoredOutcome) {
       std::erase_if(locks, [&](const auto& lock) {
         if (random() % 2 == 0) return false;
         const bool accepts = random() % 3 == 0;
-        EXPECT_FALSE(lock.first >= window_->start().value() && acknowledge(9, lock.first, lock.first, accept));
+        EXPECT_FALSE(acknowledge(9, lock.first, lock.first, accept));
         EXPECT_TRUE(acknowledge(lock.second, lock.first, lock.first, accepts ? accept : release));
         if (accepts) accepted.insert(lock.first);
         return true;

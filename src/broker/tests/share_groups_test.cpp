@@ -3,6 +3,7 @@
 
 #include "broker/tests/broker_fixture.hpp"
 #include "metadata/image.hpp"
+#include "wire/batch_builder.hpp"
 #include "wire/protocol/alter_share_group_offsets_request.hpp"
 #include "wire/protocol/alter_share_group_offsets_response.hpp"
 #include "wire/protocol/create_partitions_request.hpp"
@@ -58,11 +59,11 @@ class ShareGroupsTest : public testing::broker_fixture {
   void configure(std::string_view name, std::string_view value) {
     EXPECT_EQ(set_config(32, "g", name, value), errc::none);
   }
-  errc heartbeat(std::string_view id, std::int32_t epoch) {
+  errc heartbeat(std::string_view id, std::int32_t epoch, rt::duration pause = 1s) {
     protocol::share_group_heartbeat_request request{.group_id = "g", .member_id = id, .member_epoch = epoch};
-    if (epoch == 0) request.subscribed_topic_names = {{"t"}};
+    if (epoch == 0) request.subscribed_topic_names = {{subscribed_}};
     const errc out = ask<protocol::share_group_heartbeat_response>(request, 1).message.error_code;
-    world_.run_for(1s);
+    world_.run_for(pause);
     return out;
   }
   member join(const std::string& id) {
@@ -114,6 +115,7 @@ class ShareGroupsTest : public testing::broker_fixture {
     return ask<protocol::list_offsets_response>(request, 7).message.topics.at(0).partitions.at(0).offset.value();
   }
 
+  std::string_view subscribed_ = "t";
   topic_id topic_;
 };
 
@@ -204,7 +206,7 @@ TEST_F(ShareGroupsTest, ResetsAndDeletesOnlyAnEmptyGroup) {
   const auto work_once = [&] {
     member worker = join("worker");
     std::string out = fetch(worker);
-    EXPECT_EQ(acknowledge(worker, 0, 2, {accepted}), errc::none);
+    EXPECT_EQ(acknowledge(worker, 1, 2, {accepted}), errc::none);
     EXPECT_EQ(reset(0), errc::non_empty_group);
     EXPECT_EQ(remove(), errc::non_empty_group);
     EXPECT_EQ(heartbeat("worker", -1), errc::none);
@@ -217,6 +219,59 @@ TEST_F(ShareGroupsTest, ResetsAndDeletesOnlyAnEmptyGroup) {
   EXPECT_EQ(remove(), errc::none);
   configure("share.auto.offset.reset", "earliest");
   EXPECT_EQ(work_once(), "0-2/1 ");
+}
+
+TEST_F(ShareGroupsTest, FollowsAResetInASessionThatStayedOpen) {
+  member worker = join("worker");
+  const auto rejoin_at = [&](std::int64_t start) {
+    EXPECT_EQ(heartbeat("worker", -1, 0s), errc::none);
+    EXPECT_EQ(reset(start), errc::none);
+    EXPECT_EQ(heartbeat("worker", 0, 0s), errc::none);
+  };
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  EXPECT_EQ(acknowledge(worker, 0, 2, {accepted}), errc::none);
+  rejoin_at(1);
+  EXPECT_EQ(fetch(worker), "1-2/1 ");
+  EXPECT_EQ(acknowledge(worker, 1, 2, {released}), errc::none);
+  rejoin_at(3);
+  EXPECT_EQ(fetch(worker), "");
+}
+
+TEST_F(ShareGroupsTest, KeepsAnOldLockFromOverwritingARecreatedGroup) {
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  EXPECT_EQ(acknowledge(worker, 0, 1, {accepted}), errc::none);
+  EXPECT_EQ(heartbeat("worker", -1), errc::none);
+  ask<protocol::delete_groups_response>(protocol::delete_groups_request{.groups_names = {"g"}}, 2);
+  configure("share.auto.offset.reset", "earliest");
+  EXPECT_EQ(heartbeat("worker", 0), errc::none);
+  world_.run_for(31s);
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+}
+
+TEST_F(ShareGroupsTest, WritesDeadLettersForRejectedRecordsThatCompactionHasRemoved) {
+  ASSERT_EQ(create_topic("dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}}), errc::none);
+  ASSERT_EQ(
+      create_topic("u", 1, {{"cleanup.policy", "compact"}, {"segment.ms", "1"}, {"min.cleanable.dirty.ratio", "0"}}),
+      errc::none);
+  configure("errors.deadletterqueue.topic.name", "dlq.t");
+  configure("share.record.lock.duration.ms", "60000");
+  subscribed_ = "u";
+  topic_ = node_->shard_of(0).image().find_topic("u")->id;
+  const auto produce_key = [&] {
+    wire::batch_builder batch;
+    wire::codec_context codecs;
+    batch.begin({});
+    ASSERT_TRUE(batch.append(client_.wall_ms(), as_bytes("key"), as_bytes("value"), {}));
+    ASSERT_EQ(produce(produce_request("u", batch.finish(codecs).value())).error, errc::none);
+    world_.run_for(1s);
+  };
+  for (int i = 0; i < 3; ++i) produce_key();
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  for (int i = 0; i < 40; ++i) produce_key();
+  EXPECT_EQ(acknowledge(worker, 0, 2, {rejected}), errc::none);
+  EXPECT_EQ(offset_of("dlq.t", -1), 3);
 }
 
 TEST_F(ShareGroupsTest, HoldsARejectedRecordUntilItsDeadLetterTopicOptsIn) {
