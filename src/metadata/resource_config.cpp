@@ -8,6 +8,7 @@
 #include <regex>
 #include <span>
 
+#include "base/topic_name.hpp"
 #include "config/tables/tables.hpp"
 #include "config/text.hpp"
 
@@ -126,6 +127,8 @@ result<void> check_dead_letter_topic(const config::broker_config& broker, std::s
   const std::string& prefix = broker.string("errors.deadletterqueue.topic.name.prefix");
   if (name.starts_with("__"))
     return fail(errc::invalid_config, "errors.deadletterqueue.topic.name must not begin with __");
+  if (const auto mistake = base::topic_name_mistake(name))
+    return fail(errc::invalid_config, fmt::format("errors.deadletterqueue.topic.name: {}", *mistake));
   if (name.starts_with(prefix)) return {};
   return fail(errc::invalid_config, fmt::format("errors.deadletterqueue.topic.name must begin with {:?}, the broker's "
                                                 "errors.deadletterqueue.topic.name.prefix",

@@ -164,6 +164,7 @@ class share_fetch_call {
     one.claim = {.holder = call_.session().holder,
                  .records_left = records_left_,
                  .is_exact = message_.share_acquire_mode == record_limit_mode,
+                 .follows_others = size_bytes_ > 0,
                  .range_size = message_.batch_size > 0 ? message_.batch_size : INT32_MAX};
     one.delivery = {.max_bytes = max_bytes_ - std::min(max_bytes_, size_bytes_), .may_exceed = size_bytes_ == 0};
     one.outcome = co_await partition.fetch(one.claim, one.delivery);

@@ -32,10 +32,12 @@ constexpr std::string_view dead_letter_header_prefix = "__dlq.errors.";
 class letter_batch {
  public:
   letter_batch(const coord::share_key& key, std::string topic, const record_window::dead_range& range,
-               const topic_view& target, std::int64_t now_ms)
+               const topic_view& target, wire::codec_context& codecs, std::int64_t now_ms)
       : key_(key),
         topic_(std::move(topic)),
         range_(range),
+        target_(target),
+        codecs_(codecs),
         now_ms_(now_ms),
         bytes_max_(static_cast<std::size_t>(std::min(target.config.max_message_bytes, target.config.segment_bytes))) {
     builder_.begin({.compression = target.stored_compression()});
@@ -43,6 +45,7 @@ class letter_batch {
 
   /// Without `copy` the letter has only its headers, and `remark` is added to their message. False if it doesn't fit.
   bool add(offset at, const record_view* copy, std::string_view remark = {}) {
+    if (large_letter_) return false;
     const std::array<std::pair<std::string_view, std::string>, 6> facts{{
         {"__dlq.errors.topic", topic_},
         {"__dlq.errors.partition", std::to_string(key_.id.partition.value())},
@@ -62,6 +65,7 @@ class letter_batch {
     if (builder_.uncompressed_bytes() + wire::batch_builder::record_bytes_max(source.key, source.value, headers) >
         bytes_max_) {
       if (copy == nullptr || !builder_.empty()) return false;
+      if (add_compressed(*copy, headers)) return true;
       return add(at, nullptr, " The record isn't copied: it exceeds this topic's max.message.bytes.");
     }
     return builder_.append(now_ms_, source.key, source.value, headers).has_value();
@@ -77,10 +81,11 @@ class letter_batch {
   }
 
   /// Adds the records from `next` to `last`, as far as they fit, and moves `next` past them.
-  bool add_from(const shared_bytes& bytes, offset& next, offset last, bool copies, wire::codec_context& codecs) {
+  bool add_from(const shared_bytes& bytes, offset& next, offset last, bool copies) {
     const wire::batch_view batch(bytes);
+    source_codec_ = batch.compression();
     last = std::min(last, batch.last_offset());
-    auto records = wire::record_reader::open(batch, codecs);
+    auto records = wire::record_reader::open(batch, codecs_);
     result<bool> has_record = records.has_value() && batch.is_crc_ok();
     bool is_damaged = !*has_record;
     for (record_view record; !is_damaged && next <= last;) {
@@ -98,15 +103,35 @@ class letter_batch {
     return add_missing(next, last + 1);
   }
 
-  [[nodiscard]] wire::batch_builder& builder() { return builder_; }
+  [[nodiscard]] std::size_t count() const {
+    return large_letter_ ? 1 : static_cast<std::size_t>(builder_.record_count());
+  }
+  [[nodiscard]] result<shared_bytes> finish() { return large_letter_ ? *large_letter_ : builder_.finish(codecs_); }
 
  private:
+  bool add_compressed(const record_view& record, std::span<const header_view> headers) {
+    wire::batch_builder alone;
+    alone.begin(
+        {.compression = target_.stored_codec() ? target_.stored_compression() : wire::compression::of(source_codec_)});
+    // The reader of the source batch still uses `codecs_`.
+    wire::codec_context codecs;
+    if (!alone.append(now_ms_, record.key, record.value, headers)) return false;
+    if (auto batch = alone.finish(codecs); batch && batch->size() <= bytes_max_) large_letter_ = *std::move(batch);
+    return large_letter_.has_value();
+  }
+
   const coord::share_key& key_;
   std::string topic_;
   const record_window::dead_range& range_;
+  const topic_view& target_;
+  wire::codec_context& codecs_;
   std::int64_t now_ms_;
   std::size_t bytes_max_;
   wire::batch_builder builder_;
+  /// The codec of the batch that is being copied.
+  wire::codec source_codec_ = wire::codec::none;
+  /// Set in place of `builder_`'s records, for one letter that fits only when compressed.
+  std::optional<shared_bytes> large_letter_;
 };
 
 rt::task<result<topic_view>> find_dead_letter_topic(shard& at, const std::string& name, const topic_id& source) {
@@ -179,7 +204,7 @@ rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord
                        co_await find_dead_letter_topic(at, settings.dead_letter_topic, key.id.topic));
   replica::partition* found = at.find_partition(key.id);
   if (found == nullptr) co_return fail(errc::not_leader_or_follower, "this broker doesn't lead the partition");
-  letter_batch letters(key, found->topic(), range, target, at.world().wall_ms());
+  letter_batch letters(key, found->topic(), range, target, at.codecs(), at.world().wall_ms());
   const offset last = std::min(range.last, range.first + (dead_letters_at_once - 1));
   offset next = range.first;
   if (const replica::partition::use source(*found); next < source->log().log_start()) {
@@ -193,7 +218,7 @@ rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord
     // Compaction has removed them, unless this leader has yet to learn that they are committed.
     if (batches.empty() && source->high_watermark() > last) letters.add_missing(next, last + 1);
     for (const shared_bytes& batch : batches) {
-      if (!letters.add_from(batch, next, last, settings.copies_dead_letters, at.codecs())) break;
+      if (!letters.add_from(batch, next, last, settings.copies_dead_letters)) break;
     }
   }
   if (next == range.first) {
@@ -201,9 +226,9 @@ rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord
         errc::message_too_large,
         fmt::format("offset {} can't be read yet, or max.message.bytes of {} is too small", next.value(), target.name));
   }
-  const written_dead_letters out{next - 1, static_cast<std::size_t>(letters.builder().record_count())};
+  const written_dead_letters out{next - 1, letters.count()};
   if (out.count == 0) co_return out;
-  MOLDAU_CO_TRY_ASSIGN(shared_bytes batch, letters.builder().finish(at.codecs()));
+  MOLDAU_CO_TRY_ASSIGN(shared_bytes batch, letters.finish());
   const partition_id partition(key.id.partition.value() % target.partitions);
   if (const auto sent = co_await produce_dead_letters(at, target, partition, std::move(batch)); !sent) {
     co_return fail(sent.error().code, fmt::format("the write to {}-{} failed with {}", target.name, partition.value(),

@@ -67,9 +67,8 @@ bool record_window::is_throttled(const run& one) const {
 
 std::int64_t record_window::backoff_deadline_ms(std::int16_t delivery_count, std::int64_t now_ms) const {
   constexpr int doublings_max = 30;
-  const std::int64_t delay_ms =
-      std::min<std::int64_t>(std::int64_t{settings_.backoff_ms} << std::clamp(delivery_count - 1, 0, doublings_max),
-                             std::max(settings_.backoff_max_ms, settings_.backoff_ms));
+  const std::int64_t delay_ms = std::min<std::int64_t>(
+      std::int64_t{settings_.backoff_ms} << std::clamp(delivery_count - 1, 0, doublings_max), settings_.backoff_max_ms);
   return delay_ms == 0 ? 0 : now_ms + delay_ms;
 }
 
@@ -106,7 +105,8 @@ bool record_window::acquire(offset first, offset last, record_claim& claim, std:
       const std::int64_t size = is_last_delivery ? 1 : std::max(1, one.delivered_together / 2);
       const bool continues = !claim.acquired.empty() && claim.acquired.back().last + 1 == it->first &&
                              claim.acquired.back().delivery_count == one.delivery_count + 1;
-      if (!continues) claim.records_left = claim.acquired.empty() ? std::min(claim.records_left, size) : 0;
+      const bool is_first = claim.acquired.empty() && !claim.follows_others;
+      if (!continues) claim.records_left = is_first ? std::min(claim.records_left, size) : 0;
       count = std::min(count, claim.records_left);
     }
     if (count <= 0 || (claim.records_left <= 0 && has_throttled)) break;

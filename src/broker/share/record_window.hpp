@@ -40,6 +40,8 @@ struct record_claim {
   std::int64_t records_left = 0;
   /// `record_limit`: the limit isn't rounded up to the end of a batch.
   bool is_exact = false;
+  /// The response already has records of another partition.
+  bool follows_others = false;
   /// Batches are joined into one range until it has this size.
   std::int32_t range_size = INT32_MAX;
   std::vector<acquired_range> acquired = {};

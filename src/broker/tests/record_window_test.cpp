@@ -69,6 +69,14 @@ TEST_F(RecordWindowTest, DeliversTheLastAloneWithALimitOfTwo) {
   EXPECT_EQ(fetch(1, 100), "0-0/2 ");
 }
 
+TEST_F(RecordWindowTest, KeepsALastDeliveryApartFromOtherPartitions) {
+  settings_.delivery_limit = 2;
+  fetch(1, 100);
+  window_->release_all(1, now_ms_);
+  record_claim second{.holder = 1, .records_left = 100, .follows_others = true};
+  EXPECT_FALSE(window_->acquire(offset(0), offset(15), second, now_ms_));
+}
+
 TEST_F(RecordWindowTest, RefusesALateAcknowledgementOfAFinishedRecord) {
   fetch(1, 16);
   pass(30'000);

@@ -12,6 +12,8 @@
 #include "wire/protocol/delete_groups_response.hpp"
 #include "wire/protocol/describe_share_group_offsets_request.hpp"
 #include "wire/protocol/describe_share_group_offsets_response.hpp"
+#include "wire/protocol/fetch_request.hpp"
+#include "wire/protocol/fetch_response.hpp"
 #include "wire/protocol/find_coordinator_request.hpp"
 #include "wire/protocol/find_coordinator_response.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
@@ -22,6 +24,7 @@
 #include "wire/protocol/share_fetch_response.hpp"
 #include "wire/protocol/share_group_heartbeat_request.hpp"
 #include "wire/protocol/share_group_heartbeat_response.hpp"
+#include "wire/record_reader.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -274,9 +277,36 @@ TEST_F(ShareGroupsTest, WritesDeadLettersForRejectedRecordsThatCompactionHasRemo
   EXPECT_EQ(offset_of("dlq.t", -1), 3);
 }
 
+TEST_F(ShareGroupsTest, CopiesARecordThatFitsTheDeadLetterTopicOnlyWhenCompressed) {
+  ASSERT_EQ(create_topic("dlq.t", 1, {{"errors.deadletterqueue.group.enable", "true"}, {"max.message.bytes", "1000"}}),
+            errc::none);
+  configure("errors.deadletterqueue.topic.name", "dlq.t");
+  configure("errors.deadletterqueue.copy.record.enable", "true");
+  const std::string large(10'000, 'x');
+  wire::batch_builder batch;
+  wire::codec_context codecs;
+  batch.begin({.compression = wire::compression::of(wire::codec::zstd)});
+  for (int i = 0; i < 2; ++i) ASSERT_TRUE(batch.append(client_.wall_ms(), std::nullopt, as_bytes(large), {}));
+  ASSERT_EQ(produce(produce_request("t", batch.finish(codecs).value())).error, errc::none);
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-4/1 ");
+  EXPECT_EQ(acknowledge(worker, 3, 4, {rejected}), errc::none);
+
+  protocol::fetch_request request;
+  request.topics.push_back(
+      {.topic = "dlq.t", .partitions = {{.fetch_offset = offset(1), .partition_max_bytes = 1000}}});
+  const auto response = ask<protocol::fetch_response>(request, 10);
+  auto letters = wire::record_reader::open(
+      wire::batch_view(response.message.responses.at(0).partitions.at(0).records.bytes()), codecs);
+  record_view letter;
+  ASSERT_TRUE(letters.value().next(letter).value());
+  EXPECT_EQ(as_text(letter.value.value()), large);
+}
+
 TEST_F(ShareGroupsTest, HoldsARejectedRecordUntilItsDeadLetterTopicOptsIn) {
   ASSERT_EQ(create_topic("dlq.t"), errc::none);
   EXPECT_EQ(set_config(32, "g", "errors.deadletterqueue.topic.name", "t"), errc::invalid_config);
+  EXPECT_EQ(set_config(32, "g", "errors.deadletterqueue.topic.name", "dlq.a/b"), errc::invalid_config);
   configure("errors.deadletterqueue.topic.name", "dlq.t");
   member first = join("first");
   EXPECT_EQ(fetch(first), "0-2/1 ");

@@ -77,8 +77,8 @@ delivery_settings delivery_settings::of(const metadata::image& image, const conf
     out.start_age_ms = java_duration_ms(reset.substr(by_duration.size()));
   }
   out.backoff_ms = group_duration{"share.redelivery.backoff.ms", 0, 0, INT32_MAX}.of(image, group);
-  out.backoff_max_ms =
-      group_duration{"share.redelivery.backoff.max.ms", out.backoff_max_ms, 0, INT32_MAX}.of(image, group);
+  const std::int32_t unset_max_ms = std::max(out.backoff_max_ms, out.backoff_ms);
+  out.backoff_max_ms = group_duration{"share.redelivery.backoff.max.ms", unset_max_ms, 0, INT32_MAX}.of(image, group);
   out.dead_letter_topic = text("errors.deadletterqueue.topic.name");
   out.copies_dead_letters = config::equal_ignoring_case(text("errors.deadletterqueue.copy.record.enable"), "true");
   return out;
