@@ -41,10 +41,16 @@ if(MOLDAU_SANITIZE)
   add_compile_options(-fsanitize=${MOLDAU_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${MOLDAU_SANITIZE})
 endif()
-if(MOLDAU_SANITIZE MATCHES undefined AND MOLDAU_SANITIZE_TRAP)
+if(MOLDAU_SANITIZE MATCHES undefined AND MOLDAU_QUICK_SANITIZERS)
   # Descriptions of the checks would be relocated at each start of a program. A trap is reported as SIGILL with its stack.
   file(RELATIVE_PATH ignored ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_LIST_DIR}/sanitizers.ignore)
   add_compile_options(-fsanitize-trap=undefined -fsanitize-ignorelist=${ignored})
+endif()
+# Unoptimised, every small function of the standard library gets its own instrumented stack frame. Test code stays
+# unoptimised: it is large, and runs little.
+set(MOLDAU_LIBRARY_OPTIONS)
+if(MOLDAU_QUICK_SANITIZERS)
+  set(MOLDAU_LIBRARY_OPTIONS -O1 -mllvm=-force-attribute=minsize -mllvm=-force-attribute=optsize)
 endif()
 if(MOLDAU_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
@@ -55,6 +61,7 @@ include(${CMAKE_CURRENT_LIST_DIR}/tests.cmake)
 
 # moldau_compile(library ...): compiles a library's sources with the precompiled header, grouped as moldau_group_sources says.
 function(moldau_compile target)
+  target_compile_options(${target} PRIVATE ${MOLDAU_LIBRARY_OPTIONS})
   if(MOLDAU_PRECOMPILE)
     target_precompile_headers(${target} REUSE_FROM precompiled_library)
   endif()
