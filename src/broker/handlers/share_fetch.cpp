@@ -100,7 +100,7 @@ class share_fetch_call {
     max_bytes_ = std::min<std::uint64_t>(allowance, std::clamp(message_.max_bytes, 0, shard_.fetch_bytes_max()));
     const auto min_bytes =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(std::max(message_.min_bytes, 0), max_bytes_));
-    records_left_ = allowance == 0 ? 0 : message_.max_records;
+    records_left_ = max_bytes_ == 0 ? 0 : message_.max_records;
     // Clients repeat a denied fetch at once, so a denial doesn't end the wait.
     const auto has_failed = [](const share_fetched_partition& one) {
       return !one.outcome && !one.is_loading && one.outcome.error().code != errc::topic_authorization_failed;

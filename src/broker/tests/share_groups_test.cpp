@@ -75,12 +75,13 @@ class ShareGroupsTest : public testing::broker_fixture {
   }
 
   /// "FIRST-LAST/COUNT " for each range, or the error's name.
-  std::string fetch(member& by, std::int32_t min_bytes = 1) {
+  std::string fetch(member& by, std::int32_t min_bytes = 1, std::int32_t max_bytes = INT32_MAX) {
     const protocol::share_fetch_request request{.group_id = "g",
                                                 .member_id = by.id,
                                                 .share_session_epoch = by.epoch++,
                                                 .max_wait_ms = 500,
                                                 .min_bytes = min_bytes,
+                                                .max_bytes = max_bytes,
                                                 .max_records = 100,
                                                 .topics = {{topic_, {{by.partition}}}}};
     const auto response = on_client(by.connection.call<protocol::share_fetch_response>(request, 2)).value();
@@ -177,6 +178,12 @@ TEST_F(ShareGroupsTest, WaitsForMinBytesUntilTheTimeout) {
   const auto before = world_.now();
   EXPECT_EQ(fetch(first, 10'000), "0-2/1 ");
   EXPECT_GE(world_.now() - before, 500ms);
+}
+
+TEST_F(ShareGroupsTest, DeliversABatchAboveMaxBytesUnlessThatIsZero) {
+  member first = join("first");
+  EXPECT_EQ(fetch(first, 0, 0), "");
+  EXPECT_EQ(fetch(first, 0, 1), "0-2/1 ");
 }
 
 TEST_F(ShareGroupsTest, StartsByDuration) {

@@ -42,15 +42,16 @@ PROTOCOL = os.environ.get("SUITE_PROTOCOL", "classic")
 LEFT_OUT = {
     "0097": "TLS", "0115": "ACLs", "0119": "ACLs", "0126": "SASL", "0135": "SASL", "0142": "SASL",
     "0016": "trivup", "0101": "several brokers",
-    "0139": "mock cluster", "0150": "mock cluster",
+    "0139": "mock cluster", "0150": "mock cluster", "0190": "a telemetry plug-in",
 }
 # The suite's scenarios; these tests are for a broker that creates no topic by itself.
 NO_AUTO_CREATE = {"0107", "0111"}
 # Tests that count assignments and want both members in the first one: without Kafka's own delay, who comes first is luck.
 JOINED = {"0089", "0102", "0113", "0118"}
 BOTH_SCENARIOS = {"0045"}
-# These create topics with three replicas.
-THREE_NODES = {"0098", "0103"}
+# These create topics with three replicas, or expect different leaders.
+THREE_NODES = {"0098", "0103", "0179"}
+SHORT_LOCKS = {"group.share.min.record.lock.duration.ms": "1000"}
 # These end at their first failure, and some of their parts need an authorizer: each of the others runs alone.
 # A part is a function of the test, or words of its title.
 PARTS = {"0081": [
@@ -144,7 +145,7 @@ def run_on_three_nodes(kind, wanted, folder):
     properties = {
         "controller.quorum.voters": ",".join(f"{number}@127.0.0.1:{ports[2 * number - 1]}" for number in (1, 2, 3)),
         "num.partitions": "4", "offsets.topic.replication.factor": "3", "transaction.state.log.replication.factor": "3",
-        "transaction.state.log.min.isr": "2", "broker.session.timeout.ms": "9000",
+        "transaction.state.log.min.isr": "2", "broker.session.timeout.ms": "9000", **SHORT_LOCKS,
     }
     nodes = [Node(kind, home / str(number), {**properties, "node.id": str(number)}, ports[2 * number - 2:2 * number])
              for number in (1, 2, 3)]
@@ -171,7 +172,7 @@ def run(kind, chosen):
     if replicated := [n for n in chosen or numbers() if n in THREE_NODES]:
         run_on_three_nodes(kind, replicated, folder)
     for name, scenario, properties, fits in (
-            ("plain", "default", {"group.share.min.record.lock.duration.ms": "1000"}, lambda n: n not in NO_AUTO_CREATE | JOINED | THREE_NODES),
+            ("plain", "default", SHORT_LOCKS, lambda n: n not in NO_AUTO_CREATE | JOINED | THREE_NODES),
             ("joined", "default", {"group.initial.rebalance.delay.ms": "3000"}, lambda n: n in JOINED),
             ("noautocreate", "noautocreate", {"auto.create.topics.enable": "false"},
              lambda n: n in NO_AUTO_CREATE | BOTH_SCENARIOS)):
