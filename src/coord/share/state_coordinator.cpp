@@ -37,7 +37,7 @@ record share_update(const share_key& key, std::int32_t snapshot_epoch, const sha
 share_state_coordinator::share_state_coordinator(share_state_options options, runtime::appender append,
                                                  base::logger log)
     : options_(std::move(options)),
-      log_(std::move(log)),
+      log_(log),
       runtime_(*this, std::move(append), {.commit_timeout_ms = options_.write_timeout_ms}) {}
 
 void share_state_coordinator::set_time(instant now) {
