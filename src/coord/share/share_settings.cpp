@@ -1,7 +1,5 @@
 #include "coord/share/share_settings.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "config/broker_config.hpp"
@@ -11,13 +9,37 @@
 namespace moldau::coord {
 namespace {
 
-/// `property` is "share." and a name, to which the broker has a default and bounds.
-group_duration bounded_share_setting(const config::broker_config& broker, std::string_view property) {
-  const std::string_view name = property.substr(property.find('.') + 1);
-  const std::int32_t value = broker.int32(fmt::format("group.share.{}", name));
+/// A group's property, and the broker's properties with its default and its bounds.
+struct share_property {
+  std::string_view name;
+  std::string_view fallback;
+  std::string_view least;
+  std::string_view most;
+};
+constexpr share_property share_session_timeout{"share.session.timeout.ms", "group.share.session.timeout.ms",
+                                               "group.share.min.session.timeout.ms",
+                                               "group.share.max.session.timeout.ms"};
+constexpr share_property share_heartbeat_interval{"share.heartbeat.interval.ms", "group.share.heartbeat.interval.ms",
+                                                  "group.share.min.heartbeat.interval.ms",
+                                                  "group.share.max.heartbeat.interval.ms"};
+constexpr share_property share_assignment_interval{"share.assignment.interval.ms", "group.share.assignment.interval.ms",
+                                                   "group.share.min.assignment.interval.ms",
+                                                   "group.share.max.assignment.interval.ms"};
+constexpr share_property share_lock_duration{"share.record.lock.duration.ms", "group.share.record.lock.duration.ms",
+                                             "group.share.min.record.lock.duration.ms",
+                                             "group.share.max.record.lock.duration.ms"};
+constexpr share_property share_delivery_limit{"share.delivery.count.limit", "group.share.delivery.count.limit",
+                                              "group.share.min.delivery.count.limit",
+                                              "group.share.max.delivery.count.limit"};
+constexpr share_property share_lock_limit{"share.partition.max.record.locks", "group.share.partition.max.record.locks",
+                                          "group.share.min.partition.max.record.locks",
+                                          "group.share.max.partition.max.record.locks"};
+
+group_duration bounded_share_setting(const config::broker_config& broker, const share_property& property) {
+  const std::int32_t value = broker.int32(property.fallback);
   // The broker's own value counts even if it is outside its bounds.
-  return {property, value, std::min(value, broker.int32(fmt::format("group.share.min.{}", name))),
-          std::max(value, broker.int32(fmt::format("group.share.max.{}", name)))};
+  return {property.name, value, std::min(value, broker.int32(property.least)),
+          std::max(value, broker.int32(property.most))};
 }
 
 /// Java's "PnDTnHnMn.nS", which the controller has checked.
@@ -43,15 +65,15 @@ std::int64_t java_duration_ms(std::string_view text) {
 }  // namespace
 
 share_group_settings share_group_settings::of(const config::broker_config& broker) {
-  return {.session_timeout = bounded_share_setting(broker, "share.session.timeout.ms"),
-          .heartbeat_interval = bounded_share_setting(broker, "share.heartbeat.interval.ms"),
-          .assignment_interval = bounded_share_setting(broker, "share.assignment.interval.ms"),
+  return {.session_timeout = bounded_share_setting(broker, share_session_timeout),
+          .heartbeat_interval = bounded_share_setting(broker, share_heartbeat_interval),
+          .assignment_interval = bounded_share_setting(broker, share_assignment_interval),
           .max_size = broker.int32("group.share.max.size")};
 }
 
 std::int32_t delivery_settings::lock_duration_of(const metadata::image& image, const config::broker_config& broker,
                                                  std::string_view group) {
-  return bounded_share_setting(broker, "share.record.lock.duration.ms").of(image, group);
+  return bounded_share_setting(broker, share_lock_duration).of(image, group);
 }
 
 delivery_settings delivery_settings::of(const metadata::image& image, const config::broker_config& broker,
@@ -61,13 +83,13 @@ delivery_settings delivery_settings::of(const metadata::image& image, const conf
     const auto found = own.find(property);
     return found == own.end() ? std::string_view() : config::trimmed(found->second);
   };
-  const auto bounded = [&](std::string_view property) {
+  const auto bounded = [&](const share_property& property) {
     return bounded_share_setting(broker, property).of(image, group);
   };
   delivery_settings out;
   out.lock_duration_ms = lock_duration_of(image, broker, group);
-  out.delivery_limit = bounded("share.delivery.count.limit");
-  out.max_locks = bounded("share.partition.max.record.locks");
+  out.delivery_limit = bounded(share_delivery_limit);
+  out.max_locks = bounded(share_lock_limit);
   out.may_renew = !config::equal_ignoring_case(text("share.renew.acknowledge.enable"), "false");
   out.is_read_committed = text("share.isolation.level") == "read_committed";
   constexpr std::string_view by_duration = "by_duration:";
