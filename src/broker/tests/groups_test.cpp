@@ -157,10 +157,10 @@ TEST_F(GroupsTest, NoTopicMeansNoCoordinator) {
   EXPECT_EQ(heartbeat("g", "m", 1), errc::not_coordinator);
 }
 
-TEST_F(GroupsTest, ShareCoordinatorsArentBuilt) {
+TEST_F(GroupsTest, RefusesInvalidCoordinatorKeys) {
   start();
   EXPECT_FALSE(find("s", 2).message.empty());
-  EXPECT_EQ(find("s", 2).error_code, errc::unsupported_version);
+  EXPECT_EQ(find("s", 2).error_code, errc::invalid_request);
   EXPECT_EQ(find("x", 9).error_code, errc::invalid_request);
 }
 
