@@ -91,7 +91,9 @@ class partition {
       const auto* classic = coordinator_.find_classic(one.id);
       const auto* foreign = coordinator_.find_foreign(one.id);
       const auto* consumer = coordinator_.find_consumer(one.id);
-      MOLDAU_ASSERT((classic != nullptr) + (foreign != nullptr) + (consumer != nullptr) == 1);
+      const described_consumer_group share = coordinator_.describe_share(one.id);
+      const bool is_share = share.error == errc::none;
+      MOLDAU_ASSERT((classic != nullptr) + (foreign != nullptr) + (consumer != nullptr) + is_share == 1);
       const described_group described = coordinator_.describe(one.id, 6);
       MOLDAU_ASSERT((described.error == errc::none) == (classic != nullptr));
       if (classic != nullptr) {
@@ -100,6 +102,8 @@ class partition {
       } else if (consumer != nullptr) {
         MOLDAU_ASSERT(!consumer->is_gone());
         MOLDAU_ASSERT(coordinator_.describe_consumer(one.id).members.size() == consumer->members().size());
+      } else if (is_share) {
+        MOLDAU_ASSERT(share.members.empty() == (one.state == "Empty"));
       } else {
         MOLDAU_ASSERT(!foreign->is_gone() && !foreign->tombstones().empty());
       }

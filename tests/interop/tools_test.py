@@ -31,7 +31,15 @@ SORTED = "sorted"
 MEMBER_SECONDS = 60
 TRIES = 50
 # The requests that moldau serves, by their numbers: of the others Kafka's versions aren't asked for.
-SERVED = {*range(4), *range(8, 29), *range(32, 38), 42, 44, 47, 50, 51, 55, 57, 60, 61, 65, 66, 68, 69, 74, 75}
+SERVED = {*range(4), *range(8, 29), *range(32, 38), 42, 44, 47, 50, 51, 55, 57, 60, 61, 65, 66, 68, 69,
+          *range(74, 80), *range(83, 88), *range(90, 93)}
+# Properties that are moldau's own or Kafka 4.4's, or that Kafka 4.3 doesn't list.
+ONLY_OURS = ("moldau.", "log.flush.ack=", "super.users=", "allow.everyone.", "errors.deadletterqueue.",
+             "share.redelivery.backoff.", "share.coordinator.state.topic.prune.interval.ms=")
+
+
+def is_in_kafka(line):
+    return not line.startswith(ONLY_OURS)
 
 
 class Script:
@@ -157,7 +165,7 @@ def configs(run):
     of_broker = ("--entity-type", "brokers", "--entity-name", "1")
     of_all = ("--entity-type", "brokers", "--entity-default")
     config("--describe", *of_topic)
-    config("--describe", "--all", *of_topic, order=SORTED)
+    config("--describe", "--all", *of_topic, order=SORTED, keep=is_in_kafka)
     config("--alter", *of_topic, "--add-config", "retention.ms=7777,segment.bytes=1048576")
     config("--alter", *of_topic, "--add-config", "cleanup.policy=[compact,delete]")
     config("--describe", *of_topic, order=SORTED)
@@ -172,8 +180,7 @@ def configs(run):
     config("--describe", "--entity-type", "topics", "--entity-name", "missing")
     config("--alter", "--entity-type", "topics", "--entity-name", "missing", "--add-config", "retention.ms=1")
     config("--describe", *of_broker, order=SORTED)
-    config("--describe", "--all", *of_broker, order=SORTED,
-           keep=lambda line: not line.startswith(("moldau.", "log.flush.ack=", "super.users=", "allow.everyone.")))
+    config("--describe", "--all", *of_broker, order=SORTED, keep=is_in_kafka)
     config("--alter", *of_broker, "--add-config", "log.cleaner.threads=2")
     config("--alter", *of_all, "--add-config", "message.max.bytes=2000000")
     config("--describe", *of_broker, order=SORTED)
@@ -207,10 +214,10 @@ def other_configs(run):
 
     of_group = ("--entity-type", "groups", "--entity-name", "readers")
     config("--describe", *of_group)
-    config("--describe", "--all", *of_group, order=SORTED)
+    config("--describe", "--all", *of_group, order=SORTED, keep=is_in_kafka)
     config("--alter", *of_group, "--add-config", "consumer.session.timeout.ms=50000,share.auto.offset.reset=earliest")
     config("--describe", *of_group, order=SORTED)
-    config("--describe", "--all", *of_group, order=SORTED)
+    config("--describe", "--all", *of_group, order=SORTED, keep=is_in_kafka)
     for wrong in ("no.such.config=1", "consumer.session.timeout.ms=soon", "consumer.session.timeout.ms=0",
                   "consumer.session.timeout.ms=1000", "consumer.heartbeat.interval.ms=16000",
                   "streams.num.standby.replicas=3", "share.isolation.level=none", "share.auto.offset.reset=none",
