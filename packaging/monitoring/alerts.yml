@@ -99,6 +99,43 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Over 1% of the syncs on {{ $labels.instance }} take more than half a second."
+      - alert: MoldauRegistryFailing
+        expr: rate(moldau_registry_requests_total{status="5xx"}[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The schema registry on {{ $labels.instance }} fails requests; its log says why."
+      - alert: MoldauHttpProducersFailing
+        expr: rate(moldau_rest_requests_total{status="5xx"}[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} can't write the records of HTTP producers."
+
+  # A group's series move with its coordinator, so these rules leave out the instance.
+  - name: moldau-groups
+    rules:
+      - alert: MoldauGroupLagging
+        # By the records' timestamps. Leave out the groups that replay old records.
+        expr: max by (job, group, topic) (moldau_group_lag_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.group }} is over five minutes behind in {{ $labels.topic }}."
+      - alert: MoldauGroupStalled
+        expr: >-
+          max by (job, group, topic) (moldau_group_lag_records) > 0
+          and max by (job, group, topic) (changes(moldau_group_position[10m])) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} wait for the group {{ $labels.group }}, which commits nothing."
+      - alert: MoldauGroupLagUnknown
+        expr: max by (job, group) (moldau_group_lag_unknown_partitions) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The lag of the group {{ $labels.group }} can't be measured in {{ $value }} partitions."
 
   - name: moldau-connect
     rules:

@@ -1,5 +1,5 @@
-file(GLOB parts CONFIGURE_DEPENDS access/*.cpp authentication/*.cpp handlers/*.cpp quorum/*.cpp replication/*.cpp
-     share/*.cpp transactions/*.cpp wiring/*.cpp)
+file(GLOB parts CONFIGURE_DEPENDS access/*.cpp authentication/*.cpp handlers/*.cpp lag/*.cpp quorum/*.cpp
+     replication/*.cpp share/*.cpp transactions/*.cpp wiring/*.cpp)
 moldau_library(broker DEPS balance coord peer replica http SOURCES ${parts} TEST_DEPS sim certificates TEST_SHARDS 3
                TESTS_ALONE authentication_test.cpp fetch_test.cpp metadata_test.cpp quorum_test.cpp
                COLD . HOT connection dispatch fetch_ metrics request response_room serve shard topic_view handlers/produce

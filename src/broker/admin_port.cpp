@@ -2,10 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <chrono>
+#include <ranges>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "broker/lag/lag_text.hpp"
 #include "broker/node.hpp"
 #include "broker/sampling.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -22,6 +27,23 @@ void erase_labelled_series(std::string& text, std::string_view metric) {
   const std::size_t first = text.find(line_start);
   if (first == std::string::npos) return;
   text.erase(first, text.find('\n', text.rfind(line_start) + 1) - first);
+}
+
+/// For a node that is only a controller: dashboards count these series to count brokers, and average them.
+std::string without_broker_series(std::string_view text) {
+  static constexpr auto prefixes = std::to_array<std::string_view>(
+      {"kafka_log_logmanager_", "kafka_server_brokertopicmetrics_", "kafka_server_fetchsessioncache_",
+       "kafka_server_kafkaserver_brokerstate", "kafka_server_replica", "moldau_journal_", "moldau_replica_",
+       "moldau_replicas_", "moldau_share_", "moldau_transaction"});
+  constexpr std::size_t comment_start_length = std::string_view("# HELP ").size();
+  std::string out;
+  for (const auto part : std::views::split(text, '\n')) {
+    const std::string_view line(part.begin(), part.end());
+    const std::string_view name = line.starts_with('#') ? line.substr(comment_start_length) : line;
+    if (line.empty() || std::ranges::any_of(prefixes, [&](auto prefix) { return name.starts_with(prefix); })) continue;
+    out.append(line).push_back('\n');
+  }
+  return out;
 }
 
 result<http::secure_layer> admin_https(rt::world& world, const config::broker_config& config) {
@@ -63,7 +85,10 @@ admin_port::admin_port(node& owner, const base::metrics& registry)
     : node_(owner),
       registry_(registry),
       started_(owner.main_world().now()),
-      started_wall_ms_(owner.main_world().wall_ms()) {}
+      started_wall_ms_(owner.main_world().wall_ms()),
+      lag_(std::make_unique<lag_meter>(owner)) {}
+
+admin_port::~admin_port() = default;
 
 result<void> admin_port::start(const config::broker_config& config) {
   const std::int32_t port = config.int32("moldau.admin.port");
@@ -100,6 +125,7 @@ result<void> admin_port::start(const config::broker_config& config) {
 }
 
 rt::task<void> admin_port::stop() {
+  co_await lag_->stop();
   if (server_ != nullptr) co_await server_->stop();
   server_.reset();
 }
@@ -147,6 +173,11 @@ rt::task<http::response> admin_port::readyz() const {
 
 rt::task<http::response> admin_port::scrape(metrics_layout layout) {
   rt::world& world = node_.main_world();
+  const bool is_broker = node_.view().config == nullptr || node_.view().config->is_broker();
+  const bool has_groups = is_broker && state_ == node_state::serving;
+  std::vector<group_lag> groups;
+  if (has_groups) groups = co_await lag_->measure();
+  const std::int64_t now_ms = world.wall_ms();
   node_sample sample = co_await take_sample(node_, state_);
   sample.uptime_seconds = std::chrono::duration<double>(world.now() - started_).count();
   sample.start_seconds = static_cast<double>(started_wall_ms_) / 1000;
@@ -161,7 +192,10 @@ rt::task<http::response> admin_port::scrape(metrics_layout layout) {
       erase_labelled_series(counted, "kafka_server_brokertopicmetrics_failedproducerequests_total");
       erase_labelled_series(counted, "kafka_server_brokertopicmetrics_failedfetchrequests_total");
     }
-    return counted + to_text(sample);
+    counted += to_text(sample);
+    if (!is_broker) return without_broker_series(counted);
+    if (has_groups) counted += group_series(groups, now_ms) + topic_series(sample);
+    return counted;
   });
   constexpr double seconds_between_readings = 10;
   if (sample.of_process && sample.uptime_seconds - newer_reading_.uptime_seconds >= seconds_between_readings) {

@@ -14,12 +14,13 @@
 
 namespace moldau::broker {
 
+class lag_meter;
 class node;
 
 /// How far a node has come, numbered as Kafka's BrokerState.
 enum class node_state : std::int8_t { starting = 1, recovering = 2, serving = 3, stopping = 7, failed = 127 };
 
-/// `/metrics` never changes a released series. `/metrics/jmx` differs from it where dashboards that were written for
+/// `/metrics` keeps the released series. `/metrics/jmx` differs from it where dashboards that were written for
 /// Apache Kafka's JMX exporter would show a wrong number (docs/guide/metrics.md).
 enum class metrics_layout : std::uint8_t { standard, jmx };
 
@@ -34,6 +35,7 @@ class admin_port {
  public:
   /// `registry` holds what the cores count; both outlive it.
   admin_port(node& owner, const base::metrics& registry);
+  ~admin_port();
 
   /// Opens the port, unless it is -1. A port that is in use stops the start only if somebody has chosen it: the default
   /// one gives way to another broker on this machine, with a warning.
@@ -63,6 +65,7 @@ class admin_port {
   bool is_quorum_started_ = false;
   processor_reading older_reading_;
   processor_reading newer_reading_;
+  std::unique_ptr<lag_meter> lag_;
   std::unique_ptr<http::server> server_;
 };
 

@@ -155,11 +155,6 @@ void print_core(const core_sample& core, page& to) {
            core.request_memory_limit - core.request_memory_left);
 }
 
-/// Dashboards count the series of some metrics to count brokers, so the JMX layout omits them on other nodes.
-bool shows_as_broker(const node_sample& sample) {
-  return sample.layout == metrics_layout::standard || sample.config == nullptr || sample.config->is_broker();
-}
-
 void print_image(const node_sample::metadata_counts& from, metrics_layout layout, page& to) {
   to.gauge("kafka_controller_kafkacontroller_globaltopiccount", "Topics of the cluster", from.topics);
   to.gauge("kafka_controller_kafkacontroller_globalpartitioncount", "Partitions of the cluster", from.partitions);
@@ -218,9 +213,7 @@ void print_replica_manager(const node_sample& sample, page& to) {
       if (one.is_keeping_tombstones) ++keeping_tombstones;
     }
   }
-  if (shows_as_broker(sample)) {
-    to.gauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads", sample.leaders);
-  }
+  to.gauge("kafka_server_replicamanager_leadercount", "Partitions that this broker leads", sample.leaders);
   to.gauge("kafka_server_replicamanager_underreplicatedpartitions", "Partitions led here with replicas out of sync",
            sample.under_replicated);
   to.gauge("kafka_server_replicamanager_underminisrpartitioncount",
@@ -401,10 +394,8 @@ void complete(rt::file_system& files, node_sample& sample) {
 
 std::string to_text(const node_sample& sample) {
   page to;
-  if (shows_as_broker(sample)) {
-    to.gauge("kafka_server_kafkaserver_brokerstate",
-             "1 starting, 2 opening its logs, 3 serving, 7 stopping, 127 failed", static_cast<int>(sample.state));
-  }
+  to.gauge("kafka_server_kafkaserver_brokerstate", "1 starting, 2 opening its logs, 3 serving, 7 stopping, 127 failed",
+           static_cast<int>(sample.state));
   for (const core_sample& core : sample.cores) print_core(core, to);
   print_replica_manager(sample, to);
   print_request_times(sample.request_times, to);

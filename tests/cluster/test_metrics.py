@@ -1,6 +1,9 @@
 """The admin port of nodes of every role: released series stay as they were, and dashboards get the right numbers."""
 
+import json
 import re
+import signal
+import time
 import unittest
 
 from testbed.cluster import ClusterTest
@@ -14,22 +17,26 @@ def prefixed(prefix, names):
 TOPICS = "kafka_server_brokertopicmetrics_"
 REPLICAS = "kafka_server_replicamanager_"
 CONTROLLER = "kafka_controller_kafkacontroller_"
+CONNECTIONS = "kafka_server_socket_server_metrics_connection_count"
 BROKER_STATE = "kafka_server_kafkaserver_brokerstate"
 
-# Released with one series without labels, on nodes of every role.
-RELEASED_WITHOUT_LABELS = [
+# Released with one series without labels.
+RELEASED_ON_BROKERS = [
     *prefixed(TOPICS, "failedproducerequests_total failedfetchrequests_total"),
     *prefixed(REPLICAS, "partitioncount leadercount underreplicatedpartitions underminisrpartitioncount"),
+    *prefixed("kafka_server_fetchsessioncache_", "numincrementalfetchsessions numincrementalfetchpartitionscached "
+                                                 "incrementalfetchsessionevictions_total"),
+    BROKER_STATE,
+]
+RELEASED_ON_EVERY_NODE = [
     *prefixed(CONTROLLER, "activecontrollercount globaltopiccount globalpartitioncount offlinepartitionscount "
                           "activebrokercount fencedbrokercount"),
     *prefixed("kafka_server_raft_metrics_", "current_leader current_epoch high_watermark log_end_offset"),
     *prefixed("kafka_server_socket_server_metrics_", "connection_creation_total connection_close_total"),
     *prefixed("kafka_network_socketserver_", "memorypoolavailable memorypoolused"),
-    *prefixed("kafka_server_fetchsessioncache_", "numincrementalfetchsessions numincrementalfetchpartitionscached "
-                                                 "incrementalfetchsessionevictions_total"),
     *prefixed("process_", "start_time_seconds resident_memory_bytes cpu_seconds_total open_fds"),
     "kafka_log_logflushstats_logflush_seconds_count", "kafka_server_broker_metadata_metrics_last_applied_record_offset",
-    "moldau_connections_refused_total", "moldau_uptime_seconds", BROKER_STATE,
+    "moldau_connections_refused_total", "moldau_uptime_seconds",
 ]
 
 # The series that Strimzi's Kafka and KRaft dashboards and Grafana's Kafka alerts query, with the labels that they use.
@@ -58,7 +65,7 @@ DASHBOARDS_ON_BROKERS = {
                     ("topic",)),
     **dict.fromkeys([*prefixed("kafka_cluster_partition_", "replicascount underreplicated atminisr underminisr"),
                      *prefixed("kafka_log_log_", "size logstartoffset logendoffset")], ("topic", "partition")),
-    "kafka_server_socket_server_metrics_connection_count": ("listener",),
+    CONNECTIONS: ("listener",),
 }
 
 
@@ -83,7 +90,10 @@ class Metrics(ClusterTest):
     def check_series(self, nodes, brokers):
         for node in nodes:
             released, jmx = self.scrape(node, "/metrics"), self.scrape(node, "/metrics/jmx")
-            self.assertEqual([name for name in RELEASED_WITHOUT_LABELS if list(released.get(name, {})) != [()]], [])
+            expected = RELEASED_ON_EVERY_NODE + (RELEASED_ON_BROKERS if node in brokers else [])
+            self.assertEqual([name for name in expected if list(released.get(name, {})) != [()]], [])
+            if node not in brokers:
+                self.assertEqual({*RELEASED_ON_BROKERS, *DASHBOARDS_ON_BROKERS} & {*released, *jmx} - {CONNECTIONS}, set())
             wanted = DASHBOARDS_ON_EVERY_NODE | (DASHBOARDS_ON_BROKERS if node in brokers else {})
             self.assertEqual([name for name, labels in wanted.items() if labels not in jmx.get(name, {})], [], node.number)
         for counts_brokers in (REPLICAS + "leadercount", BROKER_STATE):
@@ -129,6 +139,38 @@ class Metrics(ClusterTest):
         controller.launch()
         self.until("the node says why it isn't ready", lambda: "no node leads" in controller.http_get("/readyz")[1])
         self.assertEqual(self.values([controller], CONTROLLER + "activecontrollercount"), [0])
+
+    def test_one_broker_tells_each_groups_lag_and_says_when_a_leader_is_silent(self):
+        nodes = self.nodes(properties={"moldau.cores": 2, "share.coordinator.state.topic.replication.factor": 3,
+                                       "broker.session.timeout.ms": 60_000})
+        for node, port in zip(nodes, self.spare_ports):
+            node.serve_admin_port(port)
+        self.start_all(nodes)
+        self.create_topic(nodes[0], "orders", "-p", 6, "-r", 1)
+        now_ms = int(time.time() * 1000)
+        for age_ms in (900_000, 600_000, 0):
+            records = ({"partition": partition, "timestamp": now_ms - age_ms, "value": "v"} for partition in range(6))
+            self.tool(nodes[0], "produce", "orders", "--json", stdin="".join(map(json.dumps, records)))
+        self.tool(nodes[0], "group", "reset", 'a "slow"\\', "--topic", "orders", "--to", 1, "--execute")
+        self.tool(nodes[0], "group", "reset", "workers", "--share", "--topic", "orders", "--to", 2, "--execute")
+
+        def series(of, start):
+            lines = [line for node in of for line in node.http_get("/metrics")[1].splitlines()]
+            return [float(line.rpartition(" ")[2]) for line in lines if line.startswith(start)]
+
+        slow = r'group="a \"slow\"\\"'
+        self.assertEqual(series(nodes, f'moldau_group_lag_records{{{slow},topic="orders"}}'), [12])
+        self.assertEqual(series(nodes, f"kafka_consumergroup_lag{{consumer{slow},"), [2] * 6)
+        self.assertEqual(series(nodes, 'kafka_consumergroup_lag_sum{consumergroup="workers",topic="orders"}'), [6])
+        self.assertEqual(series(nodes, 'kafka_topic_partition_current_offset{partition="5",topic="orders"}'), [3])
+        self.assertEqual(series(nodes, "kafka_brokers "), [3])
+        seconds, = series(nodes, f"moldau_group_lag_seconds{{{slow},")
+        self.assertTrue(600 <= seconds <= 600 + time.time() - now_ms / 1000, seconds)
+
+        coordinator, = (node for node in nodes if series([node], f"moldau_group_members{{{slow}}}"))
+        next(node for node in nodes if node is not coordinator).process.send_signal(signal.SIGSTOP)
+        self.assertEqual(series([coordinator], f"moldau_group_lag_unknown_partitions{{{slow}}}"), [2])
+        self.assertEqual(series([coordinator], f"moldau_group_lag_records{{{slow},"), [8])
 
 
 if __name__ == "__main__":

@@ -116,6 +116,11 @@ result<loaded_listener> load_both_ways(rt::file_system& files, const config::bro
 
 }  // namespace
 
+result<config::settings> inter_broker_client_properties(rt::file_system& files, const config::broker_config& config) {
+  MOLDAU_TRY_ASSIGN(const sasl::jaas_file jaas, read_jaas_file(files, config));
+  return read_outbound_properties(config, jaas, config.inter_broker_listener(), "sasl.mechanism.inter.broker.protocol");
+}
+
 listener_fingerprint fingerprint_of(rt::file_system& files, const config::broker_config& config,
                                     std::string_view listener) {
   listener_fingerprint out;

@@ -43,6 +43,11 @@ struct earlier_keys {
                                                     const std::string& listener, const std::string& salt,
                                                     earlier_keys kept);
 
+/// The TLS and SASL properties with which a client reaches the inter-broker listener as this node.
+/// Errors: `invalid_config`.
+[[nodiscard]] result<config::settings> inter_broker_client_properties(rt::file_system& files,
+                                                                      const config::broker_config& config);
+
 /// A context for connections to other nodes, with the key of `earlier` and the current trust store. It trusts no
 /// certificate if that can't be loaded.
 [[nodiscard]] std::shared_ptr<const security::tls::context> reload_client_trust(rt::file_system& files,

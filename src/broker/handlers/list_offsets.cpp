@@ -1,10 +1,13 @@
+#include <algorithm>
 #include <map>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "broker/access/authorize.hpp"
 #include "broker/handlers.hpp"
+#include "broker/lag/backlog_calls.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -50,6 +53,9 @@ struct lookup {
   std::int64_t timestamp = 0;
   leader_epoch current_epoch = no_leader_epoch;
   partition_response* answer = nullptr;
+  /// The `backlog_tag` of the request, and of the response.
+  bytes_view backlogs_asked = {};
+  std::string backlogs = {};
 };
 
 void found(partition_response& answer, offset at, std::int64_t timestamp, leader_epoch epoch) {
@@ -64,9 +70,10 @@ struct offsets_reader {
   /// Another broker, which looks for where to go on fetching: what isn't committed counts too.
   bool follows = false;
   bool knows_not_available = true;
+  rt::time_point backlog_deadline = {};
 };
 
-rt::task<void> look_up(shard& there, const lookup& what, const offsets_reader& reader) {
+rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader) {
   replica::partition* held = there.find_partition(what.id);
   if (held == nullptr) {
     what.answer->error_code = errc::not_leader_or_follower;
@@ -85,6 +92,8 @@ rt::task<void> look_up(shard& there, const lookup& what, const offsets_reader& r
     case latest:
       if (reader.follows || partition->knows_end()) {
         found(*what.answer, end, -1, partition->epoch());
+        if (what.backlogs_asked.empty()) co_return;
+        what.backlogs = co_await answer_backlog_tag(there, *partition, what.backlogs_asked, reader.backlog_deadline);
       } else {
         what.answer->error_code = unknown_yet;
       }
@@ -143,19 +152,26 @@ rt::task<list_offsets_response> answer_list_offsets(shard& at, request& what, co
       } else {
         const topic_id_partition id{known->id, wanted.partition_index};
         of_core[at.core_of(id)].push_back({id, wanted.timestamp, wanted.current_leader_epoch, &answer});
+        const auto tag = std::ranges::find(wanted.unknown_tags, backlog_tag, &wire::unknown_tag::tag);
+        if (tag != wanted.unknown_tags.end()) of_core[at.core_of(id)].back().backlogs_asked = tag->data;
       }
     }
   }
   constexpr std::int16_t first_with_not_available = 5;
   const offsets_reader reader{.level = static_cast<replica::isolation>(message.isolation_level),
                               .follows = message.replica_id >= broker_id(0),
-                              .knows_not_available = what.api_version >= first_with_not_available};
+                              .knows_not_available = what.api_version >= first_with_not_available,
+                              .backlog_deadline = at.world().now() + backlog_search_time};
   for (unsigned core = 0; core < of_core.size(); ++core) {
     if (of_core[core].empty()) continue;
     co_await at.world().call_on(core, [&]() -> rt::task<void> {
       shard& there = at.on_core(core);
-      for (const lookup& one : of_core[core]) co_await look_up(there, one, reader);
+      for (lookup& one : of_core[core]) co_await look_up(there, one, reader);
     });
+    for (const lookup& one : of_core[core]) {
+      if (one.backlogs.empty()) continue;
+      one.answer->unknown_tags.push_back({.tag = backlog_tag, .data = what.arena.store(as_bytes(one.backlogs))});
+    }
   }
   // The epoch came with version 4, and an older response can't hold one.
   if (what.api_version < 4) {

@@ -1,12 +1,15 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <chrono>
 #include <string>
 #include <vector>
 
+#include "broker/lag/backlog_calls.hpp"
 #include "broker/tests/broker_fixture.hpp"
 #include "broker/transactions/partition_guard.hpp"
+#include "bytes/endian.hpp"
 #include "coord/record.hpp"
 #include "wire/batch_builder.hpp"
 #include "wire/protocol/add_partitions_to_txn_request.hpp"
@@ -21,6 +24,8 @@
 #include "wire/protocol/find_coordinator_response.hpp"
 #include "wire/protocol/init_producer_id_request.hpp"
 #include "wire/protocol/init_producer_id_response.hpp"
+#include "wire/protocol/list_offsets_request.hpp"
+#include "wire/protocol/list_offsets_response.hpp"
 #include "wire/protocol/list_transactions_request.hpp"
 #include "wire/protocol/list_transactions_response.hpp"
 #include "wire/protocol/offset_fetch_request.hpp"
@@ -130,9 +135,70 @@ class TransactionsTest : public testing::broker_fixture {
     for (const auto& one : response.message.transaction_states) out.emplace_back(one.transactional_id);
     return out;
   }
+  /// As another broker asks for a group's lag.
+  backlog backlog_at(std::int64_t from) {
+    std::array<std::byte, 8> asked{};
+    bytes::store_be(asked.data(), from);
+    protocol::list_offsets_request request{.replica_id = no_broker};
+    request.topics.push_back({.name = "a", .partitions = {{.timestamp = -1, .unknown_tags = {{backlog_tag, asked}}}}});
+    const auto response = ask<protocol::list_offsets_response>(request, 9);
+    const bytes_view found = response.message.topics.at(0).partitions.at(0).unknown_tags.at(0).data;
+    return {bytes::load_be<std::int64_t>(found.data()), bytes::load_be<std::int64_t>(found.data() + 8)};
+  }
 
   coord::transaction_writer producer_;
 };
+
+TEST_F(TransactionsTest, MarkersAndAbortedRecordsAtEitherEndAreNoLag) {
+  start_with_producer();
+  const std::int64_t first_ms = client_.wall_ms();
+  ASSERT_EQ(write(12, "t", 3), errc::none);
+  ASSERT_EQ(end(true), errc::none);
+  settle();
+  EXPECT_EQ(backlog_at(0).records, 3);
+  EXPECT_EQ(backlog_at(2).oldest_ms, first_ms);
+  EXPECT_EQ(backlog_at(3).records, 0);
+
+  // Offsets 4 to 7 count while their transaction is open.
+  ASSERT_EQ(write(12, "t", 2), errc::none);
+  ASSERT_EQ(write(12, "t", 2, 2), errc::none);
+  EXPECT_EQ(backlog_at(3).records, 4);
+  ASSERT_EQ(end(false), errc::none);
+  settle();
+  EXPECT_EQ(backlog_at(3).records, 0);
+  EXPECT_EQ(backlog_at(0).records, 3);
+
+  const std::int64_t last_ms = client_.wall_ms();
+  ASSERT_EQ(write(12, "t", 2), errc::none);
+  ASSERT_EQ(end(true), errc::none);
+  settle();
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(backlog_at(3).records, 2);
+    EXPECT_EQ(backlog_at(3).oldest_ms, last_ms);
+    EXPECT_EQ(backlog_at(-5).records, 11);
+    EXPECT_EQ(backlog_at(INT64_MAX).records, 0);
+    stop();
+    start(small_topics);
+  }
+}
+
+TEST_F(TransactionsTest, LagInsideABatchHasTheAgeOfItsOwnRecord) {
+  start_with_producer();
+  const std::int64_t now_ms = client_.wall_ms();
+  wire::batch_builder builder;
+  wire::codec_context codecs;
+  builder.begin({});
+  for (const int age_ms : {900'000, 500'000, 5'000})
+    ASSERT_TRUE(builder.append(now_ms - age_ms, std::nullopt, as_bytes("v")));
+  const shared_bytes batch = builder.finish(codecs).value();
+  ASSERT_EQ(produce(produce_request("a", batch), 12).error, errc::none);
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(backlog_at(0).oldest_ms, now_ms - 900'000);
+    EXPECT_EQ(backlog_at(1).oldest_ms, now_ms - 500'000);
+    stop();
+    start(small_topics);
+  }
+}
 
 TEST_F(TransactionsTest, RefusesAWriteOutsideOfItsTransaction) {
   start_with_producer();

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/lag/backlog.hpp"
 #include "broker/wiring/coordinator_host.hpp"
 #include "coord/group_coordinator.hpp"
 
@@ -19,6 +20,8 @@ class group_service final : public host_of<coord::group_coordinator> {
 
   /// The shard has a new view of the cluster.
   void on_publish(const std::map<topic_id, std::string>& topics_deleted);
+  /// For the lag of any broker's groups in this core's partitions.
+  [[nodiscard]] backlog_finder& backlogs() { return backlogs_; }
 
  private:
   std::unique_ptr<coord::coordinator> make_coordinator(partition_id partition,
@@ -27,6 +30,7 @@ class group_service final : public host_of<coord::group_coordinator> {
   /// Once, at the start: the offsets topic can't be made with fewer brokers than it has replicas.
   void warn_if_brokers_are_missing();
 
+  backlog_finder backlogs_;
   bool looked_for_brokers_ = false;
 };
 

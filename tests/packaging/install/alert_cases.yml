@@ -27,6 +27,12 @@ tests:
       - {series: 'kafka_log_logflushstats_logflush_seconds_bucket{job="moldau",instance="a",le="+Inf"}', values: 0+10x119}
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="RUNNING"}', values: 1x59}
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="FAILED"}', values: _x60 1x59}
+      - {series: 'moldau_registry_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
+      - {series: 'moldau_rest_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
+      - {series: 'moldau_group_lag_seconds{job="moldau",instance="a",group="g",topic="t"}', values: 5x59 65+60x59}
+      - {series: 'moldau_group_lag_records{job="moldau",instance="a",group="g",topic="t"}', values: 5x119}
+      - {series: 'moldau_group_position{job="moldau",instance="a",group="g",topic="t"}', values: 0+10x59 590x59}
+      - {series: 'moldau_group_lag_unknown_partitions{job="moldau",instance="a",group="g"}', values: 0x59 2x59}
       - {series: 'moldau_connect_task_stalled{job="moldau-connect",instance="w",connector="c",task="0"}', values: 0x59 1x59}
       - {series: 'moldau_connect_records_skipped_total{job="moldau-connect",instance="w",connector="c",task="0"}', values: 0x59 1x59}
       - {series: 'moldau_streams_state{job="moldau-streams",instance="s",application="app",state="failed"}', values: 0x59 1x59}
@@ -122,6 +128,31 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau-connect, instance: w, connector: c, task: "0"}
             exp_annotations: {summary: "Task 0 of the connector c is stalled; its status says why."}
+      - alertname: MoldauRegistryFailing
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a, status: 5xx}
+            exp_annotations: {summary: "The schema registry on a fails requests; its log says why."}
+      - alertname: MoldauHttpProducersFailing
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a, status: 5xx}
+            exp_annotations: {summary: "a can't write the records of HTTP producers."}
+      - alertname: MoldauGroupLagging
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, group: g, topic: t}
+            exp_annotations: {summary: "The group g is over five minutes behind in t."}
+      - alertname: MoldauGroupStalled
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, group: g, topic: t}
+            exp_annotations: {summary: "Records of t wait for the group g, which commits nothing."}
+      - alertname: MoldauGroupLagUnknown
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, group: g}
+            exp_annotations: {summary: "The lag of the group g can't be measured in 2 partitions."}
       - alertname: MoldauConnectRecordsSkipped
         eval_time: 65m
         exp_alerts:

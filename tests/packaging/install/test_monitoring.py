@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 import urllib.error
 import urllib.parse
@@ -78,6 +79,7 @@ class Served(unittest.TestCase):
         voters = ",".join(f"{i + 1}@127.0.0.1:{ports[3 * i + 1]}" for i in range(3))
         self.nodes = [Node("moldau", self.folder / f"node{i}", {
             "node.id": i + 1, "controller.quorum.voters": voters, "moldau.admin.port": ports[3 * i + 2], "moldau.cores": 1,
+            "moldau.schema.registry.listener": "http://127.0.0.1:0", "moldau.rest.listener": "http://127.0.0.1:0",
             "broker.session.timeout.ms": 9000}, ports[3 * i:3 * i + 2]) for i in range(3)]
         for node in self.nodes:
             self.addCleanup(node.launch().kill)
@@ -90,6 +92,14 @@ class Served(unittest.TestCase):
         # The counter of errors appears with the first one.
         self.assertNotEqual(self.try_tool("topic", "create", "orders").returncode, 0)
 
+    def stop_a_consumer(self):
+        """It reads one record. The next ones have waited for ten minutes, by their timestamps."""
+        self.until_it_succeeds("topic", "create", "invoices", "-p", 1, "-r", 3, "--if-not-exists")
+        run(MOLDAU, "-b", self.bootstrap, "produce", "invoices", input="read\n")
+        run(MOLDAU, "-b", self.bootstrap, "consume", "invoices", "-g", "billing", "-o", "beginning", "-c", "1")
+        waiting = json.dumps({"value": "waiting", "timestamp": int(time.time() - 600) * 1000})
+        run(MOLDAU, "-b", self.bootstrap, "produce", "invoices", "--json", input=waiting)
+
     def try_tool(self, *words):
         return subprocess.run([MOLDAU, "-b", self.bootstrap, *map(str, words)], capture_output=True, text=True, timeout=120)
 
@@ -99,7 +109,8 @@ class Served(unittest.TestCase):
 
     def start_worker(self, port):
         """One connector runs, and one fails: the records aren't JSON with a schema."""
-        files = {"worker": f"bootstrap.servers={self.bootstrap}\nlisteners=http://127.0.0.1:{port}\nmoldau.log.level=error\n"}
+        files = {"worker": f"bootstrap.servers={self.bootstrap}\nlisteners=http://127.0.0.1:{port}\n"
+                           "moldau.log.level=error\n"}
         for name, converter in (("good", "storage.StringConverter"), ("bad", "json.JsonConverter")):
             files[name] = (f"name={name}\nconnector.class=FileStreamSink\ntopics=orders\nfile={name}.txt\n" +
                            "".join(f"{part}.converter=org.apache.kafka.connect.{converter}\n" for part in ("key", "value")))
@@ -133,6 +144,7 @@ class Served(unittest.TestCase):
         programs = prometheus_programs()
         *ports, worker_port, self.port = free_ports(11)
         self.start_nodes(ports)
+        self.stop_a_consumer()
         self.start_worker(worker_port)
         server = self.start_application()
         jobs = {"moldau": ports[2::3], "moldau-connect": [worker_port], "moldau-streams": [server.server_port]}
@@ -181,6 +193,7 @@ class Served(unittest.TestCase):
             self.check_expression(rule["expr"], re.findall(r"\$labels\.(\w+)", rule["annotations"]["summary"]))
 
         self.labels_of('ALERTS{alertname="MoldauConnectTaskFailed",connector="bad"}')
+        self.labels_of('ALERTS{alertname="MoldauGroupLagging",alertstate="firing",group="billing",topic="invoices"}')
         self.nodes[2].kill()
         port = self.nodes[2].properties["moldau.admin.port"]
         self.labels_of(f'ALERTS{{alertname="MoldauDown",instance="127.0.0.1:{port}"}}')

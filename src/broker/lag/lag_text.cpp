@@ -1,0 +1,167 @@
+#include "broker/lag/lag_text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <string_view>
+
+#include "broker/sampling.hpp"
+#include "data/percent_encoding.hpp"
+#include "moldau/connect/utf8.hpp"
+
+namespace moldau::broker {
+namespace {
+
+/// The series of one name. They are written directly, because there may be one for each partition of each group.
+class gauge_family {
+ public:
+  gauge_family(std::string_view name, std::string_view help) : name_(name), help_(help) {}
+
+  void add(std::string_view labels, std::int64_t value) { add_text(labels, fmt::format_int(value).c_str()); }
+  void add_text(std::string_view labels, std::string_view value) {
+    if (text.empty()) text = fmt::format("# HELP {0} {1}\n# TYPE {0} gauge\n", name_, help_);
+    text.append(name_).append(labels).append(" ").append(value).append("\n");
+  }
+
+  std::string text;
+
+ private:
+  std::string_view name_;
+  std::string_view help_;
+};
+
+/// Prometheus would refuse the whole page for a name that isn't UTF-8.
+std::string group_label(std::string_view name) {
+  if (!connect::is_utf8(name)) return data::percent_encode(name);
+  std::string out;
+  for (const char one : name) {
+    if (one == '\\' || one == '"' || one == '\n') out += '\\';
+    out += one == '\n' ? 'n' : one;
+  }
+  return out;
+}
+
+struct group_families {
+  gauge_family records{"moldau_group_lag_records", "Records of a topic that wait for a group"};
+  gauge_family seconds{"moldau_group_lag_seconds", "Age of the oldest record of a topic that waits for a group"};
+  gauge_family position{"moldau_group_position", "Sum of a group's offsets in a topic"};
+  gauge_family unknown{"moldau_group_lag_unknown_partitions", "Partitions whose lag couldn't be measured"};
+  gauge_family members{"moldau_group_members", "Members of a group"};
+  gauge_family exporter_offset{"kafka_consumergroup_current_offset", "A group's committed offset in a partition"};
+  gauge_family exporter_offset_sum{"kafka_consumergroup_current_offset_sum", "Sum of a group's offsets in a topic"};
+  gauge_family exporter_lag{"kafka_consumergroup_lag", "Records of a partition that wait for a group"};
+  gauge_family exporter_lag_sum{"kafka_consumergroup_lag_sum", "Records of a topic that wait for a group"};
+  gauge_family exporter_members{"kafka_consumergroup_members", "Members of a group"};
+};
+
+/// Returns the number of partitions whose lag is unknown.
+std::int64_t add_group_topic(const std::string& group, const std::string& topic,
+                             std::span<const group_lag::position> positions, std::int64_t now_ms, group_families& to) {
+  // Clients may commit any offset, so sums must not overflow.
+  double offsets = 0;
+  std::int64_t records = 0;
+  std::int64_t unknown = 0;
+  std::optional<std::int64_t> age_ms;
+  for (const group_lag::position& one : positions) {
+    const std::string labels =
+        fmt::format(R"({{consumergroup="{}",partition="{}",topic="{}"}})", group, one.id.partition.value(), topic);
+    if (one.at != no_offset) {
+      to.exporter_offset.add(labels, one.at.value());
+      offsets += static_cast<double>(one.at.value());
+    }
+    if (!one.waiting) {
+      ++unknown;
+      continue;
+    }
+    const std::int64_t lag = std::max<std::int64_t>(one.waiting->records - one.finished, 0);
+    to.exporter_lag.add(labels, lag);
+    records += lag;
+    if (lag > 0 && one.waiting->oldest_ms >= 0) age_ms = std::max(age_ms.value_or(0), now_ms - one.waiting->oldest_ms);
+  }
+  const std::string own = fmt::format(R"({{group="{}",topic="{}"}})", group, topic);
+  const std::string of_exporter = fmt::format(R"({{consumergroup="{}",topic="{}"}})", group, topic);
+  const std::string offset_sum = fmt::format("{}", offsets);
+  to.position.add_text(own, offset_sum);
+  to.exporter_offset_sum.add_text(of_exporter, offset_sum);
+  // A lag of 0 would claim too much while a partition is unknown.
+  if (records == 0 && unknown > 0) return unknown;
+  to.records.add(own, records);
+  to.exporter_lag_sum.add(of_exporter, records);
+  if (records == 0 || age_ms) {
+    to.seconds.add_text(own, fmt::format("{}", static_cast<double>(age_ms.value_or(0)) / 1000));
+  }
+  return unknown;
+}
+
+std::string partition_labels(std::string_view topic, std::int32_t partition) {
+  return fmt::format(R"({{partition="{}",topic="{}"}})", partition, topic);
+}
+
+}  // namespace
+
+std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms) {
+  group_families all;
+  for (const group_lag& group : groups) {
+    const std::string name = group_label(group.id);
+    std::int64_t unknown = 0;
+    for (const auto& [topic, positions] : group.topics) unknown += add_group_topic(name, topic, positions, now_ms, all);
+    const std::string labels = fmt::format(R"({{group="{}"}})", name);
+    all.unknown.add(labels, unknown);
+    all.members.add(labels, static_cast<std::int64_t>(group.members));
+    all.exporter_members.add(fmt::format(R"({{consumergroup="{}"}})", name), static_cast<std::int64_t>(group.members));
+  }
+  std::string out;
+  for (const gauge_family* one :
+       {&all.records, &all.seconds, &all.position, &all.unknown, &all.members, &all.exporter_offset,
+        &all.exporter_offset_sum, &all.exporter_lag, &all.exporter_lag_sum, &all.exporter_members}) {
+    out += one->text;
+  }
+  return out;
+}
+
+std::string topic_series(const node_sample& sample) {
+  gauge_family brokers("kafka_brokers", "Brokers that serve");
+  gauge_family partitions("kafka_topic_partitions", "Partitions of a topic");
+  gauge_family newest("kafka_topic_partition_current_offset", "A partition's high watermark");
+  gauge_family oldest("kafka_topic_partition_oldest_offset", "A partition's first offset");
+  gauge_family leader("kafka_topic_partition_leader", "A partition's leader; -1 is none");
+  gauge_family preferred("kafka_topic_partition_leader_is_preferred", "1 if a partition's first replica leads it");
+  gauge_family replicas("kafka_topic_partition_replicas", "A partition's replicas");
+  gauge_family in_sync("kafka_topic_partition_in_sync_replica", "A partition's in-sync replicas");
+  gauge_family lacking("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync");
+
+  const auto& registered = *sample.image->brokers;
+  const auto is_running = [](const auto& one) { return !one.second->fenced; };
+  const auto first = std::ranges::find_if(registered, is_running);
+  const bool is_first = first != registered.end() && first->first == sample.self;
+  if (is_first) brokers.add("", std::ranges::count_if(registered, is_running));
+  sample.image->topics.for_each([&](const topic_id&, const std::shared_ptr<const metadata::topic>& topic) {
+    if (is_first) partitions.add(fmt::format(R"({{topic="{}"}})", topic->name), std::ssize(topic->partitions));
+    for (const auto& one : topic->partitions) {
+      if (one->leader == no_broker ? !is_first : one->leader != sample.self) continue;
+      const std::string labels = partition_labels(topic->name, one->id.value());
+      leader.add(labels, one->leader.value());
+      preferred.add(labels, !one->replicas.empty() && one->replicas.front() == one->leader ? 1 : 0);
+      replicas.add(labels, std::ssize(one->replicas));
+      in_sync.add(labels, std::ssize(one->isr));
+      lacking.add(labels, one->isr.size() + one->adding_replicas.size() < one->replicas.size() ? 1 : 0);
+    }
+  });
+  for (const core_sample& core : sample.cores) {
+    for (const core_sample::partition& one : core.partitions) {
+      if (one.replicas == 0) continue;
+      const std::string labels = partition_labels(one.topic, one.id);
+      newest.add(labels, one.high_watermark);
+      oldest.add(labels, one.log_start);
+    }
+  }
+  std::string out;
+  for (const gauge_family* one :
+       {&brokers, &partitions, &newest, &oldest, &leader, &preferred, &replicas, &in_sync, &lacking}) {
+    out += one->text;
+  }
+  return out;
+}
+
+}  // namespace moldau::broker
