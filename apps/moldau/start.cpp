@@ -31,6 +31,7 @@
 #include "rt_asio/host.hpp"
 #include "start_nodes.hpp"
 #include "start_registry.hpp"
+#include "start_rest.hpp"
 
 namespace moldau::app {
 namespace {
@@ -150,7 +151,9 @@ class run {
       : host_(host), config_(std::move(config)), budget_source_(budget), log_(log) {}
 
   rt::task<void> main() {
-    if (const auto configured = registry_.configure(host_.core(0), *config_); !configured) {
+    auto configured = registry_.configure(host_.core(0), *config_);
+    if (configured) configured = rest_.configure(host_.core(0), *config_);
+    if (!configured) {
       log_.write(base::log_level::error, "moldau", configured.error().message);
       exit_code_ = cli::exit_usage;
       host_.stop();
@@ -186,7 +189,9 @@ class run {
       host_.stop();
       co_return;
     }
-    if (const auto opened = registry_.start(*node_, *config_); !opened) {
+    auto opened = registry_.start(*node_, *config_);
+    if (opened) opened = rest_.start(*node_, registry_);
+    if (!opened) {
       log_.write(base::log_level::error, "moldau", opened.error().message);
       exit_code_ = cli::exit_failed;
       end(true);
@@ -195,6 +200,7 @@ class run {
     std::string told;
     for (const auto& listener : node_->listeners()) told += fmt::format("moldau: {}\n", describe(listener));
     if (!registry_.address().empty()) told += fmt::format("moldau: schema registry on {}\n", registry_.address());
+    if (!rest_.address().empty()) told += fmt::format("moldau: HTTP producers on {}\n", rest_.address());
     std::vector<std::string> directories;
     for (const std::string& one : config_->log_dirs()) directories.push_back(full_path(one));
     told += fmt::format("moldau: data in {}{}\n", fmt::join(directories, ", "),
@@ -214,6 +220,7 @@ class run {
     }
     if (std::exchange(stopping_, true)) return;
     rt::spawn([](run& self, bool is_clean) -> rt::task<void> {
+      co_await self.rest_.stop();
       co_await self.registry_.stop();
       if (is_clean) {
         co_await self.node_->stop();
@@ -234,6 +241,7 @@ class run {
   std::unique_ptr<broker::node> node_;
   std::optional<memory_monitor> memory_;
   registry_port registry_;
+  rest_port rest_;
   std::optional<bool> wanted_;
   bool started_ = false;
   bool stopping_ = false;

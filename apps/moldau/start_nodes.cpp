@@ -76,12 +76,14 @@ std::vector<std::string> arguments_of(const cli::start_arguments& told, int numb
       {"log.dirs", fmt::format("./moldau-data/{}", number)}};
   settings.insert(told.overrides.begin(), told.overrides.end());
   settings.emplace("moldau.admin.port", "-1");
-  if (const auto registry = settings.find("moldau.schema.registry.listener"); registry != settings.end()) {
-    // Each node's registry takes the next port.
-    const std::size_t digits = registry->second.rfind(':') + 1;
-    const long port = std::strtol(registry->second.c_str() + digits, nullptr, 10);
+  for (const char* name : {"moldau.schema.registry.listener", "moldau.rest.listener"}) {
+    const auto listener = settings.find(name);
+    if (listener == settings.end()) continue;
+    // Each node takes the next port.
+    const std::size_t digits = listener->second.rfind(':') + 1;
+    const long port = std::strtol(listener->second.c_str() + digits, nullptr, 10);
     if (port > 0 && port <= last_port)
-      registry->second.replace(digits, std::string::npos, std::to_string(port + number - 1));
+      listener->second.replace(digits, std::string::npos, std::to_string(port + number - 1));
   }
   if (!told.file) {
     const std::string copies = std::to_string(std::min<std::size_t>(ports.size(), 3));

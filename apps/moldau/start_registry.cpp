@@ -8,11 +8,9 @@
 #include "broker/node.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "config/listener_security.hpp"
-#include "config/users_file.hpp"
-#include "http/client.hpp"
+#include "http_listener.hpp"
 #include "registry/service.hpp"
-#include "security/basic_login.hpp"
-#include "security/tls/https.hpp"
+#include "rest/cluster_users.hpp"
 
 namespace moldau::app {
 namespace {
@@ -25,37 +23,12 @@ bool is_every_address(const std::string& host) {
   return host.empty() || host == "0.0.0.0" || host == "::";
 }
 
-result<http::secure_layer> registry_https(rt::world& world, const config::broker_config& config, bool is_https) {
-  security::tls::property_map given;
-  for (const std::string_view name :
-       {"moldau.schema.registry.ssl.keystore.location", "moldau.schema.registry.ssl.keystore.password",
-        "moldau.schema.registry.ssl.key.password", "moldau.schema.registry.ssl.truststore.location",
-        "moldau.schema.registry.ssl.truststore.password", "moldau.schema.registry.ssl.client.auth"}) {
-    given.emplace(name.substr(name.find("ssl.")), config.string(name));
-  }
-  MOLDAU_TRY_ASSIGN(security::tls::settings settings, security::tls::read_settings(given));
-  if (!is_https) {
-    if (settings == security::tls::settings{}) return http::secure_layer();
-    return fail(errc::invalid_config, "moldau.schema.registry.ssl.* need a listener that begins with https://");
-  }
-  if (settings.keystore_location.empty()) {
-    return fail(errc::invalid_config, "an https:// listener needs moldau.schema.registry.ssl.keystore.location");
-  }
-  if (settings.client_auth != security::tls::client_auth::none && settings.truststore_location.empty()) {
-    return fail(errc::invalid_config,
-                "moldau.schema.registry.ssl.client.auth needs moldau.schema.registry.ssl.truststore.location");
-  }
-  return security::tls::reloading_https(world, std::move(settings), security::tls::side::server);
-}
-
-result<security::basic_users> registry_users(rt::world& world, const config::broker_config& config) {
-  const std::string& path = config.string("moldau.schema.registry.users.file");
-  if (path.empty()) return security::basic_users();
-  MOLDAU_TRY_ASSIGN(const shared_bytes text, world.files().read_file(path, 1U << 20U));
-  MOLDAU_TRY_ASSIGN(security::basic_users users, config::parse_users_file(path, as_text(text)));
-  MOLDAU_TRY(security::check_password_hashes(users));
-  return users;
-}
+constexpr http_listener_properties registry_properties{
+    .listener = "moldau.schema.registry.listener",
+    .users_file = "moldau.schema.registry.users.file",
+    .ssl = {"moldau.schema.registry.ssl.keystore.location", "moldau.schema.registry.ssl.keystore.password",
+            "moldau.schema.registry.ssl.key.password", "moldau.schema.registry.ssl.truststore.location",
+            "moldau.schema.registry.ssl.truststore.password", "moldau.schema.registry.ssl.client.auth"}};
 
 /// The registry is a client of the inter-broker listener, with the node's own credentials.
 registry::topic_options registry_topic(broker::node& node, const config::broker_config& config) {
@@ -81,8 +54,8 @@ registry::topic_options registry_topic(broker::node& node, const config::broker_
 }  // namespace
 
 struct registry_port::state {
-  http::url url;
-  registry::service::options options = {};
+  http_listener listener;
+  bool checks_acls = false;
   std::unique_ptr<registry::service> service = {};
 };
 
@@ -90,42 +63,48 @@ registry_port::registry_port() = default;
 registry_port::~registry_port() = default;
 
 result<void> registry_port::configure(rt::world& world, const config::broker_config& config) {
-  std::string listener = config.string("moldau.schema.registry.listener");
-  if (listener.empty()) return {};
-  if (const std::size_t at = listener.find("://:"); at != std::string::npos) listener.insert(at + 3, "0.0.0.0");
-  const auto url = http::parse_url(listener);
-  if (!url || url->target != "/")
-    return bad_registry_setting("moldau.schema.registry.listener must be http://HOST:PORT or https://HOST:PORT");
-  if (!config.is_broker())
-    return bad_registry_setting("moldau.schema.registry.listener needs a node with the role broker");
-  auto secure = registry_https(world, config, url->is_https);
-  if (!secure) return bad_registry_setting(secure.error().message);
-  auto users = registry_users(world, config);
-  if (!users) return bad_registry_setting(users.error().message);
-  const std::string& host = url->server.host;
-  const bool is_loopback = host == "localhost" || host == "::1" || host.starts_with("127.");
-  if (!is_loopback && users->empty() && config.string("moldau.schema.registry.ssl.client.auth") != "required") {
+  const auto read = read_http_listener(world, config, registry_properties);
+  if (!read) return bad_registry_setting(read.error().message);
+  if (!*read) return {};
+  const http_listener& listener = **read;
+  const bool checks_acls = config.boolean("moldau.schema.registry.acls.enable");
+  if (checks_acls && config.string("authorizer.class.name").empty()) {
+    return bad_registry_setting("moldau.schema.registry.acls.enable needs authorizer.class.name");
+  }
+  if (!is_loopback_host(listener.url.server.host) && listener.users.empty() && !listener.requires_certificate &&
+      !checks_acls) {
     world.log()
         .named("registry")
         .warn("everybody who reaches {} may change and delete schemas: see moldau.schema.registry.users.file",
-              listener);
+              listener.address_at(listener.url.server));
   }
-  state_ = std::make_unique<state>(*url);
-  state_->options.secure = *std::move(secure);
-  state_->options.users = *std::move(users);
+  state_ = std::make_unique<state>(listener, checks_acls);
   return {};
 }
 
 result<void> registry_port::start(broker::node& node, const config::broker_config& config) {
   if (state_ == nullptr) return {};
-  state_->options.topic = registry_topic(node, config);
-  auto made = std::make_unique<registry::service>(node.main_world(), std::move(state_->options));
-  if (const auto opened = made->listen(state_->url.server); !opened) {
+  const http_listener& listener = state_->listener;
+  registry::service::options options{.topic = registry_topic(node, config),
+                                     .secure = listener.secure,
+                                     .users = listener.users,
+                                     .metrics = &node.registry()};
+  if (state_->checks_acls) {
+    options.login = rest::cluster_login(node, listener.users, false);
+    options.rights_of = [&node](const http::request& request) { return rest::rights_on_subjects({node, request}); };
+  }
+  auto made = std::make_unique<registry::service>(node.main_world(), std::move(options));
+  if (const auto opened = made->listen(listener.url.server); !opened) {
     return bad_registry_setting(fmt::format("{}. Change moldau.schema.registry.listener, or stop what listens on {}.",
-                                            opened.error().message, state_->url.server.to_string()));
+                                            opened.error().message, listener.url.server.to_string()));
   }
   state_->service = std::move(made);
   return {};
+}
+
+registry::service* registry_port::service_for_producers() const {
+  if (state_ == nullptr || (state_->listener.requires_certificate && !state_->checks_acls)) return nullptr;
+  return state_->service.get();
 }
 
 rt::task<void> registry_port::stop() {
@@ -136,7 +115,7 @@ rt::task<void> registry_port::stop() {
 
 std::string registry_port::address() const {
   if (state_ == nullptr || state_->service == nullptr) return {};
-  return fmt::format("{}://{}", state_->url.is_https ? "https" : "http", state_->service->local().to_string());
+  return state_->listener.address_at(state_->service->local());
 }
 
 }  // namespace moldau::app

@@ -12,6 +12,10 @@ namespace moldau::broker {
 class node;
 }
 
+namespace moldau::registry {
+class service;
+}
+
 namespace moldau::app {
 
 /// A node's schema registry, if `moldau.schema.registry.listener` asks for one. Lives on core 0.
@@ -28,6 +32,8 @@ class registry_port {
   [[nodiscard]] rt::task<void> stop();
   /// "http://host:port"; empty if it isn't served.
   [[nodiscard]] std::string address() const;
+  /// Null if it isn't served, or only client certificates guard it: HTTP producers would get past those.
+  [[nodiscard]] registry::service* service_for_producers() const;
 
  private:
   struct state;

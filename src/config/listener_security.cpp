@@ -23,9 +23,10 @@ bool any_listener(const protocol_map& listeners, bool (*uses)(security_protocol)
   return std::ranges::any_of(listeners, [&](const auto& one) { return uses(one.second); });
 }
 
-/// Whether the name looks like one of the TLS or login properties of the admin port or the registry.
+/// Whether the name looks like one of the TLS or login properties of an HTTP port.
 bool is_for_http_security(std::string_view name) {
-  return name.starts_with("moldau.") && (name.contains(".ssl.") || (name.contains(".user") && name.contains(".file")));
+  return name.starts_with("moldau.") && (name.contains(".ssl.") || name.contains(".acl") || name.contains(".anonym") ||
+                                         (name.contains(".user") && name.contains(".file")));
 }
 
 /// "SSL_CLIENT_AUTH" of "ssl.client.auth".

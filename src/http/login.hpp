@@ -16,9 +16,9 @@ struct login_refusal {
   std::vector<name_value> headers = {};
 };
 
-/// Checks the login of a request whose body hasn't been read; returns nothing if it may pass. The request outlives the
-/// task. `security::basic_login` makes one; an empty one means that no login is needed.
-using login_check =
-    std::function<rt::task<std::optional<login_refusal>>(const request& head, std::string client_address)>;
+/// Checks the login of a request whose body hasn't been read; returns nothing if it may pass, and then may set its
+/// `user`. The request outlives the task. `security::basic_login` makes one; an empty one means that no login is
+/// needed.
+using login_check = std::function<rt::task<std::optional<login_refusal>>(request& head, std::string client_address)>;
 
 }  // namespace moldau::http

@@ -26,6 +26,10 @@ struct request {
   /// What the route's `{name}` segments matched, decoded.
   std::vector<name_value> parameters;
   std::string body;
+  /// The client's IP address.
+  std::string client_address = {};
+  /// The name that the login has verified; empty without a login.
+  std::string user = {};
 
   /// The first of that name, if any.
   [[nodiscard]] std::optional<std::string_view> header(std::string_view name) const;

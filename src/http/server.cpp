@@ -17,7 +17,6 @@ namespace {
 /// Thousands of connections may wait in a read, so only large requests get a large buffer.
 constexpr std::size_t small_read_step = 2 * 1024;
 constexpr std::size_t large_read_step = 16 * 1024;
-constexpr std::uint64_t parsed_json_value_bytes = 64;
 constexpr std::size_t max_lingering_bytes = 1024 * 1024;
 constexpr std::int64_t pause_after_failed_accept_ms = 100;
 
@@ -46,6 +45,8 @@ struct server::session {
   /// Of the current request, once its header is whole.
   method verb = method::other;
   bool is_http_1_0 = false;
+  std::string user;
+  std::optional<rt::time_point> header_read_at;
   memory_share request_memory;
   memory_share response_memory;
 
@@ -136,7 +137,9 @@ rt::task<void> server::serve(session& self) {
 rt::task<bool> server::serve_one(session& self) {
   self.parser = std::make_unique<request_parser>(options_.max_header_bytes, options_.max_body_bytes);
   self.verb = method::other;
+  self.header_read_at.reset();
   if (!co_await receive(self, true)) co_return false;
+  self.header_read_at = home_.now();
   self.is_http_1_0 = self.parser->is_http_1_0();
   const bool keep_alive = self.parser->keep_alive();
   std::optional<target> where = parse_target(self.parser->target_text());
@@ -213,6 +216,7 @@ rt::task<std::optional<response>> server::check_header(session& self, const std:
   if (!options_.check_login) co_return std::nullopt;
   const std::string address = self.peer->remote().host;
   const auto refusal = co_await options_.check_login(head, address);
+  self.user = std::move(head.user);
   if (!refusal) co_return std::nullopt;
   response out = error_response(refusal->status, refusal->message);
   out.headers.insert(out.headers.end(), refusal->headers.begin(), refusal->headers.end());
@@ -232,7 +236,7 @@ std::optional<response> server::check_body(session& self, const request& asked) 
     return error_response(413, fmt::format("the body's JSON has more than {} values", options_.max_json_values));
   }
   const std::uint64_t read_bytes = std::max<std::uint64_t>(self.request_memory.size_bytes(), asked.body.size());
-  if (!self.request_memory.try_resize(read_bytes + shape.values * parsed_json_value_bytes)) return busy_response();
+  if (!self.request_memory.try_resize(read_bytes + shape.values * options_.json_value_bytes)) return busy_response();
   return std::nullopt;
 }
 
@@ -248,6 +252,8 @@ rt::task<response> server::answer(session& self, request& asked, target where) {
     co_return refused;
   }
   asked.query = std::move(where.query);
+  asked.client_address = self.peer->remote().host;
+  asked.user = std::exchange(self.user, {});
   asked.parameters = std::move(match.parameters);
   std::string failure;
   try {
@@ -264,6 +270,7 @@ rt::task<bool> server::send(session& self, response what, bool keep) {
   const bool has_body = self.verb != method::head;
   // A read can be repeated. The response to a change must report what was done.
   if (self.verb == method::get && !self.response_memory.try_resize(what.body.size())) what = busy_response();
+  if (options_.on_response) options_.on_response(what.status, home_.now() - self.header_read_at.value_or(home_.now()));
   self.response_memory.resize(has_body ? what.body.size() : 0);
   std::vector<rt::chunk> chunks;
   chunks.emplace_back(to_bytes(format_head(what, self.is_http_1_0, keep)));

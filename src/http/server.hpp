@@ -41,6 +41,8 @@ class server {
     std::size_t max_json_depth = 64;
     /// A body with more JSON values: 413.
     std::size_t max_json_values = 250'000;
+    /// The memory that a handler needs for each of them.
+    std::size_t json_value_bytes = 64;
     /// The memory of all requests together, and separately that of all unsent responses. Beyond it: 503. Small ones
     /// don't count, and a single one may exceed it.
     std::uint64_t max_buffered_bytes = 16 * 1024 * 1024;
@@ -65,6 +67,8 @@ class server {
     std::function<std::optional<response>(const request&)> check_access;
     /// Runs after `check_access`.
     login_check check_login;
+    /// Called for each response before it is sent, with the time since its request's header arrived.
+    std::function<void(int status, rt::duration took)> on_response;
   };
 
   server(rt::world& home, options chosen);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@ namespace moldau::registry {
 /// Confluent's error codes; the HTTP status is the first three digits.
 enum class api_code : int {
   bad_request = 400,
+  forbidden = 40301,
   subject_not_found = 40401,
   version_not_found = 40402,
   schema_not_found = 40403,
@@ -56,7 +58,34 @@ struct api_reply {
   std::vector<log_record> records = {};
 };
 
-using api_handler = api_result<api_reply> (*)(const store& state, const http::request& request);
+enum class subject_right : unsigned char { read, write, remove, configure };
+
+/// The rights of one user. An empty scope is the whole registry. Called on workers.
+struct subject_rights {
+  std::function<bool(subject_right, const scope&)> allows = [](subject_right, const scope&) { return true; };
+  /// A sentence that names the missing right.
+  std::function<std::string(subject_right, const scope&)> denial = {};
+};
+
+/// A route's function. Those that list subjects take the rights, and leave out the subjects that may not be read.
+class api_handler {
+ public:
+  using plain = api_result<api_reply> (*)(const store& state, const http::request& request);
+  using filtered = api_result<api_reply> (*)(const store& state, const http::request& request,
+                                             const subject_rights& rights);
+
+  constexpr api_handler(plain function) : plain_(function) {}        // NOLINT(google-explicit-constructor)
+  constexpr api_handler(filtered function) : filtered_(function) {}  // NOLINT(google-explicit-constructor)
+
+  api_result<api_reply> operator()(const store& state, const http::request& request,
+                                   const subject_rights& rights = {}) const {
+    return plain_ != nullptr ? plain_(state, request) : filtered_(state, request, rights);
+  }
+
+ private:
+  plain plain_ = nullptr;
+  filtered filtered_ = nullptr;
+};
 
 enum class api_access : unsigned char {
   read,

@@ -63,19 +63,21 @@ api_result<api_reply> text_reply(const store& state, const http::request& reques
   return api_reply{.body = std::move(shown.schema.text)};
 }
 
-std::vector<std::string> matching_subjects(const store& state, const http::request& request) {
+std::vector<std::string> matching_subjects(const store& state, const http::request& request,
+                                           const subject_rights& rights) {
   const bool is_deleted_only = query_flag(request, "deletedOnly");
   std::string_view prefix = request.query_value("subjectPrefix").value_or("");
   if (prefix.starts_with(":*:") || prefix.starts_with(":.:")) prefix.remove_prefix(3);
   std::vector<std::string> out = state.subjects(is_deleted_only || query_flag(request, "deleted"));
   std::erase_if(out, [&](const std::string& each) {
-    return !each.starts_with(prefix) || (is_deleted_only && !state.versions(each, false).empty());
+    return !each.starts_with(prefix) || !rights.allows(subject_right::read, each) ||
+           (is_deleted_only && !state.versions(each, false).empty());
   });
   return out;
 }
 
-api_result<api_reply> list_subjects(const store& state, const http::request& request) {
-  const std::vector<std::string> names = matching_subjects(state, request);
+api_result<api_reply> list_subjects(const store& state, const http::request& request, const subject_rights& rights) {
+  const std::vector<std::string> names = matching_subjects(state, request, rights);
   return page_reply(request, std::vector<value>(names.begin(), names.end()));
 }
 
@@ -91,9 +93,9 @@ api_result<api_reply> list_versions(const store& state, const http::request& req
   return page_reply(request, numbers);
 }
 
-api_result<api_reply> list_schemas(const store& state, const http::request& request) {
+api_result<api_reply> list_schemas(const store& state, const http::request& request, const subject_rights& rights) {
   std::vector<value> out;
-  for (const std::string& subject : matching_subjects(state, request)) {
+  for (const std::string& subject : matching_subjects(state, request, rights)) {
     const store::version_list all = state.versions(subject, query_flag(request, "deleted"));
     for (const stored_version* each : all) {
       if (each == all.back() || !query_flag(request, "latestOnly")) out.push_back(value::map(version_members(*each)));
@@ -112,11 +114,11 @@ api_result<api_reply> get_version_text(const store& state, const http::request& 
   return text_reply(state, request, *found);
 }
 
-api_result<api_reply> list_referrers(const store& state, const http::request& request) {
+api_result<api_reply> list_referrers(const store& state, const http::request& request, const subject_rights& rights) {
   MOLDAU_API_ASSIGN(const stored_version* const found, version_of(state, request, true));
   std::set<std::int32_t> ids;
   for (const stored_version* each : state.referrers(*found)) {
-    if (!each->is_deleted) ids.insert(each->id);
+    if (!each->is_deleted && rights.allows(subject_right::read, each->subject)) ids.insert(each->id);
   }
   return page_reply(request, std::vector<value>(ids.begin(), ids.end()));
 }
@@ -156,12 +158,13 @@ api_result<api_reply> get_schema_text(const store& state, const http::request& r
   return text_reply(state, request, *uses.front());
 }
 
-api_result<api_reply> list_uses(const store& state, const http::request& request) {
+api_result<api_reply> list_uses(const store& state, const http::request& request, const subject_rights& rights) {
   MOLDAU_API_ASSIGN(const store::version_list uses, uses_of_id(state, request));
   const bool wants_names = request.path.ends_with("subjects") || request.path.ends_with("subjects/");
   std::vector<value> out;
   for (const stored_version* each : uses) {
     if (each->is_deleted && !query_flag(request, "deleted")) continue;
+    if (!rights.allows(subject_right::read, each->subject)) continue;
     value shown =
         wants_names ? value(each->subject) : value::map({{"subject", each->subject}, {"version", each->version}});
     if (out.empty() || out.back() != shown) out.push_back(std::move(shown));

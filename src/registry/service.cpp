@@ -7,7 +7,10 @@
 #include <utility>
 
 #include "data/json.hpp"
+#include "http/response_metrics.hpp"
 #include "moldau/connect/config.hpp"
+#include "registry/requests.hpp"
+#include "registry/rights.hpp"
 #include "schema/limits.hpp"
 #include "security/basic_login.hpp"
 
@@ -32,7 +35,7 @@ bool is_cross_origin_change(const http::request& request) {
          !connect::detail::equals_without_case(origin->substr(scheme + 3), request.header("Host").value_or(""));
 }
 
-http::server::options server_options(http::secure_layer secure, http::login_check login) {
+http::server::options server_options(http::secure_layer secure, http::login_check login, base::metrics* metrics) {
   const auto check_access = [](const http::request& request) -> std::optional<http::response> {
     if (is_cross_origin_change(request)) return failure_response(403, "Requests from other origins are refused");
     return std::nullopt;
@@ -43,7 +46,8 @@ http::server::options server_options(http::secure_layer secure, http::login_chec
           .error_response = failure_response,
           .secure = std::move(secure),
           .check_access = check_access,
-          .check_login = std::move(login)};
+          .check_login = std::move(login),
+          .on_response = metrics == nullptr ? nullptr : http::count_responses(*metrics, "moldau_registry")};
 }
 
 }  // namespace
@@ -52,15 +56,18 @@ service::service(rt::world& world, options chosen)
     : world_(world),
       log_(world.log().named("registry")),
       timeout_ms_(chosen.timeout_ms),
+      login_(chosen.login ? std::move(chosen.login) : security::basic_login(world, chosen.users)),
+      rights_of_(std::move(chosen.rights_of)),
       topic_(world, std::move(chosen.topic)),
-      server_(world, server_options(std::move(chosen.secure), security::basic_login(world, chosen.users))),
+      server_(world, server_options(std::move(chosen.secure), login_, chosen.metrics)),
       state_lock_(world),
       write_lock_(world),
       read_lock_(world) {
   for (const auto routes : {read_routes(), write_routes(), setting_routes()}) {
     for (const api_route& route : routes) {
-      server_.route(route.verb, route.pattern,
-                    [this, &route](const http::request& request) { return serve(route, request); });
+      const http::handler handler = [this, &route](const http::request& request) { return serve(route, request); };
+      server_.route(route.verb, route.pattern, handler);
+      routes_.add(route.verb, route.pattern, handler);
     }
   }
 }
@@ -71,12 +78,46 @@ rt::task<void> service::stop() {
   co_await server_.stop();
 }
 
+rt::task<http::response> service::serve_for(const http::request& sender, http::outgoing_request asked) {
+  const auto where = http::parse_target(asked.target);
+  auto match = where ? routes_.find(asked.verb, where->segments) : http::router::match();
+  if (match.found == nullptr) co_return failure_response(404, "There is no such subject or schema");
+  http::request request{.verb = asked.verb,
+                        .path = where->path,
+                        .query = where->query,
+                        .parameters = std::move(match.parameters),
+                        .body = std::move(asked.body),
+                        .client_address = sender.client_address,
+                        .user = sender.user};
+  // With rights, the sender's own port has checked the login of the same cluster's user.
+  if (login_ && !rights_of_) {
+    if (const auto given = sender.header("Authorization")) request.headers.emplace_back("Authorization", *given);
+    if (const auto refusal = co_await login_(request, sender.client_address)) {
+      co_return failure_response(refusal->status, refusal->message);
+    }
+  }
+  co_return co_await (*match.found)(request);
+}
+
+void service::log_change(const http::request& request) const {
+  const std::string line =
+      fmt::format("{:?} at {} changed the schema registry: {} {:?}{}", request.user, request.client_address,
+                  name(request.verb), request.path, query_flag(request, "permanent") ? ", permanently" : "");
+  // The default level shows the changes of named users.
+  if (request.user.empty()) return log_.named("audit").info("{}", line);
+  log_.named("audit").warn("{}", line);
+}
+
 rt::task<http::response> service::serve(const api_route& route, const http::request& request) {
   const rt::time_point deadline = world_.now() + std::chrono::milliseconds(timeout_ms_);
   const auto serve_it = route.access == api_access::write  ? &service::serve_write
                         : route.access == api_access::read ? &service::serve_read
                                                            : &service::serve_by_id;
   auto reply = co_await (this->*serve_it)(route, request, deadline);
+  if (reply && !reply->records.empty()) log_change(request);
+  if (!reply && reply.error().code == api_code::forbidden) {
+    log_.named("authorizer").warn("denied a request to the schema registry: {}", reply.error().message);
+  }
   if (!reply) co_return failure_response(static_cast<int>(reply.error().code), reply.error().message);
   co_return http::response{.content_type = std::string(response_media_type), .body = std::move(reply->body)};
 }
@@ -124,7 +165,11 @@ rt::task<api_result<api_reply>> service::serve_write(const api_route& route, con
 rt::task<api_result<api_reply>> service::evaluate(const api_route& route, const http::request& request,
                                                   bool is_writer) {
   const auto held = co_await state_lock_.lock();
-  auto reply = co_await world_.offload([&] { return route.handler(state_, request); });
+  const subject_rights rights = rights_of_ ? rights_of_(request) : subject_rights();
+  auto reply = co_await world_.offload([&]() -> api_result<api_reply> {
+    if (rights_of_) MOLDAU_API_TRY(check_rights(route, state_, request, rights));
+    return route.handler(state_, request, rights);
+  });
   if (is_writer && reply && !reply->records.empty()) {
     const std::string token = fmt::format("{:016x}", world_.random());
     pending_ = pending_write{.write = {.sequence = next_sequence_, .token = token, .records = reply->records}};

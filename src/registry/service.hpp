@@ -1,10 +1,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
 #include "base/log.hpp"
+#include "base/metrics.hpp"
+#include "http/client.hpp"
 #include "http/server.hpp"
 #include "registry/api.hpp"
 #include "registry/schema_topic.hpp"
@@ -28,6 +31,12 @@ class service {
     security::basic_users users = {};
     /// How long a request keeps trying while the topic is unavailable.
     std::int64_t timeout_ms = 10'000;
+    /// Replaces the check of `users`.
+    http::login_check login = {};
+    /// Empty: every user may do everything.
+    std::function<subject_rights(const http::request&)> rights_of = {};
+    /// Null, or outlives the service.
+    base::metrics* metrics = nullptr;
   };
 
   service(rt::world& world, options chosen);
@@ -36,6 +45,8 @@ class service {
   [[nodiscard]] result<void> listen(const rt::endpoint& at) { return server_.listen(at); }
   [[nodiscard]] rt::endpoint local() const { return server_.local(); }
   [[nodiscard]] rt::task<void> stop();
+  /// Serves a request of this process, with the credentials and the address of `sender`.
+  [[nodiscard]] rt::task<http::response> serve_for(const http::request& sender, http::outgoing_request asked);
 
  private:
   /// This registry's write in flight, and what the log says of it.
@@ -46,6 +57,7 @@ class service {
   };
 
   rt::task<http::response> serve(const api_route& route, const http::request& request);
+  void log_change(const http::request& request) const;
   rt::task<api_result<api_reply>> serve_read(const api_route& route, const http::request& request,
                                              rt::time_point deadline);
   rt::task<api_result<api_reply>> serve_by_id(const api_route& route, const http::request& request,
@@ -69,7 +81,10 @@ class service {
   rt::world& world_;
   const base::logger log_;
   const std::int64_t timeout_ms_;
+  const http::login_check login_;
+  const std::function<subject_rights(const http::request&)> rights_of_;
   schema_topic topic_;
+  http::router routes_;
   http::server server_;
 
   /// Guards the three below, and is never held during I/O.

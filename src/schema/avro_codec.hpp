@@ -24,6 +24,8 @@ enum class notation : std::uint8_t {
   json,
   /// A default in a schema: bytes are text with one character for each.
   default_json,
+  /// Avro's own JSON encoding, for input only: bytes as in a default, and a union names its branch.
+  avro_json,
 };
 
 struct encode_options {

@@ -212,7 +212,8 @@ class encoder {
   result<void> write_bytes(const type& as, const value& from) {
     if (from.kind() == value_kind::bytes) return write_raw(as, as_text(from.bytes()));
     const bool is_text = from.kind() == value_kind::string;
-    if (as.scale && !(is_text && options_.from == notation::default_json)) return write_decimal(as, from);
+    const bool is_latin1 = options_.from == notation::default_json || options_.from == notation::avro_json;
+    if (as.scale && !(is_text && is_latin1)) return write_decimal(as, from);
     if (!is_text || options_.from == notation::native) return mismatch(as, from);
     const bool is_base64 = options_.from == notation::json;
     const auto bytes = is_base64 ? data::from_base64(from.text()) : from_latin1(from.text());
@@ -388,6 +389,7 @@ class encoder {
     }
     const auto named = from.map_size() == 1 ? as.position_of(from.map_key(0).text()) : std::nullopt;
     if (!named || options_.from == notation::default_json) return write_bare(as, from);
+    if (options_.from == notation::avro_json) return write_branch(as, *named, from.map_value(0));
     // A map with one entry may be either. Prefer the form that `decode` gives.
     auto first = as.is_simple_union() ? write_bare(as, from) : write_branch(as, *named, from.map_value(0));
     if (first) {

@@ -45,14 +45,17 @@ http::login_refusal throttled_login(rt::duration delay) {
 
 class basic_login_state {
  public:
-  basic_login_state(rt::world& world, const basic_users& users, std::function<bool(const http::request&)> is_exempt)
-      : world_(world), is_exempt_(std::move(is_exempt)) {
+  basic_login_state(rt::world& world, const basic_users& users, std::function<bool(const http::request&)> is_exempt,
+                    password_store store = {})
+      : world_(world), is_exempt_(std::move(is_exempt)), store_(std::move(store)) {
     std::map<std::string, std::string> latest;
     for (const auto& [name, secret] : users) {
       latest[name] = secret;
       key_ = digest_of(secret);
     }
+    if (store_) key_ = digest_of(sasl::random_text(world));
     for (const auto& [name, secret] : latest) {
+      names_.insert(name);
       if (resembles_password_hash(secret)) {
         hashes_.emplace(name, secret);
       } else if (!secret.empty()) {
@@ -61,22 +64,26 @@ class basic_login_state {
     }
   }
 
-  rt::task<std::optional<http::login_refusal>> check(const http::request& head, std::string address) {
+  rt::task<std::optional<http::login_refusal>> check(http::request& head, std::string address) {
     if (is_exempt_ && is_exempt_(head)) co_return std::nullopt;
     const std::string credentials = basic_credentials(head);
     if (credentials.empty()) co_return wrong_login();
-    const std::string digest = digest_of(credentials);
+    const std::string name = credentials.substr(0, credentials.find(':'));
     // One hash at a time: the workers have other jobs, and parallel guesses must see each other's failures.
     while (is_hashing_) co_await hashed_.wait();
+    const stored_password stored = store_ && !names_.contains(name) ? store_(name) : stored_password();
+    // With the version in it, earlier verdicts end when the password changes.
+    const std::string digest = digest_of(credentials) + stored.version;
     if (throttle_.has_failed_before(address, digest)) co_return wrong_login();
     // A correct password is refused too, or the responses would still tell a guesser which one it is.
     const rt::duration delay = throttle_.delay(address, world_.now());
     if (delay > rt::duration::zero()) co_return throttled_login(delay);
-    if (accepted_.contains(digest)) co_return std::nullopt;
-    bool is_correct = false;
-    if (!hashes_.empty()) {
+    bool is_correct = accepted_.contains(digest);
+    if (!is_correct && (stored.matches || !hashes_.empty())) {
       is_hashing_ = true;
-      is_correct = co_await world_.offload([&] { return matches_a_hash(credentials); });
+      is_correct = co_await world_.offload([&] {
+        return stored.matches ? stored.matches(credentials.substr(name.size() + 1)) : matches_a_hash(credentials);
+      });
       is_hashing_ = false;
     }
     if (is_correct) {
@@ -86,6 +93,7 @@ class basic_login_state {
     }
     hashed_.notify_all();
     if (!is_correct) co_return wrong_login();
+    head.user = name;
     co_return std::nullopt;
   }
 
@@ -113,6 +121,8 @@ class basic_login_state {
 
   rt::world& world_;
   std::function<bool(const http::request&)> is_exempt_;
+  password_store store_;
+  std::set<std::string> names_;
   std::string key_;
   /// By user name.
   std::map<std::string, std::string> hashes_;
@@ -141,7 +151,12 @@ http::login_check basic_login(rt::world& world, const basic_users& users,
                               std::function<bool(const http::request&)> is_exempt) {
   if (users.empty()) return {};
   return [state = std::make_shared<basic_login_state>(world, users, std::move(is_exempt))](
-             const http::request& head, std::string address) { return state->check(head, std::move(address)); };
+             http::request& head, std::string address) { return state->check(head, std::move(address)); };
+}
+
+http::login_check basic_login_with(rt::world& world, const basic_users& users, password_store store) {
+  return [state = std::make_shared<basic_login_state>(world, users, nullptr, std::move(store))](
+             http::request& head, std::string address) { return state->check(head, std::move(address)); };
 }
 
 }  // namespace moldau::security

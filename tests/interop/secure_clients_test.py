@@ -4,22 +4,19 @@ The broker's directory is formatted by `kafka-storage format --add-scram`, and i
 `kafka-configs`. Tokens come from an identity provider in this process.
 """
 
-import base64
 import http.client
-import http.server
-import json
 import os
 import re
 import shutil
 import subprocess
 import tempfile
-import threading
 import time
 import unittest
 from pathlib import Path
 from typing import Any
 
 from testbed import certificates, install
+from testbed.identity import IdentityProvider
 from testbed.kafka_tools import Tools
 from testbed.node import Node, new_cluster_id
 from testbed.ports import free_ports
@@ -29,53 +26,6 @@ SECONDS = 120
 MODULES = "org.apache.kafka.common.security"
 LOGINS = {"PLAIN": ("pat", "plain secret"), "SCRAM-SHA-256": ("sam", "scram-secret"),
           "SCRAM-SHA-512": ("first", "first-secret"), "OAUTHBEARER": ("service", "client-secret")}
-
-
-def base64url(data: bytes) -> str:
-    return base64.urlsafe_b64encode(data).rstrip(b"=").decode()
-
-
-def openssl(*words: str | Path, given: bytes = b"") -> bytes:
-    return subprocess.run(["openssl", *words], input=given, capture_output=True, check=True, timeout=SECONDS).stdout
-
-
-class IdentityProvider(http.server.ThreadingHTTPServer):
-    def __init__(self, key: Path) -> None:
-        super().__init__(("127.0.0.1", 0), ProviderHandler)
-        self.key = key
-        self.url = f"http://127.0.0.1:{self.server_port}"
-        openssl("genrsa", "-out", key, "2048")
-
-    def key_set(self) -> dict[str, object]:
-        modulus = bytes.fromhex(openssl("rsa", "-in", self.key, "-noout", "-modulus").decode().partition("=")[2])
-        return {"keys": [{"kty": "RSA", "kid": "1", "use": "sig", "n": base64url(modulus), "e": "AQAB"}]}
-
-    def token(self) -> str:
-        now = int(time.time())
-        claims = {"sub": "service", "iss": self.url, "aud": "kafka", "iat": now, "exp": now + 3600, "scope": "all"}
-        text = ".".join(base64url(json.dumps(part).encode()) for part in ({"alg": "RS256", "kid": "1"}, claims))
-        return f"{text}.{base64url(openssl('dgst', '-sha256', '-sign', self.key, given=text.encode()))}"
-
-
-class ProviderHandler(http.server.BaseHTTPRequestHandler):
-    server: IdentityProvider
-
-    def respond(self, body: dict[str, object]) -> None:
-        data = json.dumps(body).encode()
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(data)))
-        self.end_headers()
-        self.wfile.write(data)
-
-    def do_GET(self) -> None:
-        self.respond(self.server.key_set())
-
-    def do_POST(self) -> None:
-        self.rfile.read(int(self.headers["Content-Length"]))
-        self.respond({"access_token": self.server.token(), "token_type": "Bearer", "expires_in": 3600})
-
-    def log_message(self, format: str, *args: object) -> None:
-        """Keeps the test's output clean."""
 
 
 class SecureClients(unittest.TestCase):
@@ -92,10 +42,7 @@ class SecureClients(unittest.TestCase):
         install.ensure("java", "python", "node", "go-secure", "kcat")
         cls.folder = Path(tempfile.mkdtemp(prefix="moldau-secure-"))
         cls.addClassCleanup(shutil.rmtree, cls.folder, ignore_errors=True)
-        cls.provider = IdentityProvider(cls.folder / "provider.key")
-        threading.Thread(target=cls.provider.serve_forever, daemon=True).start()
-        cls.addClassCleanup(cls.provider.server_close)
-        cls.addClassCleanup(cls.provider.shutdown)
+        cls.provider = IdentityProvider(cls.folder / "provider.key", cls.addClassCleanup)
         cls.authority = certificates.Authority(cls.folder)
         cls.start_broker()
         os.environ["JAVA_TOOL_OPTIONS"] = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={cls.provider.url}/token"

@@ -34,6 +34,7 @@ THREADED = {
     "broker": ("faults.kills", PROGRAM, SCRIPTS),
     "cli": ("cli", ["src/cli", *FAKES], ["src/cli/tests"]),
     "registry": ("registry registry.nodes", [*PROGRAM, "tests/registry"], SCRIPTS),
+    "rest": ("rest.listener", PROGRAM, ["src/rest/tests", *SCRIPTS]),
     "console": ("console console.api", PROGRAM, ["src/console/tests", *SCRIPTS]),
     "connect": ("connect connect_worker connect.kills connect.commands connect.secrets connect.https", PROGRAM,
                 ["src/connect/tests", "tests/connect", *SCRIPTS]),

@@ -76,6 +76,7 @@ nav:
       - guide/client/testing.md
       - guide/client/from-librdkafka.md
       - guide/schema-registry.md
+      - guide/http.md
   - Streams:
       - guide/streams/index.md
       - guide/streams/operators.md

@@ -8,6 +8,7 @@
 #include "apps/moldau/process.hpp"
 #include "apps/moldau/start.hpp"
 #include "apps/moldau/start_registry.hpp"
+#include "apps/moldau/start_rest.hpp"
 #include "apps/moldau/version.hpp"
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
@@ -78,6 +79,25 @@ rt::task<void> registry_port::stop() {
   co_return;
 }
 std::string registry_port::address() const {
+  return {};
+}
+
+struct rest_port::state {};
+
+rest_port::rest_port() = default;
+rest_port::~rest_port() = default;
+
+result<void> rest_port::configure(rt::world&, const config::broker_config& config) {
+  if (config.string("moldau.rest.listener").empty()) return {};
+  return fail(errc::invalid_config, fmt::format("producing over HTTP {}", not_built));
+}
+result<void> rest_port::start(broker::node&, registry_port&) {
+  return {};
+}
+rt::task<void> rest_port::stop() {
+  co_return;
+}
+std::string rest_port::address() const {
   return {};
 }
 

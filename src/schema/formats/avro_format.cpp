@@ -77,6 +77,12 @@ result<std::string> resolved_avro_text(const parsed_schema& avro, bool normalize
   return dynamic_cast<const avro_schema&>(avro).types().print_resolved(normalize);
 }
 
+result<void> from_avro_json(const parsed_schema& avro, std::string_view json, std::string& to) {
+  MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(json));
+  const avro::type& root = dynamic_cast<const avro_schema&>(avro).types().root();
+  return avro::encode(root, parsed, {.from = avro::notation::avro_json}, to);
+}
+
 parse_result parse_avro(std::string_view text, std::span<const dependency> dependencies) {
   MOLDAU_TRY_ASSIGN(auto types, avro::type_tree::parse(text, dependencies));
   return std::make_unique<avro_schema>(std::move(types));

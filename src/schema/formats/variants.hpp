@@ -14,6 +14,9 @@ namespace moldau::schema {
 /// An Avro schema with the types of its references written out. Errors: it would be nested too deeply.
 [[nodiscard]] result<std::string> resolved_avro_text(const parsed_schema& avro, bool normalize);
 
+/// As `from_json`, but for Avro's own JSON encoding, in which bytes are text with one character for each.
+[[nodiscard]] result<void> from_avro_json(const parsed_schema& avro, std::string_view json, std::string& to);
+
 /// A second Protobuf schema for Connect's data, which isn't compatible with that of `definition_for`. For a struct it
 /// is the schema of earlier releases: no package, other names of messages, and `map<>`. For a single value it is all of
 /// wrappers.proto, which Confluent's converter registers. Nothing if the data has no such schema.

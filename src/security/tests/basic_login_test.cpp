@@ -24,7 +24,7 @@ class BasicLoginTest : public ::testing::Test {
   void use(const basic_users& users) { login_ = basic_login(host_.core(), users); }
 
   rt::task<void> check(http::name_value header, std::string address, int& status) {
-    const http::request head{.headers = {std::move(header)}};
+    http::request head{.headers = {std::move(header)}};
     const auto refusal = co_await login_(head, std::move(address));
     status = refusal ? refusal->status : 200;
   }

@@ -1,0 +1,90 @@
+#include "start_rest.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "http_listener.hpp"
+#include "registry/service.hpp"
+#include "rest/service.hpp"
+
+namespace moldau::app {
+namespace {
+
+constexpr http_listener_properties rest_properties{
+    .listener = "moldau.rest.listener",
+    .users_file = "moldau.rest.users.file",
+    .ssl = {"moldau.rest.ssl.keystore.location", "moldau.rest.ssl.keystore.password", "moldau.rest.ssl.key.password",
+            "moldau.rest.ssl.truststore.location", "moldau.rest.ssl.truststore.password",
+            "moldau.rest.ssl.client.auth"}};
+
+std::unexpected<error> bad_rest_setting(std::string_view why) {
+  return fail(errc::invalid_config, fmt::format("cannot start the HTTP producer listener: {}", why));
+}
+
+/// By default the port is never more open than the node's Kafka listeners.
+bool admits_anonymous(const config::broker_config& config, const http_listener& own) {
+  const std::string& chosen = config.string("moldau.rest.anonymous");
+  if (chosen != "auto") return chosen == "true";
+  const auto is_plaintext = [](const auto& one) { return one.protocol == config::security_protocol::plaintext; };
+  const auto is_local = [](const auto& one) { return is_loopback_host(one.host); };
+  return own.users.empty() && std::ranges::all_of(config.broker_listeners(), is_plaintext) &&
+         (is_loopback_host(own.url.server.host) || !std::ranges::all_of(config.broker_listeners(), is_local));
+}
+
+}  // namespace
+
+struct rest_port::state {
+  http_listener listener;
+  rest::service::options options = {};
+  std::unique_ptr<rest::service> service = {};
+};
+
+rest_port::rest_port() = default;
+rest_port::~rest_port() = default;
+
+result<void> rest_port::configure(rt::world& world, const config::broker_config& config) {
+  const auto listener = read_http_listener(world, config, rest_properties);
+  if (!listener) return bad_rest_setting(listener.error().message);
+  if (!*listener) return {};
+  state_ = std::make_unique<state>(**listener);
+  const http_listener& own = state_->listener;
+  state_->options = {.secure = own.secure,
+                     .users = own.users,
+                     .admits_anonymous = admits_anonymous(config, own),
+                     .request_bytes_max = static_cast<std::size_t>(config.int32("moldau.rest.max.request.bytes")),
+                     .timeout_ms = config.int32("moldau.rest.timeout.ms")};
+  if (!state_->options.admits_anonymous && !own.url.is_https && !is_loopback_host(own.url.server.host)) {
+    world.log().named("rest").warn("moldau.rest.listener needs a login, and passwords cross the network unencrypted");
+  }
+  return {};
+}
+
+result<void> rest_port::start(broker::node& node, registry_port& registry) {
+  if (state_ == nullptr) return {};
+  if (registry::service* const schemas = registry.service_for_producers()) {
+    state_->options.registry = std::bind_front(&registry::service::serve_for, schemas);
+  }
+  auto made = std::make_unique<rest::service>(node, std::move(state_->options));
+  const rt::endpoint& at = state_->listener.url.server;
+  if (const auto opened = made->listen(at); !opened) {
+    return bad_rest_setting(fmt::format("{}. Change moldau.rest.listener, or stop the program that listens on {}.",
+                                        opened.error().message, at.to_string()));
+  }
+  state_->service = std::move(made);
+  return {};
+}
+
+rt::task<void> rest_port::stop() {
+  if (state_ == nullptr || state_->service == nullptr) co_return;
+  co_await state_->service->stop();
+  state_->service.reset();
+}
+
+std::string rest_port::address() const {
+  if (state_ == nullptr || state_->service == nullptr) return {};
+  return state_->listener.address_at(state_->service->local());
+}
+
+}  // namespace moldau::app

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <string_view>
+
+#include "http/message.hpp"
+#include "rest/records.hpp"
+
+namespace moldau::rest {
+
+/// `code` is an HTTP status or an `error_code`.
+[[nodiscard]] http::response error_response(int code, std::string_view message);
+[[nodiscard]] http::response error_response(const refusal& why);
+
+/// The status is 200 only if every record is acknowledged, because many senders read nothing else. Otherwise it is that
+/// of a failure, and the body has each record's outcome. A v3 batch always has 207.
+[[nodiscard]] http::response produce_response(const parsed_request& done, std::string_view cluster_id);
+
+}  // namespace moldau::rest

@@ -1,0 +1,189 @@
+#include "rest/schemas.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "data/json.hpp"
+#include "moldau/schema/framing.hpp"
+#include "schema/definitions.hpp"
+#include "schema/formats/variants.hpp"
+
+namespace moldau::rest {
+namespace {
+
+constexpr std::size_t request_schemas_max = 100;
+
+struct found_schema {
+  used_schema used;
+  std::unique_ptr<schema::parsed_schema> parsed;
+};
+
+/// Errors: `topic_authorization_failed`, `network_exception` if it may pass, and otherwise `invalid_argument`.
+class schema_finder {
+ public:
+  schema_finder(rt::world& world, const registry_call& registry, const std::string& topic)
+      : world_(world), registry_(registry), topic_(topic) {}
+
+  rt::task<result<found_schema>> find(const schema_choice& choice) {
+    if (!registry_) {
+      co_return fail(errc::invalid_argument,
+                     "This node has no schema registry that HTTP producers may use: see "
+                     "moldau.schema.registry.listener. Data without a schema needs the type BINARY, JSON or STRING.");
+    }
+    found_schema out;
+    schema::definition definition;
+    if (choice.text) {
+      definition = {.type = *choice.type, .text = *choice.text};
+    } else {
+      const std::string target =
+          choice.id ? fmt::format("/schemas/ids/{}", *choice.id)
+                    : fmt::format("/subjects/{}/versions/{}", schema::percent_encoded(subject_of(choice, {})),
+                                  choice.version.value_or(-1));
+      MOLDAU_CO_TRY_ASSIGN(const connect::value stored, co_await ask({.target = target}));
+      MOLDAU_CO_TRY_ASSIGN(definition, schema::read_definition(stored));
+      out.used = {.id = choice.id.value_or(schema::read_count(stored["id"]).value_or(0)),
+                  .version = schema::read_count(stored["version"])};
+    }
+    if (choice.type.value_or(definition.type) != definition.type) {
+      co_return fail(errc::invalid_argument, fmt::format("The schema has the type {}.", schema::name(definition.type)));
+    }
+    MOLDAU_CO_TRY_ASSIGN(const auto dependencies, co_await dependencies_of(definition));
+    MOLDAU_CO_TRY_ASSIGN(out.parsed,
+                         co_await world_.offload([&] { return schema::parse_schema(definition, dependencies); }));
+    out.used.subject = subject_of(choice, out.parsed->record_name());
+    if (choice.id) MOLDAU_CO_TRY(co_await find_version(out.used));
+    if (choice.text) MOLDAU_CO_TRY(co_await register_schema(definition, out.used));
+    co_return out;
+  }
+
+ private:
+  [[nodiscard]] std::string subject_of(const schema_choice& choice, const std::string& record_name) const {
+    if (choice.subject) return *choice.subject;
+    if (choice.strategy == "RECORD_NAME") return record_name;
+    if (choice.strategy == "TOPIC_RECORD_NAME") return topic_ + "-" + record_name;
+    return topic_ + (choice.is_key ? "-key" : "-value");
+  }
+
+  rt::task<result<connect::value>> ask(http::outgoing_request request) {
+    const http::response response = co_await registry_(std::move(request));
+    const connect::value body = data::parse_json(response.body).value_or(connect::value());
+    if (response.status != 200) {
+      const errc code = response.status == 401 || response.status == 403   ? errc::topic_authorization_failed
+                        : response.status == 429 || response.status >= 500 ? errc::network_exception
+                                                                           : errc::invalid_argument;
+      co_return fail(code, fmt::format("The schema registry: {}", body["message"].text()));
+    }
+    // Ignoring a rule could leave a field unencrypted.
+    if (schema::has_content(body["ruleSet"])) {
+      co_return fail(errc::invalid_argument, "The schema has rules, which aren't supported.");
+    }
+    co_return body;
+  }
+
+  rt::task<result<std::vector<schema::dependency>>> dependencies_of(const schema::definition& of) {
+    std::map<std::pair<std::string, std::int32_t>, schema::definition> fetched;
+    // The registry has limited the references of a stored schema.
+    for (std::vector<schema::reference> wanted = of.references; !wanted.empty();) {
+      const std::pair key(wanted.back().subject, wanted.back().version);
+      wanted.pop_back();
+      if (fetched.contains(key)) continue;
+      const std::string target =
+          fmt::format("/subjects/{}/versions/{}?deleted=true", schema::percent_encoded(key.first), key.second);
+      MOLDAU_CO_TRY_ASSIGN(const connect::value stored, co_await ask({.target = target}));
+      MOLDAU_CO_TRY_ASSIGN(fetched[key], schema::read_definition(stored));
+      wanted.insert(wanted.end(), fetched[key].references.begin(), fetched[key].references.end());
+    }
+    co_return schema::resolve_references(of, [&](const schema::reference& to) -> result<schema::definition> {
+      return fetched.at({to.subject, to.version});
+    });
+  }
+
+  /// An id of another subject would get past this subject's compatibility checks.
+  rt::task<result<void>> find_version(used_schema& of) {
+    const std::string target = fmt::format("/schemas/ids/{}/versions", of.id);
+    MOLDAU_CO_TRY_ASSIGN(const connect::value uses, co_await ask({.target = target}));
+    for (const connect::value& one : uses.items()) {
+      if (one["subject"].text() == of.subject) of.version = schema::read_count(one["version"]);
+    }
+    if (of.version) co_return result<void>();
+    co_return fail(errc::invalid_argument, fmt::format("The subject {:?} has no schema {}.", of.subject, of.id));
+  }
+
+  rt::task<result<void>> register_schema(const schema::definition& definition, used_schema& into) {
+    http::outgoing_request request{
+        .verb = http::method::post,
+        .target = fmt::format("/subjects/{}/versions", schema::percent_encoded(into.subject)),
+        .body = schema::definition_json(definition)};
+    MOLDAU_CO_TRY_ASSIGN(const connect::value stored, co_await ask(std::move(request)));
+    into.id = schema::read_count(stored["id"]).value_or(0);
+    into.version = schema::read_count(stored["version"]);
+    co_return result<void>();
+  }
+
+  rt::world& world_;
+  const registry_call& registry_;
+  const std::string& topic_;
+};
+
+std::optional<refusal> encode_field(result<found_schema>& with, record_field& field) {
+  if (!with) {
+    const errc code = with.error().code;
+    return refusal{code == errc::topic_authorization_failed ? error_code::forbidden
+                   : code == errc::network_exception        ? error_code::retriable
+                                                            : error_code::invalid_schema,
+                   with.error().message};
+  }
+  schema::parsed_schema& parsed = *with->parsed;
+  field.type = parsed.type() == schema::format::json ? "JSONSCHEMA" : schema::name(parsed.type());
+  field.used = with->used;
+  if (!field.data) return std::nullopt;
+  std::string encoded;
+  schema::detail::append_schema_id(encoded, with->used.id);
+  const auto done = parsed.type() == schema::format::avro ? schema::from_avro_json(parsed, *field.data, encoded)
+                                                          : parsed.from_json(*field.data, {}, encoded);
+  if (!done) {
+    return refusal{
+        error_code::not_convertible,
+        fmt::format("The {} doesn't fit its schema: {}", field.schema->is_key ? "key" : "value", done.error().message)};
+  }
+  field.data = std::move(encoded);
+  return std::nullopt;
+}
+
+}  // namespace
+
+rt::task<void> encode_with_schemas(rt::world& world, const registry_call& registry, const std::string& topic,
+                                   std::span<record> records) {
+  schema_finder finder(world, registry, topic);
+  std::map<schema_choice, result<found_schema>> found;
+  // The records of a v2 request share their choices, whose texts may be long.
+  std::map<const schema_choice*, result<found_schema>*> by_address;
+  for (record& one : records) {
+    for (const schema_choice* choice : {one.key.schema.get(), one.value.schema.get()}) {
+      if (one.failure || choice == nullptr || by_address.contains(choice)) continue;
+      if (!found.contains(*choice)) {
+        if (found.size() == request_schemas_max) {
+          one.failure = refusal{error_code::too_large, fmt::format("A request may name {} schemas.", found.size())};
+          continue;
+        }
+        auto schema = co_await finder.find(*choice);
+        found.emplace(*choice, std::move(schema));
+      }
+      by_address[choice] = &found.at(*choice);
+    }
+  }
+  if (found.empty()) co_return;
+  co_await world.offload([&] {
+    for (record& one : records) {
+      for (record_field* field : {&one.key, &one.value}) {
+        if (!one.failure && field->schema) one.failure = encode_field(*by_address.at(field->schema.get()), *field);
+      }
+    }
+  });
+}
+
+}  // namespace moldau::rest

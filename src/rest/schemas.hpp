@@ -1,0 +1,22 @@
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+
+#include "http/client.hpp"
+#include "rest/records.hpp"
+#include "rt/task.hpp"
+#include "rt/world.hpp"
+
+namespace moldau::rest {
+
+/// Sends a request to the schema registry, with the rights of the producer's user.
+using registry_call = std::function<rt::task<http::response>(http::outgoing_request)>;
+
+/// Finds or registers the schemas that the records name, and encodes their keys and values in the registry's wire
+/// format. Sets `failure` on the records for which that fails. `registry` is empty if the node has none.
+[[nodiscard]] rt::task<void> encode_with_schemas(rt::world& world, const registry_call& registry,
+                                                 const std::string& topic, std::span<record> records);
+
+}  // namespace moldau::rest

@@ -1,0 +1,197 @@
+#include "rest/service.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "base/topic_name.hpp"
+#include "broker/access/client_quotas.hpp"
+#include "broker/node.hpp"
+#include "broker/shard.hpp"
+#include "broker/topic_view.hpp"
+#include "bytes/varint.hpp"
+#include "data/json.hpp"
+#include "http/response_metrics.hpp"
+#include "rest/cluster_users.hpp"
+#include "rest/responses.hpp"
+#include "rest/schemas.hpp"
+#include "wire/record_batch.hpp"
+
+namespace moldau::rest {
+namespace {
+
+using metadata::acl_operation;
+using metadata::acl_resource;
+
+std::optional<http::response> check_sender(const http::request& head) {
+  // This port has no pages, so any page is another site's. Browsers name it in every POST.
+  if (head.header("Origin") || head.header("Sec-Fetch-Site").value_or("none") != "none") {
+    return error_response(403, "Requests from web pages are refused.");
+  }
+  if (head.header("Content-Encoding").value_or("identity") != "identity") {
+    return error_response(415, "A Content-Encoding isn't supported.");
+  }
+  return std::nullopt;
+}
+
+http::server::options produce_server_options(broker::node& node, const service::options& chosen) {
+  http::server::options out{
+      .max_body_bytes = chosen.request_bytes_max,
+      .max_connections = 4096,
+      .error_response = [](int status, std::string_view sentence) { return error_response(status, sentence); },
+      .secure = chosen.secure,
+      .check_access = check_sender,
+      .check_login = cluster_login(node, chosen.users, chosen.admits_anonymous),
+      .on_response = http::count_responses(node.registry(), "moldau_rest")};
+  // Only a record with a schema is parsed into values.
+  out.max_json_values = 1'000'000;
+  out.json_value_bytes = 16;
+  return out;
+}
+
+std::uint64_t payload_bytes(const record& of) {
+  std::uint64_t out = (of.key.data ? of.key.data->size() : 0) + (of.value.data ? of.value.data->size() : 0);
+  for (const auto& [name, value] : of.headers) out += name.size() + (value ? value->size() : 0);
+  return out;
+}
+
+/// The size of a batch with only this record.
+std::uint64_t batch_bytes(const record& of) {
+  const auto with_length = [](std::uint64_t size) { return bytes::varint_size(2 * size) + size; };
+  const auto field = [&](const std::optional<std::string>& data) { return with_length(data ? data->size() : 0); };
+  constexpr std::uint64_t attributes_and_deltas = 3;
+  std::uint64_t body =
+      attributes_and_deltas + field(of.key.data) + field(of.value.data) + bytes::varint_size(2 * of.headers.size());
+  for (const auto& [name, value] : of.headers) body += with_length(name.size()) + field(value);
+  return wire::batch_layout::header_size + with_length(body);
+}
+
+}  // namespace
+
+service::service(broker::node& of, options chosen)
+    : node_(of),
+      options_(std::move(chosen)),
+      writer_(of, options_.request_bytes_max, options_.timeout_ms),
+      server_(of.main_world(), produce_server_options(of, options_)) {
+  const auto add = [this](const std::string& pattern, request_parser parse) {
+    server_.route(http::method::post, pattern,
+                  [this, parse](const http::request& request) { return produce(request, parse); });
+  };
+  add("/topics/{topic}", &parse_topic_request);
+  add("/topics/{topic}/partitions/{partition}", &parse_topic_request);
+  add("/topics/{topic}/raw", &parse_raw_request);
+  server_.route(http::method::get, "/topics", [this](const http::request& request) { return list_topics(request); });
+  for (const std::string root : {"/v3/clusters", "/kafka/v3/clusters"}) {
+    add(root + "/{cluster}/topics/{topic}/records", &parse_v3_request);
+    add(root + "/{cluster}/topics/{topic}/records:batch", &parse_v3_batch_request);
+    server_.route(http::method::get, root, [this](const http::request&) { return list_clusters(); });
+  }
+}
+
+rt::task<void> service::stop() {
+  rt::gate closing;
+  closing.spawn(server_.stop());
+  co_await writer_.stop();
+  co_await closing.drained();
+}
+
+std::optional<refusal> service::check_topic(const std::string& topic, const user_rights& rights) {
+  if (const auto mistake = base::topic_name_mistake(topic)) return refusal{error_code::bad_request, *mistake};
+  if (!rights.allows(acl_operation::write, acl_resource::topic, topic)) {
+    const std::string denial = rights.denial(acl_operation::write, acl_resource::topic, topic);
+    node_.log().named("authorizer").warn("denied a produce over HTTP: {}", denial);
+    return refusal{error_code::forbidden, denial};
+  }
+  if (broker::is_internal_topic(topic) || topic == node_.view().config->string("moldau.schema.registry.topic")) {
+    return refusal{error_code::forbidden, fmt::format("The topic {} is internal.", topic)};
+  }
+  if (node_.view().image->find_topic(topic) != nullptr) return std::nullopt;
+  const bool may_create = rights.allows(acl_operation::create, acl_resource::topic, topic) ||
+                          rights.allows(acl_operation::create, acl_resource::cluster, metadata::cluster_resource_name);
+  if (may_create && node_.view().config->boolean("auto.create.topics.enable")) return std::nullopt;
+  return refusal{error_code::no_topic, fmt::format("There is no topic {}.", topic)};
+}
+
+void service::place_records(const std::string& topic, std::span<record> records) const {
+  const broker::topic_view* known = node_.shard_of(0).find_topic(topic);
+  const std::int32_t partitions = known != nullptr ? known->partitions : node_.view().config->int32("num.partitions");
+  const std::int32_t bytes_max =
+      known != nullptr ? known->config.max_message_bytes : node_.view().config->int32("message.max.bytes");
+  for (record& one : records) {
+    if (one.failure) continue;
+    if (one.partition && (*one.partition < 0 || *one.partition >= partitions)) {
+      one.failure = {error_code::no_partition, fmt::format("The topic {} has no partition {}.", topic, *one.partition)};
+    } else if (std::cmp_greater(batch_bytes(one), bytes_max)) {
+      one.failure = {
+          error_code::too_large,
+          fmt::format("A record has {} bytes, and the topic's max.message.bytes is {}.", batch_bytes(one), bytes_max)};
+    } else if (known != nullptr && known->config.cleanup_compact && !one.key.data) {
+      one.failure = {error_code::invalid_payload, fmt::format("The topic {} is compacted, and needs a key.", topic)};
+    } else if (known != nullptr && one.key.data && !one.partition) {
+      // The producer would notice new partitions minutes later.
+      one.partition = client::partition_of_key(client::partitioner::java, as_bytes(*one.key.data), partitions)->value();
+    }
+  }
+}
+
+rt::duration service::charge_quota(const user_rights& of, std::uint64_t bytes) {
+  const auto& table = node_.view().quotas;
+  const auto quota = table == nullptr ? std::nullopt : table->find(broker::quota_kind::produce, of.user(), client_id);
+  return quota ? node_.quota_usage().record(*quota, bytes, node_.main_world().now()) : rt::duration::zero();
+}
+
+rt::task<http::response> service::produce(const http::request& request, request_parser parse) {
+  rt::world& world = node_.main_world();
+  const std::string topic(request.parameter("topic"));
+  const user_rights rights(node_, request);
+  if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
+  if (const rt::duration pause = charge_quota(rights, 0); pause > rt::duration::zero()) {
+    http::response out = error_response({error_code::over_quota, "The user's producer_byte_rate is used up."});
+    out.headers.emplace_back("Retry-After", std::to_string(std::chrono::ceil<std::chrono::seconds>(pause).count()));
+    co_return out;
+  }
+  auto parsed = co_await world.offload([&] { return parse(request); });
+  if (!parsed) co_return error_response(parsed.error());
+  registry_call registry;
+  if (options_.registry) registry = std::bind_front(options_.registry, std::cref(request));
+  co_await encode_with_schemas(world, registry, topic, parsed->records);
+  // The topic may have been deleted meanwhile, and the producer would create it with the node's rights.
+  if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
+  place_records(topic, parsed->records);
+  const bool is_all_or_nothing = parsed->dialect == dialect::plain || parsed->dialect == dialect::v2;
+  std::uint64_t bytes = 0;
+  for (const record& one : parsed->records) {
+    if (one.failure && is_all_or_nothing) co_return error_response(*one.failure);
+    if (!one.failure) bytes += payload_bytes(one);
+  }
+  static_cast<void>(charge_quota(rights, bytes));
+  co_await writer_.write(topic, parsed->records);
+  co_return produce_response(*parsed, node_.cluster_id());
+}
+
+rt::task<http::response> service::list_topics(const http::request& request) const {
+  const user_rights rights(node_, request);
+  std::vector<std::string> names;
+  node_.view().image->topic_ids.for_each([&](const std::string& name, const topic_id&) {
+    if (!broker::is_internal_topic(name) && rights.allows(acl_operation::describe, acl_resource::topic, name)) {
+      names.push_back(name);
+    }
+  });
+  std::ranges::sort(names);
+  co_return http::response{
+      .content_type = "application/vnd.kafka.v2+json",
+      .body = data::to_json(connect::value::array(std::vector<connect::value>(names.begin(), names.end())))};
+}
+
+rt::task<http::response> service::list_clusters() const {
+  using connect::value;
+  const value cluster = value::map({{"kind", "KafkaCluster"}, {"cluster_id", node_.cluster_id()}});
+  co_return http::response{
+      .content_type = "application/json",
+      .body = data::to_json(value::map({{"kind", "KafkaClusterList"}, {"data", value::array({cluster})}}))};
+}
+
+}  // namespace moldau::rest

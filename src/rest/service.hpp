@@ -1,0 +1,60 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "http/client.hpp"
+#include "http/server.hpp"
+#include "rest/requests.hpp"
+#include "rest/writer.hpp"
+#include "security/basic_auth.hpp"
+
+namespace moldau::rest {
+
+class user_rights;
+
+/// A broker's listener for producing over HTTP; see docs/guide/http.md. Lives on core 0, and parses on workers. Must be
+/// stopped before it is destroyed.
+class service {
+ public:
+  struct options {
+    /// Empty for plain HTTP.
+    http::secure_layer secure = {};
+    /// Beside the cluster's users.
+    security::basic_users users = {};
+    bool admits_anonymous = false;
+    std::size_t request_bytes_max = 0;
+    std::int64_t timeout_ms = 0;
+    /// Asks the node's schema registry with the credentials of `sender`. Empty if there is none.
+    std::function<rt::task<http::response>(const http::request& sender, http::outgoing_request)> registry = {};
+  };
+
+  /// `of` serves clients, and outlives it.
+  service(broker::node& of, options chosen);
+
+  /// Errors: those of `rt::transport::listen`.
+  [[nodiscard]] result<void> listen(const rt::endpoint& at) { return server_.listen(at); }
+  [[nodiscard]] rt::endpoint local() const { return server_.local(); }
+  [[nodiscard]] rt::task<void> stop();
+
+ private:
+  rt::task<http::response> produce(const http::request& request, request_parser parse);
+  rt::task<http::response> list_topics(const http::request& request) const;
+  rt::task<http::response> list_clusters() const;
+  [[nodiscard]] std::optional<refusal> check_topic(const std::string& topic, const user_rights& rights);
+  /// Chooses the partitions of keys, and refuses the records that would make the broker refuse a whole batch.
+  void place_records(const std::string& topic, std::span<record> records) const;
+  /// Counts bytes against the user's quota. Returns how long the user has to pause.
+  [[nodiscard]] rt::duration charge_quota(const user_rights& of, std::uint64_t bytes);
+
+  broker::node& node_;
+  const options options_;
+  writer writer_;
+  http::server server_;
+};
+
+}  // namespace moldau::rest

@@ -1,0 +1,257 @@
+"""Producing over HTTP, and the cluster's users at that port and at the schema registry. Needs MOLDAU_BIN."""
+
+import base64
+import contextlib
+import http.client
+import json
+import shutil
+import signal
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from testbed.cluster import ClusterTest
+from testbed.node import Node
+from testbed.ports import free_ports
+from testbed.secured import SecuredNode, password_of
+from testbed.tool import run
+
+JSON, V2 = "application/json", "application/vnd.kafka.{}.v2+json".format
+AVRO = json.dumps({"type": "record", "name": "Row", "fields": [
+    {"name": "raw", "type": "bytes"}, {"name": "note", "type": ["null", "string"]}]})
+
+
+def basic(user, password=None):
+    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{password or password_of(user)}".encode()).decode()}
+
+
+def ask(url, body=None, content_type=JSON, headers=None, method=None):
+    """The status, and the JSON of each line."""
+    parts = urlsplit(url)
+    with contextlib.closing(http.client.HTTPConnection(parts.netloc, timeout=120)) as connection:
+        connection.request(method or ("GET" if body is None else "POST"), f"{parts.path}?{parts.query}".removesuffix("?"),
+                           body if body is None or isinstance(body, bytes) else json.dumps(body),
+                           {"Content-Type": content_type, **(headers or {})})
+        response = connection.getresponse()
+        return response.status, *map(json.loads, response.read().splitlines())
+
+
+def class_folder(test_class):
+    folder = Path(tempfile.mkdtemp(prefix="moldau-rest-"))
+    test_class.addClassCleanup(shutil.rmtree, folder, ignore_errors=True)
+    return folder
+
+
+def records_of(node, topic):
+    return [json.loads(line) for line in run("consume", topic, "-e", "--json", bootstrap=node.bootstrap).lines]
+
+
+class OpenNode(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        *ports, rest, registry, admin = free_ports(5)
+        cls.url, cls.registry = f"http://127.0.0.1:{rest}", f"http://127.0.0.1:{registry}"
+        cls.node = Node("moldau", class_folder(cls), {
+            "moldau.rest.listener": cls.url, "moldau.schema.registry.listener": cls.registry, "moldau.admin.port": admin,
+            "moldau.cores": 1, "num.partitions": 1}, ports)
+        cls.addClassCleanup(cls.node.kill)
+        cls.node.start()
+        ClusterTest.until("the port is open", lambda: "HTTP producers on" in cls.node.said())
+
+    def tool(self, *words, stdin=""):
+        done = run(*words, stdin=stdin, bootstrap=self.node.bootstrap)
+        self.assertEqual(done.code, 0, done.err)
+        return done
+
+    def test_plain_json_and_raw_bodies_arrive_unchanged(self):
+        body = b'{ "id": 9007199254740993, "price": 1.10 }'
+        status, done = ask(f"{self.url}/topics/hooks?key=a%20b&header=X-Event", body, headers={"X-Event": "push"})
+        self.assertEqual((status, done["partition"], done["offset"]), (200, 0, 0))
+        self.assertEqual(ask(f"{self.url}/topics/hooks/raw", b"\xff\0", "image/png")[0], 200)
+        first, second = records_of(self.node, "hooks")
+        self.assertEqual((first["key"], first["value"], first["headers"]), ("a b", body.decode(), [["X-Event", "push"]]))
+        self.assertEqual(second["value"], {"base64": "/wA="})
+        self.assertIn("hooks", ask(f"{self.url}/topics")[1])
+        self.assertRegex(self.node.http_get("/metrics")[1], r'moldau_rest_requests_total\{status="2xx"\} [1-9]')
+
+    def test_keys_get_the_partitions_of_other_producers_also_after_the_topic_grew(self):
+        self.tool("topic", "create", "keyed", "-p", 2)
+        self.assertEqual(ask(f"{self.url}/topics/keyed/raw", b"first")[0], 200)
+        self.tool("topic", "alter", "keyed", "-p", 7)
+        keys = [f"key{number}" for number in range(20)]
+        records = [{"key": key, "value": "a"} for key in keys]
+        status, done = ask(f"{self.url}/topics/keyed", {"records": records}, V2("text"))
+        self.assertEqual(status, 200, done)
+        self.tool("produce", "keyed", "-K", ":", stdin="".join(f"{key}:tool\n" for key in keys))
+        expected = {one["key"]: one["partition"] for one in records_of(self.node, "keyed") if one["value"] == "tool"}
+        self.assertEqual([one["partition"] for one in done["offsets"]], [expected[key] for key in keys])
+
+    def test_avro_has_its_own_json_encoding_and_one_wrong_record_writes_none(self):
+        good = {"value": {"raw": "abcd\u00ff", "note": {"string": "n"}}}
+        status, done = ask(f"{self.url}/topics/rows", {"value_schema": AVRO, "records": [good]}, V2("avro"))
+        self.assertEqual(status, 200, done)
+        by_id = {"value_schema_id": done["value_schema_id"], "records": [good, {"value": {"raw": 1}}]}
+        self.assertEqual(ask(f"{self.url}/topics/rows", by_id, V2("avro"))[1]["error_code"], 42203)
+        self.assertEqual(ask(f"{self.url}/topics/others", by_id, V2("avro"))[1]["error_code"], 42205)
+        status, latest = ask(f"{self.url}/v3/clusters/any/topics/rows/records", {"value": {"data": good["value"]}})
+        self.assertEqual((status, latest["offset"], latest["value"]["type"], latest["value"]["schema_version"]),
+                         (200, 1, "AVRO", 1))
+        lines = self.tool("consume", "rows", "-e", "--value-type", "registry", "--schema-registry", self.registry).lines
+        self.assertEqual(list(map(json.loads, lines)), [{"raw": base64.b64encode(b"abcd\xff").decode(), "note": "n"}] * 2)
+
+    def test_v3_reports_each_record(self):
+        self.tool("topic", "create", "v3", "-c", "max.message.bytes=2000")
+        url = f"{self.url}/kafka/v3/clusters/{ask(f'{self.url}/v3/clusters')[1]['data'][0]['cluster_id']}/topics/v3/records"
+        good = {"value": {"type": "STRING", "data": "a"}, "timestamp": "2021-02-05T19:14:42Z"}
+        large = {"value": {"type": "STRING", "data": "x" * 3000}}
+        status, *reports = ask(url, "".join(map(json.dumps, (good, {"partition_id": 1}, large, good))).encode())
+        self.assertEqual((status, [one["error_code"] for one in reports]), (413, [200, 40402, 413, 200]))
+        self.assertEqual(reports[0]["timestamp"], "2021-02-05T19:14:42.000Z")
+        status, batch = ask(f"{url}:batch", {"entries": [{"id": "a", **good}, {"id": "b", "vlaue": 1}]})
+        self.assertEqual((status, batch["successes"][0]["offset"], batch["failures"][0]["id"]), (207, 2, "b"))
+        self.assertEqual([one["timestamp"] for one in records_of(self.node, "v3")], [1612552482000] * 3)
+
+    def test_one_record_above_the_topics_limit_writes_none(self):
+        self.tool("topic", "create", "small", "-c", "max.message.bytes=2000")
+        for size, status, stored in ((1931, 413, 0), (1930, 200, 3)):
+            records = [{"value": value} for value in ("a", "x" * size, "b")]
+            self.assertEqual(ask(f"{self.url}/topics/small", {"records": records}, V2("text"))[0], status)
+            self.assertEqual(len(records_of(self.node, "small")), stored)
+
+    def test_a_log_shippers_chunk_is_taken_whole(self):
+        records = [{"value": {f"f{field}": number for field in range(12)}} for number in range(14_000)]
+        status, done = ask(f"{self.url}/topics/chunks", {"records": records}, V2("json"))
+        self.assertEqual((status, [one["offset"] for one in done["offsets"]]), (200, list(range(14_000))))
+
+    def test_the_guard(self):
+        url = f"{self.url}/topics/guarded"
+        self.assertEqual(ask(url, {}, headers={"Origin": self.url})[0], 403)
+        self.assertEqual(ask(url, {}, headers={"Content-Encoding": "gzip"})[0], 415)
+        self.assertEqual(ask(url, {}, headers=basic("nobody"))[0], 401)
+        self.assertEqual(ask(url, b"", headers={"Content-Length": "5000000"})[0], 413)
+        self.assertEqual(ask(url, b"[" * 100 + b"]" * 100)[0], 400)
+        for topic in ("__consumer_offsets", "_schemas"):
+            self.assertEqual(ask(f"{self.url}/topics/{topic}", {})[0], 403)
+        self.assertEqual(ask(f"{self.url}/topics/a%20b", {})[0], 400)
+        self.assertNotIn("guarded", self.tool("topic", "list").out)
+
+
+class SecuredPorts(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cluster = SecuredNode(class_folder(cls), cls.addClassCleanup)
+        cls.url, cls.registry = cluster.rest_url, cluster.registry_url
+        for name in ("writer", "reader", "stranger"):
+            cluster.add_user(name)
+        cluster.allow("writer", "Write", "--topic", "shop", "--prefix")
+        cluster.allow("reader", "Read", "--topic", "shop")
+        cluster.tool("topic", "create", "shop")
+
+    def test_a_producer_needs_a_login_and_the_right_to_write(self):
+        url, provider = f"{self.url}/topics/shop", self.cluster.provider
+        for headers, status in (({}, 401), (basic("writer", "wrong"), 401), (basic("nobody", password_of("reader")), 401),
+                                (basic("reader"), 403), (basic("writer"), 200),
+                                ({"Authorization": f"Bearer {provider.token('writer')}"}, 200),
+                                ({"Authorization": f"Bearer {provider.token('reader')}"}, 403),
+                                ({"Authorization": f"Bearer {provider.token('writer', 'another')}"}, 401)):
+            self.assertEqual(ask(url, {}, headers=headers)[0], status, headers)
+        self.assertEqual(len(records_of(self.cluster.node, "shop")), 2)
+        self.assertEqual(ask(f"{self.url}/topics/shop-new", {}, headers=basic("writer"))[0], 404)
+        self.assertEqual(ask(f"{self.url}/topics", headers=basic("stranger"))[1], [])
+
+    def test_a_changed_password_a_denied_host_and_a_quota_apply_at_once(self):
+        self.cluster.add_user("hook")
+        self.cluster.allow("hook", "Write Create", "--topic", "hooks")
+        url = f"{self.url}/topics/hooks/raw"
+        self.assertEqual(ask(url, b"a", headers=basic("hook"))[0], 200)
+        self.cluster.tool("user", "set", "hook", stdin="new\n")
+        self.assertEqual([ask(url, b"a", headers=login)[0] for login in (basic("hook"), basic("hook", "new"))], [401, 200])
+        self.cluster.tool("quota", "set", "--user", "hook", "producer_byte_rate=10")
+        self.assertEqual([ask(url, b"a" * 100_000, headers=basic("hook", "new"))[0] for _ in range(2)], [200, 429])
+        self.cluster.tool("acl", "add", "hook", "--deny", "--operation", "Write", "--topic", "hooks", "--host", "127.0.0.1")
+        self.assertEqual(ask(url, b"a", headers=basic("hook", "new"))[0], 403)
+
+    def test_a_subject_has_the_acls_of_its_topic(self):
+        def status(user, method, path, body=None):
+            return ask(self.registry + path, body, headers=basic(user), method=method)[0]
+
+        def register(user, subject, schema, **more):
+            return ask(f"{self.registry}/subjects/{subject}/versions", {"schema": schema, **more}, headers=basic(user))
+
+        self.assertEqual(ask(f"{self.registry}/subjects")[0], 401)
+        self.assertEqual(register("reader", "shop-value", AVRO)[0], 403)
+        self.assertEqual(register("writer", "shop.row", AVRO)[0], 200)
+        outer = json.dumps({"type": "array", "items": "Row"})
+        own_id = register("writer", "shop-value", outer,
+                          references=[{"name": "Row", "subject": "shop.row", "version": 1}])[1]["id"]
+        self.cluster.schema_tool("schema", "register", "secret-value", "-", "--type", "avro",
+                                 stdin=AVRO.replace("raw", "pin"))
+        stealing = [{"name": "Row", "subject": "secret-value", "version": 1}]
+        self.assertEqual(register("writer", "shop-copy", outer, references=stealing)[0], 403)
+
+        for user, listed in (("reader", ["shop-value"]), ("stranger", [])):
+            self.assertEqual(ask(f"{self.registry}/subjects", headers=basic(user))[1], listed)
+            self.assertEqual([one["subject"] for one in ask(f"{self.registry}/schemas", headers=basic(user))[1]], listed)
+        for path in (f"/schemas/ids/{own_id}", f"/schemas/ids/{own_id}/versions", "/subjects/shop-value/versions/latest",
+                     "/subjects/:.:shop-value/versions", "/subjects/shop.row/versions/1",
+                     "/config/shop-value?defaultToGlobal=true"):
+            self.assertEqual([status(user, "GET", path) for user in ("reader", "stranger")], [200, 403], path)
+        self.assertEqual(status("reader", "GET", f"/schemas/ids/{own_id + 1}"), 403)
+        changes = (("PUT", "/config/shop-value", {"compatibility": "FULL"}), ("DELETE", "/subjects/shop-value", None))
+        for change in (*changes, ("PUT", "/config", {"compatibility": "NONE"}),
+                       ("PUT", "/mode/shop-x", {"mode": "IMPORT"})):
+            self.assertEqual(status("writer", *change), 403, change)
+        self.cluster.allow("stranger", "AlterConfigs Delete", "--topic", "shop")
+        self.assertEqual([status("stranger", *change) for change in changes], [200, 200])
+        self.cluster.tool("acl", "remove", "stranger", "--all")
+        self.assertIn('"stranger" at 127.0.0.1 changed the schema registry: DELETE "/subjects/shop-value"',
+                      self.cluster.node.said())
+        self.assertRegex(self.cluster.node.http_get("/metrics")[1], r'moldau_registry_requests_total\{status="4xx"\} [1-9]')
+
+    def test_a_protobuf_import_can_be_granted_and_looked_up(self):
+        def post(user, path, text, **more):
+            return ask(f"{self.registry}/subjects/{path}", {"schemaType": "PROTOBUF", "schema": text, **more},
+                       headers=basic(user))[0]
+
+        for user, topic in (("payer", "pay"), ("owner", "pay"), ("owner", "acme_money.proto")):
+            self.cluster.add_user(user)
+            self.cluster.allow(user, "Write", "--topic", topic)
+        money = 'syntax = "proto3"; message Money { int64 cents = 1; }'
+        self.assertEqual([post(user, "acme%2Fmoney.proto/versions", money) for user in ("payer", "owner")], [403, 200])
+        self.assertEqual(post("payer", "acme%2Fmoney.proto", money), 403)
+        pay = 'syntax = "proto3"; import "acme/money.proto"; message Pay { Money sum = 1; }'
+        references = [{"name": "acme/money.proto", "subject": "acme/money.proto", "version": 1}]
+        self.assertEqual(post("owner", "pay-value/versions", pay, references=references), 200)
+        self.assertEqual(post("payer", "acme%2Fmoney.proto", money), 200)
+
+
+class ThreeNodes(ClusterTest):
+    def test_only_replicated_records_are_acknowledged_and_a_failover_loses_none(self):
+        nodes = self.nodes()
+        front, url = nodes[0], f"http://127.0.0.1:{self.spare_ports[0]}"
+        front.properties |= {"moldau.rest.listener": url, "moldau.rest.timeout.ms": 10_000}
+        front.write_config()
+        self.start_all(nodes)
+        self.create_topic(front, "events", "-p", 3, "-r", 3, "-c", "min.insync.replicas=2")
+
+        def send(number):
+            if number == 100:
+                nodes[2].kill()
+            return ask(f"{url}/topics/events?key={number}", number)
+
+        with ThreadPoolExecutor(8) as pool:
+            responses = list(pool.map(send, range(200)))
+        stored = {(one["partition"], one["offset"]): int(one["value"]) for one in records_of(front, "events")}
+        acknowledged = {(done["partition"], done["offset"]): number
+                        for number, (status, done) in enumerate(responses) if status == 200}
+        self.assertEqual(acknowledged.items() - stored.items(), set())
+        self.assertEqual(len(set(stored.values())), len(stored), "a record was written twice")
+        self.until("records are taken again", lambda: all(send(number)[0] == 200 for number in range(200, 210)))
+
+        nodes[1].process.send_signal(signal.SIGSTOP)
+        status, refusal = ask(f"{url}/topics/events", "unreplicated")
+        self.assertEqual((status, refusal["error_code"]), (500, 50003))
+        nodes[1].process.send_signal(signal.SIGCONT)
+        self.assertEqual(front.stop(), 0, front.log_tail())

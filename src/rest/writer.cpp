@@ -1,0 +1,134 @@
+#include "rest/writer.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "broker/authentication/listener_loader.hpp"
+#include "broker/node.hpp"
+#include "client/await_on.hpp"
+#include "security/tls/settings.hpp"
+
+namespace moldau::rest {
+namespace {
+
+constexpr std::chrono::seconds credentials_check_interval{10};
+constexpr std::int64_t stop_timeout_ms = 4'000;
+
+refusal delivery_failure(const error& why) {
+  const std::string message = why.message.empty() ? std::string(name(why.code)) : why.message;
+  switch (why.code) {
+    case errc::message_too_large:
+    case errc::record_list_too_large:
+      return {error_code::too_large, message};
+    case errc::invalid_record:
+    case errc::invalid_timestamp:
+    case errc::invalid_argument:
+      return {error_code::invalid_payload, message};
+    case errc::cancelled:
+    case errc::closed:
+    case errc::out_of_memory:
+    case errc::timed_out:
+      return {error_code::retriable, message};
+    default:
+      return {why.retriable() ? error_code::retriable : error_code::failed, message};
+  }
+}
+
+std::optional<bytes_view> optional_bytes(const std::optional<std::string>& text) {
+  return text ? std::optional(as_bytes(*text)) : std::nullopt;
+}
+
+async<client::delivery> send_record(client::producer& with, const std::string& topic, const record& one) {
+  std::vector<header_view> headers;
+  headers.reserve(one.headers.size());
+  for (const auto& [name, value] : one.headers) headers.push_back({name, optional_bytes(value)});
+  return with.send({.topic = topic,
+                    .partition = one.partition ? std::optional(partition_id(*one.partition)) : std::nullopt,
+                    .key = optional_bytes(one.key.data),
+                    .value = optional_bytes(one.value.data),
+                    .headers = headers,
+                    .timestamp_ms = one.timestamp_ms});
+}
+
+}  // namespace
+
+writer::writer(broker::node& of, std::size_t request_bytes_max, std::int64_t timeout_ms)
+    : node_(of), request_bytes_max_(request_bytes_max), timeout_ms_(timeout_ms) {}
+
+result<client::producer> writer::make_producer(const config::settings& credentials) const {
+  const auto& listeners = node_.listeners();
+  const auto own =
+      std::ranges::find(listeners, node_.view().config->inter_broker_listener(), &broker::advertised_listener::name);
+  MOLDAU_ASSERT(own != listeners.end());
+  client::properties given = credentials;
+  std::erase_if(
+      given, [](const auto& one) { return one.first.starts_with("ssl.") && !security::tls::is_property(one.first); });
+  given["bootstrap.servers"] = rt::endpoint{own->host, own->port}.to_string();
+  given["client.id"] = client_id;
+  client::producer_options options;
+  MOLDAU_TRY_ASSIGN(options.client, client::client_options::from_properties(given));
+  options.client.request_timeout_ms = timeout_ms_ / 2;
+  options.delivery_timeout_ms = timeout_ms_;
+  options.linger_ms = 0;
+  // Room for a record's key and headers, which may come from the URL.
+  options.request_bytes_max = request_bytes_max_ + (std::size_t{64} << 10U);
+  options.buffer_memory_bytes = std::max(options.buffer_memory_bytes, 4 * options.request_bytes_max);
+  options.when_full = client::when_full::fail;
+  options.max_block_ms = 0;
+  return client::producer::make(std::move(options));
+}
+
+rt::task<result<void>> writer::update_producer() {
+  rt::world& world = node_.main_world();
+  if (is_stopped_) co_return fail(errc::closed, "The node is stopping.");
+  if (producer_ && world.now() < next_check_) co_return result<void>();
+  next_check_ = world.now() + credentials_check_interval;
+  const auto config = node_.view().config;
+  const auto credentials =
+      co_await world.offload([&] { return broker::inter_broker_client_properties(world.files(), *config); });
+  if (is_stopped_) co_return fail(errc::closed, "The node is stopping.");
+  if (producer_ && credentials == credentials_) co_return result<void>();
+  auto made = credentials ? make_producer(*credentials) : std::unexpected(credentials.error());
+  if (!made) {
+    world.log().named("rest").warn("can't use this node's credentials for HTTP producers: {}", made.error().message);
+    if (producer_) co_return result<void>();
+    co_return fail(errc::invalid_config, "The node can't connect to the cluster; its log says why.");
+  }
+  credentials_ = *credentials;
+  if (auto old = std::exchange(producer_, *std::move(made))) retiring_.spawn(retire(*std::move(old)));
+  co_return result<void>();
+}
+
+rt::task<void> writer::retire(client::producer old) {
+  // The requests report the records that this gives up.
+  static_cast<void>(co_await client::await_on(node_.main_world(), old.close(stop_timeout_ms)));
+}
+
+rt::task<void> writer::write(const std::string& topic, std::span<record> records) {
+  const auto ready = co_await update_producer();
+  std::vector<std::pair<record*, async<client::delivery>>> pending;
+  for (record& one : records) {
+    if (one.failure) continue;
+    pending.emplace_back(&one, ready ? send_record(*producer_, topic, one) : std::unexpected(ready.error()));
+  }
+  for (auto& [one, sent] : pending) {
+    auto delivered = co_await client::await_on(node_.main_world(), std::move(sent));
+    if (delivered) {
+      one->delivered = *std::move(delivered);
+    } else {
+      one->failure = delivery_failure(delivered.error());
+    }
+  }
+}
+
+rt::task<void> writer::stop() {
+  is_stopped_ = true;
+  if (auto last = std::exchange(producer_, std::nullopt)) retiring_.spawn(retire(*std::move(last)));
+  co_await retiring_.drained();
+}
+
+}  // namespace moldau::rest

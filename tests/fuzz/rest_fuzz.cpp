@@ -1,0 +1,31 @@
+// The bodies of HTTP producers, with every Content-Type and on every route.
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include "base/assert.hpp"
+#include "data/json.hpp"
+#include "rest/json_syntax.hpp"
+#include "rest/requests.hpp"
+#include "rest/responses.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
+  using namespace moldau;  // NOLINT(google-build-using-namespace)
+  const std::string text(reinterpret_cast<const char*>(bytes), size);
+  MOLDAU_ASSERT(text.starts_with("\xEF") || !data::parse_json(text) || !rest::find_json_error(text));
+  for (const char* type : {"application/json", "application/x-ndjson", "application/vnd.kafka.json.v2+json",
+                           "application/vnd.kafka.binary.v2+json", "application/vnd.kafka.avro.v2+json"}) {
+    const http::request request{.headers = {{"Content-Type", type}}, .body = text};
+    for (const auto parse : {&rest::parse_topic_request, &rest::parse_v3_request, &rest::parse_v3_batch_request}) {
+      const auto parsed = parse(request);
+      if (!parsed) continue;
+      static_cast<void>(rest::produce_response(*parsed, "cluster"));
+      for (const rest::record& one : parsed->records) {
+        MOLDAU_ASSERT(one.value.type != "JSON" || !one.value.data || !rest::find_json_error(*one.value.data));
+        MOLDAU_ASSERT(one.key.type != "JSON" || !one.key.data || !rest::find_json_error(*one.key.data));
+      }
+    }
+  }
+  return 0;
+}
