@@ -3,25 +3,26 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "console/actions.hpp"
 #include "console/connect_cluster.hpp"
-#include "console/records.hpp"
-#include "console/sampler.hpp"
+#include "console/sessions.hpp"
 #include "console/source.hpp"
-#include "console/trends.hpp"
+#include "console/workspace.hpp"
 #include "http/server.hpp"
 
 namespace moldau::console {
 
-/// The routes under /api, and the samples behind them. Belongs to its world's core, which never waits for another
-/// server: such requests run on workers, a limited number for each server.
+/// The routes under /api. Belongs to its world's core, which never waits for another server: such requests run on
+/// workers, a limited number for each server.
 class api {
  public:
-  /// `chosen` must outlive it. `admin` serves requests, so that they don't wait behind a sample.
-  api(rt::world& home, const options& chosen, cluster_sampler sampler, client::admin admin);
+  /// `chosen` and `users` must outlive it. `shared` serves all requests; it is null if users log in to the cluster.
+  api(rt::world& home, const options& chosen, sessions& users, std::shared_ptr<workspace> shared);
 
   /// The number of worker threads that it can keep busy.
   [[nodiscard]] static unsigned workers_needed(const options& chosen);
@@ -40,6 +41,8 @@ class api {
     std::size_t* running = nullptr;
     blocking_job job;
   };
+  using route_handler = std::function<rt::task<http::response>(const http::request&, workspace&, const parameters&)>;
+  using preparation = std::function<result<slow_request>(workspace&, const parameters&)>;
 
   struct connect_entry {
     connect_entry(rt::world& home, const options& chosen, std::size_t id);
@@ -50,39 +53,38 @@ class api {
 
   void add_cluster_routes(http::server& to);
   void add_record_routes(http::server& to);
+  void add_action(http::server& to, const action& one);
   void add_connect_routes(http::server& to);
   void add_connect_changes(http::server& to);
 
+  /// Finds the request's workspace, and reads its parameters.
+  void add_route(http::server& to, http::method verb, std::string_view path, names known, route_handler handler);
   void add_quick(http::server& to, std::string_view path, names known,
-                 std::function<result<json>(const parameters&)> view);
+                 std::function<result<json>(const workspace&, const parameters&)> view);
   /// `shows_connect`: the view lacks something while a Connect cluster doesn't respond.
   void add_sampled(http::server& to, std::string_view path, names known, bool shows_connect,
-                   std::function<result<json>(const cluster_sample&, const parameters&)> view);
-  void add_slow(http::server& to, http::method verb, std::string_view path, names known,
-                std::function<result<slow_request>(const parameters&)> prepare);
+                   std::function<result<json>(const workspace&, const cluster_sample&, const parameters&)> view);
+  void add_slow(http::server& to, http::method verb, std::string_view path, names known, preparation prepare);
+  /// A slow POST that `--read-only` forbids. It is logged without the `unlogged` parameters.
+  void add_change(http::server& to, std::string_view path, names known, names unlogged, preparation prepare);
   void add_connect(http::server& to, http::method verb, std::string_view path, names known,
                    std::function<result<json>(connect_cluster&, const parameters&, const cluster_sample*)> call);
-  rt::task<http::response> run_slow(slow_request request);
+  rt::task<http::response> run_slow(result<slow_request> request);
 
-  [[nodiscard]] json status() const;
-  [[nodiscard]] connect_samples current_connectors() const;
-  [[nodiscard]] sentences connect_warnings() const;
-  void record_lag();
+  [[nodiscard]] json status(const workspace& of) const;
+  /// Empty for a user who may not see them.
+  [[nodiscard]] connect_samples current_connectors(const workspace& of) const;
+  [[nodiscard]] sentences connect_warnings(const workspace& of) const;
 
   rt::world& home_;
   const options& options_;
-  cluster_sampler sampler_;
-  client::admin admin_;
-  record_browser records_;
-  sampled_source<cluster_sample> cluster_;
+  sessions& sessions_;
+  const std::shared_ptr<workspace> shared_;
   std::deque<connect_entry> connect_;
-  lag_history history_;
   std::size_t running_reads_ = 0;
-  std::size_t running_settings_ = 0;
+  std::size_t running_lookups_ = 0;
+  std::size_t running_changes_ = 0;
   rt::gate sampling_;
 };
-
-/// The monotonic clock of a real world, which any thread may read.
-[[nodiscard]] std::function<std::int64_t()> monotonic_ms(const rt::world& of);
 
 }  // namespace moldau::console

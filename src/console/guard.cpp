@@ -67,10 +67,24 @@ std::optional<http::response> check_access(const access_options& rules, const ht
     return error_response(403, "forbidden", fmt::format("Requests from the origin {} are refused.", *origin));
   }
   // Browsers send no Origin for another site's <img> or <script>. A link to the pages is fine.
-  if (site != "none" && site != "same-origin" && request.path != "/") {
+  if (site != "none" && site != "same-origin" && request.path != "/" && request.path != oidc_callback_path) {
     return error_response(403, "forbidden", "Requests from other sites are refused.");
   }
   return std::nullopt;
+}
+
+bool has_json_body(const http::request& request) {
+  const std::string_view type = request.header("Content-Type").value_or("");
+  return equals_without_case(connect::detail::trim(type.substr(0, type.find(';'))), "application/json");
+}
+
+http::response json_body_needed() {
+  return error_response(415, "bad_request", "The Content-Type must be application/json.");
+}
+
+result<http::response> respond_with(const result<json>& body) {
+  if (!body) return std::unexpected(body.error());
+  return http::response{.content_type = "application/json", .body = json_text(*body)};
 }
 
 http::response with_safety_headers(http::response response) {
@@ -97,6 +111,16 @@ http::response error_response(const error& why) {
   switch (why.code) {
     case errc::invalid_argument:
     case errc::invalid_topic_exception:
+    case errc::invalid_config:
+    case errc::invalid_partitions:
+    case errc::invalid_replication_factor:
+    case errc::invalid_request:
+    case errc::invalid_record:
+    case errc::invalid_timestamp:
+    case errc::message_too_large:
+    case errc::policy_violation:
+    case errc::security_disabled:
+    case errc::unacceptable_credential:
       return error_response(400, "bad_request", message);
     case errc::topic_authorization_failed:
     case errc::group_authorization_failed:
@@ -104,8 +128,14 @@ http::response error_response(const error& why) {
       return error_response(403, "forbidden", message);
     case errc::not_found:
     case errc::unknown_topic_or_partition:
+    case errc::unknown_topic_id:
+    case errc::group_id_not_found:
       return error_response(404, "not_found", message);
     case errc::already_exists:
+    case errc::topic_already_exists:
+    case errc::non_empty_group:
+    case errc::group_subscribed_to_topic:
+    case errc::unknown_member_id:
       return error_response(409, "conflict", message);
     case errc::would_block:
       return error_response(503, "starting", message);

@@ -3,17 +3,27 @@
 #include <optional>
 #include <string_view>
 
+#include "console/json.hpp"
 #include "console/options.hpp"
 #include "http/message.hpp"
 
 /// Decides which requests the console serves, and builds its error responses.
 namespace moldau::console {
 
+/// The identity provider sends browsers here.
+inline constexpr std::string_view oidc_callback_path = "/oidc/callback";
+
 /// False for every name but "localhost": a name may resolve to any address.
 [[nodiscard]] bool is_loopback(std::string_view host);
 
 /// The response that refuses a request for its host name or its origin; nothing if it may be served.
 [[nodiscard]] std::optional<http::response> check_access(const access_options& rules, const http::request& request);
+
+/// Every POST needs it. Another site's form can't send this type, and its scripts would need a preflight.
+[[nodiscard]] bool has_json_body(const http::request& request);
+[[nodiscard]] http::response json_body_needed();
+
+[[nodiscard]] result<http::response> respond_with(const result<json>& body);
 
 /// Adds the Content-Security-Policy and the other headers that every response carries.
 [[nodiscard]] http::response with_safety_headers(http::response response);

@@ -13,6 +13,7 @@
 #include "moldau/client/consumer.hpp"
 #include "moldau/schema/registry_client.hpp"
 #include "security/basic_auth.hpp"
+#include "security/oauth/token.hpp"
 #include "security/tls/settings.hpp"
 
 namespace moldau::console {
@@ -36,6 +37,33 @@ struct access_options {
   bool is_https = false;
 };
 
+struct oidc_options {
+  std::string issuer = {};
+  std::string client_id = {};
+  /// Empty for a public client.
+  std::string client_secret = {};
+  std::string scope = "openid";
+  std::string audience = {};
+  /// Empty: /oidc/callback at the host name of the browser's request.
+  std::string redirect_url = {};
+  /// The claim that the brokers take for the user's name.
+  std::string user_claim = "sub";
+  /// Whether the cluster gets the ID token instead of the access token.
+  bool uses_id_token = false;
+  security::oauth::http_settings http = {};
+};
+
+/// Logins with which the console acts as one of the cluster's users.
+struct login_options {
+  /// Tried in this order. Empty: no login with a password.
+  std::vector<client::sasl_mechanism> password_mechanisms = {};
+  std::optional<oidc_options> oidc = {};
+  /// The properties of the registry's client without credentials, if it gets those of the user too.
+  std::optional<schema::registry_client::properties> registry = {};
+
+  [[nodiscard]] bool is_used() const { return !password_mechanisms.empty() || oidc.has_value(); }
+};
+
 /// The rules of `moldau cluster health`, so that the console agrees with that command.
 struct quorum_rules {
   std::function<bool(const client::described_quorum&, const client::quorum_replica&)> is_running = {};
@@ -46,6 +74,7 @@ struct options {
   /// "host:port"
   std::string listen = "127.0.0.1:8080";
   access_options access = {};
+  login_options login = {};
   /// With `access.is_https`.
   security::tls::settings tls = {};
   bool is_read_only = false;
@@ -63,8 +92,12 @@ struct options {
   std::vector<std::string> connect = {};
   worker_transport send_to_worker = {};
 
-  std::optional<schema::registry_client> registry = {};
+  /// Gives nothing without a registry. Called on workers.
+  std::function<std::optional<schema::registry_client>()> registry = [] { return std::nullopt; };
   std::string registry_url = {};
+
+  /// Takes a JSON object for each login and each change.
+  std::function<void(const std::string&)> log = [](const std::string&) {};
 };
 
 }  // namespace moldau::console

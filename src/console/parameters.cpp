@@ -29,22 +29,31 @@ result<connector_config> read_config_parameter(const json& given) {
 }  // namespace
 
 result<parameters> parameters::read(const http::request& request, const std::vector<std::string>& known) {
-  const auto is_known = [&](const std::string& name) { return std::ranges::find(known, name) != known.end(); };
-  parameters out;
   if (request.verb != http::method::post) {
+    parameters out;
     for (const auto& [name, value] : request.query) {
-      if (!is_known(name)) return bad_parameter(name, "is unknown");
+      if (std::ranges::count(known, name) == 0) return bad_parameter(name, "is unknown");
       if (!out.texts_.emplace(name, value).second) return bad_parameter(name, "is given twice");
     }
     return out;
   }
   if (!request.query.empty()) return bad_parameter(request.query.front().first, "belongs in the body");
-  const json body = json::parse(request.body, nullptr, false);
+  return read_object(request.body, known);
+}
+
+result<parameters> parameters::read_object(std::string_view text, const std::vector<std::string>& known) {
+  parameters out;
+  const json body = json::parse(text, nullptr, false);
   if (!body.is_object()) return fail(errc::invalid_argument, "The request's body must be a JSON object.");
   for (const auto& [name, value] : body.items()) {
-    if (!is_known(name)) return bad_parameter(name, "is unknown");
+    const bool is_list = std::ranges::count(known, name + "[]") > 0;
+    if (name.ends_with("[]") || (!is_list && std::ranges::count(known, name) == 0))
+      return bad_parameter(name, "is unknown");
     if (value.is_null()) continue;
-    if (name == "config") {
+    if (is_list) {
+      if (!value.is_array()) return bad_parameter(name, "must be a list");
+      for (const json& item : value) out.lists_[name].push_back(item.dump());
+    } else if (name == "config") {
       MOLDAU_TRY_ASSIGN(out.config_, read_config_parameter(value));
     } else if (value.is_structured()) {
       return bad_parameter(name, "can't be a list or an object");
@@ -83,6 +92,26 @@ result<std::string> parameters::choice(const std::string& name, const std::vecto
 result<connector_config> parameters::config() const {
   if (!config_) return bad_parameter("config", "is missing");
   return *config_;
+}
+
+result<std::vector<std::string>> parameters::texts(const std::string& name) const {
+  std::vector<std::string> out;
+  if (!lists_.contains(name)) return out;
+  for (const std::string& item : lists_.at(name)) {
+    if (!item.starts_with('"')) return bad_parameter(name, "must be a list of strings");
+    out.push_back(json::parse(item).get<std::string>());
+  }
+  return out;
+}
+
+result<std::vector<parameters>> parameters::rows(const std::string& name, const std::vector<std::string>& known) const {
+  std::vector<parameters> out;
+  if (!lists_.contains(name)) return out;
+  for (const std::string& item : lists_.at(name)) {
+    if (!item.starts_with('{')) return bad_parameter(name, "must be a list of objects");
+    MOLDAU_TRY_ASSIGN(out.emplace_back(), read_object(item, known));
+  }
+  return out;
 }
 
 }  // namespace moldau::console

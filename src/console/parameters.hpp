@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "http/message.hpp"
@@ -17,7 +18,9 @@ using connector_config = std::map<std::string, std::string>;
 /// The query of a GET, or the JSON body of a POST. All errors are `invalid_argument`.
 class parameters {
  public:
-  /// Refuses names that aren't `known`.
+  parameters() = default;
+  explicit parameters(std::map<std::string, std::string> texts) : texts_(std::move(texts)) {}
+  /// Refuses names that aren't `known`. A known name that ends in "[]" takes a list.
   [[nodiscard]] static result<parameters> read(const http::request& request, const std::vector<std::string>& known);
 
   [[nodiscard]] bool has(const std::string& name) const { return texts_.contains(name); }
@@ -30,8 +33,17 @@ class parameters {
   /// One of `choices`; the first is the default.
   [[nodiscard]] result<std::string> choice(const std::string& name, const std::vector<std::string>& choices) const;
   [[nodiscard]] result<connector_config> config() const;
+  /// A list of strings; empty if it is missing.
+  [[nodiscard]] result<std::vector<std::string>> texts(const std::string& name) const;
+  /// A list of objects; empty if it is missing.
+  [[nodiscard]] result<std::vector<parameters>> rows(const std::string& name,
+                                                     const std::vector<std::string>& known) const;
 
  private:
+  [[nodiscard]] static result<parameters> read_object(std::string_view text, const std::vector<std::string>& known);
+
+  /// The JSON of each item.
+  std::map<std::string, std::vector<std::string>> lists_;
   std::map<std::string, std::string> texts_;
   std::optional<connector_config> config_;
 };

@@ -278,6 +278,7 @@ record_browser::record_browser(const options& chosen, client::admin& admin, std:
 result<json> record_browser::list(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(const std::int64_t limit, given.number("limit", 1, page_records_max, 50));
   MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
+  MOLDAU_TRY_ASSIGN(const std::string is_whole, given.choice("whole", {"false", "true"}));
   const std::string filter = given.text_or("filter", "");
   if (filter.size() > filter_bytes_max) {
     return fail(errc::invalid_argument, fmt::format("A filter has at most {} bytes.", filter_bytes_max));
@@ -287,7 +288,9 @@ result<json> record_browser::list(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(const record_cursor start, find_start(given, selection));
   place_at(start, selection);
 
-  record_decoder decoder({.format = format, .filter = filter}, options_.registry);
+  record_decoder::settings shown{.format = format, .filter = filter};
+  if (is_whole == "true") shown.text_bytes_max = shown.headers_max = SIZE_MAX;
+  record_decoder decoder(std::move(shown), options_.registry());
   topic_reader reader(options_.consumer, selection.topic);
   const range_reader read = std::bind_front(&topic_reader::read, &reader);
   const std::int64_t deadline_ms = now_ms_() + options_.consumer.client.api_timeout_ms;
@@ -329,7 +332,7 @@ result<void> record_browser::read_one(const parameters& given,
 result<json> record_browser::show(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
   record_decoder decoder({.format = format, .text_bytes_max = std::size_t{1024} * 1024, .headers_max = 1000},
-                         options_.registry);
+                         options_.registry());
   json out;
   MOLDAU_TRY(read_one(given, [&](partition_id id, const record_view& record) {
     out = record_json(decoder.decode(id, record).value());

@@ -21,12 +21,11 @@ class record_browser {
   [[nodiscard]] result<json> show(const parameters& given) const;
   /// All bytes of a key or value.
   [[nodiscard]] result<std::string> download(const parameters& given) const;
-
- private:
   /// Calls `use` with the record that `given` names. Errors: `not_found`.
   [[nodiscard]] result<void> read_one(const parameters& given,
                                       const std::function<void(partition_id, const record_view&)>& use) const;
 
+ private:
   const options& options_;
   client::admin& admin_;
   std::function<std::int64_t()> now_ms_;

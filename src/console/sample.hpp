@@ -129,6 +129,10 @@ struct cluster_sample {
   std::size_t under_replicated_partitions = 0;
   sentences problems = {};
   sentences warnings = {};
+  /// Data that is missing for lack of a right on the cluster as a whole. Only the page of the nodes names it.
+  sentences node_warnings = {};
+  /// The user's operations on the cluster.
+  std::vector<client::acl_operation> allowed = {};
 };
 
 struct connector_sample {

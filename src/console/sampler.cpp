@@ -22,8 +22,9 @@ bool is_silence(const error& why) {
 /// One warning for each kind of missing data, with the first reason.
 void warn_missing(cluster_sample& out, std::string_view data, const error& why) {
   const std::string start = fmt::format("Missing {}: ", data);
-  if (std::ranges::any_of(out.warnings, [&](const std::string& one) { return one.starts_with(start); })) return;
-  out.warnings.push_back(start + (why.message.empty() ? std::string(name(why.code)) : why.message));
+  sentences& to = why.code == errc::cluster_authorization_failed ? out.node_warnings : out.warnings;
+  if (std::ranges::any_of(to, [&](const std::string& one) { return one.starts_with(start); })) return;
+  to.push_back(start + (why.message.empty() ? std::string(name(why.code)) : why.message));
 }
 
 partition_sample* find_partition(cluster_sample& in, const topic_partition& which) {
@@ -175,17 +176,25 @@ void cluster_sampler::close() {
 
 result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   cluster_sample out;
-  MOLDAU_TRY_ASSIGN(const client::described_cluster cluster, admin_.describe_cluster().get());
+  MOLDAU_TRY_ASSIGN(const client::described_cluster cluster,
+                    admin_.describe_cluster({.authorized_operations = options_.login.is_used()}).get());
+  out.allowed = cluster.authorized_operations;
   add_brokers(out, cluster);
   std::vector<broker_id> running;
   for (const client::cluster_node& node : cluster.nodes) {
     if (!node.is_fenced) running.push_back(node.id);
   }
-  auto quorum = controller_admin_.describe_quorum();
-  auto moves = controller_admin_.list_reassignments();
+  // The brokers would log each denial, with every sample.
+  const bool may_describe =
+      !options_.login.is_used() || std::ranges::count(out.allowed, client::acl_operation::describe) > 0;
+  const auto denied = fail(errc::cluster_authorization_failed, "this user lacks Describe on the cluster");
+  auto quorum = may_describe ? controller_admin_.describe_quorum() : denied;
+  auto moves = may_describe ? controller_admin_.list_reassignments() : denied;
   MOLDAU_TRY(read_topics(out));
   // Without names the call would go to all brokers.
-  auto disks = running.empty() ? async<log_dirs>(log_dirs()) : admin_.describe_log_dirs(std::move(running));
+  auto disks = running.empty() ? async<log_dirs>(log_dirs())
+               : may_describe  ? admin_.describe_log_dirs(std::move(running))
+                               : denied;
   read_groups(out);
   // Commits come before end offsets, so that no lag is negative.
   read_commits(out);

@@ -11,6 +11,7 @@
 #include "console/api.hpp"
 #include "console/embedded.hpp"
 #include "console/guard.hpp"
+#include "console/login.hpp"
 #include "http/client.hpp"
 #include "moldau/connect/config.hpp"
 #include "rt_asio/host.hpp"
@@ -72,8 +73,11 @@ result<void> check_names_and_urls(const options& chosen) {
 }
 
 std::unexpected<error> login_needed(const std::string& host) {
-  return fail(errc::invalid_argument,
-              fmt::format("{} isn't a loopback address, so the console needs a login: give --users FILE", host));
+  return fail(
+      errc::invalid_argument,
+      fmt::format(
+          "{} isn't a loopback address, so the console needs a login: give --login, --oidc FILE or --users FILE",
+          host));
 }
 
 std::string_view error_code_for(int status) {
@@ -92,7 +96,7 @@ std::string_view error_code_for(int status) {
   }
 }
 
-result<http::server::options> server_options(rt::world& home, const options& chosen) {
+result<http::server::options> server_options(rt::world& home, const options& chosen, const login_routes& logins) {
   MOLDAU_TRY(security::check_password_hashes(chosen.access.users));
   http::server::options out{
       .error_response =
@@ -101,17 +105,21 @@ result<http::server::options> server_options(rt::world& home, const options& cho
           },
       .check_access = [&chosen](const http::request& request) { return check_access(chosen.access, request); },
       .check_login = security::basic_login(home, chosen.access.users)};
+  if (chosen.login.is_used()) {
+    out.check_login = [&logins](http::request& head, const std::string&) { return logins.check(head); };
+  }
   if (chosen.access.is_https) {
     MOLDAU_TRY_ASSIGN(out.secure, security::tls::reloading_https(home, chosen.tls, security::tls::side::server));
   }
   return out;
 }
 
-rt::task<void> shut_down(rt_asio::host& host, api& routes, http::server& server) {
+rt::task<void> shut_down(rt_asio::host& host, api& routes, sessions& users, http::server& server) {
   // The console stores nothing, so a silent worker or registry isn't worth waiting for.
   const auto limit = host.core(0).post_at(host.core(0).now() + stop_timeout, [] { std::_Exit(0); });
   rt::gate closing;
   closing.spawn(server.stop());
+  closing.spawn(users.stop());
   co_await routes.stop();
   co_await closing.drained();
   host.stop();
@@ -122,22 +130,28 @@ rt::task<void> shut_down(rt_asio::host& host, api& routes, http::server& server)
 result<void> serve(options chosen, const std::function<void(const std::string&)>& on_listening) {
   MOLDAU_TRY_ASSIGN(const rt::endpoint address, read_listen_address(chosen.listen));
   MOLDAU_TRY(check_names_and_urls(chosen));
-  if (chosen.access.users.empty() && !is_loopback(address.host)) return login_needed(address.host);
+  const bool has_login = !chosen.access.users.empty() || chosen.login.is_used();
+  if (!has_login && !is_loopback(address.host)) return login_needed(address.host);
   chosen.access.host_names.push_back(address.host);
 
   rt_asio::host host({.cores = 1, .workers = api::workers_needed(chosen)});
   rt::world& home = host.core(0);
-  MOLDAU_TRY_ASSIGN(cluster_sampler sampler, cluster_sampler::make(chosen, monotonic_ms(home)));
-  MOLDAU_TRY_ASSIGN(client::admin admin, client::admin::make(chosen.consumer.client));
-  MOLDAU_TRY_ASSIGN(http::server::options settings, server_options(home, chosen));
-  api routes(home, chosen, std::move(sampler), std::move(admin));
+  std::shared_ptr<workspace> shared;
+  if (!chosen.login.is_used()) {
+    MOLDAU_TRY_ASSIGN(shared, workspace::make(home, chosen, {}));
+  }
+  sessions users(home, chosen);
+  login_routes logins(home, chosen, users);
+  MOLDAU_TRY_ASSIGN(http::server::options settings, server_options(home, chosen, logins));
+  api routes(home, chosen, users, std::move(shared));
   http::server server(home, std::move(settings));
   add_pages(server);
+  logins.add_to(server);
   routes.add_routes(server);
 
   bool is_stopping = false;
   const auto stop = [&](int) {
-    if (!std::exchange(is_stopping, true)) rt::spawn(shut_down(host, routes, server));
+    if (!std::exchange(is_stopping, true)) rt::spawn(shut_down(host, routes, users, server));
   };
   host.on_signal({SIGINT, SIGTERM}, stop);
   result<void> outcome;
@@ -145,10 +159,11 @@ result<void> serve(options chosen, const std::function<void(const std::string&)>
     if (is_stopping) return;
     outcome = server.listen(address);
     // "localhost" is looked up like any name.
-    if (outcome && chosen.access.users.empty() && !is_loopback(server.local().host)) {
+    if (outcome && !has_login && !is_loopback(server.local().host)) {
       outcome = login_needed(server.local().host);
     }
     if (!outcome) return host.stop();
+    users.start();
     routes.start();
     on_listening(fmt::format("{}://{}/", chosen.access.is_https ? "https" : "http", server.local().to_string()));
   });

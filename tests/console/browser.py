@@ -11,6 +11,7 @@ from urllib.parse import quote, urlencode
 
 import console_tools
 from services import TIMEOUT_SECONDS, Console
+from testbed.identity import BROWSER_HOST
 
 console_tools.make_playwright_importable()
 from playwright.sync_api import Browser, ConsoleMessage, Locator, Request, expect, sync_playwright  # noqa: E402
@@ -19,7 +20,7 @@ expect.set_options(timeout=TIMEOUT_SECONDS * 1000)
 
 CHROMIUM_OPTIONS = ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic",
                     "--no-first-run", "--disable-gpu", "--no-proxy-server",
-                    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
+                    f"--host-resolver-rules=MAP {BROWSER_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
 ANY = re.compile(".")
 WIDE = {"width": 1280, "height": 800}
 NARROW = {"width": 390, "height": 800}
@@ -43,6 +44,7 @@ class BrowserTest(unittest.TestCase):
         """Opens an empty page for this console. The options are those of Playwright's contexts."""
         self.url = console.url
         self.faults: list[str] = []
+        self.other_origins: list[str] = []
         # Chromium logs each failed request. The console responds with 404 and 503 until a sample has what a test created.
         self.expected_failures = ["status of 404", "status of 503"]
         context = chromium().new_context(**{"viewport": WIDE, "timezone_id": "Europe/Prague", **options})
@@ -61,7 +63,7 @@ class BrowserTest(unittest.TestCase):
             self.faults.append(f"{url}: {message.text}")
 
     def on_request(self, request: Request) -> None:
-        if not request.url.startswith(self.url):
+        if not request.url.startswith((self.url, *self.other_origins)):
             self.faults.append(f"request to {request.url}")
 
     def check_page(self) -> None:

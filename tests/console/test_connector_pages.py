@@ -80,12 +80,13 @@ class ConnectorPagesTest(BrowserTest):
     def test_deleting_asks_first(self) -> None:
         self.cluster.create_connector("obsolete", {"connector.class": COUNTER, "topic": "obsolete", "limit": "0"})
         self.open("connector", name="obsolete")
-        self.page.once("dialog", lambda dialog: dialog.dismiss())
         self.button("Delete").click()
+        self.button("Cancel").click()
         self.button("Pause").click()
         expect(self.task_state()).to_have_text(["Paused"])
-        self.page.once("dialog", lambda dialog: dialog.accept())
         self.button("Delete").click()
+        self.field("Name to confirm").fill("obsolete")
+        self.page.keyboard.press("Enter")
         self.expect_heading("Connectors")
         wait_until("the connector is gone", lambda: "obsolete" not in self.cluster.worker.ask("GET", "/connectors").json,
                    TIMEOUT_SECONDS)

@@ -45,6 +45,19 @@ class ModuleTest(BrowserTest):
                 self.assertEqual(abs(route[end]["along"] - centre["along"]), NODE["along"] / 2, seed)
                 self.assertLess(abs(route[end]["across"] - centre["across"]), NODE["across"] / 2, seed)
 
+    def test_a_comparison_gives_both_texts_back_and_keeps_the_common_lines(self) -> None:
+        choose = random.Random(1)
+        pairs = [[choose.choices("abc", k=choose.randint(0, 12)) for _ in range(2)] for _ in range(200)]
+        pairs += [[list("xabcy"), list("zabcw")], [["a", "b"] * 1500, ["b", "c"] * 1500]]
+        results = self.page.evaluate("""async (pairs) => {
+          const { diffLines } = await import(new URL("line_diff.js", location.href));
+          return pairs.map(([before, after]) => diffLines(before, after));
+        }""", pairs)
+        for pair, lines in zip(pairs, results, strict=True):
+            sides = [[one["text"] for one in lines if one["kind"] != other] for other in ("added", "removed")]
+            self.assertEqual(sides, pair)
+        self.assertEqual([one["text"] for one in results[-2] if one["kind"] == "same"], list("abc"))
+
     def test_indenting_json_changes_only_white_space(self) -> None:
         cases = {
             '{"a":1E400,"a":-0.0,"2":[],"1":{}}': '{\n  "a": 1E400,\n  "a": -0.0,\n  "2": [],\n  "1": {}\n}',

@@ -13,6 +13,7 @@
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "console/acl_names.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -21,19 +22,9 @@ using client::acl_binding;
 using client::acl_filter;
 using client::acl_operation;
 using client::acl_resource;
-
-// In the order of their numbers, as Kafka's tools spell them.
-constexpr auto acl_operation_names = std::to_array<std::string_view>(
-    {"Unknown", "Any", "All", "Read", "Write", "Create", "Delete", "Alter", "Describe", "ClusterAction",
-     "DescribeConfigs", "AlterConfigs", "IdempotentWrite", "CreateTokens", "DescribeTokens", "TwoPhaseCommit"});
-constexpr auto acl_resource_names = std::to_array<std::string_view>(
-    {"Unknown", "Any", "Topic", "Group", "Cluster", "TransactionalId", "DelegationToken", "User"});
-
-template <typename Enum, std::size_t Count>
-std::string acl_word(const std::array<std::string_view, Count>& names, Enum value) {
-  const auto index = static_cast<std::uint8_t>(value);
-  return std::string(names[index < Count ? index : 0]);
-}
+using console::acl_operation_names;
+using console::acl_resource_names;
+using console::acl_word;
 
 result<acl_operation> parse_acl_operation(std::string_view text) {
   const auto folded = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };

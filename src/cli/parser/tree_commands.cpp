@@ -13,9 +13,11 @@ void tree::add_commands() {
   add_start();
   add_demo();
   const auto console = std::make_shared<console_arguments>();
-  add_console_options(add(app_, "console", "Serve a web console for any cluster: its pipeline, records and connectors",
-                          [this, console] { return run_console(context_, *console); }),
-                      *console);
+  add_console_options(
+      add(app_, "console",
+          "Serve a web console for any cluster: its pipeline, topics, groups, schemas, users and connectors",
+          [this, console] { return run_console(context_, *console); }),
+      *console);
   add_topic();
   add_produce();
   add_consume();

@@ -11,6 +11,8 @@
 #include "cli/io/io.hpp"
 #include "cli/io/io_http.hpp"
 #include "cli/io/io_progress.hpp"
+#include "cli/services/console_login.hpp"
+#include "cli/text/timestamps.hpp"
 #include "config/property_parser.hpp"
 #include "config/users_file.hpp"
 #include "console/guard.hpp"
@@ -75,7 +77,8 @@ result<void> add_console_registry(const context& in, console::options& to) {
       std::ranges::none_of(in.properties, is_url)) {
     return {};
   }
-  MOLDAU_TRY_ASSIGN(to.registry, schema::registry_client::make(given));
+  MOLDAU_TRY_ASSIGN(schema::registry_client registry, schema::registry_client::make(given));
+  to.registry = [registry = std::move(registry)] { return registry; };
   to.registry_url = given.at("schema.registry.url");
   return {};
 }
@@ -107,10 +110,15 @@ result<console::options> read_console_options(const context& in, const console_a
   if (!given.connect_user.empty() && !given.connect_user.contains(':')) {
     return fail(errc::invalid_argument, "--connect-user should be name:password");
   }
-  MOLDAU_TRY_ASSIGN(const client::properties of_client, in.client_properties());
+  MOLDAU_TRY_ASSIGN(client::properties of_client, in.client_properties());
+  MOLDAU_TRY_ASSIGN(out.login, read_console_login(given, of_client));
   MOLDAU_TRY_ASSIGN(out.consumer, console_consumer(of_client));
   out.send_to_worker = console_transport({.user = given.connect_user, .tls = of_client});
   MOLDAU_TRY(add_console_registry(in, out));
+  if (given.registry_gets_login) {
+    MOLDAU_TRY_ASSIGN(out.login.registry, read_registry_without_login(in, out));
+  }
+  out.log = [](const std::string& line) { io::tell(fmt::format("{} {}\n", show_timestamp(io::wall_ms()), line)); };
   return out;
 }
 
@@ -123,16 +131,22 @@ void add_console_options(CLI::App& to, console_arguments& given) {
         ->allow_extra_args(false)
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   };
-  to.add_option("--listen", given.listen, "HOST:PORT; any but a loopback address needs --users")->capture_default_str();
-  to.add_option("--users", given.users_file, "Ask for a login; the file has a line name=password for each user");
+  to.add_option("--listen", given.listen, "HOST:PORT; any but a loopback address needs a login")->capture_default_str();
+  to.add_flag("--login", given.has_password_login, "Ask for a Kafka user's password, and act as that user");
+  to.add_option("--oidc", given.oidc_file, "Offer single sign-on as this file describes it, and act as that user");
+  to.add_flag("--registry-login", given.registry_gets_login,
+              "Send the user's password or token to the schema registry too");
+  to.add_option("--users", given.users_file,
+                "Ask for a login from this file of name=password lines; all users have the console's own rights");
   to.add_option("--tls", given.tls_file, "Serve HTTPS with the ssl.* properties of this file");
   add_list("--allow-host", given.host_names, "A host name that browsers reach the console by");
-  to.add_flag("--read-only", given.is_read_only, "Refuse all changes to connectors");
+  to.add_flag("--read-only", given.is_read_only, "Refuse all changes");
   add_list("--connect", given.connect, "A Connect cluster: the URLs of its workers, separated by commas")
       ->envname("MOLDAU_CONNECT_URL");
   to.add_option("--connect-user", given.connect_user, "name:password, if the workers ask for one")
       ->envname("MOLDAU_CONNECT_USER");
-  to.add_option("--schema-registry", given.registry_url, "Decode records with this schema registry")
+  to.add_option("--schema-registry", given.registry_url,
+                "Browse this schema registry, and decode and encode records with it")
       ->envname("MOLDAU_SCHEMA_REGISTRY");
   add_list("--writes", given.writes, "GROUP=TOPIC: draw this output of an application in the pipeline");
   to.add_option("--interval-ms", given.interval_ms, "The pause between two samples of the cluster")

@@ -16,6 +16,9 @@ namespace moldau::cli {
 struct console_arguments {
   std::string listen = "127.0.0.1:8080";
   std::string users_file;
+  bool has_password_login = false;
+  std::string oidc_file;
+  bool registry_gets_login = false;
   std::string tls_file;
   std::vector<std::string> host_names;
   bool is_read_only = false;

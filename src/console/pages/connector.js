@@ -6,6 +6,7 @@ import { asApiError, post } from "./api.js";
 import { shortClass } from "./connectors.js";
 import { DeadLetters } from "./dead_letters.js";
 import { UNKNOWN, stateName, visible } from "./format.js";
+import { ActionDialog, ChangeButton, lossNotice } from "./forms.js";
 import { useResource, useStatus } from "./poll.js";
 import { h, html, useState } from "./preact.js";
 import { href } from "./router.js";
@@ -16,7 +17,7 @@ import { card, errorMessage, loaded, nameLink, pageHeader, problemList, stateBad
  * Makes a button that sends a command; there is none in read-only mode.
  * @callback CommandButton
  * @param {string} label
- * @param {"pause" | "resume" | "restart" | "delete"} command
+ * @param {"pause" | "resume" | "restart"} command
  * @param {{ task?: number, only_failed?: boolean }} [options]
  * @returns {import("./preact.js").Content}
  */
@@ -68,6 +69,20 @@ function connectorView(connector, button) {
     <div key="configuration">${card("Configuration", configuration)}</div>`;
 }
 
+/**
+ * @param {string} name
+ * @param {string} connect
+ * @param {() => void} close
+ */
+function deleteDialog(name, connect, close) {
+  const send = async () => {
+    await post("connector/delete", { connect: Number(connect), name });
+    location.hash = href("connectors");
+  };
+  const body = lossNotice("The connector will stop, and its configuration will be deleted with its secrets. Its offsets and topics stay.");
+  return h(ActionDialog, { title: "Delete the connector", verb: "Delete", body, send, close, confirm: name });
+}
+
 /** @param {PageProps} props */
 export function ConnectorPage({ parameters }) {
   const name = parameters.get("name") ?? "";
@@ -81,11 +96,9 @@ export function ConnectorPage({ parameters }) {
   const button = (label, command, options = {}) => {
     const send = async () => {
       if (outcome.pending) return;
-      if (command === "delete" && !confirm(`Delete the connector "${visible(name)}" and its configuration?`)) return;
       setOutcome({ pending: true, message: "Sending the request…", error: "" });
       try {
         await post(`connector/${command}`, { connect: Number(connect), name, ...options });
-        if (command === "delete") location.hash = href("connectors");
         setOutcome({ pending: false, message: `Connect accepted the request to ${command}.`, error: "" });
       } catch (error) {
         setOutcome({ pending: false, message: "", error: `${label} failed: ${asApiError(error).message}` });
@@ -101,7 +114,7 @@ export function ConnectorPage({ parameters }) {
     button("Restart", "restart"),
     connector.tasks.some((task) => task.state === "FAILED") && button("Restart failed tasks", "restart", { only_failed: true }),
     html`<a class="button" href=${href("edit-connector", { name, connect })}>Edit</a>`,
-    button("Delete", "delete"),
+    h(ChangeButton, { key: "delete", label: "Delete", dialog: (close) => deleteDialog(name, connect, close) }),
   ];
   const badges = connector && [
     stateBadge(connector.state, connector.problems),

@@ -3,10 +3,12 @@
 /** @import { PageProps } from "./router.js" */
 /** @import { Group } from "./types.js" */
 import { UNKNOWN, count, rate } from "./format.js";
+import { ChangeButton } from "./forms.js";
+import { DeleteGroupDialog, DeleteOffsetsDialog, ResetOffsetsDialog } from "./group_dialogs.js";
 import { GROUP_KINDS } from "./groups.js";
 import { LagChart } from "./lag_chart.js";
 import { useResource } from "./poll.js";
-import { h, html } from "./preact.js";
+import { h, html, useRef } from "./preact.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
 import { card, loaded, nameLink, pageHeader, problemList, stateBadge, stats, tag, userText } from "./widgets.js";
@@ -70,11 +72,24 @@ function groupView(group) {
   ];
 }
 
+/** @param {Group} group */
+function groupButtons(group) {
+  return [
+    h(ChangeButton, { label: "Reset offsets", dialog: (close) => h(ResetOffsetsDialog, { group, close }) }),
+    h(ChangeButton, { label: "Delete offsets", dialog: (close) => h(DeleteOffsetsDialog, { group, close }) }),
+    h(ChangeButton, { label: "Delete", dialog: (close) => h(DeleteGroupDialog, { group, close }) }),
+  ];
+}
+
 /** @param {PageProps} props */
 export function GroupPage({ parameters }) {
   const name = parameters.get("name") ?? "";
   const resource = useResource("group", { name });
   const group = resource.data;
   const badges = group && [stateBadge(group.state, group.problems), tag(GROUP_KINDS[group.kind])];
-  return [pageHeader({ title: name, parent: ["groups", "Groups"], badges }), loaded(resource, groupView)];
+  // An open dialog stays when a sample fails, or the group is gone.
+  const known = useRef(group);
+  known.current = group ?? known.current;
+  const actions = known.current && groupButtons(known.current);
+  return [pageHeader({ title: name, parent: ["groups", "Groups"], badges, actions }), loaded(resource, groupView)];
 }

@@ -15,16 +15,14 @@ const opens = (token) => token === "{" || token === "[";
 const closes = (token) => token === "}" || token === "]";
 
 /**
- * Changes nothing but the white space between tokens. The text may be cut off anywhere.
- * @param {string} text
- * @returns {Content}
+ * @param {string[]} tokens
+ * @param {boolean} coloured
+ * @returns {Content[]}
  */
-export function indentedJson(text) {
-  const tokens = text.match(TOKEN) ?? [];
-  const coloured = tokens.length <= MAX_COLOURED_TOKENS;
+function indentedTokens(tokens, coloured) {
   let depth = 0;
   const newline = () => `\n${"  ".repeat(Math.min(depth, MAX_INDENT))}`;
-  const parts = tokens.map((token, index) => {
+  return tokens.map((token, index) => {
     const next = tokens[index + 1];
     if (opens(token)) {
       depth++;
@@ -40,5 +38,22 @@ export function indentedJson(text) {
     const kind = next === ":" ? "key" : token.startsWith('"') ? "string" : "literal";
     return html`<span class="json-${kind}">${token}</span>`;
   });
-  return coloured ? parts : parts.join("");
+}
+
+/**
+ * Changes nothing but the white space between tokens. The text may be cut off anywhere.
+ * @param {string} text
+ */
+export function indentedJsonText(text) {
+  return indentedTokens(text.match(TOKEN) ?? [], false).join("");
+}
+
+/**
+ * The same with colours.
+ * @param {string} text
+ * @returns {Content}
+ */
+export function indentedJson(text) {
+  const tokens = text.match(TOKEN) ?? [];
+  return tokens.length <= MAX_COLOURED_TOKENS ? indentedTokens(tokens, true) : indentedJsonText(text);
 }

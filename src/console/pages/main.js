@@ -3,6 +3,7 @@
 /** @import { Content } from "./preact.js" */
 /** @import { PageProps, Route } from "./router.js" */
 /** @import { Status } from "./types.js" */
+import { AccessPage } from "./access.js";
 import { banners } from "./banners.js";
 import { ConnectorPage } from "./connector.js";
 import { EditConnectorPage, NewConnectorPage } from "./connector_editor.js";
@@ -10,17 +11,19 @@ import { ConnectorsPage } from "./connectors.js";
 import { clock } from "./format.js";
 import { GroupPage } from "./group.js";
 import { GroupsPage } from "./groups.js";
+import { LoginPage, userMenu } from "./login.js";
 import { NodesPage } from "./nodes.js";
 import { PipelinePage } from "./pipeline.js";
 import { StatusContext, pollInterval, useResource } from "./poll.js";
 import { h, html, render, useErrorBoundary, useLayoutEffect, useRef } from "./preact.js";
 import { href, useRoute } from "./router.js";
+import { SchemasPage, SubjectPage } from "./schemas.js";
 import { TopicPage } from "./topic.js";
 import { TopicsPage } from "./topics.js";
 import { errorMessage, pageHeader, placeholder, tag } from "./widgets.js";
 
 const STATUS_TIMEOUT_MS = 10_000;
-const SECTIONS = ["Pipeline", "Nodes", "Topics", "Groups", "Connectors"];
+const SECTIONS = ["Pipeline", "Nodes", "Topics", "Groups", "Connectors", "Schemas", "Access"];
 
 /** @type {Map<string, { section: string, view: (props: PageProps) => Content }>} */
 const PAGES = new Map([
@@ -34,6 +37,9 @@ const PAGES = new Map([
   ["connector", { section: "Connectors", view: ConnectorPage }],
   ["new-connector", { section: "Connectors", view: NewConnectorPage }],
   ["edit-connector", { section: "Connectors", view: EditConnectorPage }],
+  ["schemas", { section: "Schemas", view: SchemasPage }],
+  ["subject", { section: "Schemas", view: SubjectPage }],
+  ["access", { section: "Access", view: AccessPage }],
 ]);
 
 function focusHeading() {
@@ -72,6 +78,7 @@ function topBar(current, status, live) {
       <div class="cluster">
         ${status?.read_only && tag("Read-only")}
         ${status && html`<span class="connection ${live ? "live" : ""}" title=${title}>${label}</span>`}
+        ${status?.user && userMenu(status.user)}
       </div>
     </header>`;
 }
@@ -90,6 +97,11 @@ function App() {
     scrollTo(0, 0);
     focusHeading();
   }, [key]);
+
+  const methods = useResource("login", {}, { once: true });
+  const needsLogin = error?.code === "login";
+  useLayoutEffect(() => void (needsLogin && !methods.data && methods.reload()), [needsLogin]);
+  if (needsLogin && methods.data && (methods.data.password || methods.data.oidc)) return h(LoginPage, { methods: methods.data });
 
   return html`
     ${topBar(PAGES.get(route.page)?.section, status, data?.cluster.state === "ok")}

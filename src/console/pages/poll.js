@@ -3,7 +3,7 @@
 /** @import { GetRoutes, Parameters, Status } from "./types.js" */
 /** @import { ApiError } from "./api.js" */
 import { asApiError, get, queryString } from "./api.js";
-import { createContext, useContext, useEffect, useState } from "./preact.js";
+import { createContext, useContext, useEffect, useRef, useState } from "./preact.js";
 
 const MIN_INTERVAL_MS = 250;
 const MAX_INTERVAL_MS = 5000;
@@ -45,11 +45,12 @@ export function delay(ms, signal) {
 /**
  * `data` and `error` are both null until the first response. An error discards the data, so nothing stale looks current.
  * @template T
- * @typedef {{ data: T | null, error: ApiError | null, reload: () => void }} Resource
+ * @typedef {{ data: T | null, error: ApiError | null, current: boolean, reload: () => void }} Resource
  */
 
 /**
- * Loads a route, and again after every poll interval. After a change of parameters, the old data stays until the response.
+ * Loads a route, and again after every poll interval. After a change of parameters, the old data stays until the response,
+ * and `current` is false.
  * @template {keyof GetRoutes} Route
  * @param {Route} route
  * @param {Parameters} parameters
@@ -59,7 +60,9 @@ export function delay(ms, signal) {
 export function useResource(route, parameters = {}, { once = false, intervalMs, timeoutMs } = {}) {
   const defaultIntervalMs = pollInterval(useContext(StatusContext));
   const interval = intervalMs ?? defaultIntervalMs;
-  const [result, setResult] = useState(/** @type {Omit<Resource<GetRoutes[Route]>, "reload">} */ ({ data: null, error: null }));
+  const [result, setResult] = useState(/** @type {Pick<Resource<GetRoutes[Route]>, "data" | "error">} */ ({ data: null, error: null }));
+  const request = route + queryString(parameters);
+  const answered = useRef("");
   const [reloads, setReloads] = useState(0);
 
   useEffect(() => {
@@ -72,13 +75,14 @@ export function useResource(route, parameters = {}, { once = false, intervalMs, 
           (error) => ({ data: null, error: asApiError(error) }),
         );
         if (signal.aborted) return;
+        answered.current = request;
         setResult(next);
         if (once) return;
         await delay(interval, signal);
       }
     })();
     return () => abort.abort();
-  }, [route, queryString(parameters), once ? 0 : interval, reloads]);
+  }, [request, once ? 0 : interval, reloads]);
 
-  return { ...result, reload: () => setReloads((count) => count + 1) };
+  return { ...result, current: answered.current === request, reload: () => setReloads((count) => count + 1) };
 }

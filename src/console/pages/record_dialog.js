@@ -3,9 +3,11 @@
 /** @import { Field, KafkaRecord } from "./types.js" */
 import { queryString } from "./api.js";
 import { UNKNOWN, bytes, plural, timestamp, visible } from "./format.js";
+import { ChangeButton } from "./forms.js";
 import { indentedJson } from "./json_text.js";
 import { useResource } from "./poll.js";
 import { h, html, useLayoutEffect, useMemo, useRef, useState } from "./preact.js";
+import { ResendDialog } from "./record_forms.js";
 import { errorMessage, loaded, tag, userText } from "./widgets.js";
 
 // Browsers take seconds to lay out megabytes of text, so a long field is shown in growing parts.
@@ -75,6 +77,8 @@ export function RecordDialog({ topic, listed, format, close }) {
   const address = { topic, partition: listed.partition, offset: listed.offset };
   const resource = useResource("record", { ...address, format }, { once: true });
   const rawUrl = (/** @type {string} */ part) => `api/record/raw${queryString({ ...address, part })}`;
+  const whole = resource.data;
+  const resend = whole && h(ChangeButton, { label: "Send again", dialog: (done) => h(ResendDialog, { topic, record: whole, close: done }) });
   // Only the backdrop has the dialog itself as its target.
   const onPointerDown = (/** @type {Event} */ event) => event.target === dialog.current && dialog.current?.close();
   return html`
@@ -85,7 +89,10 @@ export function RecordDialog({ topic, listed, format, close }) {
             <h2 id="record-title">Partition ${listed.partition}, offset ${listed.offset}</h2>
             <p class="muted">${timestamp(listed.timestamp_ms)} · timestamp ${listed.timestamp_ms ?? UNKNOWN}</p>
           </div>
-          <button type="button" onClick=${() => dialog.current?.close()}>Close</button>
+          <div class="actions">
+            ${resend}
+            <button key="close" type="button" onClick=${() => dialog.current?.close()}>Close</button>
+          </div>
         </div>
         ${loaded(resource, (record) => [
           fieldSection("Key", record.key, rawUrl("key")),

@@ -4,6 +4,7 @@
 import { TIME_ZONE, bytes, count, plural, timestamp, visible } from "./format.js";
 import { h, html, useMemo, useRef, useState } from "./preact.js";
 import { RecordDialog } from "./record_dialog.js";
+import { ExportDialog } from "./record_export.js";
 import { offsetsBehind, useRecordFeed } from "./record_feed.js";
 import { RecordSearch, recordQuery } from "./record_search.js";
 import { setParameters } from "./router.js";
@@ -71,6 +72,7 @@ function recordTable(records, open) {
 function RecordList({ query, tail, restart }) {
   const { records, last, scanned, loading, error, hasOlder, load } = useRecordFeed(query, tail);
   const [opened, open] = useState(/** @type {KafkaRecord | null} */ (null));
+  const [exporting, setExporting] = useState(false);
   const newestFirst = query.from === "latest";
   const toggleTail = () => setParameters(tail ? { tail: "" } : { tail: "1", from: "", time_ms: "", offset: "" });
   const behind = tail && last && last.stopped !== "end" ? offsetsBehind(last) : 0n;
@@ -99,12 +101,14 @@ function RecordList({ query, tail, restart }) {
             <button type="button" onClick=${restart}>Skip to the end</button>`}
           ${error && !last && !tail && html`<button type="button" onClick=${restart}>Try again</button>`}
           ${loadButton(newestFirst ? "newer" : "older")}
+          <button key="export" type="button" onClick=${() => setExporting(true)}>Export</button>
           <button key="tail" type="button" class="toggle" aria-pressed=${tail} onClick=${toggleTail}>Tail</button>
         </div>
       </div>
       ${records.length > 0 ? recordTable(newestFirst ? records.toReversed() : records, open) : last && placeholder(none)}
       <div key="more" class="card-footer centred">${loadButton(newestFirst ? "older" : "newer")}</div>
     </div>
+    ${exporting && h(ExportDialog, { key: "export", query, close: () => setExporting(false) })}
     ${opened && h(RecordDialog, { key: "dialog", topic: query.topic, listed: opened, format: query.format, close: () => open(null) })}`;
 }
 

@@ -3,11 +3,14 @@
 /** @import { PageProps } from "./router.js" */
 /** @import { Partition, Topic, TopicSetting } from "./types.js" */
 import { UNKNOWN, bytes, count, matches, rate } from "./format.js";
+import { ChangeButton } from "./forms.js";
 import { useResource } from "./poll.js";
 import { h, html, useRef } from "./preact.js";
+import { ProduceDialog } from "./record_forms.js";
 import { Records } from "./records.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
+import { ConfigureTopicDialog, DeleteTopicDialog, EmptyTopicDialog, GrowTopicDialog } from "./topic_dialogs.js";
 import { topicBadge } from "./topics.js";
 import { badge, card, loaded, nameLink, pageHeader, problemList, searchBox, stats, tag, userText } from "./widgets.js";
 
@@ -75,7 +78,9 @@ function settingValue({ value, sensitive }) {
 /** @param {PageProps & { name: string }} props */
 function Settings({ name, parameters }) {
   const search = parameters.get("q") ?? "";
-  return loaded(useResource("topic/settings", { name }, { intervalMs: 10_000 }), ({ settings }) => {
+  const resource = useResource("topic/settings", { name }, { intervalMs: 10_000 });
+  const { reload } = resource;
+  return loaded(resource, ({ settings }) => {
     const own = (/** @type {TopicSetting} */ setting) => setting.source === "topic";
     const list = table({
       label: "Settings",
@@ -93,8 +98,19 @@ function Settings({ name, parameters }) {
         },
       ],
     });
-    return card("Settings", list, searchBox("Search settings", parameters));
+    const edit = h(ChangeButton, { label: "Edit", dialog: (close) => h(ConfigureTopicDialog, { name, settings, reload, close }) });
+    return card("Settings", list, html`<div class="actions">${searchBox("Search settings", parameters)}${edit}</div>`);
   });
+}
+
+/** @param {Topic} topic */
+function topicButtons(topic) {
+  return [
+    h(ChangeButton, { label: "Produce", primary: true, dialog: (close) => h(ProduceDialog, { topic: topic.name, close }) }),
+    h(ChangeButton, { label: "Add partitions", dialog: (close) => h(GrowTopicDialog, { topic, close }) }),
+    h(ChangeButton, { label: "Empty", dialog: (close) => h(EmptyTopicDialog, { topic, close }) }),
+    h(ChangeButton, { label: "Delete", dialog: (close) => h(DeleteTopicDialog, { topic, close }) }),
+  ];
 }
 
 /** @param {PageProps} props */
@@ -114,13 +130,15 @@ export function TopicPage({ parameters }) {
       ["Rate", rate(data.rate)],
     ]),
   ]);
-  // The records stay through an outage, so that a tail continues where it stopped.
-  const exists = useRef(false);
-  if (topic || resource.error?.code === "not_found") exists.current = topic !== null;
+  // The records and dialogs stay through an outage, so that a tail continues where it stopped and no form is lost.
+  const known = useRef(topic);
+  if (topic || resource.error?.code === "not_found") known.current = topic;
+  const badges = topic && [topicBadge(topic), topic.internal && tag("Internal")];
+  const actions = known.current && !known.current.internal && topicButtons(known.current);
   return html`
-    ${pageHeader({ title: name, parent: ["topics", "Topics"], badges: topic && [topicBadge(topic), topic.internal && tag("Internal")] })}
+    ${pageHeader({ title: name, parent: ["topics", "Topics"], badges, actions })}
     <div key="summary">${summary}</div>
-    ${exists.current && html`
+    ${known.current && html`
       <div key="tabs" class="stack">
         <nav class="tabs" aria-label="Topic">${TABS.map(tabLink)}</nav>
         ${tab === "Records" && h(Records, { topic: name, parameters })}

@@ -3,9 +3,11 @@
 /** @import { PageProps } from "./router.js" */
 /** @import { TopicSummary } from "./types.js" */
 import { bytes, count, matches, rate, total } from "./format.js";
+import { ChangeButton } from "./forms.js";
 import { useResource } from "./poll.js";
-import { html } from "./preact.js";
+import { h, html } from "./preact.js";
 import { table } from "./table.js";
+import { CreateTopicDialog } from "./topic_dialogs.js";
 import { badge, checkbox, loaded, nameLink, pageHeader, searchBox, stats, statusCell, tag } from "./widgets.js";
 
 /** @param {{ problems: string[] }} topic */
@@ -52,8 +54,13 @@ function topicsView(topics, parameters) {
 
 /** @param {PageProps} props */
 export function TopicsPage({ parameters }) {
+  const actions = [
+    checkbox("Internal topics", parameters, "internal"),
+    searchBox("Search topics", parameters),
+    h(ChangeButton, { label: "New topic", primary: true, dialog: (close) => h(CreateTopicDialog, { close }) }),
+  ];
   return [
-    pageHeader({ title: "Topics", actions: [checkbox("Internal topics", parameters, "internal"), searchBox("Search topics", parameters)] }),
+    pageHeader({ title: "Topics", actions }),
     loaded(useResource("topics"), ({ topics }) => topicsView(topics, parameters)),
   ];
 }

@@ -5,6 +5,7 @@ type State = "starting" | "ok" | "unreachable";
 
 export interface Status {
   version: string;
+  user: string | null;
   read_only: boolean;
   now_ms: number;
   interval_ms: number;
@@ -229,15 +230,63 @@ export interface Setting {
   visible?: boolean;
 }
 
+export interface LoginMethods {
+  password: boolean;
+  oidc: boolean;
+}
+
+/** Only the preview of a reset has the last three. */
+export interface OffsetChange {
+  topic: string;
+  partition: number;
+  from: string | null;
+  to?: string;
+  start_offset?: string;
+  end_offset?: string;
+}
+
+export interface Schema {
+  version: number;
+  id: number;
+  type: "AVRO" | "JSON" | "PROTOBUF";
+  text: string;
+  references: { name: string; subject: string; version: number }[];
+}
+
+export interface Acl {
+  principal: string;
+  host: string;
+  permission: string;
+  operation: string;
+  resource: string;
+  pattern: string;
+  name: string;
+}
+
+interface WrittenRecord {
+  topic: string;
+  partition: number;
+  offset: string;
+}
+
 export interface GetRoutes {
+  login: LoginMethods;
   status: Status;
   pipeline: Pipeline;
   nodes: Cluster;
   topics: { topics: TopicSummary[] };
   topic: Topic;
   "topic/settings": { settings: TopicSetting[] };
+  "topic/preview": { id: string; partitions: number; records: Count; ends: { partition: number; offset: string }[] };
   groups: { groups: GroupSummary[] };
   group: Group;
+  "group/offsets": { members: number; offsets: OffsetChange[] };
+  "group/preview": { members: number; offsets: OffsetChange[] };
+  subjects: { subjects: string[] };
+  subject: { versions: number[]; compatibility: string | null };
+  schema: Schema;
+  acls: { acls: Acl[] };
+  users: { users: { name: string; mechanisms: string[] }[] };
   record: KafkaRecord;
   connectors: { connectors: ConnectorSummary[] };
   connector: Connector;
@@ -246,7 +295,24 @@ export interface GetRoutes {
 }
 
 export interface PostRoutes {
+  login: {};
+  logout: {};
   records: RecordPage;
+  "record/produce": WrittenRecord;
+  "record/resend": WrittenRecord;
+  "topic/create": {};
+  "topic/configure": {};
+  "topic/grow": {};
+  "topic/empty": {};
+  "topic/delete": {};
+  "group/reset": {};
+  "group/delete-offsets": {};
+  "group/delete": {};
+  "acl/create": {};
+  "acl/delete": {};
+  "user/create": {};
+  "user/password": {};
+  "user/delete": {};
   "connector/validate": { error_count: number; fields: Setting[] };
   "connector/create": {};
   "connector/update": {};

@@ -20,7 +20,7 @@ export function userText(text) {
 }
 
 /**
- * @param {"topic" | "group" | "connector"} page
+ * @param {"topic" | "group" | "connector" | "subject"} page
  * @param {string} name
  * @param {Parameters} parameters
  */
@@ -116,7 +116,7 @@ export function loaded({ data, error, reload }, view) {
   if (!error || error.code === "starting") return html`<p class="placeholder loading" role="status">Loading…</p>`;
   return html`
     <div class="card placeholder">
-      <strong>${error.code === "not_found" ? "Not found" : "No data"}</strong>
+      <strong>${error.code === "not_found" ? "Not found" : error.code === "forbidden" ? "Not allowed" : "No data"}</strong>
       <p>${visible(error.message)}</p>
       <button type="button" onClick=${reload}>Try again</button>
     </div>`;

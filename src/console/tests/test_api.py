@@ -272,6 +272,7 @@ class OneNode(unittest.TestCase):
         self.assertEqual(self.console.ask("POST", "/api/connector/pause", {"name": "c"}, Content_Type="text/plain")[0], 415)
         self.assertEqual(self.console.ask("POST", "/api/records", Content_Length="2000000")[0], 413)
         for words, told in ((["--listen", "0.0.0.0:0"], b"needs a login"), (["--listen", "8080"], b"HOST:PORT"),
+                            (["--login"], b"security.protocol=SASL"),
                             (["-X", "group.id=g"], b"joins no group"), (["--connect", "worker:8083"], b"--connect")):
             done = run("-b", self.broker.bootstrap, "console", *words)
             self.assertEqual(done.returncode, 2, words)
@@ -291,9 +292,62 @@ class OneNode(unittest.TestCase):
             self.assertEqual(console.ask("GET", path, Authorization=login, Host="console.example")[0], 200)
         for header in ({}, {"Authorization": login}):
             self.assertEqual(console.ask("GET", "/", Host="evil.example", **header)[0], 403)
-        for action in ("validate", "create", "update", "pause", "resume", "restart", "delete"):
-            status, body = console.ask("POST", f"/api/connector/{action}", {"name": "c"}, Authorization=login)
-            self.assertEqual((status, body["error"]["code"]), (403, "read_only"))
+        changes = {"connector": "validate create update pause resume restart delete", "record": "produce resend",
+                   "topic": "create configure grow empty delete", "group": "reset delete-offsets delete",
+                   "acl": "create delete", "user": "create password delete"}
+        for route in (f"/api/{kind}/{action}" for kind, actions in changes.items() for action in actions.split()):
+            status, body = console.ask("POST", route, {"name": "c"}, Authorization=login)
+            self.assertEqual((status, body["error"]["code"]), (403, "read_only"), route)
+
+    def test_a_change_needs_its_name_and_a_preview_that_still_holds(self) -> None:
+        def status(route: str, **body: object) -> int:
+            return self.console.ask("POST", f"/api/{route}", body)[0]
+
+        self.tool("topic", "create", "replaced", "-p", 1)
+        old_id = self.console.get("topic/preview", name="replaced")["id"]
+        self.assertEqual(status("topic/delete", name="replaced", id=old_id), 400)
+        self.assertEqual(status("topic/configure", name="replaced", reset=["retention.ms"]), 400)
+        self.console.post("topic/delete", name="replaced", id=old_id, confirm="replaced")
+        self.assertEqual(status("record/produce", topic="replaced", value="a"), 404)
+        self.tool("topic", "create", "replaced", "-p", 1)
+        self.assertEqual(status("topic/delete", name="replaced", id=old_id, confirm="replaced"), 409)
+
+        records = "".join(f'{{"value": "v", "timestamp": {i}0}}' for i in range(1, 6))
+        self.tool("produce", "replaced", "--json", stdin=records)
+        for name, options in (("movers", []), ("sharers", ["--share"])):
+            self.tool("group", "reset", name, *options, "--topic", "replaced", "--to", 1, "--execute")
+            targets = [("time", 25), ("time", 99), ("offset", 99), ("shift", -2 ** 63 + 1), ("shift", 2 ** 63 - 1)]
+            previews = [self.console.get("group/preview", name=name, to=to, value=value)["offsets"][0]
+                        for to, value in targets]
+            self.assertEqual([row["to"] for row in previews], ["2", "5", "5", "0", "5"])
+            offsets = [{key: previews[0][key] for key in ("topic", "partition", "from", "to")}]
+            twice = [status("group/reset", name=name, offsets=offsets, confirm=name) for _ in range(2)]
+            self.assertEqual(twice, [200, 409])
+            self.assertEqual(self.console.get("group/offsets", name=name)["offsets"][0]["from"], "2")
+
+    def test_the_registrys_topic_is_kept(self) -> None:
+        self.tool("topic", "create", "_schemas", "--if-not-exists")
+        preview = self.console.get("topic/preview", name="_schemas")
+        for route, more in (("delete", {"id": preview["id"]}), ("empty", {"id": preview["id"], "ends": preview["ends"]}),
+                            ("grow", {"partitions": 2})):
+            request = {"name": "_schemas", "confirm": "_schemas", **more}
+            status, body = self.console.ask("POST", f"/api/topic/{route}", request)
+            self.assertEqual((status, "registry" in body["error"]["message"]), (400, True), route)
+
+    def test_a_dead_letter_never_resends_an_unrelated_record_and_gets_the_current_time(self) -> None:
+        self.tool("topic", "create", "origin", "letters", "-p", 1)
+        self.tool("produce", "origin", stdin="unrelated\n")
+        for prefix in ("__connect", "__dlq"):
+            headers = {f"{prefix}.errors.{name}": text
+                       for name, text in (("topic", "origin"), ("partition", "0"), ("offset", "0"))}
+            self.tool("produce", "letters", "--json", stdin=json.dumps({"value": None, "headers": headers, "timestamp": 5}))
+        statuses = [self.console.ask("POST", "/api/record/resend",
+                                     {"topic": "letters", "partition": 0, "offset": offset, "target": "origin"})[0]
+                    for offset in ("0", "1")]
+        self.assertEqual(statuses, [200, 400])
+        first, resent = self.console.post("records", topic="origin")["records"]
+        self.assertIsNone(resent["value"])
+        self.assertGreaterEqual(int(resent["timestamp_ms"]), int(first["timestamp_ms"]))
 
     def test_a_silent_worker_delays_no_other_route(self) -> None:
         with socket.create_server(("127.0.0.1", 0), backlog=64) as silent:

@@ -1,0 +1,135 @@
+// Saves all records that a search finds as a file.
+
+/** @import { Field, KafkaRecord, RecordPage, RecordQuery } from "./types.js" */
+import { post } from "./api.js";
+import { bytes, count, plural } from "./format.js";
+import { ActionDialog, choiceField, useFields } from "./forms.js";
+import { h, html, useEffect, useRef, useState } from "./preact.js";
+
+const PAGE_RECORDS = 500;
+const MAX_RECORDS = 100_000;
+const MAX_LENGTH = 256 * 1024 * 1024;
+const CSV_HEADER = "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format\r\n";
+
+/**
+ * As `moldau consume --json` writes bytes.
+ * @param {Field | null} field
+ */
+function jsonField(field) {
+  if (field?.format !== "hex") return field?.text ?? null;
+  return { base64: btoa(field.text.replace(/../g, (pair) => String.fromCharCode(parseInt(pair, 16)))) };
+}
+
+/** @param {KafkaRecord} record */
+function headersJson({ headers }) {
+  return JSON.stringify(headers.map(({ name, value }) => [name, jsonField(value)]));
+}
+
+/**
+ * Marks a field that is decoded, and so isn't the record's bytes.
+ * @param {string} name
+ * @param {Field | null} field
+ */
+function schemaMember(name, field) {
+  return field?.schema_id === undefined || field.format === "hex" ? "" : `,"${name}_schema_id":${field.schema_id}`;
+}
+
+/**
+ * Written by hand, because offsets and timestamps may exceed JavaScript's numbers.
+ * @param {KafkaRecord} record
+ */
+export function jsonLine(record) {
+  const [key, value] = [record.key, record.value].map((field) => JSON.stringify(jsonField(field)));
+  const place = `"partition":${record.partition},"offset":${record.offset},"timestamp":${record.timestamp_ms}`;
+  const schemas = schemaMember("key", record.key) + schemaMember("value", record.value);
+  return `{${place},"key":${key},"value":${value},"headers":${headersJson(record)}${schemas}}\n`;
+}
+
+/**
+ * A spreadsheet would run text that begins like a formula, so that gets an apostrophe. So does text that begins with
+ * one, which keeps the rule reversible.
+ * @param {string | undefined} text
+ */
+function csvCell(text) {
+  if (text === undefined) return "";
+  return `"${(/^\s*[=+\-@'＝＋－＠]|^[\t\r\n]/.test(text) ? `'${text}` : text).replaceAll('"', '""')}"`;
+}
+
+/** @param {KafkaRecord} record */
+export function csvLine(record) {
+  const texts = [record.key?.text, record.value?.text, headersJson(record)].map(csvCell);
+  const formats = [record.key, record.value].map((field) => field?.format ?? "null");
+  return `${[record.partition, record.offset, record.timestamp_ms ?? "", ...texts, ...formats].join(",")}\r\n`;
+}
+
+/**
+ * Pages from the search's start to the ends that the partitions had at the first request.
+ * @param {RecordQuery} query
+ * @param {(record: KafkaRecord) => string} format
+ * @param {(found: number) => void} onProgress
+ * @param {AbortSignal} signal
+ */
+async function collect(query, format, onProgress, signal) {
+  const { topic, partition, filter } = query;
+  /** @type {string[]} */
+  const lines = [];
+  const notes = new Set();
+  /** @type {Map<number, bigint> | undefined} */
+  let ends;
+  let length = 0;
+  /** @type {object} */
+  let start = query.from === "latest" ? { ...query, from: "earliest" } : query;
+  for (;;) {
+    /** @type {RecordPage} */
+    const page = await post("records", { ...start, limit: PAGE_RECORDS, whole: true }, { signal });
+    const known = (ends ??= new Map(page.partitions.map((one) => [one.partition, BigInt(one.end_offset)])));
+    for (const warning of page.warnings) notes.add(warning);
+    for (const record of page.records.filter((one) => BigInt(one.offset) < (known.get(one.partition) ?? 0n))) {
+      if (lines.length >= MAX_RECORDS || length >= MAX_LENGTH) {
+        notes.add(`The export stopped at its limit of ${count(MAX_RECORDS)} records or ${bytes(MAX_LENGTH)}: narrow the search.`);
+        return { lines, notes };
+      }
+      if (record.key?.error || record.value?.error) notes.add("Some records are hidden or couldn't be decoded.");
+      const line = format(record);
+      lines.push(line);
+      length += line.length;
+    }
+    onProgress(lines.length);
+    if (page.partitions.every((one) => BigInt(one.scanned_to) >= (known.get(one.partition) ?? 0n))) return { lines, notes };
+    if (page.scanned === 0 && "cursor" in start && start.cursor === page.newer) throw new Error("The cluster sends no records. Try again.");
+    start = { topic, partition, filter, format: query.format, cursor: page.newer };
+  }
+}
+
+/**
+ * @param {string} name
+ * @param {string[]} parts
+ */
+function saveFile(name, parts) {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}
+
+/** @param {{ query: RecordQuery, close: () => void }} props */
+export function ExportDialog({ query, close }) {
+  const { values, bind } = useFields({ kind: "jsonl" });
+  const [progress, setProgress] = useState("");
+  const abort = useRef(new AbortController());
+  useEffect(() => () => abort.current.abort(), []);
+  const send = async () => {
+    const isCsv = values.kind === "csv";
+    const onProgress = (/** @type {number} */ found) => setProgress(`${plural(found, "record")} so far…`);
+    const { lines, notes } = await collect(query, isCsv ? csvLine : jsonLine, onProgress, abort.current.signal);
+    saveFile(`${query.topic}.${values.kind}`, isCsv ? [CSV_HEADER, ...lines] : lines);
+    return [`Exported ${plural(lines.length, "record")}.`, ...notes].join(" ");
+  };
+  const body = [
+    html`<p>The file has all records that this search finds, in full and oldest first.</p>`,
+    choiceField("File format", bind("kind"), [["jsonl", "JSON Lines"], ["csv", "CSV"]]),
+    html`<p class="muted">${progress}</p>`,
+  ];
+  return h(ActionDialog, { title: "Export records", verb: "Export", body, send, close, stoppable: true });
+}
