@@ -93,7 +93,7 @@ class TopicActionsTest(SecuredTest):
         self.assertNotIn("9007199254740993", json.dumps(self.cluster.logged("record/produce")))
 
     def test_dead_letters_go_back_to_their_partition_with_their_content(self) -> None:
-        self.create("jobs", "", "-p", 3)
+        self.create("jobs", "", "-p", 3, "-c", "retention.ms=-1")
         job = {"key": "k", "value": {"base64": "/wA="}, "headers": [["own", None]], "timestamp": 1234}
         self.cluster.tool("produce", "jobs", "--json", "-p", 2, stdin=json.dumps(job))
         place = {"topic": "jobs", "partition": "2", "offset": "0"}

@@ -303,13 +303,13 @@ class OneNode(unittest.TestCase):
         def status(route: str, **body: object) -> int:
             return self.console.ask("POST", f"/api/{route}", body)[0]
 
-        self.tool("topic", "create", "replaced", "-p", 1)
+        self.tool("topic", "create", "replaced", "-p", 1, "-c", "retention.ms=-1")
         old_id = self.console.get("topic/preview", name="replaced")["id"]
         self.assertEqual(status("topic/delete", name="replaced", id=old_id), 400)
         self.assertEqual(status("topic/configure", name="replaced", reset=["retention.ms"]), 400)
         self.console.post("topic/delete", name="replaced", id=old_id, confirm="replaced")
         self.assertEqual(status("record/produce", topic="replaced", value="a"), 404)
-        self.tool("topic", "create", "replaced", "-p", 1)
+        self.tool("topic", "create", "replaced", "-p", 1, "-c", "retention.ms=-1")
         self.assertEqual(status("topic/delete", name="replaced", id=old_id, confirm="replaced"), 409)
 
         records = "".join(f'{{"value": "v", "timestamp": {i}0}}' for i in range(1, 6))
@@ -335,7 +335,7 @@ class OneNode(unittest.TestCase):
             self.assertEqual((status, "registry" in body["error"]["message"]), (400, True), route)
 
     def test_a_dead_letter_never_resends_an_unrelated_record_and_gets_the_current_time(self) -> None:
-        self.tool("topic", "create", "origin", "letters", "-p", 1)
+        self.tool("topic", "create", "origin", "letters", "-p", 1, "-c", "retention.ms=-1")
         self.tool("produce", "origin", stdin="unrelated\n")
         for prefix in ("__connect", "__dlq"):
             headers = {f"{prefix}.errors.{name}": text

@@ -102,7 +102,7 @@ class OpenNode(unittest.TestCase):
         self.assertEqual(list(map(json.loads, lines)), [{"raw": base64.b64encode(b"abcd\xff").decode(), "note": "n"}] * 2)
 
     def test_v3_reports_each_record(self):
-        self.tool("topic", "create", "v3", "-c", "max.message.bytes=2000")
+        self.tool("topic", "create", "v3", "-c", "max.message.bytes=2000", "-c", "retention.ms=-1")
         url = f"{self.url}/kafka/v3/clusters/{ask(f'{self.url}/v3/clusters')[1]['data'][0]['cluster_id']}/topics/v3/records"
         good = {"value": {"type": "STRING", "data": "a"}, "timestamp": "2021-02-05T19:14:42Z"}
         large = {"value": {"type": "STRING", "data": "x" * 3000}}
