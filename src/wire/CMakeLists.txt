@@ -45,6 +45,7 @@ if(MOLDAU_TESTS OR MOLDAU_FUZZ)
   # Every message behind one signature, for the golden test and the fuzzers.
   set(roundtrips ${outputs})
   list(FILTER roundtrips INCLUDE REGEX "/generated/wire_roundtrip/.*\\.cpp$")
+  moldau_grouped(roundtrips wire_roundtrip SIZE 4 SOURCES ${roundtrips})
   add_library(wire_roundtrip STATIC EXCLUDE_FROM_ALL ${roundtrips})
   target_link_libraries(wire_roundtrip PUBLIC moldau_wire)
   moldau_test_code(wire_roundtrip)

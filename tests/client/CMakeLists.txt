@@ -7,6 +7,4 @@ target_link_libraries(moldau_playground PUBLIC moldau_client_factory moldau_fake
 moldau_test_code(moldau_playground)
 
 file(GLOB tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cpp)
-moldau_test_program(client_cluster SOURCES ${tests} DEPS moldau_playground SHARDS 4
-                    ALONE changing_cluster_test.cpp interceptors_test.cpp loop_test.cpp polls_test.cpp reading_test.cpp rounds_test.cpp
-                          statistics_test.cpp two_clusters_test.cpp typed_test.cpp)
+moldau_test_program(client_cluster SOURCES ${tests} DEPS moldau_playground SHARDS 4)

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 /// Commits of a consumer that assigns its partitions itself: what goes on though nobody waits for it.
@@ -12,8 +13,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::Pair;
-
-const topic_partition first{"t", partition_id(0)};
 
 class ClientCommits : public ::testing::Test {
  protected:

@@ -19,10 +19,6 @@ result<T> wait(playground& in, async<T> what) {
   return in.run([](async<T> inner) -> rt::task<result<T>> { co_return co_await std::move(inner); }(std::move(what)));
 }
 
-std::string text_of(api key) {
-  return std::to_string(static_cast<int>(key));
-}
-
 /// Polls for half a second, and until it has read so many.
 std::string read_on(playground& in, consumer& from, std::vector<std::string>& into, std::size_t count) {
   const auto begun = in.simulator().now();

@@ -17,6 +17,10 @@ namespace moldau::client {
 /// What an application does with the cluster, under a name of its own each time; what went wrong with it, or nothing.
 using deed = std::function<std::string(playground& in, const std::string& name)>;
 
+inline std::string text_of(api key) {
+  return std::to_string(static_cast<int>(key));
+}
+
 /// Has the connection cut at every single byte of the first request of that kind, or (`cut_response`) of its answer.
 /// The deed has to get over it each time.
 inline void cut_at_every_byte(fault::kind where, api of, const deed& run, std::int32_t brokers = 1) {

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "moldau_adapters/trace_interceptors.hpp"
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 namespace moldau::client {
@@ -17,10 +18,9 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-const topic_partition first{"t", partition_id(0)};
 constexpr std::string_view trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
-std::string text_of(const record_view& record) {
+std::string record_text(const record_view& record) {
   return std::string(as_text(record.value.value_or(bytes_view())));
 }
 
@@ -29,7 +29,7 @@ class noting final : public consume_interceptor {
  public:
   void on_consume(polled& records) override {
     for (const record_batch& batch : records.batches) {
-      for (const record_view& record : batch) seen.push_back(text_of(record));
+      for (const record_view& record : batch) seen.push_back(record_text(record));
     }
   }
   void on_commit(const std::map<topic_partition, committed_offset>& offsets) override {
@@ -44,7 +44,7 @@ class choosing final : public consume_interceptor {
  public:
   void on_consume(polled& records) override {
     std::erase_if(records.batches,
-                  [](const record_batch& batch) { return (std::stoi(text_of(batch.records().front())) & 1) == 0; });
+                  [](const record_batch& batch) { return (std::stoi(record_text(batch.records().front())) & 1) == 0; });
   }
 };
 
@@ -85,7 +85,7 @@ class ClientInterceptors : public ::testing::Test {
       const auto got = wait(from.poll(500ms));
       if (!got) break;
       for (const auto& batch : got->batches) {
-        for (const auto& record : batch) out.push_back(text_of(record));
+        for (const auto& record : batch) out.push_back(record_text(record));
       }
     }
     return out;
@@ -219,7 +219,7 @@ TEST_F(ClientInterceptors, ATraceGoesFromTheSenderToTheReader) {
 
   std::map<std::string, std::optional<adapters::span_context>> seen;
   auto c = make_consumer({std::make_shared<adapters::trace_reader>(
-      [&](const record_batch&, const record_view& record, const auto& from) { seen[text_of(record)] = from; })});
+      [&](const record_batch&, const record_view& record, const auto& from) { seen[record_text(record)] = from; })});
   ASSERT_TRUE(wait(c.assign({first})));
   ASSERT_EQ(read(c, 3).size(), 3U);
   EXPECT_EQ(seen.at("traced"), span);

@@ -8,6 +8,7 @@
 
 #include "moldau/client/consumer.hpp"
 #include "moldau/testing/fake_broker.hpp"
+#include "tests/client/partitions.hpp"
 
 /// Consumers whose callers block, on real sockets: loops over records, and an application with a loop of its own.
 namespace moldau::client {
@@ -16,8 +17,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using testing::fake_broker;
-
-const topic_partition first{"t", partition_id(0)};
 
 class ClientRecordLoop : public ::testing::Test {
  protected:
@@ -129,7 +128,7 @@ TEST_F(ClientRecordLoop, ThatIsLeftEarlyLeavesTheRest) {
 }
 
 /// An application's own loop, which runs when the application says so.
-class own_loop final : public executor {
+class application_loop final : public executor {
  public:
   void post(work what) override {
     const std::lock_guard held(mutex_);
@@ -180,7 +179,7 @@ class ClientOnAnOwnLoop : public ClientRecordLoop {
     });
   }
 
-  own_loop loop;
+  application_loop loop;
   std::vector<std::string> told;
   std::size_t records = 0;
 };

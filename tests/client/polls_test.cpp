@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <string>
 
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 /// What becomes of records when a poll's caller doesn't wait for it, and what waits to be polled.
@@ -13,9 +14,6 @@ namespace {
 using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-
-const topic_partition first{"t", partition_id(0)};
-const topic_partition second{"t", partition_id(1)};
 
 class ClientPolls : public ::testing::Test {
  protected:

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 /// What a consumer meets in a cluster of several brokers: logs that were cut (KIP-320), replicas that are nearer than
@@ -15,8 +16,6 @@ using ::testing::ElementsAre;
 using testing::fake_record;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
-
-const topic_partition first{"t", partition_id(0)};
 
 class ClientReading : public ::testing::Test {
  protected:
@@ -239,7 +238,6 @@ TEST_F(ClientReading, GoesOnAtBrokersThatCameLaterWhenThoseFromTheBeginningHaveG
 }
 
 TEST_F(ClientReading, APartitionThatFailsHoldsUpNoOtherOfItsTopicWhileNobodyTellsWhoLeads) {
-  const topic_partition second{"t", partition_id(1)};
   ASSERT_TRUE(in.cluster().add_partitions("t", 2));
   ASSERT_NE(in.cluster().leader(second), in.cluster().leader(first));
   auto c = make_consumer();

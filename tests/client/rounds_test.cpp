@@ -18,10 +18,6 @@ const std::vector<api> round_apis{api::api_versions,     api::metadata,   api::i
                                   api::find_coordinator, api::join_group, api::sync_group,       api::offset_fetch,
                                   api::list_offsets,     api::fetch,      api::offset_commit,    api::leave_group};
 
-std::string text_of(api key) {
-  return std::to_string(static_cast<int>(key));
-}
-
 TEST(ClientRound, RunsWithoutFaults) {
   playground in;
   EXPECT_EQ(round_problem(in, "t"), "");

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "moldau/client/group_member.hpp"
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 namespace moldau::client {
@@ -11,9 +12,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
-
-const topic_partition first{"t", partition_id(0)};
-const topic_partition second{"t", partition_id(1)};
 
 class ClientStatistics : public ::testing::Test {
  protected:

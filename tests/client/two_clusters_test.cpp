@@ -4,6 +4,7 @@
 #include <string>
 
 #include "moldau/client/admin.hpp"
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 namespace moldau::client {
@@ -14,8 +15,6 @@ using ::testing::AllOf;
 using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-
-const topic_partition first{"t", partition_id(0)};
 
 /// A cluster "ours" and another, "theirs", on a host of its own.
 class TwoClusters : public ::testing::Test {

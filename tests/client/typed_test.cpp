@@ -5,6 +5,7 @@
 
 #include <functional>
 
+#include "tests/client/partitions.hpp"
 #include "tests/client/playground.hpp"
 
 namespace moldau::client {
@@ -12,8 +13,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
-
-const topic_partition first{"t", partition_id(0)};
 
 /// Refuses what is below zero, both ways.
 struct counts {

@@ -1,6 +1,6 @@
 # The schema libraries, the registry, its converters and its serdes.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.cpp)
-moldau_test_program(registry SOURCES ${sources} ALONE clients_test.cpp generated_values_test.cpp
+moldau_test_program(registry SOURCES ${sources}
                     DEPS moldau_registry moldau_connect moldau_client_factory moldau_fake_broker_factory moldau_sim
                          moldau_topology_driver)
 

@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 namespace sim = moldau::testing::sim;
 
 /// How long the clients may take to end what they have begun once nothing fails any more.
-constexpr rt::duration calm_limit = 30min;
+constexpr rt::duration actors_calm_limit = 30min;
 
 /// Intervals are short, so that what Kafka does in minutes happens in a run's seconds.
 std::string properties(sim::random_source& random, std::string_view more) {
@@ -71,7 +71,7 @@ void cluster::spawn(std::size_t host, rt::task<void> what) {
 
 bool cluster::end_clients() {
   for (auto& context : contexts_) context->stopping = true;
-  world_.run_until([&] { return ended_ == begun_ || !broker_.host().running(); }, calm_limit);
+  world_.run_until([&] { return ended_ == begun_ || !broker_.host().running(); }, actors_calm_limit);
   if (!broker_.host().running()) {
     found_.fail(fmt::format("the broker has ended by itself though nothing fails any more: {}",
                             broker_.failure() ? broker_.failure()->message : "without a word"));

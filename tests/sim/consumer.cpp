@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tests/sim/partition_name.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
@@ -21,10 +22,6 @@ using wire::protocol::list_offsets_response;
 constexpr std::int16_t fetch_version = 12;
 constexpr std::int16_t list_offsets_version = 7;
 constexpr std::int64_t latest = -1;
-
-std::string named(const topic_partition& of) {
-  return fmt::format("{}-{}", of.topic, of.partition.value());
-}
 
 /// The few answers of a partition that a broker in order may give while it starts.
 bool is_passing(errc code) {

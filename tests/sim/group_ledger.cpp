@@ -4,14 +4,9 @@
 
 #include <algorithm>
 
+#include "tests/sim/partition_name.hpp"
+
 namespace moldau::scenarios {
-namespace {
-
-std::string named(const topic_partition& of) {
-  return fmt::format("{}-{}", of.topic, of.partition.value());
-}
-
-}  // namespace
 
 void group_ledger::assigned(const std::string& member, const std::vector<topic_partition>& what) {
   auto& who = members_[member];

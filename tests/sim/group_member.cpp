@@ -32,7 +32,7 @@ constexpr std::int16_t sync_version = 3;
 constexpr std::int16_t heartbeat_version = 3;
 constexpr std::int16_t leave_version = 3;
 constexpr std::int16_t commit_version = 7;
-constexpr std::int16_t fetch_version = 7;
+constexpr std::int16_t offset_fetch_version = 7;
 /// Kafka's least, `group.min.session.timeout.ms`.
 constexpr std::int32_t session_timeout_ms = 6000;
 constexpr std::int32_t rebalance_timeout_ms = 3000;
@@ -70,7 +70,7 @@ rt::task<committed_answer> ask_committed(client_context& context, session& over,
   topic.name = of.topic;
   topic.partition_indexes.push_back(of.partition);
   const auto asked = ledger.asking(group, of);
-  const auto got = co_await over.call<protocol::offset_fetch_response>(request, fetch_version);
+  const auto got = co_await over.call<protocol::offset_fetch_response>(request, offset_fetch_version);
   if (!got) co_return committed_answer{};
   const auto& answer = got->message;
   const errc code = answer.error_code != errc::none || answer.topics.empty()

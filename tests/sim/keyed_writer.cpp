@@ -15,8 +15,8 @@ namespace {
 
 namespace protocol = wire::protocol;
 
-constexpr std::int16_t produce_version = 9;
-constexpr std::int16_t fetch_version = 12;
+constexpr std::int16_t keyed_produce_version = 9;
+constexpr std::int16_t keyed_fetch_version = 12;
 /// More than two machines' clocks may differ.
 constexpr std::int64_t stirred_ahead_ms = 120'000;
 
@@ -75,7 +75,7 @@ rt::task<bool> keyed_writer::write(const std::string& key, bool tombstone, std::
   data.index = to_.partition;
   data.records = batch->view();
   keys_.sending(key, std::move(value));
-  const auto got = co_await session_.call<protocol::produce_response>(request, produce_version);
+  const auto got = co_await session_.call<protocol::produce_response>(request, keyed_produce_version);
   if (!got) co_return false;
   const auto& answer = got->message.responses.front().partition_responses.front();
   if (answer.error_code != errc::none) {
@@ -129,7 +129,7 @@ rt::task<bool> keyed_reader::pass(bool all_is_compacted) {
   partition.fetch_offset = offset(0);
   partition.partition_max_bytes = static_cast<std::int32_t>(100 + context_.below(20'000));
   for (;;) {
-    const auto got = co_await session_.call<protocol::fetch_response>(request, fetch_version);
+    const auto got = co_await session_.call<protocol::fetch_response>(request, keyed_fetch_version);
     if (!got) co_return false;
     const auto& data = got->message.responses.front().partitions.front();
     if (is_retriable(data.error_code)) co_return false;

@@ -5,12 +5,10 @@
 #include <algorithm>
 #include <charconv>
 
+#include "tests/sim/partition_name.hpp"
+
 namespace moldau::scenarios {
 namespace {
-
-std::string named(const topic_partition& of) {
-  return fmt::format("{}-{}", of.topic, of.partition.value());
-}
 
 std::string_view shortened(std::string_view value) {
   return value.substr(0, std::min<std::size_t>(value.size(), 24));

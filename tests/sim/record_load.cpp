@@ -13,11 +13,11 @@
 namespace moldau::scenarios {
 namespace {
 
-constexpr std::int32_t partitions = 3;
+constexpr std::int32_t load_partitions = 3;
 
 std::vector<topic_partition> partitions_of(const std::string& topic) {
   std::vector<topic_partition> out;
-  for (std::int32_t i = 0; i < partitions; ++i) out.push_back({topic, partition_id(i)});
+  for (std::int32_t i = 0; i < load_partitions; ++i) out.push_back({topic, partition_id(i)});
   return out;
 }
 
@@ -50,15 +50,15 @@ class records final : public load {
   void make_topics() {
     // "orders" keeps everything, in short segments; "short" loses its oldest records all the time.
     client_context& context = cluster_.context(0);
-    cluster_.run(0, create_until_there(context, "orders", partitions, "segment.ms=2000 retention.ms=-1"));
-    cluster_.run(0, create_until_there(context, "short", partitions,
+    cluster_.run(0, create_until_there(context, "orders", load_partitions, "segment.ms=2000 retention.ms=-1"));
+    cluster_.run(0, create_until_there(context, "short", load_partitions,
                                        "segment.ms=1000 retention.ms=3000 file.delete.delay.ms=1000"));
     for (const auto& one : partitions_of("short")) cluster_.records().may_expire(one);
   }
 
   void begin_on(std::size_t i) {
     client_context& context = cluster_.context(i);
-    for (std::int32_t p = 0; p < partitions; ++p) {
+    for (std::int32_t p = 0; p < load_partitions; ++p) {
       idempotent_.push_back(std::make_unique<idempotent_producer>(context, fmt::format("i{}{}", i, p),
                                                                   topic_partition{"orders", partition_id(p)}));
       cluster_.spawn(i, idempotent_.back()->run());

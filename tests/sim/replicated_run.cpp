@@ -704,7 +704,12 @@ void replicated_run::end_moves() {
     return find_leftover_file(brokers_, clients_.topic) + find_leftover_file(brokers_, "__consumer_offsets") +
            find_future_file(brokers_);
   };
-  if (!brokers_.live_until([&] { return leftover().empty(); }, catch_up_limit) && found_.passed()) {
+  // Listing every disk is slow, and a deletion takes `file.delete.delay.ms`.
+  const rt::duration until = world_.now() + catch_up_limit;
+  while (found_.passed() && world_.now() < until && !leftover().empty()) {
+    brokers_.live(std::min<rt::duration>(1s, until - world_.now()));
+  }
+  if (found_.passed() && !leftover().empty()) {
     found_.fail(fmt::format("an old replica isn't deleted: {}", leftover()));
   }
 }

@@ -13,8 +13,8 @@ namespace {
 namespace protocol = wire::protocol;
 
 constexpr std::int16_t delete_records_version = 2;
-constexpr std::int16_t list_offsets_version = 7;
-constexpr std::int64_t latest = -1;
+constexpr std::int16_t trimmer_offsets_version = 7;
+constexpr std::int64_t latest_offset = -1;
 constexpr std::int64_t earliest = -2;
 
 }  // namespace
@@ -40,7 +40,7 @@ rt::task<offset> trimmer::ask(const topic_partition& one, std::int64_t timestamp
   auto& topic = request.topics.emplace_back();
   topic.name = one.topic;
   topic.partitions.push_back({.partition_index = one.partition, .timestamp = timestamp});
-  const auto got = co_await session_.call<protocol::list_offsets_response>(request, list_offsets_version);
+  const auto got = co_await session_.call<protocol::list_offsets_response>(request, trimmer_offsets_version);
   if (!got) co_return no_offset;
   const auto& answer = got->message.topics.front().partitions.front();
   if (answer.error_code == errc::none) co_return answer.offset;
@@ -54,7 +54,7 @@ rt::task<bool> trimmer::trim(const topic_partition& one) {
   const std::uint64_t life = context_.records.life();
   const offset start = co_await ask(one, earliest);
   if (start == no_offset) co_return false;
-  const offset end = co_await ask(one, latest);
+  const offset end = co_await ask(one, latest_offset);
   if (end == no_offset) co_return false;
   context_.records.saw_start(name_, life, one, start);
   const offset below = start + static_cast<std::int64_t>(context_.below(static_cast<std::uint64_t>(end - start) + 1));

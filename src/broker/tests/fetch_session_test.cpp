@@ -18,25 +18,25 @@ using wire::protocol::fetch_request;
 constexpr std::int16_t by_name = 12;
 constexpr std::int16_t by_id = 13;
 
-struct wanted {
+struct session_partition {
   std::string_view topic;
   std::int32_t partition;
   std::int64_t from = 0;
 };
 
-fetch_request request_of(std::int32_t session, std::int32_t epoch, std::initializer_list<wanted> partitions,
-                         std::initializer_list<wanted> forgotten = {}) {
+fetch_request request_of(std::int32_t session, std::int32_t epoch, std::initializer_list<session_partition> partitions,
+                         std::initializer_list<session_partition> forgotten = {}) {
   fetch_request out;
   out.session_id = session;
   out.session_epoch = epoch;
-  for (const wanted& one : partitions) {
+  for (const session_partition& one : partitions) {
     auto& topic = out.topics.emplace_back();
     topic.topic = one.topic;
     auto& partition = topic.partitions.emplace_back();
     partition.partition = partition_id(one.partition);
     partition.fetch_offset = offset(one.from);
   }
-  for (const wanted& one : forgotten) {
+  for (const session_partition& one : forgotten) {
     auto& topic = out.forgotten_topics_data.emplace_back();
     topic.topic = one.topic;
     topic.partitions.push_back(partition_id(one.partition));
@@ -52,7 +52,7 @@ class FetchSessionTest : public ::testing::Test {
     return sessions_.begin(request, version, host_.core());
   }
   /// A new session over these partitions; 0 if there was no room.
-  std::int32_t open(std::initializer_list<wanted> partitions) {
+  std::int32_t open(std::initializer_list<session_partition> partitions) {
     return begin(request_of(0, 0, partitions))->response_session_id();
   }
   static std::vector<std::string> targets_of(const fetch_sessions::context& context) {

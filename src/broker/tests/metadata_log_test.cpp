@@ -22,7 +22,7 @@ using testing::broker_fixture;
 using testing::test_client;
 namespace protocol = wire::protocol;
 
-constexpr std::uint16_t controller_port = 9093;
+constexpr std::uint16_t quorum_port = 9093;
 constexpr std::int16_t newest_fetch = 18;
 
 /// Reads the metadata log over the controller's listener, as Kafka's brokers and tools do.
@@ -53,7 +53,7 @@ class MetadataLogTest : public broker_fixture {
     return at(from, last_epoch, epoch_.value());
   }
   fetched fetch(const protocol::fetch_request& request, std::int16_t version = newest_fetch) {
-    return ask<protocol::fetch_response>(request, version, controller_port);
+    return ask<protocol::fetch_response>(request, version, quorum_port);
   }
   static const protocol::fetch_response::partition_data& partition_of(const fetched& from) {
     return from.message.responses.front().partitions.front();
@@ -73,7 +73,7 @@ class MetadataLogTest : public broker_fixture {
     return out;
   }
   snapshot_piece fetch_snapshot(const protocol::fetch_snapshot_request& request, std::int16_t version = 1) {
-    return ask<protocol::fetch_snapshot_response>(request, version, controller_port);
+    return ask<protocol::fetch_snapshot_response>(request, version, quorum_port);
   }
   static const protocol::fetch_snapshot_response::partition_snapshot& partition_of(const snapshot_piece& from) {
     return from.message.topics.front().partitions.front();
@@ -129,7 +129,7 @@ TEST_F(MetadataLogTest, TellsWhereItsLeaderIs) {
   ASSERT_EQ(told.message.node_endpoints.size(), 1U);
   EXPECT_EQ(told.message.node_endpoints.front().node_id, broker_id(1));
   EXPECT_EQ(told.message.node_endpoints.front().host, "broker");
-  EXPECT_EQ(told.message.node_endpoints.front().port, controller_port);
+  EXPECT_EQ(told.message.node_endpoints.front().port, quorum_port);
   EXPECT_TRUE(fetch(at(0, 0), 16).message.node_endpoints.empty());
 }
 
@@ -185,7 +185,7 @@ TEST_F(MetadataLogTest, LetsAReaderWaitForWhatIsNew) {
   std::optional<std::size_t> got;
   client_.spawn([](MetadataLogTest& test, const protocol::fetch_request& what,
                    std::optional<std::size_t>& into) -> rt::task<void> {
-    auto reply = co_await test.call<protocol::fetch_response>(what, newest_fetch, controller_port);
+    auto reply = co_await test.call<protocol::fetch_response>(what, newest_fetch, quorum_port);
     into = reply ? partition_of(*reply).records.size() : 0;
   }(*this, request, got));
   world_.run_for(1s);

@@ -6,7 +6,7 @@ namespace moldau::client {
 namespace {
 
 using phase = consumed_partition::phase;
-using verdict = consumed_partition::verdict;
+using position_verdict = consumed_partition::verdict;
 
 constexpr log_position at(std::int64_t place, std::int32_t epoch) {
   return {offset(place), leader_epoch(epoch)};
@@ -20,7 +20,7 @@ TEST_F(ConsumedPartition, IsValidatedWhereTheCommitSaysAnEpoch) {
   state.start(1);
   state.resolved(at(10, 3));
   EXPECT_EQ(state.current(), phase::validating);
-  EXPECT_EQ(state.validated(at(12, 3), leader_epoch(4), 2), verdict::fine);
+  EXPECT_EQ(state.validated(at(12, 3), leader_epoch(4), 2), position_verdict::fine);
   EXPECT_EQ(state.current(), phase::ready);
   EXPECT_EQ(state.position(), at(10, 3));
 }
@@ -45,18 +45,18 @@ TEST_F(ConsumedPartition, GivesUpWhatWasFetchedAheadBeforeItSpeaksOfTruncation) 
   state.saw_leader(leader_epoch(3));
   state.fetched(at(20, 3));
   state.saw_leader(leader_epoch(4));
-  EXPECT_EQ(state.validated(at(15, 3), leader_epoch(4), 9), verdict::again);
+  EXPECT_EQ(state.validated(at(15, 3), leader_epoch(4), 9), position_verdict::again);
   EXPECT_EQ(state.fetch_position(), at(10, 3));
   EXPECT_EQ(state.round(), 9U);
   EXPECT_EQ(state.current(), phase::validating);
-  EXPECT_EQ(state.validated(at(15, 3), leader_epoch(4), 10), verdict::fine);
+  EXPECT_EQ(state.validated(at(15, 3), leader_epoch(4), 10), position_verdict::fine);
 }
 
 TEST_F(ConsumedPartition, TellsThatPolledRecordsAreGone) {
   state.reset_done(at(10, 3));
   state.saw_leader(leader_epoch(3));
   state.saw_leader(leader_epoch(4));
-  EXPECT_EQ(state.validated(at(7, 2), leader_epoch(4), 9), verdict::truncated);
+  EXPECT_EQ(state.validated(at(7, 2), leader_epoch(4), 9), position_verdict::truncated);
 }
 
 TEST_F(ConsumedPartition, GoingBackConfirmsNothing) {

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster.hpp"
+#include "record_ids.hpp"
 #include "wire/protocol/allocate_producer_ids_request.hpp"
 #include "wire/protocol/allocate_producer_ids_response.hpp"
 #include "wire/protocol/assign_replicas_to_dirs_request.hpp"
@@ -17,9 +18,7 @@ using testing::ElementsAre;
 // Record types by their ids.
 constexpr int register_broker = 0;
 constexpr int unregister_broker = 1;
-constexpr int config_record = 4;
 constexpr int partition_change = 5;
-constexpr int feature_level = 12;
 constexpr int producer_ids = 15;
 constexpr int registration_change = 17;
 constexpr int no_op = 20;

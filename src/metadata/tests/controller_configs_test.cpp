@@ -6,6 +6,7 @@
 
 #include "cluster.hpp"
 #include "metadata/records.hpp"
+#include "record_ids.hpp"
 #include "wire/metadata/config_record.hpp"
 #include "wire/protocol/alter_configs_request.hpp"
 #include "wire/protocol/alter_configs_response.hpp"
@@ -20,8 +21,6 @@ namespace {
 using testing::ElementsAre;
 using testing::IsEmpty;
 
-constexpr int config_record = 4;
-constexpr int feature_level = 12;
 constexpr int clear_elr = 28;
 // Operations and resource types as requests number them.
 constexpr std::int8_t set = 0;

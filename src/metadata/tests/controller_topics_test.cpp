@@ -4,6 +4,7 @@
 #include <set>
 
 #include "cluster.hpp"
+#include "record_ids.hpp"
 #include "wire/protocol/create_partitions_request.hpp"
 #include "wire/protocol/create_partitions_response.hpp"
 #include "wire/protocol/delete_topics_request.hpp"
@@ -17,7 +18,6 @@ using testing::IsEmpty;
 
 constexpr int topic_record = 2;
 constexpr int partition_record = 3;
-constexpr int config_record = 4;
 constexpr int remove_topic = 9;
 
 using asked = wire::protocol::create_topics_request::creatable_topic;

@@ -31,7 +31,7 @@ std::vector<std::string> snapshot_records(bytes_view file) {
   return out;
 }
 
-shared_bytes topic_record(std::string_view name, std::uint8_t id) {
+shared_bytes encoded_topic(std::string_view name, std::uint8_t id) {
   wire::metadata::topic_record r;
   r.name = name;
   std::array<std::byte, 16> bytes{};
@@ -160,11 +160,11 @@ TEST(KafkasDirectory, GoesOnFromASnapshotWithTheRestOfTheLog) {
 TEST_F(Loader, ShowsATransactionOnlyOnceItHasEnded) {
   wire::metadata::begin_transaction_record begin;
   begin.name = "test";
-  ASSERT_TRUE(load({encode_record(begin, 0), topic_record("a", 1)}));
+  ASSERT_TRUE(load({encode_record(begin, 0), encoded_topic("a", 1)}));
   EXPECT_TRUE(loader_.in_transaction());
   static_cast<void>(loader_.publish());
   EXPECT_EQ(loader_.current()->find_topic("a"), nullptr);
-  ASSERT_TRUE(load({topic_record("b", 2), encode_record(wire::metadata::end_transaction_record{}, 0)}));
+  ASSERT_TRUE(load({encoded_topic("b", 2), encode_record(wire::metadata::end_transaction_record{}, 0)}));
   const auto update = loader_.publish();
   ASSERT_TRUE(update);
   EXPECT_NE(update->image->find_topic("a"), nullptr);
@@ -174,8 +174,8 @@ TEST_F(Loader, ShowsATransactionOnlyOnceItHasEnded) {
 }
 
 TEST_F(Loader, ForgetsAnAbortedTransaction) {
-  ASSERT_TRUE(load({encode_record(wire::metadata::begin_transaction_record{}, 0), topic_record("a", 1),
-                    encode_record(wire::metadata::abort_transaction_record{}, 0), topic_record("b", 2)}));
+  ASSERT_TRUE(load({encode_record(wire::metadata::begin_transaction_record{}, 0), encoded_topic("a", 1),
+                    encode_record(wire::metadata::abort_transaction_record{}, 0), encoded_topic("b", 2)}));
   const auto update = loader_.publish();
   ASSERT_TRUE(update);
   EXPECT_EQ(update->image->find_topic("a"), nullptr);
@@ -183,7 +183,7 @@ TEST_F(Loader, ForgetsAnAbortedTransaction) {
 }
 
 TEST_F(Loader, NamesWhatChangedSinceTheLastPublication) {
-  ASSERT_TRUE(load({topic_record("a", 1)}));
+  ASSERT_TRUE(load({encoded_topic("a", 1)}));
   const auto first = loader_.publish();
   ASSERT_TRUE(first);
   EXPECT_EQ(first->changes.topics_created.begin()->second, "a");
@@ -196,9 +196,9 @@ TEST_F(Loader, NamesWhatChangedSinceTheLastPublication) {
 }
 
 TEST_F(Loader, LeavesPublishedImagesAsTheyWere) {
-  ASSERT_TRUE(load({topic_record("a", 1)}));
+  ASSERT_TRUE(load({encoded_topic("a", 1)}));
   const auto first = loader_.publish()->image;
-  ASSERT_TRUE(load({topic_record("b", 2)}));
+  ASSERT_TRUE(load({encoded_topic("b", 2)}));
   const auto second = loader_.publish()->image;
   EXPECT_EQ(first->topics.size(), 1U);
   EXPECT_EQ(second->topics.size(), 2U);
@@ -223,7 +223,7 @@ TEST_F(Loader, RefusesRecordsThatANewerKafkaWrote) {
 }
 
 TEST_F(Loader, RefusesABatchWithAWrongChecksum) {
-  const auto records = std::vector{topic_record("a", 1)};
+  const auto records = std::vector{encoded_topic("a", 1)};
   shared_bytes batch = raft::make_batch(records, {});
   shared_bytes flipped = shared_bytes::copy_of(batch);
   flipped.writable()[70] ^= std::byte{1};
@@ -233,8 +233,8 @@ TEST_F(Loader, RefusesABatchWithAWrongChecksum) {
 }
 
 TEST_F(Loader, RefusesABatchWithNothingBeforeIt) {
-  ASSERT_TRUE(load({topic_record("a", 1)}));
-  const auto records = std::vector{topic_record("b", 2)};
+  ASSERT_TRUE(load({encoded_topic("a", 1)}));
+  const auto records = std::vector{encoded_topic("b", 2)};
   const auto loaded = loader_.load_batch(raft::make_batch(records, {.base = loader_.next_offset() + 1}));
   ASSERT_FALSE(loaded);
   EXPECT_EQ(loaded.error().code, errc::malformed);

@@ -12,7 +12,7 @@ using ::testing::IsEmpty;
 
 using change = std::function<void(consumer_options&)>;
 
-void cooperative(consumer_options& options) {
+void use_cooperative(consumer_options& options) {
   options.assignors = {cooperative_sticky_assignor()};
 }
 
@@ -40,21 +40,21 @@ class GroupLeaders : public Groups {
 TEST_F(GroupLeaders, DivideOnceMoreWhatAMemberGaveUpAndNobodyGot) {
   create_topic("other", 1);
   create_topic("t", 2);
-  reader& leader = add_reader("leader", cooperative);
+  reader& leader = add_reader("leader", use_cooperative);
   leader.subscribe({"other"});
   ASSERT_TRUE(until([&] { return leader.owned.size() == 1; }));
-  reader& giver = add_reader("giver", instance("giver", cooperative));
+  reader& giver = add_reader("giver", instance("giver", use_cooperative));
   giver.subscribe({"t"});
   ASSERT_TRUE(until([&] { return giver.owned.size() == 2; }));
   giver.stop_polling();
   world.run_for(1s);
 
   // A round in which one of them is to go over: its owner has yet to give it up and to say so by joining again.
-  reader& taker = add_reader("taker", cooperative);
+  reader& taker = add_reader("taker", use_cooperative);
   taker.subscribe({"t"});
   ASSERT_TRUE(until([&] { return !taker.told.empty(); }));
   ASSERT_THAT(taker.told, ElementsAre("+"));
-  reader& back = replace(giver, "back", instance("giver", cooperative));
+  reader& back = replace(giver, "back", instance("giver", use_cooperative));
   back.subscribe({"t"});
   ASSERT_TRUE(until([&] { return back.owned.size() == 1; }, 4s));
   ASSERT_THAT(taker.owned, IsEmpty());
@@ -142,17 +142,17 @@ TEST_F(GroupSuccessors, DivideATopicThatComesToMatchTheirPattern) {
 
 TEST_F(GroupSuccessors, DivideWhatTheOneBeforeHadKeptBack) {
   create_topic("t", 2);
-  reader& first = add_reader("first", instance("one", cooperative));
+  reader& first = add_reader("first", instance("one", use_cooperative));
   first.subscribe({"t"});
   ASSERT_TRUE(until([&] { return first.owned.size() == 2; }));
   first.stop_polling();
   world.run_for(1s);
-  reader& taker = add_reader("taker", cooperative);
+  reader& taker = add_reader("taker", use_cooperative);
   taker.subscribe({"t"});
   ASSERT_TRUE(until([&] { return !taker.told.empty(); }));
 
   const auto short_session = [](consumer_options& options) {
-    cooperative(options);
+    use_cooperative(options);
     options.session_timeout_ms = 6'000;
   };
   reader& second = replace(first, "second", instance("one", short_session));

@@ -1,0 +1,11 @@
+#pragma once
+
+#include "moldau/core/ids.hpp"
+
+namespace moldau::client {
+
+/// Partitions of the topic that most tests create.
+inline const topic_partition first{"t", partition_id(0)};
+inline const topic_partition second{"t", partition_id(1)};
+
+}  // namespace moldau::client
