@@ -59,9 +59,9 @@ std::string origin::to_text() const {
 }
 
 const value& broker_config::effective(std::string_view name) const {
-  const auto at = effective_.find(name);
-  MOLDAU_ASSERT(at != effective_.end());
-  return at->second;
+  const auto index = broker_definition_index(name);
+  MOLDAU_ASSERT(index && *index < effective_.size());
+  return effective_[*index];
 }
 
 bool broker_config::is_null(std::string_view name) const {
@@ -195,6 +195,9 @@ bool broker_config::is_cordoned(std::string_view log_dir) const {
 }
 
 void broker_config::compute_effective() {
+  // Values are replaced in place, so references to them stay valid.
+  effective_.resize(broker_definitions().size());
+  auto slot = effective_.begin();
   for (const definition* def : broker_definitions()) {
     std::optional<std::string_view> text;
     if (const auto at = static_.find(def->name); at != static_.end()) text = at->second.text;
@@ -203,8 +206,9 @@ void broker_config::compute_effective() {
       if (const auto at = dynamic_broker_.find(def->name); at != dynamic_broker_.end()) text = at->second;
     }
     auto parsed = text ? parse_value(*def, *text) : result<value>(default_of(*def));
-    effective_[def->name] = parsed ? *std::move(parsed) : default_of(*def);
+    *slot++ = parsed ? *std::move(parsed) : default_of(*def);
   }
+  node_id_ = broker_id(int32("node.id"));
 }
 
 std::vector<mistake> broker_config::apply_dynamic(const settings& cluster_wide, const settings& this_broker) {

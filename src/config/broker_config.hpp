@@ -114,7 +114,7 @@ class broker_config {
   /// Where `name`'s value comes from, synonyms considered.
   [[nodiscard]] origin origin_of(std::string_view name) const;
 
-  [[nodiscard]] broker_id node_id() const { return broker_id(int32("node.id")); }
+  [[nodiscard]] broker_id node_id() const { return node_id_; }
   [[nodiscard]] bool is_broker() const { return broker_role_; }
   [[nodiscard]] bool is_controller() const { return controller_role_; }
   /// Listeners for clients and other brokers, without the controller's.
@@ -181,7 +181,9 @@ class broker_config {
   std::map<std::string, static_setting, std::less<>> static_;
   settings dynamic_default_;
   settings dynamic_broker_;
-  std::map<std::string_view, value> effective_;
+  /// In the order of `broker_definitions()`.
+  std::vector<value> effective_;
+  broker_id node_id_{-1};
 
   bool broker_role_ = false;
   bool controller_role_ = false;

@@ -1,6 +1,7 @@
 #include "config/definition.hpp"
 
 #include <algorithm>
+#include <unordered_map>
 #include <vector>
 
 #include "base/nearest.hpp"
@@ -132,8 +133,20 @@ const definition* find_dynamic_only_definition(std::string_view name) {
   return nullptr;
 }
 
+std::optional<std::size_t> broker_definition_index(std::string_view name) {
+  static const auto indexes = [] {
+    std::unordered_map<std::string_view, std::size_t> out;
+    std::size_t index = 0;
+    for (const definition* def : broker_definitions()) out.emplace(def->name, index++);
+    return out;
+  }();
+  const auto at = indexes.find(name);
+  return at == indexes.end() ? std::nullopt : std::optional(at->second);
+}
+
 const definition* find_broker_definition(std::string_view name) {
-  return find(broker_definitions(), name);
+  const auto index = broker_definition_index(name);
+  return index ? broker_definitions()[*index] : nullptr;
 }
 const definition* find_topic_definition(std::string_view name) {
   return find(topic_definitions(), name);

@@ -93,6 +93,8 @@ struct definition {
 /// Null if there is none of that name.
 [[nodiscard]] const definition* find_dynamic_only_definition(std::string_view name);
 
+/// The property's position in `broker_definitions()`.
+[[nodiscard]] std::optional<std::size_t> broker_definition_index(std::string_view name);
 /// Null if there is none of that name.
 [[nodiscard]] const definition* find_broker_definition(std::string_view name);
 [[nodiscard]] const definition* find_topic_definition(std::string_view name);
