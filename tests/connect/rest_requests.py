@@ -13,6 +13,7 @@ class Request:
     """One call. `until` repeats a GET until its answer, without blanks, has this text.
 
     A connector and its tasks change state separately, so a status is also repeated until it shows `connector_state`.
+    `kafka_until` is an `until` for Apache Kafka alone: moldau must be right at once.
     """
 
     method: str
@@ -21,9 +22,11 @@ class Request:
     until: str = ""
     raw: str = ""
     connector_state: str = ""
+    kafka_until: str = ""
 
-    def is_settled(self, answer: Answer) -> bool:
-        if self.until not in answer.text.replace(" ", ""):
+    def is_settled(self, answer: Answer, kind: str) -> bool:
+        text = answer.text.replace(" ", "")
+        if self.until not in text or (kind == "kafka" and self.kafka_until not in text):
             return False
         return not self.connector_state or answer.json["connector"]["state"] == self.connector_state
 
@@ -130,7 +133,8 @@ def offsets(folder: str) -> list[Request]:
         Request("PATCH", "/connectors/source/offsets", wrong),
         Request("PATCH", "/connectors/source/offsets", {}),
         Request("DELETE", "/connectors/source/offsets"),
-        Request("GET", "/connectors/source/offsets"),
+        # Kafka lists the partitions before it reads its offsets topic to the end, so it can show a deleted one as null.
+        Request("GET", "/connectors/source/offsets", kafka_until='"offsets":[]'),
         Request("DELETE", "/connectors/none/offsets"),
         Request("PATCH", "/connectors/none/offsets", wanted),
         Request("GET", "/connectors/new/offsets", until='"kafka_offset":3'),

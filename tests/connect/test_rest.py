@@ -104,7 +104,7 @@ def ask_all(kind: str, group: str, folder: Path, ports: list[int]) -> list[tuple
         answers = []
         for request in all_requests(str(folder)):
             answer = poll(lambda: worker.ask(request.method, request.path, request.body, request.raw),
-                          request.is_settled, PATIENCE_SECONDS)
+                          lambda answer: request.is_settled(answer, kind), PATIENCE_SECONDS)
             own = answer.text.replace(str(folder), "FOLDER").replace(worker.name, "WORKER")
             answers.append((request, Answer(answer.status, own)))
         return answers
