@@ -14,10 +14,10 @@ if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
                       $<$<CXX_COMPILER_ID:Clang>:-Wno-missing-designated-field-initializers>)
   add_link_options(-fuse-ld=lld)
-  # Clang is about a tenth faster with this allocator.
+  # Clang is about a tenth faster with this allocator, and a twentieth more with huge pages.
   find_file(MOLDAU_COMPILER_ALLOCATOR libjemalloc.so.2 PATHS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE} NO_DEFAULT_PATH)
   if(MOLDAU_COMPILER_ALLOCATOR)
-    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${MOLDAU_COMPILER_ALLOCATOR})
+    list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER env LD_PRELOAD=${MOLDAU_COMPILER_ALLOCATOR} MALLOC_CONF=thp:always)
   endif()
 else()
   # The other project's warnings, and its -Werror, are meant for its own code.
@@ -45,12 +45,20 @@ if(MOLDAU_SANITIZE MATCHES undefined AND MOLDAU_QUICK_SANITIZERS)
   # Descriptions of the checks would be relocated at each start of a program. A trap is reported as SIGILL with its stack.
   file(RELATIVE_PATH ignored ${PROJECT_BINARY_DIR} ${CMAKE_CURRENT_LIST_DIR}/sanitizers.ignore)
   add_compile_options(-fsanitize-trap=undefined -fsanitize-ignorelist=${ignored})
+  # The address sanitizer finds the faults of these two checks, which would add a third to the compile time.
+  add_compile_options(-fno-sanitize=null,object-size)
+  # The optimised build reports the same warnings.
+  add_compile_options(-w)
 endif()
 # Unoptimised, every small function of the standard library gets its own instrumented stack frame. Test code stays
 # unoptimised: it is large, and runs little.
 set(MOLDAU_LIBRARY_OPTIONS)
 if(MOLDAU_QUICK_SANITIZERS)
   set(MOLDAU_LIBRARY_OPTIONS -O1 -mllvm=-force-attribute=minsize -mllvm=-force-attribute=optsize)
+  # Instructions and registers are chosen as without optimisation.
+  list(APPEND MOLDAU_LIBRARY_OPTIONS -mllvm=-fast-isel -mllvm=-optimize-regalloc=0 -mllvm=-regalloc=fast
+       -mllvm=-disable-cgp -mllvm=-disable-branch-fold -mllvm=-disable-block-placement -mllvm=-disable-machine-cse
+       -mllvm=-disable-machine-sink -mllvm=-disable-machine-licm -mllvm=-disable-copyprop -mllvm=-disable-peephole)
 endif()
 if(MOLDAU_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
