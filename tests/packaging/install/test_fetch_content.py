@@ -64,7 +64,8 @@ class FetchContent(unittest.TestCase):
 
     def test_gcc_builds_the_client_and_streams(self):
         # The sanitizer finds the double destructions of tools/lint/gcc12_coroutines.query.
-        # They concern the heap, and checks of stacks and globals would only slow the compiler. So would its garbage collector.
+        # They concern the heap, and checks of stacks and globals would only slow the compiler, as its garbage
+        # collector does.
         flags = ("-fsanitize=address -fno-sanitize-address-use-after-scope --param=asan-stack=0 --param=asan-globals=0 "
                  "--param=asan-instrumentation-with-call-threshold=0 --param=ggc-min-heapsize=1572864")
         build = self.build("g++-12", "-DMOLDAU_STREAMS=ON", f"-DCMAKE_CXX_FLAGS={flags}")
