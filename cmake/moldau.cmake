@@ -14,6 +14,10 @@ if(PROJECT_IS_TOP_LEVEL)
   add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Wno-missing-field-initializers
                       $<$<CXX_COMPILER_ID:Clang>:-Wno-missing-designated-field-initializers>)
   add_link_options(-fuse-ld=lld)
+  # `dev` tells the compiler cache to ignore -Xclang options, so it would confuse these objects with others.
+  if(CMAKE_CXX_FLAGS MATCHES "-Xclang")
+    set(CMAKE_CXX_COMPILER_LAUNCHER "")
+  endif()
   # Clang is about a tenth faster with this allocator, and a twentieth more with huge pages.
   find_file(MOLDAU_COMPILER_ALLOCATOR libjemalloc.so.2 PATHS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE} NO_DEFAULT_PATH)
   if(MOLDAU_COMPILER_ALLOCATOR)

@@ -6,7 +6,8 @@ add_custom_target(moldau_version
   COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION}
           -DOUT=${CMAKE_CURRENT_BINARY_DIR}/version.cpp -P ${PROJECT_SOURCE_DIR}/cmake/version.cmake
   BYPRODUCTS ${CMAKE_CURRENT_BINARY_DIR}/version.cpp
-  COMMENT "Reading the commit")
+  COMMENT "Reading the commit"
+  VERBATIM)
 
 # The sources that the program shares with the first program of `./dev up`.
 set(shared log_output.cpp memory_monitor.cpp process.cpp start.cpp start_nodes.cpp)

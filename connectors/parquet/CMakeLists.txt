@@ -7,7 +7,8 @@ add_custom_command(OUTPUT ${arrow_libraries}
   COMMAND Python3::Interpreter -B ${CMAKE_CURRENT_SOURCE_DIR}/get_arrow.py ${folder} ${CMAKE_CURRENT_BINARY_DIR}/include
           ${CMAKE_SYSTEM_PROCESSOR}
   DEPENDS get_arrow.py requirements.txt
-  COMMENT "Getting Apache Arrow's libraries")
+  COMMENT "Getting Apache Arrow's libraries"
+  VERBATIM)
 add_custom_target(arrow_libraries DEPENDS ${arrow_libraries})
 
 add_library(parquet MODULE EXCLUDE_FROM_ALL decoder.cpp encoder.cpp plugin.cpp)

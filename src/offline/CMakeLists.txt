@@ -11,7 +11,8 @@ add_custom_command(
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/describe.py --schemas ${CMAKE_SOURCE_DIR}/schemas
           --generator ${CMAKE_SOURCE_DIR}/tools/generate --out ${CMAKE_BINARY_DIR}/generated/offline
   DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/describe.py ${CMAKE_SOURCE_DIR}/tools/generate/schema.py ${shown}
-  COMMENT "Generating descriptions of records")
+  COMMENT "Generating descriptions of records"
+  VERBATIM)
 moldau_library(offline DEPS data storage metadata SOURCES ${descriptions} TEST_DEPS sim
                # Made by the build, which knows no other way to them.
                ALONE describe_metadata.cpp describe_coordinator.cpp describe_control.cpp COLD .)

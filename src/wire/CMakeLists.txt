@@ -22,7 +22,8 @@ add_custom_command(
   COMMAND ${generate}
   COMMAND ${CMAKE_COMMAND} -E touch ${PROJECT_BINARY_DIR}/generated/wire.stamp
   DEPENDS ${schemas} ${generator}
-  COMMENT "Generating messages")
+  COMMENT "Generating messages"
+  VERBATIM)
 add_custom_target(wire_generated DEPENDS ${PROJECT_BINARY_DIR}/generated/wire.stamp)
 
 set(messages ${outputs})

@@ -1,7 +1,10 @@
 """`./dev` refuses wrong arguments before it installs or builds anything."""
 
 import os
+import re
+import shutil
 import subprocess
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -24,6 +27,21 @@ class Arguments(unittest.TestCase):
         for jobs in ("0", "-1", "1.5", " ", "all"):
             with self.subTest(jobs):
                 self.assert_refused("must be a number of cores", "help", MOLDAU_JOBS=jobs)
+
+    def test_a_path_that_the_build_tools_cannot_take_is_named(self):
+        for name in (b"w[1]", b"c#", b"$x", b"a,b", b"a:b", b"a;b", b"caf\xe9"):
+            with self.subTest(name), tempfile.TemporaryDirectory() as folder:
+                checkout = Path(folder) / os.fsdecode(name)
+                checkout.mkdir()
+                done = subprocess.run([shutil.copy(DEV, checkout), "up"], capture_output=True, timeout=60, check=False)
+                self.assertEqual(1, done.returncode, done.stderr)
+                self.assertIn(b"move or rename the checkout", done.stderr)
+
+    def test_generated_files_survive_parentheses_and_apostrophes_in_the_path(self):
+        for path in (DEV.parent / folder for folder in ("apps", "cmake", "connectors", "packaging", "src", "tests")):
+            for script in (*path.rglob("CMakeLists.txt"), *path.glob("*.cmake")):
+                for call in re.findall(r"add_custom_(?:command|target)\((?:[^()]|\([^()]*\))*\)", script.read_text()):
+                    self.assertTrue("COMMAND" not in call or "VERBATIM" in call, f"{script}: {call}")
 
     def test_an_unknown_preset_is_named(self):
         self.assert_refused("there is no preset relase", "build", "relase")
