@@ -12,11 +12,14 @@ namespace {
 
 std::optional<std::uint64_t> number_from_environment(const char* name) {
   const char* text = std::getenv(name);
-  if (text == nullptr) return std::nullopt;
+  if (text == nullptr || *text == 0) return std::nullopt;
   const std::string_view view(text);
   std::uint64_t value = 0;
   const auto parsed = std::from_chars(view.data(), view.data() + view.size(), value);
-  if (parsed.ec != std::errc() || parsed.ptr != view.data() + view.size()) return std::nullopt;
+  if (parsed.ec != std::errc() || parsed.ptr != view.data() + view.size()) {
+    std::fprintf(stderr, "%s=%s is ignored, because it isn't a whole number\n", name, text);
+    return std::nullopt;
+  }
   return value;
 }
 

@@ -11,8 +11,10 @@ from .manifest import Test
 # Variables that differ between terminals, or that only steer the runner.
 IGNORED_VARIABLES = {"_", "CI", "COLUMNS", "LINES", "MOLDAU_JOBS", "OLDPWD", "PWD", "SHLVL", "SSH_AUTH_SOCK", "SSH_CLIENT",
                      "SSH_CONNECTION", "SSH_TTY", "TMUX", "TMUX_PANE", "WINDOWID", "XDG_SESSION_ID"}
-IGNORED_AT_ROOT = {".cache", ".git", "build", "moldau-data"}
-IGNORED_ANYWHERE = {"__pycache__", "node_modules"}
+TERMINAL_PREFIXES = ("ALACRITTY_", "GNOME_TERMINAL_", "ITERM_", "KITTY_", "KONSOLE_", "TERM_SESSION_", "VSCODE_",
+                     "WEZTERM_", "WT_")
+IGNORED_AT_ROOT = {".cache", ".git", "build"}
+IGNORED_ANYWHERE = {"__pycache__", "moldau-data", "node_modules"}
 # The checks write these themselves.
 RECORDS = ("tests/costs.table", "tests/soak/tally.json", "tools/lint/passed.txt")
 CPP = (".cpp", ".hpp")
@@ -32,12 +34,19 @@ def stamp_of(path: str | Path) -> Stamp:
     return status.st_mode, status.st_ino, status.st_size, status.st_mtime_ns, status.st_ctime_ns
 
 
+def is_loop(folder: Path) -> bool:
+    return folder.is_symlink() and any(parent.resolve().is_relative_to(folder.resolve()) for parent in folder.parents)
+
+
 def list_checkout(root: Path) -> Snapshot:
     """The checkout's files by their relative paths, whether or not git knows them."""
     found = {}
-    for folder, folders, files in os.walk(root):
-        ignored = IGNORED_ANYWHERE | IGNORED_AT_ROOT if folder == str(root) else IGNORED_ANYWHERE
-        folders[:] = [name for name in folders if name not in ignored]
+    for folder, folders, files in os.walk(root, followlinks=True):
+        ignored = IGNORED_ANYWHERE
+        if folder == str(root):
+            # A run's own output is often redirected to such a log.
+            ignored = ignored | IGNORED_AT_ROOT | {name for name in files if name.endswith(".log")}
+        folders[:] = [name for name in folders if name not in ignored and not is_loop(Path(folder, name))]
         for name in files:
             if name not in ignored:
                 found[f"{folder}/{name}"[len(str(root)) + 1:]] = stamp_of(f"{folder}/{name}")
@@ -61,7 +70,8 @@ class Inputs:
 
     def __init__(self, root: Path, environment: Mapping[str, str]) -> None:
         self.root = root
-        self.environment = {name: value for name, value in environment.items() if name not in IGNORED_VARIABLES}
+        self.environment = {name: value for name, value in environment.items()
+                            if name not in IGNORED_VARIABLES and not name.startswith(TERMINAL_PREFIXES)}
         self.checkout = list_checkout(root)
         self.digests: dict[tuple[str, Stamp], str] = {}
 

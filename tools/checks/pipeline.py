@@ -16,8 +16,8 @@ from .schedule import Job, Schedule, State
 
 COMPILER_MB = 1000
 PROGRESS_SECONDS = 30
-# The summaries of GoogleTest and of unittest.
-SKIPPED = re.compile(r"^\[  SKIPPED \]|^OK \(.*skipped=\d+", re.MULTILINE)
+# The summaries of GoogleTest and of unittest, for a skipped case or no case at all.
+SKIPPED = re.compile(r"^\[  SKIPPED \]|^OK \(.*skipped=\d+|^\[=+\] 0 tests from|^Ran 0 tests", re.MULTILINE)
 # Text checks come first, then fixtures, which download; then tests by their seconds.
 TEXT_PRIORITY, FIXTURE_PRIORITY = 2e6, 1e6
 

@@ -37,11 +37,9 @@ def match_words(tests: list[Test], words: list[str], everything: bool) -> list[T
         if not any(has_name(test, name) for test in tests):
             raise Refused(f"there is no part, kind or test called {name}\n  parts: {' '.join(sorted(all_parts))}\n"
                           f"  kinds: {' '.join(sorted(all_kinds))}\n  tests: see ./dev test all --list")
-    # A word such as `cli` is both. It is the kind beside a part, the part beside a kind, and otherwise either.
+    # A word such as `cli` is both. Alone it means either, and beside another part or kind it is the part.
     either = parts & kinds
-    if parts - either:
-        parts, either = parts - either, set()
-    elif kinds - either:
+    if (parts | kinds) - either:
         kinds, either = kinds - either, set()
 
     def matches(test: Test) -> bool:
@@ -63,6 +61,16 @@ def match_names(tests: list[Test], names: list[str]) -> list[Test]:
     return [test for test in tests if any(has_name(test, name) for name in names)]
 
 
+def check_environment(environment: Mapping[str, str]) -> None:
+    for name, least in (("MOLDAU_SIM_SEEDS", 1), ("MOLDAU_SIM_SEED", 0), ("MOLDAU_SIM_FIRST", 0)):
+        text = environment.get(name)
+        if text and not (re.fullmatch("[0-9]{1,20}", text) and least <= int(text) < 1 << 64):
+            raise Refused(f"{name} is '{text}', but must be a whole number of 64 bits, at least {least}")
+    for name in ("GTEST_FILTER", "MOLDAU_SIM_SEED"):
+        if name in environment and environment.get("CI") == "true":
+            raise Refused(f"{name} would leave cases out, which CI=true forbids; unset it")
+
+
 def seeds_of(test: Test, many_seeds: bool, environment: Mapping[str, str]) -> str:
     default = SANITIZED_SEEDS
     if test.preset == OPTIMISED and test.kind == "sim":
@@ -72,6 +80,7 @@ def seeds_of(test: Test, many_seeds: bool, environment: Mapping[str, str]) -> st
 
 def select(tests: list[Test], words: list[str], environment: Mapping[str, str], exact: bool = False) -> list[Test]:
     """The chosen tests with their fixtures and seeds. A test that is the same in two builds is chosen once."""
+    check_environment(environment)
     everything = "all" in words
     filters = [word for word in words if word != "all"]
     chosen = match_names(tests, filters) if exact else match_words(tests, filters, everything)

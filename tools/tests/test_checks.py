@@ -92,6 +92,30 @@ class Runner(unittest.TestCase):
         self.check(0, "--again")
         self.assertEqual(6, len(self.runs()))
 
+    def test_data_below_a_linked_folder_counts(self) -> None:
+        self.register('fake(one "echo one >>runs")')
+        data = self.folder / "data"
+        data.mkdir()
+        (self.root / "data").symlink_to(data)
+        (data / "loop").symlink_to(self.root)
+        for text in ("first", "second", "second"):
+            (data / "input").write_text(text)
+            self.check(0)
+        self.assertEqual(2, len(self.runs()))
+
+    def test_logs_broker_data_and_another_terminal_do_not_repeat_a_pass(self) -> None:
+        self.register('fake(one "echo one >>runs")')
+        self.check(0)
+        (self.root / "test.log").write_text("output")
+        (self.root / "tests" / "moldau-data").mkdir()
+        (self.root / "tests" / "moldau-data" / "meta.properties").write_text("node.id=1")
+        self.assertIn("1 passes were reused", self.check(0, GNOME_TERMINAL_SCREEN="/screen/2"))
+
+    def test_a_program_without_cases_has_not_passed(self) -> None:
+        self.register("""fake(none "echo '[==========] 0 tests from 0 test suites ran. (0 ms total)'")""")
+        self.assertIn("1 skipped", self.check(0))
+        self.check(1, CI="true")
+
     def test_a_failure_erases_an_earlier_pass(self) -> None:
         self.register('fake(flaky "test ! -e broken")')
         self.check(0)

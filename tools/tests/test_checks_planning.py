@@ -25,7 +25,8 @@ BOTH = OPTIMISED + [replace(test, preset="asan") for test in OPTIMISED if test.k
 class Selection(unittest.TestCase):
     def test_words_choose_parts_kinds_and_names(self) -> None:
         for words, names in {"": "log.1 log.2 joins storm tool workers", "streams": "joins workers", "faults": "torn",
-                             "streams unit": "joins", "cli": "tool workers", "streams cli": "workers", "cli unit": "tool",
+                             "streams unit": "joins", "cli": "tool workers", "cli unit": "tool",
+                             "streams cli": "joins tool workers", "broker cli": "log.1 log.2 storm tool",
                              "log": "log.1 log.2", "readers": "readers peers", "slow": "torn image"}.items():
             self.assertEqual(names.split(), [test.name for test in select(OPTIMISED, words.split(), {})], words)
 
@@ -40,6 +41,18 @@ class Selection(unittest.TestCase):
         self.assertEqual(["5"], seeds(OPTIMISED, []))
         self.assertEqual(["50", "2"], seeds(BOTH, ["all"]))
         self.assertEqual(["7"], seeds(OPTIMISED, [], MOLDAU_SIM_SEEDS="7"))
+
+    def test_seed_settings_are_whole_numbers(self) -> None:
+        for name, text in (("SEEDS", "0"), ("SEEDS", "1e3"), ("SEEDS", "-1"), ("SEED", "7 "), ("FIRST", str(1 << 64))):
+            with self.subTest(text), self.assertRaisesRegex(Refused, f"MOLDAU_SIM_{name} is"):
+                select(OPTIMISED, [], {f"MOLDAU_SIM_{name}": text})
+        self.assertTrue(select(OPTIMISED, [], {"MOLDAU_SIM_SEED": "0", "MOLDAU_SIM_SEEDS": ""}))
+
+    def test_ci_refuses_variables_that_leave_cases_out(self) -> None:
+        for name in ("GTEST_FILTER", "MOLDAU_SIM_SEED"):
+            self.assertTrue(select(OPTIMISED, [], {name: "1"}))
+            with self.assertRaisesRegex(Refused, name):
+                select(OPTIMISED, [], {name: "1", "CI": "true"})
 
     def test_an_unknown_word_is_refused_with_the_valid_ones(self) -> None:
         with self.assertRaisesRegex(Refused, "parts: broker cli packaging streams"):

@@ -38,6 +38,14 @@ TEST(Seeds, TheEnvironmentPicksOneSeed) {
   EXPECT_EQ(ran, (std::vector<std::uint64_t>{77}));
 }
 
+TEST(Seeds, AMistypedSeedIsReported) {
+  ::setenv("MOLDAU_SIM_SEED", "7x", 1);
+  ::testing::internal::CaptureStderr();
+  for_each_seed({.count = 1}, [](simulator&) {});
+  ::unsetenv("MOLDAU_SIM_SEED");
+  EXPECT_NE(::testing::internal::GetCapturedStderr().find("MOLDAU_SIM_SEED=7x is ignored"), std::string::npos);
+}
+
 TEST(Seeds, TheEnvironmentAsksForMoreOfTheLog) {
   ::setenv("MOLDAU_SIM_LOG", "debug", 1);
   ::testing::internal::CaptureStderr();
