@@ -107,7 +107,8 @@ offset log::recovery_point() const {
   MOLDAU_ASSERT(flushed_ <= saved_ && saved_ <= synced_.reached());
   const segment& first = rolled_.empty() ? *active_ : *rolled_.front();
   const offset end = rolled_.empty() ? log_end_ : first.pending_snapshot_at;
-  return std::max({first.base, flushed_, std::min({synced_.reached(), segments_synced_end_, end - 1})});
+  const offset point = std::max({first.base, flushed_, std::min({synced_.reached(), segments_synced_end_, end - 1})});
+  return std::min(point, recovery_point_max_.value_or(point));
 }
 
 void log::set_high_watermark(offset at) {

@@ -51,8 +51,8 @@ struct log_context {
   const storage_options* storage = nullptr;
   /// Null: reads may take as many workers as they like, for a log that few read.
   cold_read_limit* cold_reads = nullptr;
-  /// Writes the recovery point checkpoints, which a truncation must have done before anything is appended again; may
-  /// be empty where nobody keeps them.
+  /// Writes the recovery point checkpoints, which a truncation does before and after it cuts the files; may be
+  /// empty where nobody keeps them.
   std::function<rt::task<result<void>>()> checkpoint = {};
 };
 
@@ -449,6 +449,8 @@ class log final : private sync_group::member {
   offset rewritten_from_{0};
   /// The lowest end of a truncation since the last compaction: the cleaner's checkpoint is wrong above it.
   std::optional<offset> truncated_to_;
+  /// During a truncation, the recovery point stays at or below this offset.
+  std::optional<offset> recovery_point_max_;
   offset_gate written_;
   offset_gate synced_;
   epoch_cache epochs_;

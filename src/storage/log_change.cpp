@@ -142,6 +142,7 @@ rt::task<result<void>> log::reload(offset log_start) {
   if (!loaded) co_return std::unexpected<error>(fail_directory(loaded.error()));
   const bool has_lost_more = loaded->truncated_bytes > 0;
   adopt(*std::move(loaded));
+  recovery_point_max_.reset();
   truncated_to_ = std::min(truncated_to_.value_or(log_end_), log_end_);
   if (damaged_near_ >= log_end_) damaged_near_.reset();
   if (has_lost_more) report_damage(log_end_, "records before the point of a truncation can't be read");
@@ -192,6 +193,14 @@ rt::task<result<void>> log::cut_files(offset end, cut_at where) {
     }
   }
   const bool lowers_start = end < log_start_;
+  // After a crash, a log that ends below its saved recovery point counts as incomplete and can't lead. So the point is
+  // lowered first, to the segment's base, because the cut may fall inside a batch. A cut that discards damaged records,
+  // or lowers the log's start, does leave the log incomplete if it is interrupted.
+  if (where == cut_at::batch && !lowers_start && context_checkpoint_) {
+    recovery_point_max_ = last.base;
+    MOLDAU_CO_TRY(co_await context_checkpoint_());
+    MOLDAU_CO_TRY(usable());
+  }
   const auto done = co_await world_.offload([&]() -> result<void> {
     // First of all, or they would tell a later start of batches that are gone.
     if (lowers_start) MOLDAU_TRY(remove_files(world_.files(), {rt::join_path(directory_, names::summary)}));

@@ -167,6 +167,29 @@ TEST(LogMove, KeepsEveryRecordThroughACrashAtAnyPoint) {
   }
 }
 
+TEST(LogTruncation, IsNotTakenForALossAfterACrashAtAnyPoint) {
+  for (const offset end : {offset(3), offset(11)}) {
+    for (std::uint64_t point = 1;; ++point) {
+      SCOPED_TRACE(fmt::format("end {}, change {}", end.value(), point));
+      move_rig rig(point);
+      rig.options.is_replicated = [](const topic_id&, partition_id) { return true; };
+      ASSERT_TRUE(rig.run(rig.manager->checkpoint(true)));
+      rig.host.disk().crash_at_change(point, point % 3 == 0 ? sim::ending::killed : sim::ending::power_cut);
+      rig.host.spawn([](log& cut, offset to) -> rt::task<void> { static_cast<void>(co_await cut.truncate_to(to)); }(
+                                                 rig.open_log(), end));
+      rig.simulator.run_for(10s);
+      if (rig.host.running()) {
+        EXPECT_GT(point, 5U);
+        EXPECT_EQ(rig.open_log().recovery_point(), end - 1);
+        break;
+      }
+      ASSERT_TRUE(rig.restart());
+      EXPECT_GE(rig.open_log().log_end(), end);
+      EXPECT_NE(rig.open_log().integrity(), log_integrity::incomplete);
+    }
+  }
+}
+
 TEST(LogMove, KeepsEveryRecordThroughAFailedWriteAtAnyPoint) {
   for (const sim::disk_op op : {sim::disk_op::sync, sim::disk_op::rename, sim::disk_op::sync_directory}) {
     for (std::uint64_t point = 1;; ++point) {
