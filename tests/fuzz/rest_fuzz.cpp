@@ -13,7 +13,9 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace moldau;  // NOLINT(google-build-using-namespace)
   const std::string text(reinterpret_cast<const char*>(bytes), size);
-  MOLDAU_ASSERT(text.starts_with("\xEF") || !data::parse_json(text) || !rest::find_json_error(text));
+  // `parse_json` also accepts a byte-order mark, and the zero bytes that end a C string.
+  const bool is_wrapped = text.starts_with("\xEF") || text.ends_with('\0');
+  MOLDAU_ASSERT(is_wrapped || !data::parse_json(text) || !rest::find_json_error(text));
   for (const char* type : {"application/json", "application/x-ndjson", "application/vnd.kafka.json.v2+json",
                            "application/vnd.kafka.binary.v2+json", "application/vnd.kafka.avro.v2+json"}) {
     const http::request request{.headers = {{"Content-Type", type}}, .body = text};
