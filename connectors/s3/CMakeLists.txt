@@ -1,6 +1,4 @@
-find_package(OpenSSL REQUIRED)
-find_package(pugixml REQUIRED)
 find_package(ZLIB REQUIRED)
 pkg_check_modules(avro_codecs REQUIRED IMPORTED_TARGET GLOBAL libzstd snappy)
-moldau_connector(s3 SYSTEM moldau_connector_common_http moldau_connector_common_text OpenSSL::Crypto pugixml::pugixml
+moldau_connector(s3 SYSTEM moldau_connector_common_s3 moldau_connector_common_text
                            moldau_schema_mapping PkgConfig::avro_codecs ZLIB::ZLIB Threads::Threads ${CMAKE_DL_LIBS})

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "object_store.hpp"
+#include "common/s3/object_store.hpp"
 
 namespace moldau::connectors::s3 {
 

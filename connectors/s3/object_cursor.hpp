@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
+#include "common/s3/object_store.hpp"
 #include "moldau/connect/record.hpp"
 #include "object_format.hpp"
-#include "object_store.hpp"
 #include "source_config.hpp"
 
 namespace moldau::connectors::s3 {

@@ -4,7 +4,7 @@
 #include <set>
 #include <string>
 
-#include "object_store.hpp"
+#include "common/s3/object_store.hpp"
 
 namespace moldau::connectors::s3 {
 

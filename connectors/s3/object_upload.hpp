@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "commit_record.hpp"
+#include "common/s3/object_store.hpp"
 #include "object_format.hpp"
-#include "object_store.hpp"
 
 namespace moldau::connectors::s3 {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config_keys.hpp"
+#include "common/s3/config_keys.hpp"
 #include "data/time_zone.hpp"
 #include "moldau/connect/record.hpp"
 #include "path_times.hpp"

@@ -2,11 +2,11 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "common/s3/iso_time.hpp"
 #include "moldau/core/result.hpp"
 
 namespace moldau::connectors::s3 {
@@ -35,8 +35,5 @@ class joda_pattern {
 
   std::vector<piece> pieces_;
 };
-
-/// Reads "2024-05-01T12:00:00.5+02:00" as milliseconds since 1970. Seconds and the time are optional; no offset is UTC.
-[[nodiscard]] std::optional<std::int64_t> parse_iso_time(std::string_view text);
 
 }  // namespace moldau::connectors::s3

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "avro_writer.hpp"
-#include "connection_config.hpp"
+#include "common/s3/connection_config.hpp"
 #include "parquet_loader.hpp"
 #include "text_formats.hpp"
 

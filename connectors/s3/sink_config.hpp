@@ -6,11 +6,11 @@
 #include <string>
 #include <vector>
 
-#include "config_keys.hpp"
+#include "common/s3/config_keys.hpp"
+#include "common/s3/s3_client.hpp"
 #include "object_format.hpp"
 #include "object_names.hpp"
 #include "partitioner.hpp"
-#include "s3_client.hpp"
 
 namespace moldau::connectors::s3 {
 

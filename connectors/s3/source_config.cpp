@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "common/s3/connection_config.hpp"
 #include "common/text/line_splitter.hpp"
-#include "connection_config.hpp"
 #include "parquet_loader.hpp"
 
 namespace moldau::connectors::s3 {

@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "config_keys.hpp"
+#include "common/s3/config_keys.hpp"
+#include "common/s3/s3_client.hpp"
 #include "data/java_pattern.hpp"
 #include "object_names.hpp"
-#include "s3_client.hpp"
 #include "text_decoders.hpp"
 
 namespace moldau::connectors::s3 {

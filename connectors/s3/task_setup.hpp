@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "connection_config.hpp"
+#include "common/s3/connection_config.hpp"
 
 /// Validation and start-up of the sink and the source. `Keys` is a vendor's set of keys, such as `confluent_sink_keys`.
 namespace moldau::connectors::s3 {

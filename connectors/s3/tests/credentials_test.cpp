@@ -8,7 +8,7 @@
 #include <mutex>
 
 #include "../aiven_config.hpp"
-#include "../role_credentials.hpp"
+#include "common/s3/role_credentials.hpp"
 #include "common/tests/scripted_server.hpp"
 #include "common/tests/server_process.hpp"
 #include "drivers.hpp"

@@ -51,6 +51,11 @@ class s3_client final : public object_store {
   result<void> abort_upload(const upload_handle& upload) override;
   result<std::vector<upload_handle>> list_uploads(const std::string& prefix) override;
 
+  /// Writes the object whether or not it exists.
+  result<void> put(const std::string& key, std::string_view body);
+  /// A missing object is no error.
+  result<void> remove(const std::string& key);
+
   /// The setting that the last failed request points at, for validation.
   [[nodiscard]] const std::string& suspect_key() const { return suspect_key_; }
 

@@ -160,7 +160,8 @@ result<http_response> s3_client::send_once(const call& what, bool corrects_clock
   http_request request{
       .method = what.method, .target = path + url_query(what.query), .headers = what.headers, .body = {what.body}};
   sign_request(request, options_.http.urls.front(), signer, options_.region, std::time(nullptr) + clock_offset_s_);
-  MOLDAU_TRY_ASSIGN(http_response response, (request.method == "DELETE" ? cleanup_http_ : http_)->send(request));
+  const bool is_cleanup = std::string_view(what.action) == "AbortMultipartUpload";
+  MOLDAU_TRY_ASSIGN(http_response response, (is_cleanup ? cleanup_http_ : http_)->send(request));
   const bool is_object = std::string_view(what.action) == "GetObject";
   if (response.is_success() && (is_object || !has_failed_late(response.body))) {
     has_replaced_credentials_ = false;
@@ -264,6 +265,25 @@ result<std::string> s3_client::replace(const std::string& key, std::string_view 
   }
   if (response->header("etag").empty()) return unexpected_response(what.action);
   return std::string(response->header("etag"));
+}
+
+result<void> s3_client::put(const std::string& key, std::string_view body) {
+  call what{.action = "PutObject",
+            .method = "PUT",
+            .key = key,
+            .headers = joined_headers(options_.creation_headers, options_.content_headers),
+            .body = body};
+  what.headers.emplace_back("Content-MD5", md5_base64(body));
+  // The signature covers the digest, and the digest covers the body.
+  what.headers.emplace_back("x-amz-content-sha256", "UNSIGNED-PAYLOAD");
+  MOLDAU_TRY(send(what));
+  return {};
+}
+
+result<void> s3_client::remove(const std::string& key) {
+  const auto done = send({.action = "DeleteObject", .method = "DELETE", .key = key});
+  if (done || done.error().code == errc::not_found) return {};
+  return std::unexpected(done.error());
 }
 
 result<void> s3_client::tag(const std::string& key, const object_tags& tags) {

@@ -10,7 +10,7 @@
 
 #include "common/http/http_client.hpp"
 #include "data/json.hpp"
-#include "path_times.hpp"
+#include "iso_time.hpp"
 #include "s3_xml.hpp"
 #include "signature.hpp"
 
