@@ -3,7 +3,8 @@
 
 Rows: cluster.{produce,cpu_per_gb,memory}.{java,librdkafka}.{100b,1k}, cluster.spread.{produce,cpu_per_gb},
 cluster.memory.spread, cluster.memory, cluster.{p99,p50}, cluster.paced.{rate,cpu_per_gb}, cluster.transactions,
-share.{per_cpu,rate}, cluster.failover, and beside 10,000 idle partitions cluster.many.{write_cost,failover}.
+share.{per_cpu,rate}, tiered.{read,produce}, cluster.failover, and
+beside 10,000 idle partitions cluster.many.{write_cost,failover}.
 docs/internals/benchmarks.md defines them.
 
 The peer `kafka` has its defaults, `kafka_tuned` other threads, socket buffers and JVM options, and `kafka_flush`
@@ -19,11 +20,11 @@ import json
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from bench import chart, in_sync, machine, method, shares, transactions
+from bench import chart, in_sync, machine, method, shares, tiering, transactions
 from bench.figures import LIMIT, OURS, Figures, add_peers_option, make_parser
 from testbed import ROOT, install
 from testbed.node import BrokerFailed, new_cluster_id
@@ -105,12 +106,12 @@ def row_names(name: str) -> tuple[str, str, str]:
     return f"cluster.produce.{name}", f"cluster.cpu_per_gb.{name}", f"cluster.memory.{name}"
 
 
-def make_nodes(kind: str, folder: Path) -> list[machine.Broker]:
+def make_nodes(kind: str, folder: Path, more: Mapping[str, str]) -> list[machine.Broker]:
     """Nodes that all vote and store."""
     ports = {number: free_ports(2) for number in range(1, NODES + 1)}
     voters = ",".join(f"{number}@127.0.0.1:{controller_port}" for number, (_, controller_port) in ports.items())
     properties = {**REPLICATED, **machine.PROMPT_DELETION, "controller.quorum.voters": voters,
-                  "controller.quorum.bootstrap.servers": None}
+                  "controller.quorum.bootstrap.servers": None, **more}
     options = ["-t", new_cluster_id()]
     return [machine.Broker(kind, folder / str(number), {**properties, "node.id": str(number)}, ports=own_ports,
                            format_options=options, ready_seconds=150) for number, own_ports in ports.items()]
@@ -119,9 +120,9 @@ def make_nodes(kind: str, folder: Path) -> list[machine.Broker]:
 class Cluster:
     """Three nodes, which are killed and deleted at the end."""
 
-    def __init__(self, kind: str, folder: Path) -> None:
+    def __init__(self, kind: str, folder: Path, properties: Mapping[str, str] | None = None) -> None:
         self.folder = folder / kind
-        self.nodes = make_nodes(kind, self.folder)
+        self.nodes = make_nodes(kind, self.folder, properties or {})
 
     def __enter__(self) -> "Cluster":
         try:
@@ -178,6 +179,8 @@ class Cluster:
 
 
 class ClusterBench(Figures):
+    peers = ("kafka", tiering.CURL, tiering.UNTIERED)
+
     def __init__(self, options: argparse.Namespace, folder: Path, clusters: dict[str, Cluster],
                  jvm: machine.Resident) -> None:
         super().__init__(options)
@@ -342,6 +345,7 @@ class ClusterBench(Figures):
         plain = {who: cluster for who, cluster in self.clusters.items() if who != FLUSHING}
         transactions.measure(self, self.folder, plain, self.ready_topic)
         shares.measure(self, self.folder, plain, self.ready_topic)
+        tiering.measure(self, self.folder, functools.partial(Cluster, OURS))
         # Late, because a restarted JVM is cold. Timeouts decide this row, not compiled code.
         if self.wanted("cluster.failover"):
             with self.attempt("cluster.failover"):

@@ -32,6 +32,7 @@
 #include "start_nodes.hpp"
 #include "start_registry.hpp"
 #include "start_rest.hpp"
+#include "start_tiering.hpp"
 
 namespace moldau::app {
 namespace {
@@ -153,6 +154,8 @@ class run {
   rt::task<void> main() {
     auto configured = registry_.configure(host_.core(0), *config_);
     if (configured) configured = rest_.configure(host_.core(0), *config_);
+    auto tiering = configure_tiering(host_.core(0), *config_);
+    if (configured && !tiering) configured = std::unexpected(tiering.error());
     if (!configured) {
       log_.write(base::log_level::error, "moldau", configured.error().message);
       exit_code_ = cli::exit_usage;
@@ -165,10 +168,12 @@ class run {
                                                                  .config = config_,
                                                                  .host_name = host_name(),
                                                                  .full_path = full_path,
-                                                                 .on_fatal = [this](const error&) {
-                                                                   exit_code_ = cli::exit_failed;
-                                                                   host_.core(0).post([this] { end(false); });
-                                                                 }});
+                                                                 .on_fatal =
+                                                                     [this](const error&) {
+                                                                       exit_code_ = cli::exit_failed;
+                                                                       host_.core(0).post([this] { end(false); });
+                                                                     },
+                                                                 .make_remote_storage = *std::move(tiering)});
     const config::memory_plan memory = config::plan_memory(*config_, host_.core_count());
     memory_.emplace(host_.core(0), node_->registry(), memory, budget_source_ != budget_source::built_in);
     auto started = co_await node_->start();

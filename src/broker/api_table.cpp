@@ -91,7 +91,7 @@ constexpr access_rule per_resource(std::initializer_list<privilege> checked) {
 
 // The rules are Apache Kafka's. tests/interop/access_test.py compares them, and needs a case for each API.
 constexpr api_entry all[] = {
-    {api_key::produce, &produce, per_resource({write_topic, write_transaction})},
+    {api_key::produce, &produce, per_resource({write_topic, write_transaction, alter_cluster})},
     {api_key::fetch, &fetch, per_resource({read_topic, cluster_action})},
     {api_key::list_offsets, &list_offsets, per_resource({describe_topic})},
     {api_key::metadata, &metadata, per_resource({describe_topic, create_topic, create_in_cluster, inspect_cluster})},

@@ -13,6 +13,7 @@
 #include "broker/quorum/applied_metadata.hpp"
 #include "broker/quorum_meter.hpp"
 #include "broker/refusals.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/replication/auto_balancer.hpp"
 #include "broker/replication/directory_mover.hpp"
 #include "broker/replication/partition_roles.hpp"
@@ -30,6 +31,7 @@
 #include "metadata/image.hpp"
 #include "metadata/loader.hpp"
 #include "metadata/records.hpp"
+#include "metadata/remote_log.hpp"
 #include "peer/traffic.hpp"
 #include "storage/log.hpp"
 #include "storage/log_manager.hpp"
@@ -345,6 +347,7 @@ void node::make_metadata() {
     log_.warn("unclean election: broker {} leads {}-{}, though it may lack acknowledged records", leader.value(), topic,
               partition.value());
   };
+  out.controller.is_voter = [this](broker_id node_id) { return metadata_->quorum().voters().find(node_id) != nullptr; };
   out.controller.initial_records = security_->initial_records();
   out.log.connections = connections_;
   out.log.traffic = quorum_traffic_;
@@ -422,7 +425,26 @@ storage::manager_options node::manager_options() {
           .on_directory_failed = [this](const std::string& path, const error& why) { on_directory_failed(path, why); }};
 }
 
+result<void> node::check_tiering() const {
+  if (options_.config->has_tiering()) return {};
+  for (const auto& [id, topic] : *view_.image->remote_topics) {
+    if (std::ranges::all_of(topic->partitions, [](const auto& one) { return one.second->segments.empty(); })) continue;
+    return fail(errc::invalid_config,
+                fmt::format("the topic {} has records in an object store. Set remote.log.storage.system.enable=true "
+                            "and moldau.tiering.url on this broker, as on the others",
+                            topic->name));
+  }
+  return {};
+}
+
 rt::task<result<void>> node::load_logs() {
+  MOLDAU_CO_TRY(check_tiering());
+  for (unsigned core = 0; core < core_count() && options_.config->has_tiering(); ++core) {
+    co_await main_world().call_on(core, [&]() -> rt::task<void> {
+      shards_[core]->set_remote(options_.make_remote_storage(*shards_[core]));
+      co_return;
+    });
+  }
   if (!unusable_directories().empty() && !metadata::has_directories(view_.image->metadata_version())) {
     co_return fail(errc::kafka_storage_error,
                    fmt::format("{} can't be used, and a broker can't go on without a log directory before "
@@ -447,7 +469,8 @@ rt::task<result<void>> node::load_logs() {
   do {
     opened = view_.image;
     co_await roles_->apply(*opened, nullptr);
-  } while (opened->topics != view_.image->topics);
+  } while (opened->topics != view_.image->topics || opened->remote_topics != view_.image->remote_topics);
+  MOLDAU_CO_TRY(check_tiering());
   logs_loaded_ = true;
   for (unsigned core = 0; core < core_count(); ++core) {
     co_await main_world().call_on(core, [&]() -> rt::task<void> {
@@ -492,6 +515,9 @@ rt::task<void> node::apply(metadata::image_update update) {
     co_await publish(update.changes);
     news_.notify_all();
     co_return;
+  }
+  if (const auto usable = update.changes.remote_logs ? check_tiering() : result<void>(); !usable) {
+    co_return fail_for_good(usable.error());
   }
   const auto image = view_.image;
   co_await roles_->apply(*image, &update.changes);

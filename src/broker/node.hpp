@@ -55,6 +55,7 @@ struct prepared_directories;
 class quorum_meter;
 class quota_usage;
 class refusals;
+class remote_storage;
 class shard;
 
 /// A listener as it is bound and as clients are told of it.
@@ -88,6 +89,8 @@ class node {
     /// Something has failed that only a restart mends (the metadata's disk, or the last one): called once, on core 0,
     /// with a sentence. The caller abandons the node and ends the process.
     std::function<void(const error&)> on_fatal;
+    /// Called on each core of a broker whose configuration `has_tiering`.
+    std::function<std::unique_ptr<remote_storage>(shard&)> make_remote_storage = {};
   };
 
   explicit node(options options);
@@ -170,6 +173,8 @@ class node {
   void make_metadata();
   rt::task<result<void>> start_metadata();
   rt::task<result<void>> load_logs();
+  /// Errors: the cluster has remote segments, and this broker has no tiered storage.
+  [[nodiscard]] result<void> check_tiering() const;
 
   // node_membership.cpp: how the cluster knows this node.
   rt::task<result<void>> register_broker();

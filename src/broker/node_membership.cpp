@@ -14,6 +14,7 @@
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/random_uuid.hpp"
 #include "metadata/format.hpp"
+#include "metadata/remote_log.hpp"
 #include "metadata/replica_report.hpp"
 #include "wire/protocol/broker_heartbeat_request.hpp"
 #include "wire/protocol/broker_heartbeat_response.hpp"
@@ -119,6 +120,8 @@ wire::protocol::broker_registration_request node::registration() const {
   for (const auto& [name, range] : metadata::supported_features()) {
     out.features.push_back({.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
   }
+  if (options_.config->has_tiering())
+    out.features.push_back({.name = metadata::tiering_feature, .max_supported_version = 1});
   // An unset rack is null on the wire; "" would be a rack of that name.
   out.rack = std::nullopt;
   const std::string& rack = options_.config->string("broker.rack");
@@ -215,6 +218,9 @@ rt::task<void> node::register_controller() {
   }
   for (const auto& [name, range] : metadata::supported_features()) {
     wanted.features.push_back({.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
+  }
+  if (options_.config->has_tiering()) {
+    wanted.features.push_back({.name = metadata::tiering_feature, .max_supported_version = 1});
   }
   while (!stopping_ && !gives_up_) {
     const auto got = co_await controllers_->ask<wire::protocol::controller_registration_response>(wanted);

@@ -34,7 +34,7 @@ core_sample sample_core(shard& of) {
                               .id = id.partition.value(),
                               .size_bytes = log.size_bytes(),
                               .segments = log.segment_count(),
-                              .log_start = log.log_start().value(),
+                              .log_start = partition->log_start().value(),
                               .log_end = log.log_end().value(),
                               .high_watermark = log.high_watermark().value()});
     core_sample::partition& to = out.partitions.back();

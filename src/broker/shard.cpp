@@ -12,6 +12,7 @@
 #include "broker/metrics.hpp"
 #include "broker/node.hpp"
 #include "broker/refusals.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/replication/partition_roles.hpp"
 #include "broker/replication/replica_fetcher.hpp"
 #include "broker/replication/replica_monitor.hpp"
@@ -81,6 +82,15 @@ std::optional<std::int64_t> shard::epoch_if_active(broker_id id) const {
   return known->epoch;
 }
 
+remote_storage& shard::remote() {
+  MOLDAU_ASSERT(remote_ != nullptr);
+  return *remote_;
+}
+
+void shard::set_remote(std::unique_ptr<remote_storage> remote) {
+  remote_ = std::move(remote);
+}
+
 shard& shard::on_core(unsigned core) {
   return node_.shard_of(core);
 }
@@ -134,6 +144,7 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
   }
   fetcher_->update(*partition);
   monitor_->update(*partition);
+  if (remote_ != nullptr) remote_->update(*partition);
   if (laggards_timer_ == nullptr && partition->state().replicas.size() > 1) watch_followers();
 }
 
@@ -312,6 +323,7 @@ rt::task<void> shard::close() {
   drain_deadline_.reset();
   laggards_timer_.reset();
   monitor_->stop();
+  if (remote_ != nullptr) co_await remote_->stop();
   co_await fetcher_->stop();
   resign_all();
   co_await groups_->stop();

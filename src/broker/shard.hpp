@@ -41,6 +41,7 @@ class connection;
 class fetch_sessions;
 class group_service;
 class node;
+class remote_storage;
 class replica_fetcher;
 class replica_monitor;
 class shard_metrics;
@@ -95,6 +96,10 @@ class shard final : public request_handler {
   [[nodiscard]] bool is_first_unanswerable(std::int16_t api_key) { return unanswerable_.insert(api_key).second; }
   /// Any core may ask it whether it has reports.
   [[nodiscard]] const replica_monitor& monitor() const { return *monitor_; }
+  /// A broker has tiered storage if any partition has remote segments.
+  [[nodiscard]] bool has_remote() const { return remote_ != nullptr; }
+  [[nodiscard]] remote_storage& remote();
+  void set_remote(std::unique_ptr<remote_storage> remote);
   [[nodiscard]] group_service& groups() { return *groups_; }
   [[nodiscard]] share_service& shares() { return *shares_; }
   [[nodiscard]] transaction_service& transactions() { return *transactions_; }
@@ -197,6 +202,7 @@ class shard final : public request_handler {
   std::unique_ptr<group_service> groups_;
   std::unique_ptr<transaction_service> transactions_;
   std::unique_ptr<share_service> shares_;
+  std::unique_ptr<remote_storage> remote_;
   rt::event watch_tick_;
   std::unique_ptr<rt::timer> watch_timer_;
   bool stopping_ = false;

@@ -135,6 +135,19 @@ const std::string& broker_config::metadata_log_dir() const {
   return same == log_dirs_.end() ? own : *same;
 }
 
+bool broker_config::has_tiering() const {
+  return boolean("remote.log.storage.system.enable") && !string("moldau.tiering.url").empty();
+}
+
+settings broker_config::object_store_settings() const {
+  const std::string& prefix = string("remote.log.storage.manager.impl.prefix");
+  settings out;
+  for (const auto& [name, setting] : static_) {
+    if (name.starts_with(prefix)) out.emplace(name.substr(prefix.size()), setting.text);
+  }
+  return out;
+}
+
 std::int64_t broker_config::log_retention_ms() const {
   std::int64_t out = 0;
   if (!is_null("log.retention.ms")) {

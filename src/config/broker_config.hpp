@@ -147,6 +147,11 @@ class broker_config {
   /// `max.connections.per.ip.overrides`: hosts, by address or name, and how many connections each may have.
   [[nodiscard]] std::vector<std::pair<std::string, std::int32_t>> max_connections_of_hosts() const;
 
+  /// Whether tiered storage is switched on and has a store.
+  [[nodiscard]] bool has_tiering() const;
+  /// The properties that begin with `remote.log.storage.manager.impl.prefix`, without it.
+  [[nodiscard]] settings object_store_settings() const;
+
   /// What one listener, named in any case, is allowed of a property for which `is_listener_limit` holds.
   [[nodiscard]] std::int32_t limit_on(std::string_view listener, std::string_view property) const;
   /// Whether `cordoned.log.dirs` has this one of `log_dirs()`.

@@ -84,11 +84,18 @@ void broker_config_builder::resolve_references(const provider_sources& sources) 
 }
 
 void broker_config_builder::check_each_setting() {
+  const auto store_prefix = out.static_.find("remote.log.storage.manager.impl.prefix");
+  const auto is_for_store = [&](std::string_view name) {
+    return out.static_.contains("moldau.tiering.url") &&
+           name.starts_with(store_prefix == out.static_.end() ? "rsm.config." : store_prefix->second.text);
+  };
   for (const auto& [name, setting] : out.static_) {
     // The providers' own names are the user's choice.
     if (broken.contains(name) || (config_providers::is_own_property(name) && name != "config.providers")) continue;
     const std::string_view base = listener_override_base(name);
     const definition* def = find_broker_definition(base.empty() ? std::string_view(name) : base);
+    // The object store checks its own settings.
+    if (def == nullptr && is_for_store(name)) continue;
     if (def == nullptr) {
       const std::string_view near = nearest_broker_name(name);
       warnings.push_back(
@@ -152,6 +159,13 @@ loaded_broker_config broker_config_builder::finish(const provider_sources& sourc
   out.compute_effective();
   derive();
   check_together();
+  if (out.boolean("remote.log.storage.system.enable") == out.string("moldau.tiering.url").empty()) {
+    const std::string name =
+        out.string("moldau.tiering.url").empty() ? "remote.log.storage.system.enable" : "moldau.tiering.url";
+    warnings.push_back(
+        {line_of(name), name,
+         "Tiered storage is off: it needs both remote.log.storage.system.enable=true and moldau.tiering.url."});
+  }
   const auto by_line = [](const mistake& a, const mistake& b) {
     return std::tie(a.line, a.message) < std::tie(b.line, b.message);
   };

@@ -48,6 +48,32 @@ struct reader {
   [[nodiscard]] std::string string(std::string_view name) const { return std::get<std::string>(get(name)); }
 };
 
+result<void> validate_tiered_topic(const reader& in) {
+  if (!in.broker.has_tiering()) {
+    return fail(errc::invalid_config,
+                "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log "
+                "storage.");
+  }
+  const auto policies = std::get<std::vector<std::string>>(in.get("cleanup.policy"));
+  if (std::ranges::find(policies, "compact") != policies.end()) {
+    return fail(errc::invalid_config,
+                "A compacted topic can't be tiered: remote.storage.enable needs cleanup.policy=delete.");
+  }
+  for (const std::string_view name : {"retention.ms", "retention.bytes"}) {
+    const std::int64_t total = in.int64(name);
+    const std::int64_t local = in.int64(fmt::format("local.{}", name));
+    if (local == -2 || local == total) continue;
+    if (in.boolean("remote.log.copy.disable")) {
+      return fail(errc::invalid_config,
+                  fmt::format("With remote.log.copy.disable=true, local.{0} must be -2 or equal {0}.", name));
+    }
+    if (total >= 0 && (local == -1 || local > total)) {
+      return fail(errc::invalid_config, fmt::format("local.{0} ({1}) must not exceed {0} ({2}).", name, local, total));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 topic_config effective_topic_config(const broker_config& broker, const settings& overrides) {
@@ -83,6 +109,14 @@ topic_config effective_topic_config(const broker_config& broker, const settings&
   out.segment_jitter_ms = in.int64("segment.jitter.ms");
   out.segment_ms = in.int64("segment.ms");
   out.unclean_leader_election_enable = in.boolean("unclean.leader.election.enable");
+  const auto or_total = [](std::int64_t local, std::int64_t total) { return local == -2 ? total : local; };
+  out.local_retention_bytes = or_total(in.int64("local.retention.bytes"), out.retention_bytes);
+  out.local_retention_ms = or_total(in.int64("local.retention.ms"), out.retention_ms);
+  out.remote_log_copy_disable = in.boolean("remote.log.copy.disable");
+  out.remote_log_delete_on_disable = in.boolean("remote.log.delete.on.disable");
+  out.remote_storage_enable = in.boolean("remote.storage.enable") && broker.has_tiering();
+  // The broker's default policy may have changed since the topic was checked.
+  if (out.remote_storage_enable) out.cleanup_compact = false;
   return out;
 }
 
@@ -101,13 +135,7 @@ result<void> validate_topic_config(const broker_config& broker, const settings& 
                 fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                             least, most));
   }
-  if (in.boolean("remote.storage.enable")) {
-    // Tiering isn't built, so this is Kafka's answer where it is turned off.
-    return fail(errc::invalid_config,
-                "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log "
-                "storage.");
-  }
-  return {};
+  return in.boolean("remote.storage.enable") ? validate_tiered_topic(in) : result<void>();
 }
 
 std::vector<described_config> describe_topic(const broker_config& broker, const settings& overrides) {

@@ -28,6 +28,9 @@ struct topic_config {
   std::int64_t flush_messages = INT64_MAX;
   std::int64_t flush_ms = INT64_MAX;
   std::int32_t index_interval_bytes = 4096;
+  /// For a tiered topic; -1: no bound. Kafka's -2 is replaced by the total retention.
+  std::int64_t local_retention_bytes = -1;
+  std::int64_t local_retention_ms = 604'800'000;
   std::int64_t max_compaction_lag_ms = INT64_MAX;
   std::int32_t max_message_bytes = 1'048'588;
   std::int64_t message_timestamp_after_max_ms = 3'600'000;
@@ -37,6 +40,10 @@ struct topic_config {
   std::int64_t min_compaction_lag_ms = 0;
   std::int32_t min_insync_replicas = 1;
   bool preallocate = false;
+  bool remote_log_copy_disable = false;
+  bool remote_log_delete_on_disable = false;
+  /// False on a node without tiered storage, whatever the topic says.
+  bool remote_storage_enable = false;
   /// -1: no bound.
   std::int64_t retention_bytes = -1;
   /// -1: no bound.

@@ -40,6 +40,9 @@ struct partition_sample {
   count end_offset = {};
   /// Of the leader's replica.
   count size_bytes = {};
+  /// Of a tiered partition.
+  count remote_bytes = {};
+  count upload_lag_bytes = {};
 };
 
 struct topic_sample {

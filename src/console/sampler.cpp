@@ -63,6 +63,18 @@ void add_disk(cluster_sample& out, broker_id broker, const client::described_log
     partition_sample* const partition = find_partition(out, replica.partition);
     if (partition == nullptr || replica.is_future) continue;
     if (partition->placement.leader == broker) partition->size_bytes = replica.size_bytes;
+    if (partition->placement.leader == broker && replica.remote_bytes >= 0) {
+      partition->remote_bytes = replica.remote_bytes;
+      partition->upload_lag_bytes = replica.upload_lag_bytes;
+    }
+    if (!replica.tiering_error.empty()) {
+      // One sentence for each broker is enough: an outage fails all its partitions alike.
+      const std::string subject = fmt::format("Tiered storage fails on broker {}: ", broker.value());
+      for (sentences* problems : {&out.problems, &node.problems, &out.topics.at(replica.partition.topic).problems}) {
+        const auto is_known = [&](const std::string& one) { return one.starts_with(subject); };
+        if (std::ranges::none_of(*problems, is_known)) problems->push_back(subject + replica.tiering_error);
+      }
+    }
     const auto move = out.moves.find(replica.partition);
     if (move != out.moves.end() && std::ranges::count(move->second.replicas.adding, broker) > 0) {
       move->second.copied_bytes = move->second.copied_bytes.value_or(0) + replica.size_bytes;

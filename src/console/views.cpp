@@ -184,7 +184,9 @@ result<json> topic_view(const cluster_sample& cluster, const std::string& name) 
                           {"in_sync_replicas", brokers_view(partition.placement.in_sync_replicas)},
                           {"start_offset", exact(partition.start_offset)},
                           {"end_offset", exact(partition.end_offset)},
-                          {"size_bytes", or_null(partition.size_bytes)}});
+                          {"size_bytes", or_null(partition.size_bytes)},
+                          {"remote_bytes", or_null(partition.remote_bytes)},
+                          {"upload_lag_bytes", or_null(partition.upload_lag_bytes)}});
   }
   json& groups = out["groups"] = json::array();
   for (const auto& [id, group] : cluster.groups) {

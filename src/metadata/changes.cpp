@@ -9,6 +9,7 @@
 #include "bytes/endian.hpp"
 #include "metadata/reassignment.hpp"
 #include "metadata/records.hpp"
+#include "metadata/remote_log.hpp"
 #include "wire/metadata/abort_transaction_record.hpp"
 #include "wire/metadata/access_control_entry_record.hpp"
 #include "wire/metadata/begin_transaction_record.hpp"
@@ -438,11 +439,24 @@ result<void> dispatch(applier& to, bytes_view fields, record_head head) {
 bool image_changes::empty() const {
   return !features && brokers.empty() && controllers.empty() && topics_created.empty() && topics_deleted.empty() &&
          partitions.empty() && configs.empty() && !client_quotas && !scram && !acls && !delegation_tokens &&
-         !producer_ids;
+         !producer_ids && !remote_logs;
 }
 
 result<void> apply_record(image& to, bytes_view record, image_changes* changes) {
+  const bytes_view whole = record;
   MOLDAU_TRY_ASSIGN(const record_head head, take_record_head(record));
+  if (head.type == remote_log_record_type) {
+    MOLDAU_TRY_ASSIGN(const remote_change change, decode_remote_change(whole));
+    const topic* found = to.find_topic(change.id.topic);
+    if (changes != nullptr) {
+      changes->remote_logs = true;
+      if (found != nullptr) changes->partitions[found->id].insert(change.id.partition);
+    }
+    if (found != nullptr && found->find(change.id.partition) == nullptr) {
+      return fail(errc::malformed, "the metadata log tiers a partition that it never created");
+    }
+    return apply_remote_change(to, change);
+  }
   image_changes ignored;
   applier apply(to, changes != nullptr ? *changes : ignored);
   return dispatch<records::partition_record, records::partition_change_record, records::topic_record,

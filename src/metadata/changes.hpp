@@ -33,6 +33,8 @@ struct image_changes {
   bool acls = false;
   bool delegation_tokens = false;
   bool producer_ids = false;
+  /// The partitions whose remote logs have changed are also in `partitions`.
+  bool remote_logs = false;
 
   [[nodiscard]] bool empty() const;
 };

@@ -100,6 +100,8 @@ struct controller_options {
   std::int64_t unclean_election_interval_ms = 300'000;
   /// Called when a replica is elected that may lack committed records. May be empty.
   std::function<void(std::string_view topic, partition_id partition, broker_id leader)> on_unclean_election;
+  /// Whether that controller is a voter of the quorum. Without it, every registered one counts.
+  std::function<bool(broker_id)> is_voter;
   /// Written after the bootstrap records of a new cluster: its first user.
   std::vector<shared_bytes> initial_records;
 };
@@ -363,6 +365,13 @@ class controller {
   [[nodiscard]] log_comparison compare_replicas(const partition_change& next, std::int64_t now_ms) const;
   /// Elects, where that is safe, for the partitions without a leader that have a replica on this broker.
   void elect_for_leaderless(broker_id heard_from, std::int64_t now_ms, record_list& out) const;
+
+  // controller_tiering.cpp
+  [[nodiscard]] result<void> check_nodes_have_tiering() const;
+  /// Checks a change of `remote.storage.enable`, and drops the remote segments if it is switched off.
+  [[nodiscard]] result<void> change_tiering(std::string_view name, const config_map& before, const config_map& after,
+                                            record_list& out) const;
+  [[nodiscard]] result<void> change_remote_log(broker_id sender, bytes_view asked, record_list& out) const;
 
   // controller_features.cpp
   [[nodiscard]] result<void> check_feature_update(std::string_view name, std::int16_t level,

@@ -189,6 +189,7 @@ result<void> controller::alter_resource(const config_resource& resource, const s
     effective.push_back(change);
   }
   MOLDAU_TRY(check_configs(resource, all, effective));
+  if (resource.type == config_resource_type::topic) MOLDAU_TRY(change_tiering(resource.name, present, all, out));
   for (const config_change& change : effective) {
     out.push_back(to_record(resource, change.name, change.value));
     if (change.name == min_isr && elr_enabled()) {

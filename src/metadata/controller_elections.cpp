@@ -5,6 +5,7 @@
 
 #include "metadata/controller.hpp"
 #include "metadata/partition_change.hpp"
+#include "metadata/remote_log.hpp"
 #include "wire/arena.hpp"
 #include "wire/protocol/alter_partition_request.hpp"
 #include "wire/protocol/alter_partition_response.hpp"
@@ -73,6 +74,13 @@ outcome<wire::protocol::alter_partition_response> controller::alter_partition(
   const broker_registration* sender = latest_.find_broker(request.broker_id);
   if (sender == nullptr || sender->epoch != request.broker_epoch) {
     response.error_code = errc::stale_broker_epoch;
+    return finish(std::move(response), std::move(out), now_ms);
+  }
+  for (const wire::unknown_tag& field : request.unknown_tags) {
+    if (field.tag != remote_change_tag) continue;
+    const auto done = change_remote_log(request.broker_id, field.data, out);
+    if (!done) response.error_code = done.error().code;
+    response.unknown_tags.push_back({.tag = remote_change_tag, .data = {}});
     return finish(std::move(response), std::move(out), now_ms);
   }
   std::set<std::pair<topic_id, partition_id>> seen;

@@ -266,6 +266,7 @@ result<controller::new_topic> controller::plan_topic(
     return fail(errc::invalid_config, fmt::format("Null value not supported for topic configs: {}", nulls));
   }
   MOLDAU_TRY(config::validate_topic_config(*options_.config, out.configs));
+  if (out.configs.contains("remote.storage.enable")) MOLDAU_TRY(change_tiering(name, {}, out.configs, out.records));
   MOLDAU_TRY_ASSIGN(out.partitions, plan_partitions(asked, room));
   out.id = random_uuid();
 

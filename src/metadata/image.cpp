@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "metadata/remote_log.hpp"
+
 namespace moldau::metadata {
 
 namespace {
@@ -68,6 +70,13 @@ const partition* image::find_partition(std::string_view topic_name, partition_id
   return found == nullptr ? nullptr : found->find(id);
 }
 
+std::shared_ptr<const remote_log> image::find_remote_log(const topic_id_partition& id) const {
+  const auto of_topic = remote_topics->find(id.topic);
+  if (of_topic == remote_topics->end()) return nullptr;
+  const auto found = of_topic->second->partitions.find(id.partition);
+  return found == of_topic->second->partitions.end() ? nullptr : found->second;
+}
+
 const config_map& image::config_of(config_resource_type type, std::string_view name) const {
   static const config_map nothing;
   const auto* found = configs.find(config_resource{.type = type, .name = std::string(name)});
@@ -97,6 +106,7 @@ bool image::remove_topic(const topic_id& id) {
   if (const auto* named = topic_ids.find(found->name); named != nullptr && *named == id) {
     topic_ids.erase(std::string(found->name));
   }
+  orphan_remote_topic(*this, id);
   topics.erase(id);
   editing_.reset();
   return true;
@@ -114,6 +124,7 @@ void image::seal() {
   scram.seal();
   acls.seal();
   delegation_tokens.seal();
+  remote_topics.seal();
 }
 
 bool image::same_contents(const image& other) const {
@@ -133,7 +144,8 @@ bool image::same_contents(const image& other) const {
          same_maps(*controllers, *other.controllers) && same_cow_maps(topics, other.topics) &&
          topic_ids == other.topic_ids && same_cow_maps(configs, other.configs) &&
          client_quotas == other.client_quotas && scram == other.scram && acls == other.acls &&
-         delegation_tokens == other.delegation_tokens && next_producer_id == other.next_producer_id;
+         delegation_tokens == other.delegation_tokens && next_producer_id == other.next_producer_id &&
+         same_maps(*remote_topics, *other.remote_topics);
 }
 
 }  // namespace moldau::metadata

@@ -14,6 +14,7 @@
 #include "metadata/cow.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::metadata {
 
@@ -193,6 +194,9 @@ struct std::hash<moldau::metadata::config_resource> {
 
 namespace moldau::metadata {
 
+struct remote_log;
+struct remote_topic;
+
 /// Which part of the metadata log an image is of.
 struct provenance {
   /// The last record in it; -1 before the first.
@@ -223,6 +227,8 @@ class image {
   cow<std::map<std::int8_t, std::map<std::string, scram_credential, std::less<>>>> scram;
   cow<std::map<uuid, acl>> acls;
   cow<std::map<std::string, delegation_token, std::less<>>> delegation_tokens;
+  /// Tiered storage (remote_log.hpp). An entry without a topic stands for objects that still have to be deleted.
+  cow<std::map<topic_id, std::shared_ptr<const remote_topic>>> remote_topics;
   /// The first id of the next block; nothing while none was given out.
   std::optional<producer_id> next_producer_id;
 
@@ -234,6 +240,8 @@ class image {
   [[nodiscard]] const metadata::topic* find_topic(const topic_id& id) const;
   [[nodiscard]] const broker_registration* find_broker(broker_id id) const;
   [[nodiscard]] const metadata::partition* find_partition(std::string_view topic, partition_id id) const;
+  /// Null if the partition has never been tiered.
+  [[nodiscard]] std::shared_ptr<const remote_log> find_remote_log(const topic_id_partition& id) const;
   /// What is set for a resource; empty if nothing is.
   [[nodiscard]] const config_map& config_of(config_resource_type type, std::string_view name) const;
 

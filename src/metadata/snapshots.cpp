@@ -6,6 +6,7 @@
 #include "bytes/endian.hpp"
 #include "metadata/partition_records.hpp"
 #include "metadata/records.hpp"
+#include "metadata/remote_log.hpp"
 #include "wire/metadata/access_control_entry_record.hpp"
 #include "wire/metadata/client_quota_record.hpp"
 #include "wire/metadata/config_record.hpp"
@@ -219,6 +220,7 @@ std::vector<shared_bytes> image_records(const image& from) {
   write_acls(from, out);
   write_scram(from, out);
   write_tokens(from, out);
+  write_remote_logs(from, out);
   return out;
 }
 

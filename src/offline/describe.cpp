@@ -8,6 +8,7 @@
 #include "data/base64.hpp"
 #include "data/json.hpp"
 #include "metadata/records.hpp"
+#include "metadata/remote_log.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "offline/describe_values.hpp"
 #include "wire/record_control.hpp"
@@ -37,6 +38,17 @@ std::string in_words(const result<described>& what, const std::optional<bytes_vi
 }
 
 result<described> metadata_value(bytes_view bytes) {
+  if (const auto remote = metadata::decode_remote_change(bytes)) {
+    std::string fields = fmt::format(R"("topic_id":"{}","partition_id":{},"change":{},"start":{},"segments":[)",
+                                     remote->id.topic.to_string(), remote->id.partition.value(),
+                                     static_cast<int>(remote->what), remote->start.value());
+    for (const metadata::remote_segment& one : remote->segments) {
+      fields +=
+          fmt::format(R"({}{{"number":{},"attempt":"{:016x}","base":{},"end":{}}})", fields.ends_with('[') ? "" : ",",
+                      one.number, one.attempt, one.base.value(), one.end.value());
+    }
+    return described{.type = "remote_log_record", .version = 0, .fields = fields + "]"};
+  }
   MOLDAU_TRY_ASSIGN(const auto head, metadata::take_record_head(bytes));
   wire::reader in(bytes);
   return describe_metadata(head.type, head.version, in);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -11,6 +12,10 @@
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
 #include "rt/world.hpp"
+
+namespace moldau::metadata {
+struct remote_log;
+}
 
 namespace moldau::replica {
 
@@ -29,6 +34,8 @@ struct assignment {
   leader_epoch unclean_epoch = no_leader_epoch;
   /// The replicas that a reassignment is adding.
   std::vector<broker_id> adding;
+  /// Null if the partition has never been tiered. Read `partition::remote`, which is always the newest.
+  std::shared_ptr<const metadata::remote_log> remote = {};
 
   [[nodiscard]] bool is_in_sync(broker_id id) const;
   [[nodiscard]] bool is_eligible(broker_id id) const;

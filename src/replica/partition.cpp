@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "base/assert.hpp"
+#include "metadata/remote_log.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::replica {
@@ -60,6 +61,7 @@ partition::~partition() {
 
 rt::task<void> partition::assume(assignment now) {
   const use held(*this);
+  set_remote(std::move(now.remote));
   if (has_role_ && (now.epoch < epoch() || now.partition_epoch < state().partition_epoch)) co_return;
   const std::vector<broker_id> in_sync_before = has_role_ ? state().in_sync : now.in_sync;
   if (has_role_ && now.epoch == epoch()) {
@@ -94,10 +96,14 @@ rt::task<void> partition::assume(assignment now) {
     const auto alone = co_await changing_.lock();
     // Another change may have come while a truncation ended.
     if (closed_ || now.epoch != epoch()) co_return;
-    committed_.retreat(log_.high_watermark());
-    leads_ = true;
-    leads_since_ = now.epoch;
-    leadership_.begin(now, epoch_start(), world_.now());
+    // After an unclean election or the loss of a disk, the object store has records that this log lacks.
+    if (!continues_remote_log()) restart_in_ = now.epoch;
+    if (!awaits_restart()) begin_leading(epoch_start());
+  }
+  // Without segments there is nothing to download.
+  if (leads && awaits_restart() && !has_remote_segments()) {
+    static_cast<void>(co_await restart_after_remote(remote_->end(), {}));
+    co_return;
   }
   if (leads_) {
     log_.begin_epoch(now.epoch);
@@ -106,6 +112,13 @@ rt::task<void> partition::assume(assignment now) {
   note_in_sync(in_sync_before);
   // Readers learn of the new epoch by their next answer.
   wake_all();
+}
+
+void partition::begin_leading(offset epoch_start) {
+  committed_.retreat(log_.high_watermark());
+  leads_ = true;
+  leads_since_ = epoch();
+  leadership_.begin(assignment(state()), epoch_start, world_.now());
 }
 
 void partition::note_in_sync(const std::vector<broker_id>& before) {
@@ -197,8 +210,8 @@ result<void> partition::check_epoch(leader_epoch current) const {
 result<void> partition::check_replica_epoch(leader_epoch current) const {
   if (!has_role_ || state().leader == no_broker) return fail(errc::not_leader_or_follower);
   // A follower that is being filled would tell consumers that their offsets are out of range.
-  const bool is_whole =
-      !is_truncating() && !log_.is_damaged() && log_.integrity() != storage::log_integrity::incomplete;
+  const bool is_whole = !is_truncating() && !awaits_restart() && !log_.is_damaged() &&
+                        log_.integrity() != storage::log_integrity::incomplete;
   if (!leads_ && (!serves_as_follower_ || !is_whole)) return fail(errc::not_leader_or_follower);
   if (current == no_leader_epoch || current == epoch()) return {};
   if (current < epoch()) return fail(errc::fenced_leader_epoch);
@@ -207,7 +220,8 @@ result<void> partition::check_replica_epoch(leader_epoch current) const {
 
 result<std::optional<storage::epoch_end>> partition::find_divergence(leader_epoch last_read, offset from) const {
   if (last_read == no_leader_epoch) return std::nullopt;
-  const storage::epoch_end end = log_.end_offset_for_epoch(last_read);
+  const storage::epoch_end end =
+      remote_ == nullptr ? log_.end_offset_for_epoch(last_read) : end_offset_for_epoch(last_read);
   if (end.epoch == no_leader_epoch) return fail(errc::offset_out_of_range);
   if (end.epoch < last_read || end.end_offset < from) return end;
   return std::nullopt;
@@ -227,6 +241,31 @@ result<storage::append_info> partition::append(shared_bytes batch, bool acks_all
   // They only post to their own cores, so nothing of this partition changes in between.
   if (done && !followers_.empty()) followers_.call_all();
   return done;
+}
+
+result<offset> partition::append_restored(offset expected_end, shared_bytes batches) {
+  if (closed_ || !leads_) return fail(errc::not_leader_or_follower);
+  if (is_under_min_in_sync()) return fail(errc::not_enough_replicas);
+  std::optional<std::size_t> new_from;
+  if (log_.log_end() == expected_end) new_from = 0;
+  offset end = expected_end;
+  for (std::size_t at = 0; at < batches.size();) {
+    MOLDAU_TRY_ASSIGN(const wire::batch_view batch, wire::first_batch(batches.view().subspan(at)));
+    if (batch.has_producer_id() || batch.is_control() || batch.is_transactional() || batch.last_offset() < end) {
+      return fail(errc::invalid_record, "Restored batches must ascend, and have no producer id.");
+    }
+    if (!batch.is_legacy()) wire::set_leader_epoch(batches.writable().subspan(at, batch.size_bytes()), epoch());
+    at += batch.size_bytes();
+    end = batch.next_offset();
+    if (end == log_.log_end()) new_from = at;
+  }
+  if (!new_from) {
+    return fail(errc::offset_out_of_range,
+                fmt::format("The log ends at offset {}, not at {}.", log_.log_end().value(), expected_end.value()));
+  }
+  MOLDAU_TRY(log_.append_as_follower(batches.slice(*new_from, batches.size() - *new_from)));
+  followers_.call_all();
+  return end;
 }
 
 storage::offset_gate::awaiter partition::await_committed(offset end, leader_epoch appended_in,
@@ -255,7 +294,7 @@ result<void> partition::fetched_by(const follower_fetch& what) {
   find_high_watermark();
   // Records before this log's start can't be compared, and may never have been committed: the follower drops them
   // first.
-  if (what.log_start == no_offset || what.log_start >= log_.intended_start()) {
+  if (what.log_start == no_offset || what.log_start >= intended_start()) {
     propose(leadership_.grown_by(what.follower, high_watermark(), around_.brokers));
   }
   low_watermark_news_.notify_all();
@@ -267,7 +306,7 @@ rt::task<result<offset>> partition::await_low_watermark(offset wanted, rt::time_
   std::unique_ptr<rt::timer> timer;
   for (;;) {
     if (closed_ || !leads_) co_return std::unexpected<error>(lead_lost());
-    const offset reached = leadership_.low_watermark(log_.log_start(), around_.brokers);
+    const offset reached = leadership_.low_watermark(log_start(), around_.brokers);
     if (reached >= wanted) co_return reached;
     if (world_.now() >= deadline) {
       co_return fail(errc::request_timed_out, "Not all replicas have deleted the records in time.");
@@ -323,7 +362,7 @@ std::int64_t partition::lag() const {
 }
 
 std::optional<follower_position> partition::position() const {
-  if (leader_to_follow() == no_broker || is_truncating()) return std::nullopt;
+  if (leader_to_follow() == no_broker || is_truncating() || awaits_restart()) return std::nullopt;
   return follower_position{.leader = state().leader,
                            .epoch = epoch(),
                            .fetch_from = log_.log_end(),

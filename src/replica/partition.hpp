@@ -108,8 +108,20 @@ class partition final : public storage::log_listener {
   [[nodiscard]] offset high_watermark() const { return log_.high_watermark(); }
   /// The end that a reader of that isolation sees.
   [[nodiscard]] offset readable_end(isolation level) const {
-    return level == isolation::read_committed ? log_.last_stable_offset() : log_.high_watermark();
+    return level == isolation::read_committed ? last_stable_offset() : log_.high_watermark();
   }
+  [[nodiscard]] offset last_stable_offset() const {
+    return remote_ == nullptr ? log_.last_stable_offset() : stable_offset_with_remote();
+  }
+  /// These four cover the remote log too, unlike the log's own.
+  [[nodiscard]] offset log_start() const {
+    return remote_ == nullptr ? log_.log_start() : start_with_remote(log_.log_start());
+  }
+  [[nodiscard]] offset intended_start() const {
+    return remote_ == nullptr ? log_.intended_start() : start_with_remote(log_.intended_start());
+  }
+  [[nodiscard]] storage::epoch_end end_offset_for_epoch(leader_epoch epoch) const;
+  [[nodiscard]] leader_epoch epoch_at(offset at) const;
   /// A new leader doesn't know yet how far the log was committed until all in sync have reached its epoch's begin: what
   /// it said of the end could be less than what clients have been told before (KIP-207).
   [[nodiscard]] bool knows_end() const { return !leads_ || high_watermark() >= leadership_.began_at(); }
@@ -132,6 +144,10 @@ class partition final : public storage::log_listener {
   /// replicas in sync than `min.insync.replicas` nothing is appended: `not_enough_replicas`.
   [[nodiscard]] result<storage::append_info> append(shared_bytes batch, bool acks_all,
                                                     storage::append_origin origin = storage::append_origin::client);
+  /// Appends a backup's batches with their own offsets (wire/restored_batches.hpp), and returns their end. The log must
+  /// end at `expected_end`, or behind one of them, which are then skipped. Errors: `offset_out_of_range` if it doesn't;
+  /// `invalid_record`, `corrupt_message`, and as `append`.
+  [[nodiscard]] result<offset> append_restored(offset expected_end, shared_bytes batches);
   /// acks=1: until everything below `end` is in the file.
   [[nodiscard]] storage::offset_gate::awaiter await_written(offset end) { return log_.await_written(end); }
   /// acks=all: until the high watermark has reached `end`, the end of what was appended in `appended_in`.
@@ -185,6 +201,26 @@ class partition final : public storage::log_listener {
   /// Until everything taken so far may be confirmed by the next fetch.
   [[nodiscard]] storage::offset_gate::awaiter await_own();
 
+  // Tiered storage.
+  /// Null if the partition has never been tiered.
+  [[nodiscard]] const std::shared_ptr<const metadata::remote_log>& remote() const { return remote_; }
+  [[nodiscard]] bool has_remote_segments() const;
+  /// Whether this replica can read that offset only from the object store.
+  [[nodiscard]] bool is_remote(offset at) const;
+  /// Whether the local log reaches the remote log's end, with the same records. A replica leads only if it does.
+  [[nodiscard]] bool continues_remote_log() const;
+  /// Whether the leader sends that follower to the remote log's end (OFFSET_MOVED_TO_TIERED_STORAGE).
+  [[nodiscard]] bool should_skip_remote_records(const follower_fetch& what) const;
+  /// The follower's reaction to that error. It fetches nothing until `restart_after_remote`.
+  [[nodiscard]] result<void> request_restart(const follower_position& asked);
+  [[nodiscard]] bool awaits_restart() const { return has_role_ && restart_in_ == epoch(); }
+  /// Empties the log, which goes on at `end` with that producer snapshot. An elected replica then leads. Does nothing
+  /// if the restart isn't needed any more, or not at `end`.
+  [[nodiscard]] rt::task<result<void>> restart_after_remote(offset end, std::vector<std::byte> producers);
+  /// Wakes the readers, because a download has ended or the remote log has changed. `remote_news` counts the calls.
+  void notify_remote_readers();
+  [[nodiscard]] std::uint64_t remote_news() const { return remote_news_; }
+
   /// Called once, on this core, when a fetch may get another response: more can be read, the log's start moves, the log
   /// is cut or damaged, or the partition changes its role or closes. It must not call back into the partition's log.
   void add_reader(rt::callback& reader) { readers_.add(reader); }
@@ -225,6 +261,12 @@ class partition final : public storage::log_listener {
   [[nodiscard]] result<void> check_keeps_committed(offset shared_end);
   rt::task<result<void>> part_ways(storage::epoch_end leaders);
   void leave();
+  /// The caller holds `changing_`.
+  void begin_leading(offset epoch_start);
+  void set_remote(std::shared_ptr<const metadata::remote_log> now);
+  [[nodiscard]] offset start_with_remote(offset local) const;
+  [[nodiscard]] offset stable_offset_with_remote() const;
+  [[nodiscard]] storage::epoch_cache all_epochs() const;
 
   rt::world& world_;
   storage::log& log_;
@@ -248,6 +290,10 @@ class partition final : public storage::log_listener {
   unsigned truncations_ = 0;
   offset leader_high_watermark_ = no_offset;
   leader_epoch ahead_in_ = no_leader_epoch;
+  std::shared_ptr<const metadata::remote_log> remote_;
+  std::uint64_t remote_news_ = 0;
+  /// In this epoch, the log has to restart at the remote log's end.
+  leader_epoch restart_in_ = no_leader_epoch;
   /// All records of the log came from the present leader, in one copy that began empty and hasn't caught up yet.
   bool is_fresh_copy_ = false;
   bool is_keeping_tombstones_ = false;

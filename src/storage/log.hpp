@@ -33,6 +33,7 @@
 #include "storage/segment_inventory.hpp"
 #include "storage/sync_group.hpp"
 #include "storage/tail_cache.hpp"
+#include "storage/txn_index.hpp"
 
 namespace moldau::storage {
 
@@ -140,6 +141,26 @@ struct segment_extent {
   std::uint64_t written_bytes = 0;
   /// Its indexes are in their files, and nothing is appended to it any more.
   bool is_finished = false;
+};
+
+/// A segment that is ready for its upload. The file stays readable when the log deletes it.
+struct finished_segment {
+  offset base;
+  offset end;
+  std::uint64_t size_bytes = 0;
+  std::int64_t modified_ms = 0;
+  std::vector<aborted_entry> aborted;
+  std::shared_ptr<rt::file> file;
+  /// The producer snapshot at `end`.
+  std::vector<std::byte> producers;
+};
+
+/// A segment as retention sees it.
+struct segment_age {
+  offset base;
+  offset end;
+  std::uint64_t size_bytes = 0;
+  std::int64_t newest_ms = -1;
 };
 
 /// Hears of a log's progress, on the log's core, inside the call that made it. May append and read, not destroy.
@@ -266,8 +287,16 @@ class log final : private sync_group::member {
   /// A follower's: everything at `end` and above goes, epochs that begin there too. Nothing may be appended until it
   /// has returned. Errors: `corrupt_message` if damage hides the place; the log is then unchanged, and `is_damaged`.
   [[nodiscard]] rt::task<result<void>> truncate_to(offset end);
-  /// Everything goes, and the log starts anew, empty, at `start`.
-  [[nodiscard]] rt::task<result<void>> truncate_fully_and_start_at(offset start);
+  /// Everything goes, and the log starts anew, empty, at `start`. `producers` may hold their snapshot at that offset.
+  [[nodiscard]] rt::task<result<void>> truncate_fully_and_start_at(offset start, std::vector<std::byte> producers = {});
+
+  /// A tiered log keeps every segment that reaches above this offset, whatever its local retention says.
+  [[nodiscard]] offset uploaded_end() const { return uploaded_end_; }
+  void set_uploaded_end(offset end) { uploaded_end_ = end; }
+  /// The segment that holds `from`, if it is finished and ends at or below `end_max`.
+  [[nodiscard]] rt::task<result<std::optional<finished_segment>>> open_finished(offset from, offset end_max);
+  /// From the segment of the log start to the active one.
+  [[nodiscard]] rt::task<result<std::vector<segment_age>>> segment_ages();
 
   [[nodiscard]] log_integrity integrity() const { return integrity_; }
   /// The replica is in sync: it has every committed record again.
@@ -447,6 +476,7 @@ class log final : private sync_group::member {
   offset flushed_{0};
   offset high_watermark_{0};
   offset rewritten_from_{0};
+  offset uploaded_end_{0};
   /// The lowest end of a truncation since the last compaction: the cleaner's checkpoint is wrong above it.
   std::optional<offset> truncated_to_;
   /// During a truncation, the recovery point stays at or below this offset.

@@ -16,6 +16,9 @@ namespace moldau::storage {
 
 namespace {
 
+/// A tiered log's active segment that is larger than `local.retention.bytes` is rolled after this time without appends.
+constexpr std::int64_t idle_before_roll_ms = 60'000;
+
 /// Checks the headers by which a cut at `end` is found, and which the log reads when it opens again. `segment_end` is
 /// the offset behind the segment. Blocks. Errors: `corrupt_message` for damage.
 result<void> check_headers_up_to(rt::file_system& files, segment& in, offset end, offset segment_end) {
@@ -213,7 +216,7 @@ rt::task<result<void>> log::cut_files(offset end, cut_at where) {
   co_return co_await reload(std::min(log_start_, end));
 }
 
-rt::task<result<void>> log::truncate_fully_and_start_at(offset start) {
+rt::task<result<void>> log::truncate_fully_and_start_at(offset start, std::vector<std::byte> producers) {
   MOLDAU_CO_TRY(usable());
   const auto held = co_await changing_.lock();
   MOLDAU_CO_TRY(co_await leave_journal());
@@ -226,6 +229,13 @@ rt::task<result<void>> log::truncate_fully_and_start_at(offset start) {
         world_.files(), {rt::join_path(directory_, names::leader_epochs), rt::join_path(directory_, names::summary)}));
     MOLDAU_TRY(remove_from_the_top(world_.files(), all, no_offset));
     MOLDAU_TRY(remove_snapshots_above(world_.files(), directory_, no_offset));
+    if (!producers.empty()) {
+      // The snapshot comes first: after a crash, a segment at `start` must not be found without it.
+      MOLDAU_TRY(world_.files().write_file_atomically(
+          rt::join_path(directory_, segment_file_name(start, names::snapshot)), producers));
+      segment first(directory_, start);
+      MOLDAU_TRY(create_segment_files(world_.files(), first));
+    }
     return world_.files().sync_directory(directory_);
   });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
@@ -290,27 +300,37 @@ rt::task<result<std::size_t>> log::apply_retention() {
   }
   std::size_t before = segments_.size();
   MOLDAU_CO_TRY(co_await delete_below_start());
-  if (options_.cleanup_delete) {
+  if (options_.cleanup_delete || options_.is_tiered) {
     MOLDAU_CO_TRY(co_await load_times());
+    const bool is_tiered = options_.is_tiered;
+    const std::int64_t bytes_max = is_tiered ? options_.local_retention_bytes : options_.retention_bytes;
+    const std::int64_t age_max_ms = is_tiered ? options_.local_retention_ms : options_.retention_ms;
+    const auto is_too_old = [&](const segment& one) {
+      return age_max_ms >= 0 && now_ms - one.newest_ms() > age_max_ms;
+    };
+    // Only a finished segment can be uploaded.
+    if (is_tiered && (is_too_old(*active_) || (bytes_max >= 0 && std::cmp_greater(active_->size, bytes_max) &&
+                                               now_ms - active_->modified_ms > idle_before_roll_ms))) {
+      before += active_->size > 0 ? 1 : 0;
+      roll();
+    }
     // Oldest first, as long as one may go: a segment is kept once any of the next has to be.
     std::vector<std::shared_ptr<segment>> gone;
-    auto excess = options_.retention_bytes < 0 ? std::int64_t{-1}
-                                               : static_cast<std::int64_t>(size_bytes()) - options_.retention_bytes;
+    auto excess = bytes_max < 0 ? std::int64_t{-1} : static_cast<std::int64_t>(size_bytes()) - bytes_max;
     const auto all = segment_list();
     std::string why;
     for (std::size_t i = 0; i < all.size(); ++i) {
       const segment& one = *all[i];
       const bool last = i + 1 == all.size();
       const offset upper = last ? log_end_ : all[i + 1]->base;
-      if (high_watermark_ < upper || (last && one.size == 0)) break;
+      if (high_watermark_ < upper || (last && one.size == 0) || (is_tiered && uploaded_end_ < upper)) break;
       const bool too_large = excess - static_cast<std::int64_t>(one.size) >= 0;
-      const std::int64_t newest =
-          one.largest_time && one.largest_time->timestamp_ms >= 0 ? one.largest_time->timestamp_ms : one.modified_ms;
-      const bool too_old = options_.retention_ms >= 0 && now_ms - newest > options_.retention_ms;
+      const bool too_old = is_too_old(one);
       if (!too_large && !too_old) break;
       // Also where it went for its age: what is gone isn't too much.
       excess -= static_cast<std::int64_t>(one.size);
       why = too_old ? "retention.ms has passed" : "the log is larger than retention.bytes";
+      if (is_tiered) why = "they are in the object store, and beyond the local retention";
       gone.push_back(all[i]);
     }
     if (!gone.empty()) {

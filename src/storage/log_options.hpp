@@ -46,6 +46,10 @@ struct log_options {
   /// `preallocate`: disk space for the whole segment is reserved when it is made. The file's size stays what is
   /// written.
   bool preallocate = false;
+  /// `remote.storage.enable`: the log deletes only uploaded segments, by the next two instead of `retention_*`.
+  bool is_tiered = false;
+  std::int64_t local_retention_bytes = -1;
+  std::int64_t local_retention_ms = -1;
 
   /// How long a segment is appended to. What has to be compacted in time can't wait in the active segment.
   [[nodiscard]] std::int64_t segment_ms_max() const {

@@ -103,6 +103,10 @@ class segment {
   file_slot offset_file;
   file_slot time_file;
 
+  /// Retention counts from here. Needs `largest_time`, unless the segment is empty.
+  [[nodiscard]] std::int64_t newest_ms() const {
+    return largest_time && largest_time->timestamp_ms >= 0 ? largest_time->timestamp_ms : modified_ms;
+  }
   [[nodiscard]] const std::string& directory() const { return directory_; }
   [[nodiscard]] std::string path(std::string_view suffix) const;
 

@@ -5,6 +5,8 @@ foreach(suite nodes start_nodes failover guide members memory metrics recovery s
 endforeach()
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
-foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks)
+foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup)
   moldau_test(cluster.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common})
 endforeach()
+# It downloads MinIO.
+moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})

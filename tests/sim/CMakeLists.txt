@@ -2,5 +2,5 @@
 if(NOT MOLDAU_TESTS OR NOT TARGET moldau_broker)
   return()
 endif()
-moldau_library(scenarios DEPS broker client_factory sim TEST_SHARDS 4)
+moldau_library(scenarios DEPS broker tiering client_factory sim TEST_SHARDS 4)
 moldau_test_code(moldau_scenarios SIMULATOR)

@@ -3,6 +3,7 @@
 #include <stdexcept>
 
 #include "broker/node.hpp"
+#include "tiering/service.hpp"
 
 namespace moldau::scenarios {
 
@@ -44,6 +45,7 @@ rt::task<void> broker_process::run(testing::sim::host& on) {
   broker::node::options options;
   for (unsigned i = 0; i < on.core_count(); ++i) options.cores.push_back(&on.core(i));
   options.config = config_;
+  options.make_remote_storage = tiering::make_service(connect_store_);
   options.on_fatal = [this, &on](const error& why) {
     failure_ = why;
     on.core().post([this] { wake_->notify_all(); });

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 #include "rt/event.hpp"
 #include "rt/task.hpp"
 #include "testing/sim/host.hpp"
+#include "tiering/async_store.hpp"
 
 namespace moldau::broker {
 class node;
@@ -30,6 +32,9 @@ class broker_process {
   void restart();
   /// The properties of the next process.
   void reconfigure(const std::string& properties);
+  /// For properties that switch tiered storage on.
+  using store_maker = std::function<std::unique_ptr<tiering::async_store>(rt::world&)>;
+  void set_object_store(store_maker connect) { connect_store_ = std::move(connect); }
   /// Asks for a clean stop, as SIGTERM does. The process exits by itself.
   void stop();
 
@@ -45,6 +50,7 @@ class broker_process {
 
   testing::sim::host& host_;
   std::shared_ptr<const config::broker_config> config_;
+  store_maker connect_store_;
   rt::event* wake_ = nullptr;
   broker::node* node_ = nullptr;
   bool was_started_ = false;

@@ -128,6 +128,14 @@ const std::vector<scenario>& all_scenarios() {
        // Slow networks and disks leave time for few transactions.
        .settings = [](std::uint64_t seed) { return seed % 3 == 0 ? sim::rough(seed) : sim::calm(); },
        .own_run = run_transactions},
+      {.name = "tiering",
+       .about =
+           "transactions on tiered topics, with a failing store, moves, lost disks, unclean elections and deletions",
+       .faults = {fault::kill, fault::kill, fault::power_cut, fault::stop, fault::pause, fault::partition, fault::cut},
+       .strikes = 2,
+       .settings = [](std::uint64_t seed) { return seed % 4 == 0 ? sim::rough(seed) : sim::calm(); },
+       .own_run = run_transactions,
+       .tiering = true},
       {.name = "shares",
        .about = "a share group on three brokers, with added partitions, retention, compaction and dead letters",
        .faults = {fault::kill, fault::kill, fault::power_cut, fault::stop, fault::pause, fault::partition, fault::cut},

@@ -45,6 +45,8 @@ struct scenario {
   bool moves = false;
   /// With `moves`: brokers have three log directories, logs move between them all the time, and disks die.
   bool several_disks = false;
+  /// For `run_transactions`: its topics are tiered, on four brokers, with the faults of `tiering_checks`.
+  bool tiering = false;
   /// The first seed runs twice, and both runs must be equal; otherwise only every tenth does.
   bool repeats_first = false;
 };

@@ -14,6 +14,7 @@
 #include "replica/partition.hpp"
 #include "tests/sim/broker_faults.hpp"
 #include "tests/sim/cluster_operator.hpp"
+#include "tests/sim/tiering_checks.hpp"
 #include "tests/sim/transaction_clients.hpp"
 #include "wire/protocol/find_coordinator_request.hpp"
 #include "wire/protocol/find_coordinator_response.hpp"
@@ -45,11 +46,16 @@ class transaction_run {
   transaction_run(const scenario& what, sim::simulator& world)
       : what_(what),
         world_(world),
-        brokers_(world, 3, fmt::format("{}{}", transaction_properties, what.properties), found_),
+        brokers_(world, what.tiering ? tiering_checks::brokers : 3,
+                 fmt::format("{}{}{}", transaction_properties, what.tiering ? tiering_checks::properties : "",
+                             what.properties),
+                 found_),
         operator_(world, brokers_, found_),
         clients_(world.add_host("clients")),
         ledger_(found_),
-        context_{.world = clients_.core(), .brokers = brokers_, .out = found_, .ledger = ledger_} {}
+        context_{.world = clients_.core(), .brokers = brokers_, .out = found_, .ledger = ledger_} {
+    if (what.tiering) tiering_.emplace(world, brokers_, operator_, found_);
+  }
   transaction_run(const transaction_run&) = delete;
   transaction_run& operator=(const transaction_run&) = delete;
   ~transaction_run() {
@@ -59,6 +65,7 @@ class transaction_run {
   run_result run() {
     brokers_.start();
     make_topics();
+    if (tiering_) tiering_->begin();
     for (std::size_t i = 0; i < transaction_context::producers && found_.passed(); ++i) {
       if (world_.random().chance(0.5)) start_near_last_epoch(i);
     }
@@ -115,7 +122,9 @@ class transaction_run {
 
   void make_topics() {
     for (const std::string_view topic : transaction_context::topics) {
-      make_topic(topic, 1, [&] { return operator_.create_topic(std::string(topic), {}, {}); });
+      cluster_operator::topic_configs configs;
+      if (tiering_) configs = {{"remote.storage.enable", "true"}, {"segment.ms", "1500"}};
+      make_topic(topic, 1, [&] { return operator_.create_topic(std::string(topic), {}, configs); });
     }
     make_topic(transaction_context::table, 1, [&] {
       return operator_.create_topic(std::string(transaction_context::table), {}, {{"cleanup.policy", "compact"}});
@@ -183,9 +192,20 @@ class transaction_run {
     return leader;
   }
 
+  /// The same for an upload, and the leader of a tiered topic.
+  std::size_t aim_at_uploader(tiering_checks& tiering) {
+    tiering.disturb_store();
+    tiering.aim_at_upload();
+    const std::string_view topic =
+        transaction_context::topics.at(world_.random().below(transaction_context::topics.size()));
+    return leader_of({std::string(topic), partition_id(0)}).value_or(0);
+  }
+
   void strike() {
     brokers_.live(up_to(2s));
-    const std::size_t victim = world_.random().chance(0.7) ? aim_at_coordinator() : world_.random().below(3);
+    const std::size_t victim = tiering_                      ? aim_at_uploader(*tiering_)
+                               : world_.random().chance(0.7) ? aim_at_coordinator()
+                                                             : world_.random().below(3);
     const fault how = what_.faults.at(world_.random().below(what_.faults.size()));
     strike_broker(world_, brokers_, how, victim, found_);
     for (std::size_t i = 1; i < 3 && world_.random().chance(0.2); ++i)
@@ -194,6 +214,7 @@ class transaction_run {
     world_.net().heal_all();
     brokers_.revive();
     brokers_.live(up_to(4s));
+    if (tiering_) tiering_->operate(transaction_context::topics);
   }
 
   void settle() {
@@ -223,6 +244,7 @@ class transaction_run {
   }
 
   void check_results() {
+    if (tiering_) tiering_->await_local_deletion(transaction_context::topics);
     start_readers(1);
     start_reader(transaction_context::table, [this](std::string_view key, std::string_view value) {
       const std::size_t number = std::stoul(std::string(value));
@@ -237,6 +259,8 @@ class transaction_run {
       ledger_.check_cell(i, transaction_ledger::cell::group_offset,
                          world_.run(clients_, fetch_stable_offset(context_, i), 0, transaction_progress_limit));
     }
+    // Tiered replicas keep different parts of the log.
+    if (tiering_) return tiering_->finish();
     for (const std::string_view topic : transaction_context::topics) brokers_.check_replicas(std::string(topic), 1);
   }
 
@@ -252,6 +276,7 @@ class transaction_run {
   std::map<std::string, offset, std::less<>> ends_;
   std::map<std::string, std::optional<std::size_t>> table_;
   std::size_t reading_ = 0;
+  std::optional<tiering_checks> tiering_;
 };
 
 }  // namespace

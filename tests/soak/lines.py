@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parents[2]
 FUZZ_SECONDS, FUZZ_SLICE_SECONDS = 300, 60
 # Of the broker's scenarios together, of the client library's, and of those with several brokers.
 SEEDS, CLIENT_SEEDS, CLUSTER_SEEDS, SEEDS_SLICE = 5000, 5000, 1000, 25
-OWN_SEEDS = {"operations": 2000, "moves": 500, "disks": 500, "transactions": 500, "shares": 500}
+OWN_SEEDS = {"operations": 2000, "moves": 500, "disks": 500, "transactions": 500, "shares": 500, "tiering": 500}
 # Of whole Streams applications, which have a program of their own.
 STREAMS_SEEDS = 1000
 KILLS, KILLS_SLICE, THREADED_KILLS = 100, 10, 5

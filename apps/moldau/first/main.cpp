@@ -9,6 +9,7 @@
 #include "apps/moldau/start.hpp"
 #include "apps/moldau/start_registry.hpp"
 #include "apps/moldau/start_rest.hpp"
+#include "apps/moldau/start_tiering.hpp"
 #include "apps/moldau/version.hpp"
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
@@ -99,6 +100,11 @@ rt::task<void> rest_port::stop() {
 }
 std::string rest_port::address() const {
   return {};
+}
+
+result<remote_storage_maker> configure_tiering(rt::world&, const config::broker_config& config) {
+  if (!config.has_tiering()) return remote_storage_maker();
+  return fail(errc::invalid_config, fmt::format("tiered storage {}", not_built));
 }
 
 }  // namespace app

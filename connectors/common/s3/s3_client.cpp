@@ -160,8 +160,21 @@ result<http_response> s3_client::send_once(const call& what, bool corrects_clock
   http_request request{
       .method = what.method, .target = path + url_query(what.query), .headers = what.headers, .body = {what.body}};
   sign_request(request, options_.http.urls.front(), signer, options_.region, std::time(nullptr) + clock_offset_s_);
+  std::size_t received = 0;
+  if (!what.into.empty()) {
+    request.on_body = [&](const http_response&, std::string_view piece) -> result<bool> {
+      if (piece.size() > what.into.size() - received) return connect::fatal("The server ignores ranges of " + what.key);
+      std::ranges::copy(as_bytes(piece), what.into.subspan(received).begin());
+      received += piece.size();
+      return true;
+    };
+  }
   const bool is_cleanup = std::string_view(what.action) == "AbortMultipartUpload";
   MOLDAU_TRY_ASSIGN(http_response response, (is_cleanup ? cleanup_http_ : http_)->send(request));
+  if (response.is_success() && received < what.into.size()) {
+    return connect::retriable("The server sent " + std::to_string(received) + " bytes of " + what.key + " where " +
+                              std::to_string(what.into.size()) + " were requested");
+  }
   const bool is_object = std::string_view(what.action) == "GetObject";
   if (response.is_success() && (is_object || !has_failed_late(response.body))) {
     has_replaced_credentials_ = false;
@@ -276,6 +289,14 @@ result<void> s3_client::put(const std::string& key, std::string_view body) {
   what.headers.emplace_back("Content-MD5", md5_base64(body));
   // The signature covers the digest, and the digest covers the body.
   what.headers.emplace_back("x-amz-content-sha256", "UNSIGNED-PAYLOAD");
+  MOLDAU_TRY(send(what));
+  return {};
+}
+
+result<void> s3_client::read_range(const std::string& key, std::uint64_t from, mutable_bytes into) {
+  MOLDAU_CONNECTOR_ASSERT(!into.empty());
+  call what{.action = "GetObject", .method = "GET", .key = key, .headers = options_.content_headers, .into = into};
+  what.headers.emplace_back("Range", "bytes=" + std::to_string(from) + "-" + std::to_string(from + into.size() - 1));
   MOLDAU_TRY(send(what));
   return {};
 }

@@ -13,6 +13,7 @@
 #include "common/http/http_client.hpp"
 #include "credential_cache.hpp"
 #include "moldau/connect/connector.hpp"
+#include "moldau/core/bytes.hpp"
 #include "object_store.hpp"
 
 namespace moldau::connectors::s3 {
@@ -53,6 +54,8 @@ class s3_client final : public object_store {
 
   /// Writes the object whether or not it exists.
   result<void> put(const std::string& key, std::string_view body);
+  /// Fills `into` from that position, without a copy in between.
+  result<void> read_range(const std::string& key, std::uint64_t from, mutable_bytes into);
   /// A missing object is no error.
   result<void> remove(const std::string& key);
 
@@ -68,6 +71,8 @@ class s3_client final : public object_store {
     std::vector<std::pair<std::string, std::string>> query = {};
     http_headers headers = {};
     std::string_view body = {};
+    /// Receives a successful response's body, which must fill it.
+    mutable_bytes into = {};
   };
 
   result<http_response> send(const call& what);

@@ -310,6 +310,12 @@ struct log_dir_replica {
   std::int64_t size_bytes = 0;
   std::int64_t offset_lag = 0;
   bool is_future = false;
+  /// From the moldau leader of a tiered partition: its bytes in the object store, and those that await their upload.
+  /// 0 from a follower; -1 if the partition isn't tiered.
+  std::int64_t remote_bytes = -1;
+  std::int64_t upload_lag_bytes = -1;
+  /// Why this replica's last request to the object store has failed; otherwise empty.
+  std::string tiering_error = {};
 };
 
 /// A broker's log directory, with its free space and its replicas.

@@ -5,6 +5,7 @@
 #include "broker/handlers.hpp"
 #include "broker/node.hpp"
 #include "broker/partition_calls.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/serve.hpp"
 #include "replica/partition.hpp"
 #include "storage/log.hpp"
@@ -26,8 +27,9 @@ struct trimmed_partition {
   delete_records_response::delete_records_partition_result* answer = nullptr;
 };
 
-rt::task<void> delete_before(replica::partition* partition, trimmed_partition& what) {
-  if (partition == nullptr) {
+rt::task<void> delete_before(shard& at, replica::partition* partition, trimmed_partition& what,
+                             rt::time_point deadline) {
+  if (partition == nullptr || !partition->leads()) {
     what.answer->error_code = errc::not_leader_or_follower;
     co_return;
   }
@@ -41,6 +43,13 @@ rt::task<void> delete_before(replica::partition* partition, trimmed_partition& w
   if (what.before < offset(0) || what.before > partition->high_watermark()) {
     what.answer->error_code = errc::offset_out_of_range;
     co_return;
+  }
+  if (log.options().is_tiered && what.before > partition->log_start()) {
+    remote_storage& remote = at.on_core(at.core_of(partition->id())).remote();
+    if (const auto done = co_await remote.delete_before(*partition, what.before, deadline); !done) {
+      what.answer->error_code = done.error().code;
+      co_return;
+    }
   }
   if (const auto done = co_await log.delete_records(what.before); !done) what.answer->error_code = done.error().code;
 }
@@ -95,9 +104,11 @@ rt::task<delete_records_response> answer_delete_records(shard& at, request& what
       }
     }
   }
-  co_await calls.run(delete_before);
-  co_await save_log_starts(at, out);
   const rt::time_point deadline = at.world().now() + std::chrono::milliseconds(std::max(message.timeout_ms, 0));
+  co_await calls.run([&](replica::partition* partition, trimmed_partition& one) {
+    return delete_before(at, partition, one, deadline);
+  });
+  co_await save_log_starts(at, out);
   co_await calls.run(
       [&](replica::partition* partition, trimmed_partition& one) { return await_replicas(partition, one, deadline); });
   co_return out;

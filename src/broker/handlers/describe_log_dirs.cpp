@@ -7,6 +7,7 @@
 
 #include "broker/handlers.hpp"
 #include "broker/node.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "replica/partition.hpp"
@@ -23,6 +24,7 @@ using wire::protocol::describe_log_dirs_response;
 struct measured_log {
   std::uint64_t size_bytes = 0;
   offset end{0};
+  std::optional<wire::tiering_status> tiering = {};
 };
 using sizes = std::map<topic_id_partition, measured_log>;
 
@@ -33,6 +35,7 @@ rt::task<sizes> measure(shard& at) {
     co_await at.world().call_on(core, [&]() -> rt::task<void> {
       for (const auto& [id, partition] : at.on_core(core).partitions()) {
         out[id] = {partition->log().size_bytes(), partition->log().log_end()};
+        if (at.on_core(core).has_remote()) out[id].tiering = at.on_core(core).remote().status(*partition);
       }
       co_return;
     });
@@ -83,6 +86,11 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
       }
       sorted[{known.directory, known.partition}] = {.partition_index = id.partition,
                                                     .partition_size = static_cast<std::int64_t>(current.size_bytes)};
+      constexpr std::int16_t first_version_with_tags = 2;
+      if (current.tiering && what.api_version >= first_version_with_tags) {
+        sorted[{known.directory, known.partition}].unknown_tags.push_back(
+            {.tag = wire::tiering_status_tag, .data = what.arena.store(as_bytes(current.tiering->encode()))});
+      }
       if (future == nullptr) continue;
       sorted[{future->directory, known.partition}] = {
           .partition_index = id.partition,

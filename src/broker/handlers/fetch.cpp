@@ -15,6 +15,7 @@
 #include "broker/metrics.hpp"
 #include "broker/node.hpp"
 #include "broker/pool_allocator.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/replication/partition_roles.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
@@ -68,6 +69,8 @@ struct fetched_partition {
   /// Set if the session would park it, provided that the read adds it to this watch.
   std::shared_ptr<fetch_watch> watch;
   bool is_watched = false;
+  /// The partition's `remote_news` when it was read.
+  std::uint64_t remote_news = 0;
 };
 
 std::uint64_t not_negative(std::int32_t bytes) {
@@ -180,6 +183,12 @@ class fetch_call {
   rt::task<void> read_all();
   rt::task<void> read_on(unsigned core);
   rt::task<void> read(shard& there, fetched_partition& one, std::uint64_t ahead_bytes);
+  /// Never waits for the object store: a download wakes the fetch when it ends.
+  rt::task<void> read_remote(shard& there, replica::partition& partition, fetched_partition& one,
+                             storage::read_options wanted);
+  [[nodiscard]] offset start_of(const replica::partition& partition) const {
+    return is_from_follower() ? partition.intended_start() : partition.log_start();
+  }
   [[nodiscard]] bool is_from_follower() const { return from_follower_.follower >= broker_id(0); }
   /// Up to where this reader may read: a follower takes what isn't committed yet.
   [[nodiscard]] offset end_of(const replica::partition& partition) const {
@@ -372,18 +381,23 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   }
   storage::log& log = partition->log();
   auto diverging = partition->find_divergence(one.last_fetched_epoch, one.fetch_offset);
-  if (diverging && !*diverging && is_from_follower() && is_first_read_) {
+  if (diverging && !*diverging && is_from_follower()) {
     replica::follower_fetch progress = from_follower_;
     progress.position = one.fetch_offset;
     progress.log_start = one.follower_log_start;
-    if (auto noted = partition->fetched_by(progress); !noted) {
+    if (auto noted = is_first_read_ ? partition->fetched_by(progress) : result<void>(); !noted) {
       one.error = noted.error().code;
+      co_return;
+    }
+    if (partition->remote() != nullptr && partition->should_skip_remote_records(progress)) {
+      one.error = errc::offset_moved_to_tiered_storage;
       co_return;
     }
   }
   one.high_watermark = partition->high_watermark();
-  one.last_stable = log.last_stable_offset();
-  one.log_start = is_from_follower() ? log.intended_start() : log.log_start();
+  one.last_stable = partition->last_stable_offset();
+  one.log_start = start_of(*partition);
+  one.remote_news = partition->remote_news();
   one.seen_end = end_of(*partition);
   if (!diverging) {
     one.error = diverging.error().code;
@@ -403,19 +417,36 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
     if (allowed <= 0) co_return;
     max_bytes = std::min(max_bytes, static_cast<std::uint64_t>(allowed));
   }
-  const storage::read_options wanted{
+  storage::read_options wanted{
       .from = one.fetch_offset,
       .max_bytes = static_cast<std::uint32_t>(max_bytes),
       // KIP-74: the first batch of a response comes whole, or a reader of a large one would never get past it.
       .min_one_batch = ahead_bytes == 0 && allowance_bytes_ > 0,
       .upper_bound = one.seen_end,
       .may_hold_memory = may_hold_memory_};
+  const bool has_remote = partition->remote() != nullptr;
+  if (has_remote) {
+    if (one.fetch_offset < partition->log_start()) {
+      one.error = errc::offset_out_of_range;
+      co_return;
+    }
+    if (partition->is_remote(one.fetch_offset)) co_return co_await read_remote(there, *partition, one, wanted);
+    // Retention may have left a gap between the tiers before tiering was switched on.
+    wanted.from = std::max(wanted.from, log.log_start());
+  }
   auto records = log.try_read(wanted);
-  if (!records && records.error().code == errc::would_block) records = co_await log.read(wanted);
+  if (!records && records.error().code == errc::would_block) {
+    records = co_await log.read(wanted);
+    // The segment has left the disk meanwhile, with its aborted transactions. The next fetch reads the object store.
+    if (partition->remote() != nullptr && wanted.from < log.log_start()) {
+      one.has_more = true;
+      co_return;
+    }
+  }
   if (!records) {
     one.error = records.error().code;
     // What was asked for may have been deleted during a read from the disk: this tells where the log begins now.
-    one.log_start = is_from_follower() ? log.intended_start() : log.log_start();
+    one.log_start = start_of(*partition);
     if (one.error == errc::corrupt_message) {
       log.report_damage(one.fetch_offset, records.error().message);
       // Another replica takes over soon, so the consumer should retry instead of failing.
@@ -443,6 +474,36 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       one.aborted = *std::move(aborted);
     }
   }
+}
+
+rt::task<void> fetch_call::read_remote(shard& there, replica::partition& partition, fetched_partition& one,
+                                       storage::read_options wanted) {
+  MOLDAU_ASSERT(!is_from_follower());
+  if (!partition.leads()) {
+    one.error = errc::not_leader_or_follower;
+    co_return;
+  }
+  if (level_ == replica::isolation::read_committed) one.aborted.emplace();
+  if (!may_hold_memory_) co_return;
+  const rt::time_point now = there.world().now();
+  auto records = co_await there.remote().read(partition, wanted, now);
+  if (records && one.aborted && records->size_bytes > 0) {
+    offset end = wanted.from;
+    wire::batch_iterator batches(std::get<shared_bytes>(records->chunks.back()));
+    for (auto batch = batches.next(); batch && *batch; batch = batches.next()) end = (*batch)->next_offset();
+    auto aborted = co_await there.remote().aborted_transactions(partition, wanted.from, end, now);
+    if (aborted) {
+      one.aborted = *std::move(aborted);
+    } else {
+      records = std::unexpected(std::move(aborted).error());
+    }
+  }
+  if (!records) {
+    if (records.error().code != errc::would_block) one.error = records.error().code;
+    co_return;
+  }
+  one.records = *std::move(records);
+  if (one.records.size_bytes > 0) one.has_more = true;
 }
 
 bool fetch_call::must_answer_now() const {
@@ -491,6 +552,7 @@ rt::task<bool> fetch_call::listen_on(unsigned core, std::shared_ptr<long_poll> p
       replica::partition* partition = there.find_partition(one.id);
       // What has come since it was read would wake nobody.
       if (partition == nullptr || end_of(*partition) != one.seen_end) co_return true;
+      if (partition->remote_news() != one.remote_news) co_return true;
       rt::callback& hook = hooks_[core].emplace_back([&home, poll] { home.post([poll] { poll->wake(); }); });
       if (is_from_follower()) {
         partition->add_follower(hook);

@@ -8,9 +8,11 @@
 #include "broker/access/authorize.hpp"
 #include "broker/handlers.hpp"
 #include "broker/lag/backlog_calls.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
+#include "metadata/remote_log.hpp"
 #include "replica/partition.hpp"
 #include "storage/log.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
@@ -87,7 +89,9 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
   storage::log& log = partition->log();
   const offset end = reader.follows ? log.log_end() : partition->readable_end(reader.level);
   const errc unknown_yet = reader.knows_not_available ? errc::offset_not_available : errc::leader_not_available;
-  const auto epoch_at = [&](offset at) { return log.epochs().epoch_for(at); };
+  const auto epoch_at = [&](offset at) { return partition->epoch_at(at); };
+  const offset local_start = std::max(log.log_start(), partition->log_start());
+  const offset remote_end = partition->remote() == nullptr ? local_start : partition->remote()->end();
   switch (what.timestamp) {
     case latest:
       if (reader.follows || partition->knows_end()) {
@@ -99,18 +103,24 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
       }
       co_return;
     case earliest:
+      found(*what.answer, partition->log_start(), -1, epoch_at(partition->log_start()));
+      co_return;
     case earliest_local:
-      found(*what.answer, log.log_start(), -1, epoch_at(log.log_start()));
+      found(*what.answer, local_start, -1, epoch_at(local_start));
       co_return;
     case latest_tiered:
+      if (partition->has_remote_segments()) found(*what.answer, remote_end - 1, -1, epoch_at(remote_end - 1));
+      co_return;
     case earliest_pending_upload:
-      // Nothing is tiered.
+      if (const offset pending = std::max(remote_end, local_start); log.options().is_tiered && pending < end) {
+        found(*what.answer, pending, -1, epoch_at(pending));
+      }
       co_return;
     default:
       break;
   }
-  auto hit = what.timestamp == max_timestamp ? co_await log.offset_of_max_timestamp()
-                                             : co_await log.offset_for_timestamp(what.timestamp);
+  auto hit = what.timestamp == max_timestamp ? co_await find_offset_of_max_timestamp(there, *partition)
+                                             : co_await find_offset_for_timestamp(there, *partition, what.timestamp);
   if (!hit) {
     what.answer->error_code = hit.error().code;
     co_return;
@@ -166,7 +176,17 @@ rt::task<list_offsets_response> answer_list_offsets(shard& at, request& what, co
     if (of_core[core].empty()) continue;
     co_await at.world().call_on(core, [&]() -> rt::task<void> {
       shard& there = at.on_core(core);
-      for (lookup& one : of_core[core]) co_await look_up(there, one, reader);
+      // Lookups that may wait for the object store run side by side.
+      rt::gate remote;
+      for (lookup& one : of_core[core]) {
+        const replica::partition* partition = there.find_partition(one.id);
+        if (partition != nullptr && partition->has_remote_segments() && one.timestamp != latest) {
+          remote.spawn(look_up(there, one, reader));
+        } else {
+          co_await look_up(there, one, reader);
+        }
+      }
+      co_await remote.drained();
     });
     for (const lookup& one : of_core[core]) {
       if (one.backlogs.empty()) continue;

@@ -27,7 +27,7 @@ rt::task<void> find_epoch_end(replica::partition* partition, epoch_lookup& what)
     what.answer->error_code = known.error().code;
     co_return;
   }
-  const storage::epoch_end end = partition->log().end_offset_for_epoch(what.wanted);
+  const storage::epoch_end end = partition->end_offset_for_epoch(what.wanted);
   what.answer->leader_epoch = end.epoch;
   what.answer->end_offset = end.end_offset;
 }

@@ -24,6 +24,7 @@
 #include "wire/protocol/produce_request.hpp"
 #include "wire/protocol/produce_response.hpp"
 #include "wire/record_validation.hpp"
+#include "wire/restored_batches.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -55,6 +56,8 @@ struct entry {
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;
   bool is_transactional = false;
+  /// Set if `batch` holds the batches of a backup, which keep their offsets.
+  offset restored_after = no_offset;
   error failure{errc::none, {}};
 
   void fail(error why) {
@@ -98,6 +101,8 @@ class produce_call {
   void prepare();
   void prepare_partition(const topic_view* topic, const produce_request::partition_produce_data& data,
                          produce_response::partition_produce_response& answer);
+  void prepare_restore(const topic_view& topic, const produce_request::partition_produce_data& data,
+                       produce_response::partition_produce_response& answer);
   void refuse(produce_response::partition_produce_response& answer, errc code, std::string message = {}) {
     answer.error_code = code;
     answer.base_offset = no_offset;
@@ -177,7 +182,7 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
     return refuse(answer, errc::invalid_topic_exception,
                   fmt::format("Cannot append to internal topic {}", topic->name));
   }
-  if (data.records.is_null()) return refuse(answer, errc::invalid_record, "The request holds no records.");
+  if (data.records.is_null()) return prepare_restore(*topic, data, answer);
   const config::topic_config& rules = topic->config;
   wire::produce_rules wanted{.topic = topic->name,
                              .partition = data.index,
@@ -203,6 +208,26 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
     return;
   }
   judge(e, wire::validate_produce(data.records.bytes(), wanted, shard_.codecs()), topic->stored_compression());
+}
+
+void produce_call::prepare_restore(const topic_view& topic, const produce_request::partition_produce_data& data,
+                                   produce_response::partition_produce_response& answer) {
+  const auto field = std::ranges::find(data.unknown_tags, wire::restored_batches_tag, &wire::unknown_tag::tag);
+  if (field == data.unknown_tags.end() || field->data.size() <= wire::restored_batches_at) {
+    return refuse(answer, errc::invalid_record, "The request holds no records.");
+  }
+  if (!authorize(shard_, what_, privileges::alter_cluster)) return refuse(answer, errc::cluster_authorization_failed);
+  const offset expected_end(bytes::load_be<std::int64_t>(field->data.data()));
+  if (topic.internal || message_.acks != acks_all || expected_end < offset(0))
+    return refuse(answer, errc::invalid_request);
+  const topic_id_partition id{topic.id, data.index};
+  const bytes_view batches = field->data.subspan(wire::restored_batches_at);
+  entries_.push_back({.answer = &answer,
+                      .id = id,
+                      .core = shard_.core_of(id),
+                      .batch = what_.frame.slice(batches),
+                      .bytes = batches.size(),
+                      .restored_after = expected_end});
 }
 
 /// A batch stays in memory as long as readers near the end may ask for it, and the whole request with it. One that is a
@@ -334,11 +359,18 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       auto space =
           there.owner().disks().admit(partition->log().directory(), disk_monitor::writer::producer, e->batch.size());
       if (!space) return e->fail(partition->leads() ? space.error() : error{errc::not_leader_or_follower, {}});
-      auto info = partition->append(std::move(e->batch), message_.acks == acks_all);
+      result<storage::append_info> info;
+      if (e->restored_after == no_offset) {
+        info = partition->append(std::move(e->batch), message_.acks == acks_all);
+      } else if (auto end = partition->append_restored(e->restored_after, std::move(e->batch))) {
+        info = storage::append_info{.first_offset = e->restored_after, .last_offset = *end - 1};
+      } else {
+        info = std::unexpected(std::move(end).error());
+      }
       if (!info) return e->fail(std::move(info).error());
       e->answer->base_offset = info->first_offset;
       e->answer->log_append_time_ms = info->log_append_time_ms;
-      e->answer->log_start_offset = partition->log().log_start();
+      e->answer->log_start_offset = partition->log_start();
       waiting.push_back(
           {e, replica::partition::use(*partition), info->last_offset + 1, partition->epoch(), *std::move(space)});
     };

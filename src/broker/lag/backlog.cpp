@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/shard.hpp"
+#include "metadata/remote_log.hpp"
 #include "replica/partition.hpp"
 #include "wire/record_batch.hpp"
 #include "wire/record_search.hpp"
@@ -161,6 +162,11 @@ rt::task<backlog_finder::empty_range> backlog_finder::search_forward(rt::world& 
 }
 
 rt::task<backlog> backlog_finder::find(shard& at, replica::partition& of, offset from, rt::time_point deadline) {
+  from = std::max(from, of.log_start());
+  // Monitoring downloads nothing: the oldest record is at least as old as the newest of its segment.
+  if (of.is_remote(from)) {
+    co_return backlog{.records = of.high_watermark() - from, .oldest_ms = of.remote()->find(from)->max_timestamp_ms};
+  }
   from = std::max(from, of.log().log_start());
   if (from >= of.high_watermark()) co_return backlog();
   const leader_epoch epoch = of.epoch();

@@ -10,6 +10,7 @@
 #include "base/assert.hpp"
 #include "broker/flush_rule.hpp"
 #include "broker/node.hpp"
+#include "broker/remote_storage.hpp"
 #include "broker/replication/partition_roles.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -397,6 +398,9 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     }
   } else if (error == errc::offset_out_of_range) {
     done = co_await reposition(*partition, asked);
+  } else if (error == errc::offset_moved_to_tiered_storage && shard_.has_remote()) {
+    done = partition->request_restart(asked);
+    if (done) shard_.remote().update(*partition);
   } else {
     done = fail(error);
   }

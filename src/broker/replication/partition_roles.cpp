@@ -132,7 +132,7 @@ rt::task<void> partition_roles::apply_partitions(const metadata::image& image, c
   // doesn't wait for another core's response to each.
   rt::gate opening;
   const auto open_if_replica = [&](const metadata::topic& topic, const metadata::partition* partition) {
-    if (partition != nullptr && is_replica(*partition)) opening.spawn(open(topic, *partition));
+    if (partition != nullptr && is_replica(*partition)) opening.spawn(open(image, topic, *partition));
   };
   if (changes == nullptr) {
     image.topics.for_each([&](const topic_id&, const auto& topic) {
@@ -210,6 +210,7 @@ rt::task<result<std::uint64_t>> partition_roles::finish_move(topic_id_partition 
     // A leader that forgot its proposal could commit records without a replica that is in sync by now.
     if (partition == nullptr || partition->followers().has_open_proposal()) co_return std::nullopt;
     replica::assignment state = partition->state();
+    state.remote = partition->remote();
     co_await there.close_partition(key);
     co_return state;
   });
@@ -246,7 +247,8 @@ rt::task<bool> partition_roles::create_log(const metadata::topic& topic, const m
   co_return made.has_value();
 }
 
-rt::task<void> partition_roles::open(const metadata::topic& topic, const metadata::partition& partition) {
+rt::task<void> partition_roles::open(const metadata::image& image, const metadata::topic& topic,
+                                     const metadata::partition& partition) {
   const topic_id_partition key{topic.id, partition.id};
   if (!logs_.logs().contains(key)) {
     if (!co_await create_log(topic, partition)) co_return;
@@ -268,7 +270,8 @@ rt::task<void> partition_roles::open(const metadata::topic& topic, const metadat
                                                       .in_sync = partition.isr,
                                                       .eligible = partition.eligible_leader_replicas,
                                                       .unclean_epoch = partition.unclean_epoch,
-                                                      .adding = partition.adding_replicas});
+                                                      .adding = partition.adding_replicas,
+                                                      .remote = image.find_remote_log(key)});
     }
   });
   if (partition.leader == no_broker && partition.replicas.size() > 1) is_report_due_ = true;

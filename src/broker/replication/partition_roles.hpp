@@ -82,7 +82,7 @@ class partition_roles {
   /// False if the replica stays offline.
   rt::task<bool> create_log(const metadata::topic& topic, const metadata::partition& partition);
   rt::task<void> close(topic_id_partition key);
-  rt::task<void> open(const metadata::topic& topic, const metadata::partition& partition);
+  rt::task<void> open(const metadata::image& image, const metadata::topic& topic, const metadata::partition& partition);
   [[nodiscard]] bool is_replica(const metadata::partition& of) const;
   /// Whether an empty log holds all that this replica has ever confirmed, and it counts as having all that is
   /// committed.

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <variant>
 
+#include "broker/remote_storage.hpp"
+#include "broker/shard.hpp"
 #include "broker/wiring/read_log.hpp"
+#include "replica/partition.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::broker {
@@ -40,7 +43,8 @@ result<bool> read_resident_batches(storage::log& log, const storage::read_option
 
 }  // namespace
 
-rt::task<result<std::vector<shared_bytes>>> read_batches(rt::world& world, storage::log& log, batch_span wanted) {
+rt::task<result<std::vector<shared_bytes>>> read_batches(shard& at, replica::partition& partition, batch_span wanted) {
+  storage::log& log = partition.log();
   std::vector<shared_bytes> out;
   // The batches that lie wholly below the wanted end; without any, the one that crosses it.
   storage::read_options options{.from = wanted.first,
@@ -48,20 +52,29 @@ rt::task<result<std::vector<shared_bytes>>> read_batches(rt::world& world, stora
                                 .min_one_batch = false,
                                 .upper_bound = std::min(wanted.wanted_end, wanted.readable_end)};
   for (int step = 0; step < 2 && out.empty(); ++step) {
-    MOLDAU_CO_TRY_ASSIGN(const bool was_resident, read_resident_batches(log, options, out));
-    if (!was_resident) {
-      MOLDAU_CO_TRY_ASSIGN(const shared_bytes bytes, co_await read_log(world, log, options));
-      MOLDAU_CO_TRY(split_batches(bytes, out));
+    if (partition.is_remote(options.from)) {
+      MOLDAU_CO_TRY_ASSIGN(const auto remote, co_await read_remote_records(at, partition, options));
+      for (const rt::chunk& one : remote.chunks) MOLDAU_CO_TRY(split_batches(std::get<shared_bytes>(one), out));
+    } else {
+      if (options.from >= partition.log_start()) options.from = std::max(options.from, log.log_start());
+      MOLDAU_CO_TRY_ASSIGN(const bool was_resident, read_resident_batches(log, options, out));
+      if (!was_resident) {
+        const auto bytes = co_await read_log(at.world(), log, options);
+        if (!bytes && partition.is_remote(options.from)) co_return fail(errc::would_block);
+        if (!bytes) co_return std::unexpected(bytes.error());
+        MOLDAU_CO_TRY(split_batches(*bytes, out));
+      }
     }
     options = {.from = wanted.first, .max_bytes = 1, .min_one_batch = true, .upper_bound = wanted.readable_end};
   }
   co_return out;
 }
 
-rt::task<result<std::set<offset>>> find_aborted(storage::log& log, std::span<const shared_bytes> batches) {
-  MOLDAU_CO_TRY_ASSIGN(const auto nearby,
-                       co_await log.aborted_transactions(wire::batch_view(batches.front()).base_offset(),
-                                                         wire::batch_view(batches.back()).next_offset()));
+rt::task<result<std::set<offset>>> find_aborted(shard& at, replica::partition& partition,
+                                                std::span<const shared_bytes> batches) {
+  MOLDAU_CO_TRY_ASSIGN(const auto nearby, co_await find_aborted_transactions(
+                                              at, partition, wire::batch_view(batches.front()).base_offset(),
+                                              wire::batch_view(batches.back()).next_offset()));
   std::set<offset> out;
   for (const shared_bytes& bytes : batches) {
     const wire::batch_view batch(bytes);
@@ -70,8 +83,8 @@ rt::task<result<std::set<offset>>> find_aborted(storage::log& log, std::span<con
     };
     if (!batch.is_transactional() || std::ranges::none_of(nearby, is_its_producer)) continue;
     // The same producer may have committed transactions in between.
-    MOLDAU_CO_TRY_ASSIGN(const auto around,
-                         co_await log.aborted_transactions(batch.base_offset(), batch.base_offset() + 1));
+    MOLDAU_CO_TRY_ASSIGN(const auto around, co_await find_aborted_transactions(at, partition, batch.base_offset(),
+                                                                               batch.base_offset() + 1));
     if (std::ranges::any_of(around, is_its_producer)) out.insert(batch.base_offset());
   }
   co_return out;

@@ -11,7 +11,13 @@
 #include "rt/world.hpp"
 #include "storage/log.hpp"
 
+namespace moldau::replica {
+class partition;
+}
+
 namespace moldau::broker {
+
+class shard;
 
 struct batch_span {
   offset first;
@@ -24,11 +30,13 @@ struct batch_span {
 };
 
 /// Reads whole batches into memory, one in each element, from the first that ends at or above `first`. It may return
-/// fewer than are wanted, and returns none only if there are none. Errors: as `storage::log::read`.
-[[nodiscard]] rt::task<result<std::vector<shared_bytes>>> read_batches(rt::world& world, storage::log& log,
+/// fewer than are wanted, and returns none only if there are none. Errors: as `storage::log::read`;
+/// `would_block` while the records are being downloaded.
+[[nodiscard]] rt::task<result<std::vector<shared_bytes>>> read_batches(shard& at, replica::partition& partition,
                                                                        batch_span wanted);
 
 /// The base offsets of those batches that belong to aborted transactions.
-[[nodiscard]] rt::task<result<std::set<offset>>> find_aborted(storage::log& log, std::span<const shared_bytes> batches);
+[[nodiscard]] rt::task<result<std::set<offset>>> find_aborted(shard& at, replica::partition& partition,
+                                                              std::span<const shared_bytes> batches);
 
 }  // namespace moldau::broker

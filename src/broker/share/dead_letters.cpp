@@ -207,14 +207,13 @@ rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord
   letter_batch letters(key, found->topic(), range, target, at.codecs(), at.world().wall_ms());
   const offset last = std::min(range.last, range.first + (dead_letters_at_once - 1));
   offset next = range.first;
-  if (const replica::partition::use source(*found); next < source->log().log_start()) {
-    while (next <= last && next < source->log().log_start() &&
-           letters.add(next, nullptr, " The record has been deleted."))
+  if (const replica::partition::use source(*found); next < source->log_start()) {
+    while (next <= last && next < source->log_start() && letters.add(next, nullptr, " The record has been deleted."))
       ++next;
   } else {
-    MOLDAU_CO_TRY_ASSIGN(const auto batches,
-                         co_await read_batches(at.world(), source->log(),
-                                               {next, last + 1, source->high_watermark(), dead_letter_read_bytes}));
+    MOLDAU_CO_TRY_ASSIGN(
+        const auto batches,
+        co_await read_batches(at, *source, {next, last + 1, source->high_watermark(), dead_letter_read_bytes}));
     // Compaction has removed them, unless this leader has yet to learn that they are committed.
     if (batches.empty() && source->high_watermark() > last) letters.add_missing(next, last + 1);
     for (const shared_bytes& batch : batches) {

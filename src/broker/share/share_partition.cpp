@@ -89,7 +89,7 @@ rt::task<result<void>> share_partition::fetch(record_claim& claim, delivery& int
   result<void> outcome;
   offset next = window_->start();
   for (int reads = 0; outcome && claim.records_left > 0; ++reads) {
-    window_->trim(source->log().log_start());
+    window_->trim(source->log_start());
     const auto wanted = window_->next_deliverable(next, claim);
     const offset end = readable_end(*source);
     if (!wanted || wanted->first >= end) break;
@@ -99,10 +99,10 @@ rt::task<result<void>> share_partition::fetch(record_claim& claim, delivery& int
     }
     next = wanted->first;
     const auto room = static_cast<std::uint32_t>(into.max_bytes - std::min(into.max_bytes, into.size_bytes));
-    const auto batches = co_await read_batches(shard_.world(), source->log(), {next, next + wanted->count, end, room});
+    const auto batches = co_await read_batches(shard_, *source, {next, next + wanted->count, end, room});
     result<std::set<offset>> aborted;
     if (batches && !batches->empty() && settings_.is_read_committed)
-      aborted = co_await find_aborted(source->log(), *batches);
+      aborted = co_await find_aborted(shard_, *source, *batches);
     // The locks that this claim has taken are gone with their window.
     if (generation != generation_) {
       claim.acquired.clear();
@@ -110,7 +110,7 @@ rt::task<result<void>> share_partition::fetch(record_claim& claim, delivery& int
       into.size_bytes = 0;
       co_return result<void>{};
     }
-    if (!batches && next < source->log().log_start()) continue;
+    if (!batches && next < source->log_start()) continue;
     if (!batches || !aborted) {
       outcome = std::unexpected(batches ? aborted.error() : batches.error());
       if (outcome.error().code == errc::corrupt_message) source->log().report_damage(next, outcome.error().message);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "broker/remote_storage.hpp"
 #include "broker/shard.hpp"
 #include "broker/share/dead_letters.hpp"
 #include "broker/share/share_partition.hpp"
@@ -133,12 +134,12 @@ rt::task<result<void>> share_partition::load_once() {
 rt::task<result<offset>> share_partition::choose_start() {
   if (partition() == nullptr) co_return fail(errc::fenced_leader_epoch);
   const replica::partition::use source(*partition());
-  if (!settings_.start_age_ms) co_return source->log().log_start();
+  if (!settings_.start_age_ms) co_return source->log_start();
   if (!source->knows_end()) co_return fail(errc::offset_not_available);
   const offset end = readable_end(*source);
   if (*settings_.start_age_ms == 0) co_return end;
   const std::int64_t since_ms = std::max<std::int64_t>(shard_.world().wall_ms() - *settings_.start_age_ms, 0);
-  MOLDAU_CO_TRY_ASSIGN(const auto found, co_await source->log().offset_for_timestamp(since_ms));
+  MOLDAU_CO_TRY_ASSIGN(const auto found, co_await find_offset_for_timestamp(shard_, *source, since_ms));
   co_return found ? std::min(found->offset, end) : end;
 }
 

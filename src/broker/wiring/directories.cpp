@@ -365,7 +365,10 @@ storage::log_options to_log_options(const config::topic_config& from) {
           .max_message_bytes = static_cast<std::uint32_t>(from.max_message_bytes),
           .min_in_sync_replicas = from.min_insync_replicas,
           .log_append_time = from.message_timestamp_type == timestamp_type::log_append_time,
-          .preallocate = from.preallocate};
+          .preallocate = from.preallocate,
+          .is_tiered = from.remote_storage_enable,
+          .local_retention_bytes = from.local_retention_bytes,
+          .local_retention_ms = from.local_retention_ms};
 }
 
 storage::storage_options to_storage_options(const config::broker_config& from) {

@@ -62,6 +62,7 @@ class tree {
   void add_log();
   void add_perf();
   void add_mirror();
+  void add_backup();
   void add_streams();
   void add_connect();
   void add_completion();

@@ -32,6 +32,7 @@ void tree::add_commands() {
   add_log();
   add_perf();
   add_mirror();
+  add_backup();
   add_streams();
   add_connect();
   add_completion();

@@ -13,6 +13,7 @@
 #include "wire/protocol/describe_quorum_response.hpp"
 #include "wire/protocol/update_features_request.hpp"
 #include "wire/protocol/update_features_response.hpp"
+#include "wire/tiering_status.hpp"
 
 namespace moldau::client {
 
@@ -168,6 +169,12 @@ rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::imp
                                         .size_bytes = p.partition_size,
                                         .offset_lag = p.offset_lag,
                                         .is_future = p.is_future_key});
+          const auto field = std::ranges::find(p.unknown_tags, wire::tiering_status_tag, &wire::unknown_tag::tag);
+          auto tiering = field == p.unknown_tags.end() ? std::nullopt : wire::tiering_status::decode(field->data);
+          if (!tiering) continue;
+          directory.replicas.back().remote_bytes = tiering->remote_bytes;
+          directory.replicas.back().upload_lag_bytes = tiering->lag_bytes;
+          directory.replicas.back().tiering_error = std::move(tiering->error);
         }
       }
       directories.push_back(std::move(directory));

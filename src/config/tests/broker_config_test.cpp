@@ -149,7 +149,7 @@ TEST(BrokerConfig, WarnsOfUnknownNamesWithTheNearest) {
 }
 
 TEST(BrokerConfig, WarnsOfWhatHasNoEffectYetUnlessItIsTheDefault) {
-  EXPECT_THAT(warnings(with("remote.log.storage.system.enable=true\n")), HasSubstr("has no effect yet"));
+  EXPECT_THAT(warnings(with("remote.log.storage.system.enable=true\n")), HasSubstr("Tiered storage is off"));
   EXPECT_EQ(warnings(with("remote.log.storage.system.enable=false\nnum.io.threads=16\n")), "");
 }
 

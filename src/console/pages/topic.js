@@ -31,7 +31,25 @@ function partitionBadge({ leader, replicas, in_sync_replicas }) {
 }
 
 /** @param {Topic} topic */
+function isTiered(topic) {
+  return topic.partitions.some((row) => typeof row.remote_bytes === "number");
+}
+
+/**
+ * @param {Topic} topic
+ * @param {"remote_bytes" | "upload_lag_bytes"} field
+ */
+function totalBytes(topic, field) {
+  const known = topic.partitions.every((row) => typeof row[field] === "number");
+  return bytes(known ? topic.partitions.reduce((total, row) => total + Number(row[field]), 0) : null);
+}
+
+/** @param {Topic} topic */
 function partitionTable(topic) {
+  const tiering = [
+    { title: "Uploaded", number: (/** @type {Partition} */ row) => row.remote_bytes, format: bytes },
+    { title: "Awaiting upload", number: (/** @type {Partition} */ row) => row.upload_lag_bytes, format: bytes },
+  ];
   return table({
     label: "Partitions",
     rows: topic.partitions,
@@ -50,6 +68,7 @@ function partitionTable(topic) {
       { title: "Start offset", numeric: true, cell: (row) => row.start_offset ?? UNKNOWN, sort: (row) => row.start_offset },
       { title: "End offset", numeric: true, cell: (row) => row.end_offset ?? UNKNOWN, sort: (row) => row.end_offset },
       { title: "Size", number: (row) => row.size_bytes, format: bytes },
+      ...(isTiered(topic) ? tiering : []),
     ],
   });
 }
@@ -129,6 +148,11 @@ export function TopicPage({ parameters }) {
       ["Size", bytes(data.size_bytes)],
       ["Rate", rate(data.rate)],
     ]),
+    isTiered(data) &&
+      stats([
+        ["Uploaded", totalBytes(data, "remote_bytes")],
+        ["Awaiting upload", totalBytes(data, "upload_lag_bytes")],
+      ]),
   ]);
   // The records and dialogs stay through an outage, so that a tail continues where it stopped and no form is lost.
   const known = useRef(topic);

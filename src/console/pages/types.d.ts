@@ -106,6 +106,8 @@ export interface Partition {
   start_offset: string | null;
   end_offset: string | null;
   size_bytes: Count;
+  remote_bytes: Count;
+  upload_lag_bytes: Count;
 }
 
 export interface Topic extends TopicTotals {

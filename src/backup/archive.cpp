@@ -1,0 +1,140 @@
+#include "backup/archive.hpp"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "bytes/crc32c.hpp"
+#include "wire/record_batch.hpp"
+
+namespace moldau::backup {
+namespace {
+
+using object_store::operation;
+
+constexpr std::string_view catalogs_folder = "backups/";
+constexpr std::string_view catalog_suffix = ".json";
+constexpr std::string_view pieces_folder = "records/";
+
+std::string catalog_key(std::string_view id) {
+  return fmt::format("{}{}{}", catalogs_folder, id, catalog_suffix);
+}
+
+/// Files of other programs may lie under the same URL.
+bool is_backup_id(std::string_view text) {
+  const auto fits = [](char c, char model) { return model == '0' ? c >= '0' && c <= '9' : c == model; };
+  return std::ranges::equal(text, std::string_view("00000000T000000.000Z"), fits);
+}
+
+}  // namespace
+
+std::string backup_id_at(std::int64_t wall_ms) {
+  constexpr std::int64_t ms_per_s = 1000;
+  return fmt::format("{:%Y%m%dT%H%M%S}.{:03}Z", fmt::gmtime(static_cast<std::time_t>(wall_ms / ms_per_s)),
+                     wall_ms % ms_per_s);
+}
+
+result<std::set<std::string>> archive::list(const std::string& folder) {
+  std::set<std::string> out;
+  std::string token;
+  for (bool has_more = true; has_more; has_more = !token.empty()) {
+    MOLDAU_TRY_ASSIGN(auto page, store_->send({.what = operation::list, .key = folder, .token = token}));
+    for (object_store::entry& one : page.entries) out.insert(std::move(one.key));
+    token = std::move(page.token);
+  }
+  return out;
+}
+
+result<std::vector<std::string>> archive::list_backups() {
+  MOLDAU_TRY_ASSIGN(const auto keys, list(std::string(catalogs_folder)));
+  std::vector<std::string> out;
+  for (const std::string& key : keys) {
+    std::string id = key.substr(catalogs_folder.size(), key.size() - catalogs_folder.size() - catalog_suffix.size());
+    if (key == catalog_key(id) && is_backup_id(id)) out.push_back(std::move(id));
+  }
+  return out;
+}
+
+result<std::set<std::string>> archive::list_pieces() {
+  return list(std::string(pieces_folder));
+}
+
+result<catalog> archive::read_catalog(std::string id) {
+  MOLDAU_TRY_ASSIGN(const auto all, list_backups());
+  if (all.empty()) return fail(errc::not_found, "there is no backup at this URL");
+  if (id.empty()) id = all.back();
+  if (std::ranges::count(all, id) == 0) {
+    return fail(errc::not_found, fmt::format("there is no backup {}; 'moldau backup list' shows them", id));
+  }
+  MOLDAU_TRY_ASSIGN(const auto got, store_->send({.key = catalog_key(id)}));
+  auto out = catalog::decode(as_text(got.body));
+  if (!out) return fail(out.error().code, fmt::format("{} can't be used: {}", catalog_key(id), out.error().message));
+  return out;
+}
+
+result<void> archive::write_verified(const std::string& key, const shared_bytes& content) {
+  MOLDAU_TRY(store_->send({.what = operation::put, .key = key, .body = content}));
+  MOLDAU_TRY_ASSIGN(const auto got, store_->send({.key = key, .size_bytes = content.size()}));
+  if (as_text(got.body) == as_text(content)) return {};
+  MOLDAU_TRY(store_->send({.what = operation::remove, .key = key}));
+  return fail(errc::corrupt_message, fmt::format("the store has returned {} with other bytes than were written", key));
+}
+
+result<void> archive::write_catalog(const catalog& backup) {
+  return write_verified(catalog_key(backup.id), shared_bytes::copy_of(as_bytes(backup.encode())));
+}
+
+result<piece> archive::write_piece(const std::string& backup_id, const topic_partition& of, shared_bytes batches) {
+  MOLDAU_TRY_ASSIGN(const wire::batch_view first, wire::first_batch(batches));
+  piece out{.key = fmt::format("{}{}/{}/{}/{:020}.log", pieces_folder, backup_id, of.topic, of.partition.value(),
+                               first.base_offset().value()),
+            .base = first.base_offset(),
+            .size_bytes = batches.size(),
+            .crc = bytes::crc32c(batches)};
+  wire::batch_iterator walk(batches);
+  for (auto batch = walk.next(); batch && *batch; batch = walk.next()) {
+    out.end = (*batch)->next_offset();
+    out.records += static_cast<std::uint64_t>((*batch)->record_count().value_or(1));
+    out.max_timestamp_ms = std::max(out.max_timestamp_ms, (*batch)->max_timestamp_ms());
+  }
+  MOLDAU_TRY(write_verified(out.key, batches));
+  return out;
+}
+
+result<shared_bytes> archive::read_piece(const piece& which) {
+  if (!which.key.starts_with(pieces_folder) || which.key.contains("/../")) {
+    return fail(errc::corrupt_message, fmt::format("the catalog names {}, which isn't a part of a backup", which.key));
+  }
+  MOLDAU_TRY_ASSIGN(auto got, store_->send({.key = which.key, .size_bytes = which.size_bytes}));
+  if (got.body.size() == which.size_bytes && bytes::crc32c(got.body) == which.crc) return std::move(got.body);
+  return fail(errc::corrupt_message, fmt::format("{} is damaged: its checksum is wrong", which.key));
+}
+
+result<archive::pruned> archive::prune(std::size_t keep) {
+  MOLDAU_TRY_ASSIGN(const auto all, list_backups());
+  if (all.empty()) return fail(errc::not_found, "there is no backup at this URL");
+  const auto first_kept = all.end() - static_cast<std::ptrdiff_t>(std::clamp<std::size_t>(keep, 1, all.size()));
+  MOLDAU_TRY_ASSIGN(auto unneeded, list_pieces());
+  for (auto id = first_kept; id != all.end(); ++id) {
+    MOLDAU_TRY_ASSIGN(const catalog kept, read_catalog(*id));
+    for (const piece& one : kept.pieces()) {
+      unneeded.erase(one.key);
+    }
+  }
+  // The catalogs go first, so that an interruption leaves none without its pieces.
+  pruned out{.backups = {all.begin(), first_kept}};
+  for (const std::string& id : out.backups)
+    MOLDAU_TRY(store_->send({.what = operation::remove, .key = catalog_key(id)}));
+  for (const std::string& key : unneeded) {
+    const std::string id = key.substr(pieces_folder.size(), key.find('/', pieces_folder.size()) - pieces_folder.size());
+    // A newer backup may be under way.
+    if (!is_backup_id(id) || id > all.back()) continue;
+    MOLDAU_TRY(store_->send({.what = operation::remove, .key = key}));
+    ++out.pieces;
+  }
+  return out;
+}
+
+}  // namespace moldau::backup

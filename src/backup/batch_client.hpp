@@ -1,0 +1,29 @@
+#pragma once
+
+#include <memory>
+
+#include "backup/batches.hpp"
+#include "moldau/client/options.hpp"
+#include "moldau/core/topic_partition.hpp"
+
+namespace moldau::backup {
+
+/// Reads and writes whole batches, unchanged. Calls block, follow the leader, and retry within `api_timeout_ms`.
+class batch_client {
+ public:
+  explicit batch_client(client::client_options options);
+  batch_client(const batch_client&) = delete;
+  batch_client& operator=(const batch_client&) = delete;
+  ~batch_client();
+
+  /// With `read_committed`; returns at least one batch. Errors: `offset_out_of_range`; `timed_out` if none comes.
+  [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes);
+  /// As wire/restored_batches.hpp says. Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
+  [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
+
+ private:
+  struct state;
+  std::unique_ptr<state> state_;
+};
+
+}  // namespace moldau::backup

@@ -1,0 +1,50 @@
+#include "backup/batches.hpp"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "wire/record_batch.hpp"
+
+namespace moldau::backup {
+
+result<void> take_committed(const fetched_batches& from, read_position& at, offset end, std::vector<std::byte>& into) {
+  auto next_aborted = from.aborted.begin();
+  std::set<producer_id> aborting;
+  wire::batch_iterator walk(from.bytes);
+  while (at.next < end) {
+    MOLDAU_TRY_ASSIGN(const auto batch, walk.next());
+    if (!batch) break;
+    if (!batch->is_crc_ok()) {
+      return fail(errc::corrupt_message,
+                  fmt::format("the checksum of the batch at offset {} is wrong", batch->base_offset().value()));
+    }
+    if (batch->base_offset() >= end) {
+      at.next = end;
+      break;
+    }
+    for (; next_aborted != from.aborted.end() && next_aborted->first <= batch->last_offset(); ++next_aborted) {
+      aborting.insert(next_aborted->second);
+    }
+    const bool is_aborted = batch->is_transactional() && aborting.contains(batch->producer_id());
+    if (batch->is_control()) aborting.erase(batch->producer_id());
+    if (batch->next_offset() <= at.next) continue;
+    at = {.next = batch->next_offset(), .last_epoch = batch->leader_epoch()};
+    if (is_aborted || batch->is_control() || batch->record_count() == 0) continue;
+    into.insert(into.end(), batch->bytes().begin(), batch->bytes().end());
+    if (batch->has_producer_id()) {
+      wire::set_producer(std::span(into).last(batch->size_bytes()), no_producer_id, no_producer_epoch,
+                         wire::no_sequence, false);
+    }
+  }
+  return {};
+}
+
+shared_bytes empty_batch_at(offset at) {
+  shared_bytes out = shared_bytes::allocate(wire::batch_layout::header_size);
+  wire::batch_header{.base_offset = at, .last_offset_delta = 0}.encode(out.writable().data());
+  wire::update_crc(out.writable());
+  return out;
+}
+
+}  // namespace moldau::backup

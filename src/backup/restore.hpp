@@ -1,0 +1,28 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "backup/workers.hpp"
+
+namespace moldau::backup {
+
+struct restore_options {
+  /// Empty: the newest backup.
+  std::string id;
+  /// Empty: all. Otherwise only these and the groups' offsets in them, without ACLs.
+  std::vector<std::string> topics;
+  /// 0: each topic's own.
+  std::int16_t replication_factor = 0;
+  /// They replace the saved settings of every topic.
+  std::map<std::string, std::string> settings;
+  bool has_acls = true;
+};
+
+/// Restores topics that are missing or empty, and continues those that an interrupted restore has begun. It refuses
+/// others before it changes anything, and keeps the offsets that a group already has. Returns the restored part.
+[[nodiscard]] result<catalog> restore_backup(const surroundings& with, const restore_options& options);
+
+}  // namespace moldau::backup

@@ -1,0 +1,63 @@
+#include <gtest/gtest.h>
+
+#include "backup/batches.hpp"
+#include "backup/catalog.hpp"
+#include "wire/record_batch.hpp"
+
+namespace moldau::backup {
+namespace {
+
+TEST(BackupCatalog, KeepsAnyBytesAndRefusesDamage) {
+  catalog written{.id = "20261229T111500.000Z", .began_ms = 5, .cluster_id = "100%"};
+  written.topics["orders"] = {.replication_factor = 3,
+                              .settings = {{"cleanup.policy", "compact"}},
+                              .partitions = {{.start = offset(INT64_MAX - 2),
+                                              .end = offset(INT64_MAX - 1),
+                                              .pieces = {{.key = "records/a", .records = 1, .crc = UINT32_MAX}}}}};
+  written.groups["gr\xff\n\"oup%41"].offsets[{"orders", partition_id(0)}] = {.offset = offset(7),
+                                                                             .metadata = std::string("\0\xc3", 2)};
+  written.acls.push_back({.name = "*", .principal = "User:Zoë"});
+  std::string content = written.encode();
+  EXPECT_EQ(catalog::decode(content), written);
+  EXPECT_FALSE(catalog::decode(content.substr(0, content.size() / 2)));
+  content[content.find("compact")] = 'C';
+  EXPECT_EQ(catalog::decode(content).error().code, errc::corrupt_message);
+}
+
+/// Only the headers matter: one record at each offset.
+std::string batch_at(std::int64_t at, std::int64_t producer, std::int16_t attributes) {
+  std::vector<std::byte> out(wire::batch_layout::header_size);
+  wire::batch_header{.base_offset = offset(at),
+                     .leader_epoch = leader_epoch(3),
+                     .attributes = {attributes},
+                     .last_offset_delta = 0,
+                     .producer_id = producer_id(producer),
+                     .record_count = 1}
+      .encode(out.data());
+  wire::update_crc(out);
+  return std::string(as_text(out));
+}
+
+TEST(BackupBatches, KeepOnlyCommittedRecordsWithoutTheirProducers) {
+  constexpr std::int16_t data = wire::batch_attributes::transactional;
+  constexpr std::int16_t marker = data | wire::batch_attributes::control;
+  // Producer 7 aborts a transaction that began before the fetch, and commits the next.
+  const std::string log = batch_at(10, 7, data) + batch_at(11, 8, data) + batch_at(12, 7, marker) +
+                          batch_at(13, 7, data) + batch_at(14, -1, 0) + batch_at(15, 7, marker) + batch_at(16, -1, 0);
+  const fetched_batches got{.bytes = shared_bytes::copy_of(as_bytes(log)), .aborted = {{offset(4), producer_id(7)}}};
+  read_position at{.next = offset(10)};
+  std::vector<std::byte> kept;
+  ASSERT_TRUE(take_committed(got, at, offset(16), kept));
+  EXPECT_EQ(at.next, offset(16));
+  EXPECT_EQ(at.last_epoch, leader_epoch(3));
+  std::vector<std::int64_t> offsets;
+  wire::batch_iterator walk(kept);
+  while (const auto batch = walk.next().value()) {
+    EXPECT_TRUE(batch->is_crc_ok() && !batch->has_producer_id() && !batch->is_transactional());
+    offsets.push_back(batch->base_offset().value());
+  }
+  EXPECT_EQ(offsets, (std::vector<std::int64_t>{11, 13, 14}));
+}
+
+}  // namespace
+}  // namespace moldau::backup

@@ -1,0 +1,64 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "moldau/core/result.hpp"
+#include "rt/task.hpp"
+#include "rt/world.hpp"
+#include "storage/log.hpp"
+#include "wire/tiering_status.hpp"
+
+namespace moldau::replica {
+class partition;
+}
+
+namespace moldau::broker {
+
+class shard;
+
+/// One core's tiered storage, which `src/tiering` implements. The caller holds a `use` of the partition.
+///
+/// A read waits for the store until its deadline, and then fails with `would_block`. The download goes on, and wakes
+/// the partition's readers. Other errors: `kafka_storage_error` if the store fails or an object is damaged,
+/// `offset_out_of_range` if the records were deleted meanwhile, `not_leader_or_follower`.
+class remote_storage {
+ public:
+  virtual ~remote_storage() = default;
+
+  /// The partition's role or remote log may have changed, or it awaits a restart.
+  virtual void update(replica::partition& partition) = 0;
+  /// Nothing unless the partition is tiered. A follower reports only its error.
+  [[nodiscard]] virtual std::optional<wire::tiering_status> status(const replica::partition& partition) const = 0;
+
+  /// Returns whole batches in memory, from the one that holds `wanted.from`. Needs `partition.is_remote(wanted.from)`.
+  [[nodiscard]] virtual rt::task<result<storage::read_result>> read(replica::partition& partition,
+                                                                    storage::read_options wanted,
+                                                                    rt::time_point deadline) = 0;
+  /// The aborted transactions that overlap [from, to), wherever their markers are.
+  [[nodiscard]] virtual rt::task<result<std::vector<storage::aborted_transaction>>> aborted_transactions(
+      replica::partition& partition, offset from, offset to, rt::time_point deadline) = 0;
+  /// The first record on any tier whose timestamp isn't lower.
+  [[nodiscard]] virtual rt::task<result<std::optional<storage::timestamp_offset>>> offset_for_timestamp(
+      replica::partition& partition, std::int64_t timestamp_ms, rt::time_point deadline) = 0;
+  /// Records the leader's new log start in the metadata. The objects are deleted later.
+  [[nodiscard]] virtual rt::task<result<void>> delete_before(replica::partition& partition, offset start,
+                                                             rt::time_point deadline) = 0;
+
+  /// Cancels the store's requests, and returns when no task is left.
+  [[nodiscard]] virtual rt::task<void> stop() = 0;
+};
+
+/// These read whichever tier has the records. They wait up to `remote.fetch.max.wait.ms` for the store.
+[[nodiscard]] rt::task<result<storage::read_result>> read_remote_records(shard& at, replica::partition& partition,
+                                                                         storage::read_options wanted);
+[[nodiscard]] rt::task<result<std::vector<storage::aborted_transaction>>> find_aborted_transactions(
+    shard& at, replica::partition& partition, offset from, offset to);
+/// These two wait up to `remote.list.offsets.request.timeout.ms`, and then fail with `request_timed_out`.
+[[nodiscard]] rt::task<result<std::optional<storage::timestamp_offset>>> find_offset_for_timestamp(
+    shard& at, replica::partition& partition, std::int64_t timestamp_ms);
+[[nodiscard]] rt::task<result<std::optional<storage::timestamp_offset>>> find_offset_of_max_timestamp(
+    shard& at, replica::partition& partition);
+
+}  // namespace moldau::broker

@@ -1,0 +1,1 @@
+moldau_library(tiering DEPS broker object_store COLD .)

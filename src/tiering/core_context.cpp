@@ -1,0 +1,165 @@
+#include "tiering/core_context.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "broker/controller_call.hpp"
+#include "broker/long_poll.hpp"
+#include "bytes/crc32c.hpp"
+#include "tiering/object_keys.hpp"
+#include "wire/protocol/alter_partition_request.hpp"
+#include "wire/protocol/alter_partition_response.hpp"
+
+namespace moldau::tiering {
+namespace {
+
+constexpr auto between_warnings = std::chrono::minutes(1);
+
+struct activity_text {
+  std::string_view name;
+  std::string_view consequence;
+};
+constexpr std::array<activity_text, 4> activity_texts = {{
+    {"uploads", "Local segments are kept until uploads succeed"},
+    {"downloads", "Remote records can't be read, and local segments may be kept"},
+    {"deletions", "Expired objects stay until deletions succeed"},
+    {"retention checks", "Expired records stay until they succeed"},
+}};
+
+}  // namespace
+
+rt::time_point rate_limit::reserve(rt::time_point now, std::uint64_t bytes, std::int64_t bytes_per_s) {
+  const auto cost = std::chrono::duration_cast<rt::duration>(
+      std::chrono::duration<double>(static_cast<double>(bytes) / static_cast<double>(bytes_per_s)));
+  if (cost == rt::duration::zero()) return now;
+  rt::duration::rep before = free_at_.load();
+  const auto begin = [&] { return std::max(before, now.time_since_epoch().count()); };
+  while (!free_at_.compare_exchange_weak(before, begin() + cost.count())) {
+  }
+  return rt::time_point(rt::duration(begin()));
+}
+
+core_context::core_context(broker::shard& at, std::unique_ptr<async_store> store, std::shared_ptr<broker_limits> limits)
+    : shard_(at), log_(at.world().log().named("tiering")), store_(std::move(store)), limits_(std::move(limits)) {
+  base::metrics& registry = at.owner().registry();
+  uploaded_bytes_ = registry.make_counter("kafka_server_brokertopicmetrics_remotecopybytes_total",
+                                          "Bytes of segments that were uploaded to the object store and verified");
+  downloaded_bytes_ = registry.make_counter("kafka_server_brokertopicmetrics_remotefetchbytes_total",
+                                            "Bytes of records that were downloaded for readers");
+  failures_ = {
+      {{registry.make_counter("kafka_server_brokertopicmetrics_remotecopyerrors_total", "Failed uploads of segments")},
+       {registry.make_counter("kafka_server_brokertopicmetrics_remotefetcherrors_total",
+                              "Downloads that failed or returned damaged bytes")},
+       {registry.make_counter("kafka_server_brokertopicmetrics_remotedeleteerrors_total",
+                              "Failed attempts to delete objects")},
+       {registry.make_counter("moldau_tiering_retention_errors_total",
+                              "Failed attempts to apply a tiered partition's retention")}}};
+}
+
+rt::time_point core_context::after_rounds(int count) {
+  const std::int64_t interval_ms = config().wait_ms("remote.log.manager.task.interval.ms");
+  return world().now() + std::chrono::milliseconds(std::min(interval_ms * count, config::longest_wait_ms));
+}
+
+replica::partition* core_context::find_led(const topic_id_partition& id, leader_epoch epoch) {
+  replica::partition* found = shard_.find_partition(id);
+  return found != nullptr && found->leads() && found->epoch() == epoch && !is_stopping_ ? found : nullptr;
+}
+
+std::string core_context::folder_of(const replica::partition& partition) {
+  return partition_folder(shard_.owner().cluster_id(), partition.topic(), partition.id());
+}
+
+rt::task<result<shared_bytes>> core_context::download(object_store::request what, std::uint32_t crc) {
+  if (what.size_bytes == 0) co_return shared_bytes();
+  MOLDAU_CO_TRY_ASSIGN(object_store::response got, co_await send(what));
+  if (got.body.size() == what.size_bytes && bytes::crc32c(got.body) == crc) co_return std::move(got.body);
+  co_return fail(errc::corrupt_message,
+                 fmt::format("the object {} is damaged: the checksum of its bytes {} to {} is wrong", what.key,
+                             what.position, what.position + what.size_bytes));
+}
+
+rt::task<result<manifest>> core_context::download_manifest(std::string folder, metadata::remote_segment segment,
+                                                           bool is_urgent) {
+  const object_store::request what{.key = segment_folder(folder, segment) + std::string(manifest_name),
+                                   .size_bytes = segment.manifest_bytes,
+                                   .is_urgent = is_urgent};
+  MOLDAU_CO_TRY_ASSIGN(const shared_bytes content, co_await download(what, segment.manifest_crc));
+  auto out = manifest::decode(content, segment);
+  if (!out)
+    co_return fail(out.error().code, fmt::format("the object {} can't be used: {}", what.key, out.error().message));
+  co_return out;
+}
+
+rt::task<result<void>> core_context::pace_upload(std::uint64_t bytes) {
+  return sleep_until(
+      limits_->uploads.reserve(world().now(), bytes, config().int64("remote.log.manager.copy.max.bytes.per.second")));
+}
+
+rt::task<result<void>> core_context::pace_download(std::uint64_t bytes) {
+  return sleep_until(limits_->downloads.reserve(world().now(), bytes,
+                                                config().int64("remote.log.manager.fetch.max.bytes.per.second")));
+}
+
+rt::task<result<void>> core_context::commit(const metadata::remote_change& change, std::int64_t timeout_ms) {
+  if (is_stopping_) co_return fail(errc::closed);
+  const shared_bytes record = metadata::encode_remote_change(change);
+  wire::protocol::alter_partition_request request;
+  request.broker_id = shard_.owner().id();
+  request.broker_epoch = shard_.owner().broker_epoch();
+  request.unknown_tags.push_back({.tag = metadata::remote_change_tag, .data = record});
+  MOLDAU_CO_TRY_ASSIGN(const auto answer, co_await broker::ask_controller(shard_, request, {.timeout_ms = timeout_ms}));
+  if (answer->error_code == errc::invalid_config) {
+    co_return fail(errc::invalid_config,
+                   "the controller says that the topic isn't tiered, or a node has no tiered storage");
+  }
+  if (answer->error_code != errc::none) {
+    co_return fail(answer->error_code, fmt::format("the controller refused the change ({})", name(answer->error_code)));
+  }
+  if (answer->unknown_tags.empty()) co_return fail(errc::unsupported_version, "the controller has no tiered storage");
+  co_return result<void>();
+}
+
+rt::task<result<void>> core_context::wait_for(const topic_id_partition& id, rt::time_point deadline) {
+  if (!is_stopping_ && deadline > world().now()) {
+    const auto poll = std::make_shared<broker::long_poll>();
+    const auto wake = [&home = world(), poll] { home.post([poll] { poll->wake(); }); };
+    rt::callback stopping(wake);
+    on_stop_.add(stopping);
+    rt::callback news(wake);
+    if (replica::partition* partition = shard_.find_partition(id)) partition->add_reader(news);
+    const auto timer = world().post_at(deadline, wake);
+    co_await poll->news.wait();
+  }
+  co_return is_stopping_ ? fail(errc::closed) : result<void>();
+}
+
+void core_context::note_failure(activity what, std::string_view subject, const error& why) {
+  if (is_stopping_) return;
+  failures& known = failures_.at(std::to_underlying(what));
+  known.count->add();
+  if (known.logged_at && world().now() - *known.logged_at < between_warnings) return;
+  known.logged_at = world().now();
+  known.is_recovery_due = true;
+  const activity_text& text = activity_texts.at(std::to_underlying(what));
+  log_.warn("{} of {} fail, and are retried: {}. {}", text.name, subject,
+            why.message.empty() ? std::string(name(why.code)) : why.message, text.consequence);
+}
+
+void core_context::note_success(activity what) {
+  if (std::exchange(failures_.at(std::to_underlying(what)).is_recovery_due, false)) {
+    log_.info("{} succeed again", activity_texts.at(std::to_underlying(what)).name);
+  }
+}
+
+rt::task<void> core_context::stop() {
+  is_stopping_ = true;
+  on_stop_.call_all();
+  store_->close();
+  co_await tasks_.drained();
+}
+
+}  // namespace moldau::tiering

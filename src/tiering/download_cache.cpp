@@ -1,0 +1,172 @@
+#include "tiering/download_cache.hpp"
+
+#include <chrono>
+#include <utility>
+
+#include "storage/file_names.hpp"
+#include "tiering/object_keys.hpp"
+
+namespace moldau::tiering {
+namespace {
+
+constexpr auto unread_chunk_time = std::chrono::seconds(5);
+constexpr auto failed_download_time = std::chrono::seconds(1);
+constexpr auto recent_failure_time = std::chrono::minutes(1);
+constexpr std::int64_t manifest_position = -1;
+/// Bounds the number of entries, which some calls walk.
+constexpr std::uint64_t entry_overhead_bytes = 16U << 10U;
+
+}  // namespace
+
+download_cache::entry* download_cache::find(const key& id) {
+  const auto found = index_.find(id);
+  if (found == index_.end()) return nullptr;
+  entry& one = *found->second;
+  if (!one.error.empty() && one.is_error_reported && core_.world().now() >= one.kept_until) {
+    erase(found->second);
+    return nullptr;
+  }
+  entries_.splice(entries_.end(), entries_, found->second);
+  return &one;
+}
+
+result<void> download_cache::check_ready(entry& found) {
+  if (!found.is_loading && found.error.empty()) return {};
+  // A client retries an error at once, so further fetches wait for the next attempt.
+  if (found.is_loading || std::exchange(found.is_error_reported, true)) return fail(errc::would_block);
+  return fail(errc::kafka_storage_error, found.error);
+}
+
+result<std::shared_ptr<const manifest>> download_cache::find_manifest(const replica::partition& partition,
+                                                                      const metadata::remote_segment& segment) {
+  prefetch_manifest(partition, segment);
+  entry& found = *find({partition.id(), segment.attempt, manifest_position});
+  MOLDAU_TRY(check_ready(found));
+  found.kept_until = core_.world().now() + unread_chunk_time;
+  return found.described;
+}
+
+void download_cache::prefetch_manifest(const replica::partition& partition, const metadata::remote_segment& segment) {
+  if (find({partition.id(), segment.attempt, manifest_position}) != nullptr) return;
+  // A reader that has its chunk must get the manifests too, so these small ones always find room.
+  make_room(segment.manifest_bytes, capacity_bytes_);
+  start(partition, segment, nullptr);
+}
+
+result<shared_bytes> download_cache::find_chunk(const replica::partition& partition,
+                                                const metadata::remote_segment& segment, const chunk& wanted) {
+  if (entry* found = find({partition.id(), segment.attempt, wanted.position})) {
+    MOLDAU_TRY(check_ready(*found));
+    found->kept_until = core_.world().now() + unread_chunk_time;
+    return found->batches;
+  }
+  if (make_room(wanted.size_bytes, capacity_bytes_)) {
+    start(partition, segment, &wanted);
+  } else {
+    crowded_out_.insert(partition.id());
+  }
+  return fail(errc::would_block);
+}
+
+bool download_cache::prefetch(const replica::partition& partition, const metadata::remote_segment& segment,
+                              const chunk& wanted) {
+  if (find({partition.id(), segment.attempt, wanted.position}) != nullptr) return true;
+  if (!crowded_out_.empty() || !make_room(wanted.size_bytes, capacity_bytes_ / 4 * 3)) return false;
+  start(partition, segment, &wanted);
+  return true;
+}
+
+void download_cache::release(const replica::partition& partition, const metadata::remote_segment& segment,
+                             const chunk& done) {
+  if (entry* found = find({partition.id(), segment.attempt, done.position})) found->kept_until = {};
+  wake_crowded_out();
+}
+
+bool download_cache::make_room(std::uint64_t size_bytes, std::uint64_t kept_max) {
+  const rt::time_point now = core_.world().now();
+  const auto is_kept = [&](const entry& one) { return one.is_loading || one.kept_until > now; };
+  std::uint64_t kept_bytes = 0;
+  for (const entry& one : entries_) {
+    if (is_kept(one) && std::get<2>(one.id) != manifest_position) kept_bytes += one.size_bytes;
+  }
+  // One chunk always fits, even if it is larger than the cache.
+  if (kept_bytes > 0 && kept_bytes + size_bytes > kept_max) return false;
+  for (auto at = entries_.begin(); at != entries_.end() && size_bytes_ + size_bytes > capacity_bytes_;) {
+    if (const auto one = at++; !is_kept(*one)) erase(one);
+  }
+  return true;
+}
+
+void download_cache::erase(std::list<entry>::iterator which) {
+  size_bytes_ -= which->size_bytes;
+  index_.erase(which->id);
+  entries_.erase(which);
+}
+
+void download_cache::start(const replica::partition& partition, const metadata::remote_segment& segment,
+                           const chunk* wanted) {
+  const key id{partition.id(), segment.attempt, wanted == nullptr ? manifest_position : wanted->position};
+  const std::uint64_t size = entry_overhead_bytes + (wanted == nullptr ? segment.manifest_bytes : wanted->size_bytes);
+  const auto place = entries_.insert(entries_.end(), {.id = id, .size_bytes = size});
+  index_.emplace(id, place);
+  size_bytes_ += size;
+  crowded_out_.erase(partition.id());
+  core_.spawn(
+      load(*place, core_.folder_of(partition), segment, wanted == nullptr ? std::nullopt : std::optional(*wanted)));
+}
+
+rt::task<void> download_cache::load(entry& into, std::string folder, metadata::remote_segment segment,
+                                    std::optional<chunk> wanted) {
+  const auto download = [&]() -> rt::task<result<void>> {
+    if (!wanted) {
+      MOLDAU_CO_TRY_ASSIGN(manifest described, co_await core_.download_manifest(folder, segment, true));
+      into.described = std::make_shared<const manifest>(std::move(described));
+      co_return result<void>();
+    }
+    MOLDAU_CO_TRY(co_await core_.pace_download(wanted->size_bytes));
+    const object_store::request range{
+        .key = segment_folder(folder, segment) + storage::segment_file_name(segment.base, storage::names::log),
+        .position = wanted->position,
+        .size_bytes = wanted->size_bytes,
+        .is_urgent = true};
+    MOLDAU_CO_TRY_ASSIGN(into.batches, co_await core_.download(range, wanted->crc));
+    core_.downloaded_bytes().add(wanted->size_bytes);
+    co_return result<void>();
+  };
+  const result<void> done = co_await download();
+  into.is_loading = false;
+  into.kept_until = core_.world().now() + (done ? unread_chunk_time : failed_download_time);
+  const topic_id_partition id = std::get<0>(into.id);
+  if (done) {
+    core_.note_success(core_context::activity::download);
+  } else {
+    into.error = done.error().message.empty() ? std::string(name(done.error().code)) : done.error().message;
+    size_bytes_ -= std::exchange(into.size_bytes, entry_overhead_bytes) - entry_overhead_bytes;
+    // Retention may have deleted the segment meanwhile.
+    const replica::partition* partition = core_.shard().find_partition(id);
+    if (partition != nullptr && partition->log_start() < segment.end) {
+      core_.note_failure(core_context::activity::download, folder, done.error());
+    }
+    wake_crowded_out();
+  }
+  wake(id);
+}
+
+void download_cache::wake(const topic_id_partition& id) {
+  if (replica::partition* partition = core_.shard().find_partition(id)) partition->notify_remote_readers();
+}
+
+void download_cache::wake_crowded_out() {
+  for (const topic_id_partition& id : std::exchange(crowded_out_, {})) wake(id);
+}
+
+std::string download_cache::last_error(const topic_id_partition& id) const {
+  for (auto at = index_.lower_bound({id, 0, manifest_position}); at != index_.end() && std::get<0>(at->first) == id;
+       ++at) {
+    const entry& one = *at->second;
+    if (!one.error.empty() && core_.world().now() < one.kept_until + recent_failure_time) return one.error;
+  }
+  return {};
+}
+
+}  // namespace moldau::tiering

@@ -1,0 +1,36 @@
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "tiering/core_context.hpp"
+
+/// Deletes the objects that no segment owns. Each rule is safe with outdated metadata too, so no fencing is needed.
+namespace moldau::tiering {
+
+/// Removes all objects and unfinished uploads under `folder`, and returns how many there were.
+[[nodiscard]] rt::task<result<std::size_t>> remove_folder(core_context& core, std::string folder);
+
+/// Removes the objects of a partition whose number has been used up, and which `remote` doesn't list. Returns whether
+/// there are objects with the next number: those become garbage once that number is skipped.
+[[nodiscard]] rt::task<result<bool>> sweep_partition(core_context& core, std::string folder,
+                                                     std::shared_ptr<const metadata::remote_log> remote);
+
+/// Removes the objects of deleted topics, on the active broker with the lowest id.
+class deleted_topics {
+ public:
+  explicit deleted_topics(core_context& core) : core_(core) {}
+  /// Returns at once if the last round is still running.
+  [[nodiscard]] rt::task<void> sweep();
+
+ private:
+  rt::task<result<void>> sweep_topic(topic_id id, std::string name);
+
+  core_context& core_;
+  /// When each topic's folder was first found empty.
+  std::map<topic_id, rt::time_point> empty_since_;
+  bool is_running_ = false;
+};
+
+}  // namespace moldau::tiering

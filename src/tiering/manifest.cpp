@@ -1,0 +1,61 @@
+#include "tiering/manifest.hpp"
+
+#include "base/assert.hpp"
+#include "bytes/crc32c.hpp"
+#include "wire/reader.hpp"
+#include "wire/writer.hpp"
+
+namespace moldau::tiering {
+namespace {
+
+constexpr std::int8_t manifest_version = 1;
+constexpr std::size_t manifest_head_bytes = 17;
+constexpr std::size_t chunk_row_bytes = 24;
+
+}  // namespace
+
+shared_bytes manifest::encode() const {
+  const std::vector<std::byte> transactions = storage::encode_txn_index(aborted);
+  shared_bytes out =
+      shared_bytes::allocate(manifest_head_bytes + chunks.size() * chunk_row_bytes + transactions.size());
+  wire::writer to(out.writable());
+  to.i8(manifest_version);
+  to.u32(producers_bytes);
+  to.u32(producers_crc);
+  to.array_count(chunks.size(), false);
+  for (const chunk& one : chunks) {
+    to.u32(one.size_bytes);
+    to.i64(one.end.value());
+    to.i64(one.max_timestamp_ms);
+    to.u32(one.crc);
+  }
+  to.bytes(transactions, false);
+  MOLDAU_ASSERT(to.status());
+  return out;
+}
+
+result<manifest> manifest::decode(bytes_view content, const metadata::remote_segment& of) {
+  if (content.size() != of.manifest_bytes || bytes::crc32c(content) != of.manifest_crc) {
+    return fail(errc::corrupt_message, "its checksum is wrong");
+  }
+  wire::reader in(content);
+  if (in.i8() != manifest_version) return fail(errc::corrupt_message, "a newer moldau wrote it");
+  manifest out;
+  out.producers_bytes = in.u32();
+  out.producers_crc = in.u32();
+  out.chunks.resize(in.array_count(false, chunk_row_bytes));
+  std::uint32_t position = 0;
+  for (chunk& one : out.chunks) {
+    one = {.position = position,
+           .size_bytes = in.u32(),
+           .end = offset(in.i64()),
+           .max_timestamp_ms = in.i64(),
+           .crc = in.u32()};
+    position += one.size_bytes;
+  }
+  out.aborted = storage::parse_txn_index(in.bytes(false));
+  if (!in.ok() || position != of.size_bytes) return fail(errc::corrupt_message, "it doesn't fit its segment");
+  return out;
+}
+
+}  // namespace moldau::tiering

@@ -1,0 +1,23 @@
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "metadata/remote_log.hpp"
+
+/// CLUSTER/TOPIC-TOPICID/PARTITION/NUMBER-ATTEMPT/FILE. Every folder ends with a slash.
+namespace moldau::tiering {
+
+inline constexpr std::string_view manifest_name = "manifest";
+
+[[nodiscard]] std::string topic_folder(std::string_view cluster_id, std::string_view topic, const topic_id& id);
+[[nodiscard]] std::string partition_folder(std::string_view cluster_id, std::string_view topic,
+                                           const topic_id_partition& id);
+[[nodiscard]] std::string segment_folder(std::string_view partition_folder, const metadata::remote_segment& segment);
+/// The number and the attempt in a key; nothing if no upload of that partition can have made it.
+[[nodiscard]] std::optional<metadata::remote_segment> parse_segment_key(std::string_view partition_folder,
+                                                                        std::string_view key);
+
+}  // namespace moldau::tiering

@@ -1,0 +1,218 @@
+"""Tiered storage in real processes: the protocol's values with a folder, and three nodes through kills with MinIO."""
+
+import json
+import shutil
+import subprocess
+import unittest
+from types import SimpleNamespace
+
+from testbed import install
+from testbed.cases import FaultTest
+from testbed.cluster import ClusterTest
+from testbed.load import Load, check_records
+from testbed.node import BrokerFailed
+from testbed.ports import free_port
+from testbed.raw_client import RawClient
+from testbed.servers.minio import Minio
+from testbed.tool import run
+
+MIB = 1 << 20
+TIERING = {"remote.log.storage.system.enable": "true", "remote.log.manager.task.interval.ms": "100",
+           "log.segment.delete.delay.ms": "100"}
+EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -2, -3, -4, -5, -6
+
+
+def tiered(segment_bytes=MIB):
+    return ["-c", "remote.storage.enable=true", "-c", f"segment.bytes={segment_bytes}", "-c", f"local.retention.bytes={MIB}"]
+
+
+def lines(first, end):
+    """About a kilobyte each."""
+    return "".join(f"{number:07} {'x' * 1000}\n" for number in range(first, end))
+
+
+def list_offset(node, topic, timestamp, partition=0):
+    request = {"replica_id": -1, "timeout_ms": 30000,
+               "topics": [{"name": topic, "partitions": [{"partition_index": partition, "timestamp": timestamp}]}]}
+    with RawClient(node.port) as client:
+        found = client.call("ListOffsets", 11, request)["topics"][0]["partitions"][0]
+    return found["offset"] if found["error_code"] == 0 else None
+
+
+def metric(node, name):
+    return sum(float(line.split()[-1]) for line in node.http_get("/metrics")[1].splitlines() if line.startswith(name))
+
+
+class InAFolder(FaultTest):
+    def setUp(self):
+        super().setUp()
+        self.store = self.folder / "store"
+        self.store.mkdir()
+        self.broker = self.broker_on(self.folder / "node", {**TIERING, "moldau.tiering.url": self.store, "moldau.cores": 2})
+        self.broker.serve_admin_port(free_port())
+        self.broker.start()
+
+    def fill(self, topic, count, segment_bytes=MIB):
+        self.tool(self.broker, "topic", "create", topic, *tiered(segment_bytes))
+        self.tool(self.broker, "produce", topic, stdin=lines(0, count))
+        self.until_local_start(topic, count - 2 * segment_bytes // 1000)
+
+    def until_local_start(self, topic, least):
+        self.until("the local segments are deleted", lambda: list_offset(self.broker, topic, EARLIEST_LOCAL) > max(least, 0),
+                   details=self.broker.log_tail)
+
+    def objects(self, pattern="*.log"):
+        return sorted(self.store.rglob(pattern))
+
+    def test_consumers_and_share_groups_read_from_any_offset_or_time(self):
+        self.tool(self.broker, "topic", "create", "orders", *tiered(10 * MIB))
+        # The largest timestamp isn't the last.
+        times = [5000 if number == 7000 else 1000 + number // 10 for number in range(24000)]
+        records = "".join(json.dumps({"value": line, "timestamp": at}) + "\n"
+                          for line, at in zip(lines(0, len(times)).splitlines(), times, strict=True))
+        self.tool(self.broker, "produce", "orders", "--json", stdin=records)
+        self.until_local_start("orders", 15000)
+        self.broker.restart(hard=True)
+        local = list_offset(self.broker, "orders", EARLIEST_LOCAL)
+        found = {at: list_offset(self.broker, "orders", at)
+                 for at in (EARLIEST, MAX_TIMESTAMP, LATEST_TIERED, PENDING_UPLOAD, 0, 1500, 2000, 5001)}
+        self.assertEqual(found, {EARLIEST: 0, MAX_TIMESTAMP: 7000, LATEST_TIERED: local - 1, PENDING_UPLOAD: local,
+                                 0: 0, 1500: 5000, 2000: 7000, 5001: -1})
+        self.assertTrue(self.tool(self.broker, "consume", "orders", "-e").out == lines(0, len(times)))
+        self.assertEqual(self.tool(self.broker, "consume", "orders", "-o", 12345, "-c", 2).out, lines(12345, 12347))
+        self.tool(self.broker, "group", "reset", "queue", "--share", "-t", "orders", "--to", "earliest", "--execute")
+        self.assertEqual(self.tool(self.broker, "consume", "orders", "--share", "-g", "queue", "-c", 3).out, lines(0, 3))
+        for file in [*self.objects()[:1], *self.objects("*.index")[:1], *self.objects("*.snapshot")[:1]]:
+            self.assertEqual(run("log", "dump", file).code, 0, file)
+        self.assertEqual(metric(self.broker, "kafka_server_brokertopicmetrics_remotelogsizebytes"),
+                         sum(file.stat().st_size for file in self.objects()))
+
+    def test_deletions_and_retention_remove_the_objects(self):
+        self.fill("orders", 8000)
+        self.tool(self.broker, "topic", "delete-records", "orders", "0:2500")
+        self.broker.restart(hard=True)
+        self.assertEqual(self.tool(self.broker, "consume", "orders", "-c", 1).out, lines(2500, 2501))
+        self.until("the objects below the start are deleted", lambda: 1000 < int(self.objects()[0].stem) <= 2500)
+        self.tool(self.broker, "topic", "alter", "orders", "-c", f"retention.bytes={3 * MIB}")
+        self.until("retention deletes objects", lambda: int(self.objects()[0].stem) > 3500)
+        self.assertGreaterEqual(len(self.tool(self.broker, "consume", "orders", "-e").out), 3 * MIB * 0.98)
+        self.assertIn("remote.log.delete.on.disable", run("topic", "alter", "orders", "-c", "remote.storage.enable=false",
+                                                          bootstrap=self.broker.bootstrap).err)
+        self.tool(self.broker, "topic", "alter", "orders", "-c", "remote.storage.enable=false", "-c",
+                  "remote.log.delete.on.disable=true")
+        self.until("no object is left", lambda: not any(self.store.iterdir()))
+        self.fill("other", 4000)
+        self.tool(self.broker, "topic", "delete", "other")
+        self.until("no object is left", lambda: not any(self.store.iterdir()))
+
+    def test_an_outage_is_reported_and_local_work_goes_on(self):
+        self.fill("orders", 4000)
+        self.store.rename(self.folder / "away")
+        local = list_offset(self.broker, "orders", EARLIEST_LOCAL)
+        self.tool(self.broker, "produce", "orders", stdin=lines(4000, 8000))
+        self.until("the failure is counted", lambda: metric(self.broker, "moldau_tiering_failing_replicas") == 1
+                   and metric(self.broker, "kafka_server_brokertopicmetrics_remotecopylagbytes") > 2 * MIB)
+        self.assertIn(f"{self.store} doesn't exist", self.broker.said())
+        self.assertTrue(self.tool(self.broker, "consume", "orders", "-o", 4000, "-e").out == lines(4000, 8000))
+        self.assertLess(list_offset(self.broker, "orders", EARLIEST_LOCAL), local + 1100)
+        self.assertIsNone(list_offset(self.broker, "orders", 0))
+        (self.folder / "away").rename(self.store)
+        self.until_local_start("orders", 5000)
+        self.assertTrue(self.tool(self.broker, "consume", "orders", "-e").out == lines(0, 8000))
+
+    def test_a_damaged_object_is_not_served(self):
+        self.fill("orders", 4000)
+        file = self.objects()[0]
+        intact = file.read_bytes()
+        # The first batch's offset, which its own checksum doesn't cover.
+        file.write_bytes(intact[:7] + b"\x01" + intact[8:])
+        wanted = {"partition": 0, "fetch_offset": 0, "partition_max_bytes": MIB}
+        request = {"replica_id": -1, "max_wait_ms": 30000, "min_bytes": 1, "topics": [{"topic": "orders", "partitions": [wanted]}]}
+        with RawClient(self.broker.port) as client:
+            found = client.call("Fetch", 12, request)["responses"][0]["partitions"][0]
+        self.assertEqual((found["error_code"], found["records"]), (56, b""))
+        self.assertIn(f"{file.name} is damaged", self.broker.said())
+        file.write_bytes(intact)
+        self.assertEqual(self.tool(self.broker, "consume", "orders", "-c", 1).out, lines(0, 1))
+
+    def test_a_broker_does_not_start_without_the_store_of_its_records(self):
+        self.fill("orders", 4000)
+        self.broker.stop()
+        self.broker.properties["remote.log.storage.system.enable"] = "false"
+        self.broker.write_config()
+        with self.assertRaises(BrokerFailed):
+            self.broker.start()
+        self.assertIn("the topic orders has records in an object store", self.broker.said())
+
+
+class OnThreeNodes(ClusterTest):
+    def test_a_replica_with_another_store_keeps_its_segments(self):
+        nodes = self.nodes(properties=TIERING)
+        for node in nodes:
+            node.properties["moldau.tiering.url"] = node.folder / "store"
+            (node.folder / "store").mkdir()
+            node.write_config()
+        self.start_all(nodes)
+        self.create_topic(nodes[0], "orders", *tiered())
+        self.tool(nodes[0], "produce", "orders", stdin=lines(0, 5000))
+        leader = nodes[self.tool(nodes[0], "--output", "json", "topic", "describe", "orders").json[0]["partitions"][0]["leader"] - 1]
+        self.until("the leader deletes its segments", lambda: list_offset(leader, "orders", EARLIEST_LOCAL) > 2000)
+        others = [node for node in nodes if node is not leader]
+        self.until("the others report it", lambda: all("the same object store" in node.said() for node in others))
+        leader.stop()
+        self.assertTrue(self.tool(others[0], "consume", "orders", "-e").out == lines(0, 5000))
+
+    def test_ten_times_the_local_retention_through_kills_and_a_restore(self):
+        install.ensure("kcat")
+        minio = Minio(self.folder / "minio")
+        self.addCleanup(minio.kill)
+        minio.start().call("PUT", "/history")
+        nodes = self.nodes(properties={**TIERING, "moldau.tiering.url": "s3://history/a b/ü",
+                                       **{f"rsm.config.{name}": value for name, value in minio.access.items()}})
+        self.start_all(nodes)
+        everybody = SimpleNamespace(bootstrap=",".join(node.bootstrap for node in nodes), log_tail=nodes[0].log_tail)
+        self.create_topic(nodes[0], "orders", "-c", "min.insync.replicas=2", *tiered())
+        # Its segment is uploaded in parts.
+        self.create_topic(nodes[0], "large", *tiered(20 * MIB))
+        self.tool(everybody, "produce", "large", stdin=lines(0, 24000))
+
+        def uploaded():
+            return sum(size for key, size in minio.sizes("history", "a b/ü/").items() if "/orders-" in key and key.endswith(".log"))
+
+        load = Load.produce(self, nodes[0], {"orders": 1}, burst=100)
+        for step, victim in enumerate([*nodes, minio, self.random.choice(nodes)], start=1):
+            self.until("more is uploaded", lambda step=step: uploaded() > 2 * step * MIB, details=everybody.log_tail)
+            victim.kill()
+            load.goes_on(1000)
+            if step == 5:
+                victim.wipe()
+            victim.start()
+            self.until_in_sync(everybody, "orders")
+        load.finish()
+        check_records(self, everybody, load)
+        self.until("each disk keeps only the tail", lambda: all(
+            sum(file.stat().st_size for file in node.data.glob("orders-0/*.log")) <= 2 * MIB for node in nodes))
+        self.assertNotIn("00000000000000000000.log", [file.name for file in victim.data.glob("large-0/*")])
+
+        def by_kcat(topic, form):
+            return subprocess.run(["kcat", "-b", everybody.bootstrap, "-C", "-t", topic, "-o", "0", "-e", "-q", "-f", form,
+                                   "-X", "check.crcs=true"], capture_output=True, text=True, timeout=120, check=True).stdout
+
+        expected = [f"{offset} {sequence}" for sequence, offset in sorted(load.acknowledged["orders", 0].items())]
+        self.assertTrue(by_kcat("orders", "%o %k\\n").splitlines() == expected)
+        self.assertTrue(by_kcat("large", "%s\\n") == lines(0, 24000))
+
+        read = self.tool(everybody, "consume", "orders", "-g", "billing", "-c", 1234, "-f", "%o %k\\n").lines
+        store = [part for name, value in minio.access.items() for part in ("--store", f"{name}={value}")]
+        self.tool(everybody, "backup", "create", "s3://history/backups", *store)
+        for node in nodes:
+            node.kill()
+            shutil.rmtree(node.data)
+        self.start_all(nodes)
+        self.tool(everybody, "restore", "s3://history/backups", *store)
+        read += self.tool(everybody, "consume", "orders", "-g", "billing", "-e", "-f", "%o %k\\n").lines
+        self.assertTrue(read == expected)
+
+
+if __name__ == "__main__":
+    unittest.main()
