@@ -35,8 +35,9 @@ class TieredCluster:
         machine.make_topic(self.cluster, "history", 1, len(self.cluster.nodes), remote_storage_enable="true",
                            segment_bytes=4 * self.segment_bytes, local_retention_ms=2000)
         machine.loop("alone", self.cluster, "history", 1, RECORD_BYTES, READ_RECORDS // self.divisor)
-        machine.until("no record is local", lambda: not any(
-            file.stat().st_size for node in self.cluster.nodes for file in node.data.glob("history-0/*.log")), interval=0.5)
+        last_segment = [f"{READ_RECORDS // self.divisor:020}.log"]
+        machine.until("no record is local", lambda: all(
+            [file.name for file in node.data.glob("history-0/*.log")] == last_segment for node in self.cluster.nodes), interval=0.5)
 
     def read(self, who: str) -> dict[str, float]:
         """Megabytes of segments a second. They are eight times the brokers' cache."""

@@ -81,6 +81,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} replicas on {{ $labels.instance }} are still damaged or incomplete."
+      - alert: MoldauTieringFailing
+        expr: >-
+          sum by (job, instance) (moldau_tiering_failing_replicas) > 0
+          or sum by (job, instance) (rate(kafka_server_brokertopicmetrics_remotefetcherrors_total[2m])) > 0
+          or sum by (job, instance) (rate(kafka_server_brokertopicmetrics_remotedeleteerrors_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests of {{ $labels.instance }} to the object store fail; its log says why."
+      - alert: MoldauUploadsLagging
+        expr: >-
+          min_over_time(kafka_server_brokertopicmetrics_remotecopylagbytes[30m]) > 0
+          and delta(kafka_server_brokertopicmetrics_remotecopylagbytes[30m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The uploads of {{ $labels.topic }} on {{ $labels.instance }} fall behind, so its disk fills."
       - alert: MoldauShareGroupStuck
         expr: moldau_share_operations_stuck > 0
         for: 5m

@@ -44,6 +44,7 @@ def install_product(build: Path, tree: Path) -> None:
     # CMake skips the files that haven't been built.
     connectors = {path.parent.name for path in ROOT.glob("connectors/*/CMakeLists.txt")} - {"common", "parquet"}
     for name in ("bin/moldau", "libexec/moldau/moldau-demo", "libexec/moldau/shop-revenue", "share/man/man1/moldau.1",
+                 "lib/moldau/object_store.so",
                  *(f"lib/moldau/connectors/{name}.so" for name in sorted(connectors))):
         if not (tree / name).is_file():
             raise PackError(f"{build} isn't finished: it lacks {name}")

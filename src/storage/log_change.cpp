@@ -16,8 +16,9 @@ namespace moldau::storage {
 
 namespace {
 
-/// A tiered log's active segment that is larger than `local.retention.bytes` is rolled after this time without appends.
-constexpr std::int64_t idle_before_roll_ms = 60'000;
+/// A tiered log's active segment that is beyond the local retention is rolled after such a time without appends.
+constexpr std::int64_t idle_before_roll_ms_min = 1000;
+constexpr std::int64_t idle_before_roll_ms_max = 60'000;
 
 /// Checks the headers by which a cut at `end` is found, and which the log reads when it opens again. `segment_end` is
 /// the offset behind the segment. Blocks. Errors: `corrupt_message` for damage.
@@ -308,9 +309,14 @@ rt::task<result<std::size_t>> log::apply_retention() {
     const auto is_too_old = [&](const segment& one) {
       return age_max_ms >= 0 && now_ms - one.newest_ms() > age_max_ms;
     };
-    // Only a finished segment can be uploaded.
-    if (is_tiered && (is_too_old(*active_) || (bytes_max >= 0 && std::cmp_greater(active_->size, bytes_max) &&
-                                               now_ms - active_->modified_ms > idle_before_roll_ms))) {
+    // Only a finished segment can be uploaded. One that is being written to isn't rolled: records with old timestamps
+    // would get a segment at each check.
+    const std::int64_t idle_ms = now_ms - active_->modified_ms;
+    const bool is_idle_and_old =
+        is_too_old(*active_) && idle_ms > std::clamp(age_max_ms, idle_before_roll_ms_min, idle_before_roll_ms_max);
+    const bool is_idle_and_large =
+        bytes_max >= 0 && std::cmp_greater(active_->size, bytes_max) && idle_ms > idle_before_roll_ms_max;
+    if (is_tiered && (is_idle_and_old || is_idle_and_large)) {
       before += active_->size > 0 ? 1 : 0;
       roll();
     }

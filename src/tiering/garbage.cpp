@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/node.hpp"
+#include "storage/file_names.hpp"
 #include "tiering/object_keys.hpp"
 
 namespace moldau::tiering {
@@ -42,11 +43,17 @@ rt::task<result<std::size_t>> remove_folder(core_context& core, std::string fold
 }
 
 rt::task<result<bool>> sweep_partition(core_context& core, std::string folder,
-                                       std::shared_ptr<const metadata::remote_log> remote) {
+                                       std::shared_ptr<const metadata::remote_log> remote, offset local_start) {
   bool has_next_number = false;
   MOLDAU_CO_TRY(co_await remove_objects_if(core, folder, [&](const std::string& key) {
     const auto found = parse_segment_key(folder, key);
     if (!found) return false;
+    const auto base =
+        storage::parse_segment_file_name(std::string_view(key).substr(key.rfind('/') + 1), storage::names::log);
+    if (base && *base >= remote->start && *base < local_start) {
+      const auto holding = remote->find(*base);
+      if (holding == remote->segments.end() || holding->base > *base) return false;
+    }
     has_next_number |= found->number == remote->next_number;
     const auto listed =
         std::ranges::lower_bound(remote->segments, found->number, {}, &metadata::remote_segment::number);

@@ -14,8 +14,12 @@ namespace moldau::tiering {
 
 /// Removes the objects of a partition whose number has been used up, and which `remote` doesn't list. Returns whether
 /// there are objects with the next number: those become garbage once that number is skipped.
+///
+/// It keeps the batches below `local_start` that no listed segment holds. They are the only copy of records that were
+/// uploaded before the metadata was rolled back.
 [[nodiscard]] rt::task<result<bool>> sweep_partition(core_context& core, std::string folder,
-                                                     std::shared_ptr<const metadata::remote_log> remote);
+                                                     std::shared_ptr<const metadata::remote_log> remote,
+                                                     offset local_start);
 
 /// Removes the objects of deleted topics, on the active broker with the lowest id.
 class deleted_topics {

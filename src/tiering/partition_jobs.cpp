@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/node.hpp"
+#include "broker/topic_view.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/object_keys.hpp"
 #include "tiering/retention.hpp"
@@ -114,7 +115,10 @@ void partition_jobs::update_gauges() {
       for (const metadata::remote_segment& one : remote->segments) remote_bytes_ += one.size_bytes;
     }
     const auto local = partition->log().segment_extents();
-    for (std::size_t i = 0; i + 1 < local.size() && partition->log().options().is_tiered; ++i) {
+    const broker::topic_view* topic = core_.shard().find_topic(id_.topic);
+    const bool uploads =
+        topic != nullptr && topic->config.remote_storage_enable && !topic->config.remote_log_copy_disable;
+    for (std::size_t i = 0; uploads && i + 1 < local.size(); ++i) {
       if (remote == nullptr || local[i + 1].base > remote->end()) {
         lag_bytes_ += static_cast<std::int64_t>(local[i].written_bytes);
       }
@@ -229,7 +233,14 @@ rt::task<result<bool>> partition_jobs::delete_objects() {
     const rt::time_point next =
         core_.after_rounds(swept_in_ != epoch ? rounds_before_second_sweep : rounds_between_sweeps);
     const rt::time_point before = std::exchange(next_sweep_, next);
-    const auto has_next_number = co_await sweep_partition(core_, folder_, remote);
+    const offset local_start = remote->segments.empty() ? offset(0) : find()->log().log_start();
+    const auto has_next_number = co_await sweep_partition(core_, folder_, remote, local_start);
+    if (local_start > remote->end()) {
+      core_.log().error(
+          "{} lacks the offsets {} to {} on both tiers, and consumers skip them. If the metadata was rolled "
+          "back, their segments are still under {}",
+          name_, remote->end().value(), local_start.value(), folder_);
+    }
     if (!has_next_number) next_sweep_ = std::min(before, core_.world().now());
     MOLDAU_CO_TRY(has_next_number);
     abandoned_number_ = *has_next_number ? remote->next_number : -1;

@@ -79,7 +79,7 @@ class Backups(FaultTest):
             self.assertEqual(self.tool(new, *words).out, self.tool(old, *words).out)
         self.assertEqual(self.tool(new, "consume", "orders", "--share", "-g", "queue", "-c", 1, "-f", "%o\\n").lines, ["200"])
         self.assertEqual(*(self.tool(old, "schema", "get", "orders-value", *registry).out for registry in registries))
-        settings = self.tool(new, "config", "get", "topic", "orders").out
+        settings = self.tool(new, "config", "describe", "topic", "orders").out
         self.assertRegex(settings, r"max.message.bytes +2000000")
         self.assertRegex(settings, r"retention.ms +-1")
         # A new producer gets an id that the old cluster has used too.

@@ -1,9 +1,11 @@
 """Tiered storage in real processes: the protocol's values with a folder, and three nodes through kills with MinIO."""
 
 import json
+import os
 import shutil
 import subprocess
 import unittest
+from pathlib import Path
 from types import SimpleNamespace
 
 from testbed import install
@@ -61,8 +63,9 @@ class InAFolder(FaultTest):
         self.until("the local segments are deleted", lambda: list_offset(self.broker, topic, EARLIEST_LOCAL) > max(least, 0),
                    details=self.broker.log_tail)
 
-    def objects(self, pattern="*.log"):
-        return sorted(self.store.rglob(pattern))
+    def objects(self, suffix=".log"):
+        """Folders may vanish meanwhile, which `os.walk` allows."""
+        return sorted(Path(folder, name) for folder, _, names in os.walk(self.store) for name in names if name.endswith(suffix))
 
     def test_consumers_and_share_groups_read_from_any_offset_or_time(self):
         self.tool(self.broker, "topic", "create", "orders", *tiered(10 * MIB))
@@ -82,7 +85,7 @@ class InAFolder(FaultTest):
         self.assertEqual(self.tool(self.broker, "consume", "orders", "-o", 12345, "-c", 2).out, lines(12345, 12347))
         self.tool(self.broker, "group", "reset", "queue", "--share", "-t", "orders", "--to", "earliest", "--execute")
         self.assertEqual(self.tool(self.broker, "consume", "orders", "--share", "-g", "queue", "-c", 3).out, lines(0, 3))
-        for file in [*self.objects()[:1], *self.objects("*.index")[:1], *self.objects("*.snapshot")[:1]]:
+        for file in [*self.objects()[:1], *self.objects(".index")[:1], *self.objects(".snapshot")[:1]]:
             self.assertEqual(run("log", "dump", file).code, 0, file)
         self.assertEqual(metric(self.broker, "kafka_server_brokertopicmetrics_remotelogsizebytes"),
                          sum(file.stat().st_size for file in self.objects()))
@@ -108,13 +111,12 @@ class InAFolder(FaultTest):
     def test_an_outage_is_reported_and_local_work_goes_on(self):
         self.fill("orders", 4000)
         self.store.rename(self.folder / "away")
-        local = list_offset(self.broker, "orders", EARLIEST_LOCAL)
         self.tool(self.broker, "produce", "orders", stdin=lines(4000, 8000))
         self.until("the failure is counted", lambda: metric(self.broker, "moldau_tiering_failing_replicas") == 1
                    and metric(self.broker, "kafka_server_brokertopicmetrics_remotecopylagbytes") > 2 * MIB)
         self.assertIn(f"{self.store} doesn't exist", self.broker.said())
         self.assertTrue(self.tool(self.broker, "consume", "orders", "-o", 4000, "-e").out == lines(4000, 8000))
-        self.assertLess(list_offset(self.broker, "orders", EARLIEST_LOCAL), local + 1100)
+        self.assertLessEqual(list_offset(self.broker, "orders", EARLIEST_LOCAL), 4000)
         self.assertIsNone(list_offset(self.broker, "orders", 0))
         (self.folder / "away").rename(self.store)
         self.until_local_start("orders", 5000)
@@ -190,8 +192,7 @@ class OnThreeNodes(ClusterTest):
             self.until_in_sync(everybody, "orders")
         load.finish()
         check_records(self, everybody, load)
-        self.until("each disk keeps only the tail", lambda: all(
-            sum(file.stat().st_size for file in node.data.glob("orders-0/*.log")) <= 2 * MIB for node in nodes))
+        self.until("each disk keeps only the tail", lambda: all(len(list(node.data.glob("orders-0/*.log"))) <= 3 for node in nodes))
         self.assertNotIn("00000000000000000000.log", [file.name for file in victim.data.glob("large-0/*")])
 
         def by_kcat(topic, form):

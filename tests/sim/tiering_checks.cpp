@@ -146,12 +146,11 @@ void tiering_checks::disturb_store() {
   store_.set_fault(static_cast<memory_store::fault>(world_.random().below(last + 1)));
 }
 
-/// A replica that has missed uploads is elected. Only records that were never uploaded may be lost.
+/// A replica that has missed uploads is elected, or a new one. Only records that were never uploaded may be lost.
 void tiering_checks::elect_uncleanly() {
-  const bool is_wiped = world_.random().chance(0.3);
+  const bool elects_new_replica = world_.random().chance(0.3);
   const bool leaves_diverged = world_.random().chance(0.5);
   group_.at(observer_replica).host().kill();
-  if (is_wiped) operator_.wipe(observer_replica);
   await("the killed replica stays in sync", [&] {
     const replica::partition* leader = leader_of(events_topic);
     return leader != nullptr && leader->state().in_sync.size() == 1 &&
@@ -167,7 +166,15 @@ void tiering_checks::elect_uncleanly() {
   expected_.erase(expected_.lower_bound(safe_below), expected_.end());
   group_.at(voter_replica_).host().kill();
   heal();
-  group_.at(observer_replica).restart();
+  if (elects_new_replica) {
+    voter_replica_ = (voter_replica_ + 1) % 3;
+    await("the partition isn't reassigned", [&] {
+      return operator_.perform(operator_.reassign({events_topic, partition_id(0)},
+                                                  {{voter_replica_, observer_replica}})) == errc::none;
+    });
+  } else {
+    group_.at(observer_replica).restart();
+  }
   await("the stale replica isn't elected", [&] {
     if (leader_of(events_topic) != nullptr) return true;
     operator_.perform(operator_.elect_uncleanly(events_topic));
@@ -214,8 +221,14 @@ void tiering_checks::delete_events() {
 void tiering_checks::operate(std::span<const std::string_view> topics) {
   write_events(2);
   heal();
+  // The actions wait for all replicas, which a network that keeps failing never allows.
+  const auto network = std::exchange(world_.net().settings(), {});
   await_in_sync();
-  if (!out_.passed()) return;
+  if (out_.passed()) take_action(topics);
+  world_.net().settings() = network;
+}
+
+void tiering_checks::take_action(std::span<const std::string_view> topics) {
   switch (world_.random().below(5)) {
     case 0:
       return elect_uncleanly();

@@ -49,6 +49,7 @@ auto.leader.rebalance.enable=false
   [[nodiscard]] replica::partition* leader_of(std::string_view topic) const;
   [[nodiscard]] rt::endpoint address_of(const replica::partition& leader) const;
   void await_in_sync();
+  void take_action(std::span<const std::string_view> topics);
   void check_tiers();
   [[nodiscard]] std::string find_orphan();
   void create_events();

@@ -46,6 +46,8 @@ nav:
       - guide/cluster.md
       - guide/scaling.md
       - guide/disks.md
+      - guide/tiered-storage.md
+      - guide/backup.md
       - guide/memory.md
       - guide/recovery.md
       - guide/metrics.md
@@ -130,6 +132,7 @@ nav:
       - internals/dependencies.md
       - internals/benchmarks.md
       - internals/journal.md
+      - internals/tiered-storage.md
       - internals/groups.md
       - internals/share-groups.md
       - internals/transactions.md

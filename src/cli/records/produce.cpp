@@ -135,6 +135,8 @@ class sender {
   result<void> send(std::string text) {
     const std::lock_guard held(sending_);
     ++line_;
+    // The parser would stop at a zero byte. Any other control character is refused in its place.
+    if (told_.json) std::ranges::replace(text, '\0', '\1');
     return named(told_.json ? send_json(json::parse(text, nullptr, false)) : send_record(split(std::move(text))));
   }
   /// The value that begins in that line, or why there is none. Errors name the line.

@@ -52,6 +52,7 @@ TEST(JsonReader, TakesALineEachSeveralLinesAndArrays) {
 TEST(JsonReader, SaysWhereAValueBeginsThatIsBroken) {
   EXPECT_EQ(values("{}\n{\"a\":1\n{}"), (texts{"1: {}", "2: it isn't JSON"}));
   EXPECT_EQ(values("[{}\n{}]"), (texts{"1: {}", "2: a comma is missing before it"}));
+  EXPECT_EQ(values(std::string("{}\0{}", 5)), (texts{"1: {}", "1: it isn't JSON"}));
   EXPECT_EQ(values("[{},"), (texts{"1: {}", "1: the array isn't closed"}));
 }
 

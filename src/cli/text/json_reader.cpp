@@ -71,7 +71,8 @@ result<bool> json_reader::find_value() {
 result<std::optional<json>> json_reader::next() {
   MOLDAU_TRY_ASSIGN(const bool is_there, find_value());
   if (!is_there) return std::nullopt;
-  if (!is_in_array_) {
+  // The parser would take a zero byte for the end of the text, and the rest of the line would be lost.
+  if (!is_in_array_ && !text_->rest().contains('\0')) {
     // Most values have a line of their own, and are read several times as fast from there.
     if (json whole = json::parse(text_->rest(), nullptr, false); !whole.is_discarded()) {
       text_->skip_rest();

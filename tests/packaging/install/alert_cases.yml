@@ -20,6 +20,8 @@ tests:
       - {series: 'moldau_log_directory_usable_bytes{job="moldau",instance="a",directory="/d"}', values: 50x59 1x59}
       - {series: 'moldau_log_directory_total_bytes{job="moldau",instance="a",directory="/d"}', values: 100x119}
       - {series: 'moldau_replicas_needing_repair{job="moldau",instance="a"}', values: 0x59 5x59}
+      - {series: 'moldau_tiering_failing_replicas{job="moldau",instance="a",topic="t"}', values: 0x59 1x59}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagbytes{job="moldau",instance="a",topic="t"}', values: 0x59 9+9x59}
       - {series: 'moldau_share_operations_stuck{job="moldau",instance="a"}', values: 0x59 1x59}
       - {series: 'kafka_server_replicamanager_partitionswithlatetransactionscount{job="moldau",instance="a"}', values: 0x59 1x59}
       - {series: 'kafka_log_logflushstats_logflush_seconds_bucket{job="moldau",instance="a",le="0.5"}', values: 0+10x59 590x59}
@@ -103,6 +105,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a}
             exp_annotations: {summary: "5 replicas on a are still damaged or incomplete."}
+      - alertname: MoldauTieringFailing
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a}
+            exp_annotations: {summary: "Requests of a to the object store fail; its log says why."}
+      - alertname: MoldauUploadsLagging
+        eval_time: 95m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a, topic: t}
+            exp_annotations: {summary: "The uploads of t on a fall behind, so its disk fills."}
       - alertname: MoldauShareGroupStuck
         eval_time: 70m
         exp_alerts:

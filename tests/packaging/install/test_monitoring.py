@@ -80,6 +80,7 @@ class Served(unittest.TestCase):
         self.nodes = [Node("moldau", self.folder / f"node{i}", {
             "node.id": i + 1, "controller.quorum.voters": voters, "moldau.admin.port": ports[3 * i + 2], "moldau.cores": 1,
             "moldau.schema.registry.listener": "http://127.0.0.1:0", "moldau.rest.listener": "http://127.0.0.1:0",
+            "remote.log.storage.system.enable": "true", "moldau.tiering.url": self.folder,
             "broker.session.timeout.ms": 9000}, ports[3 * i:3 * i + 2]) for i in range(3)]
         for node in self.nodes:
             self.addCleanup(node.launch().kill)
@@ -88,6 +89,7 @@ class Served(unittest.TestCase):
         self.bootstrap = self.nodes[0].bootstrap
         self.until_it_succeeds("topic", "create", "orders", "-p", 3, "-r", 3, "--if-not-exists")
         self.until_it_succeeds("topic", "create", "counts", "--if-not-exists")
+        self.until_it_succeeds("topic", "create", "history", "-c", "remote.storage.enable=true", "--if-not-exists")
         run(MOLDAU, "-b", self.bootstrap, "produce", "orders", "-K", ":", input="a:1\nb:2\n")
         # The counter of errors appears with the first one.
         self.assertNotEqual(self.try_tool("topic", "create", "orders").returncode, 0)
