@@ -14,6 +14,7 @@ class pattern_list {
   [[nodiscard]] static result<pattern_list> compile(std::string_view text);
 
   [[nodiscard]] bool empty() const { return patterns_.empty(); }
+  [[nodiscard]] const std::vector<data::java_pattern>& patterns() const { return patterns_; }
   /// The index of the first expression that matches. Errors: a match exceeded its limits.
   [[nodiscard]] result<std::optional<std::size_t>> find(std::string_view name) const;
   [[nodiscard]] result<bool> matches(std::string_view name) const;

@@ -1,0 +1,30 @@
+#pragma once
+
+#include <span>
+
+#include "mongodb/bson/bson.hpp"
+
+/// The edits of the sink's post-processors. Each returns a new document.
+namespace moldau::connectors::mongodb {
+
+struct projection {
+  bool keeps_listed = false;
+  std::vector<std::string> paths = {};
+};
+
+/// Paths such as "a.b" enter arrays. `*` is any one field, `**` all that is nested, and "pre*" any name with that start.
+/// A kept document keeps only the fields that are listed too.
+[[nodiscard]] std::string keep_fields(const bson_view& document, std::span<const std::string> paths);
+[[nodiscard]] std::string drop_fields(const bson_view& document, std::span<const std::string> paths);
+
+/// Null items of arrays stay.
+[[nodiscard]] std::string without_nulls(const bson_view& document);
+
+/// `renames` maps paths that begin with `root` to new names. Errors: `bad_data` if a new name is taken.
+[[nodiscard]] result<std::string> rename_fields(const bson_view& document, const std::string& root,
+                                                const connect::properties& renames);
+
+/// {a: {b: 1}} becomes {"a.b": 1}.
+[[nodiscard]] std::string flatten_fields(const bson_view& document);
+
+}  // namespace moldau::connectors::mongodb

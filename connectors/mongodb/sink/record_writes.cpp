@@ -1,0 +1,237 @@
+#include "mongodb/sink/record_writes.hpp"
+
+#include "mongodb/bson/from_connect.hpp"
+#include "mongodb/bson/scalars.hpp"
+#include "mongodb/sink/change_handlers.hpp"
+
+namespace moldau::connectors::mongodb {
+namespace {
+
+std::string project(const bson_view& document, const projection& how) {
+  return how.keeps_listed ? keep_fields(document, how.paths) : drop_fields(document, how.paths);
+}
+
+class write_planner {
+ public:
+  write_planner(const record& from, const topic_options& options) : record_(from), options_(options) {}
+
+  result<record_writes> plan() {
+    if (!record_.value.is_null()) {
+      MOLDAU_TRY_ASSIGN(value_, to_document(record_.value));
+    }
+    record_writes out{.target = options_.target};
+    MOLDAU_TRY(read_name(options_.database_field, out.target.database));
+    MOLDAU_TRY(read_name(options_.collection_field, out.target.collection));
+    if (options_.handler == change_handler::change_stream) {
+      MOLDAU_TRY(apply_change_event(content(), options_.handler_removes_nulls, out));
+      return out;
+    }
+    if (options_.handler != change_handler::none) {
+      MOLDAU_TRY(load_key());
+      MOLDAU_TRY(apply_debezium_event(key(), content(), options_, out));
+      return out;
+    }
+    for (const post_processor step : options_.chain) MOLDAU_TRY(run(step));
+    if (!options_.converted_time_field.empty() && content()) convert_time_field();
+    if (!content() && !options_.tombstone_model) {
+      return bad_data("The record has no value; set delete.on.null.values=true, or filter tombstones out");
+    }
+    MOLDAU_TRY_ASSIGN(write_op op, make_op(content() ? options_.model : *options_.tombstone_model));
+    out.ops.push_back(std::move(op));
+    return out;
+  }
+
+ private:
+  [[nodiscard]] bson_view key() const { return bson_view::of(key_); }
+  [[nodiscard]] bson_view content() const { return bson_view::of(value_); }
+
+  /// The key is converted only where it is used, since it may be plain text.
+  result<void> load_key() {
+    if (!key_.empty() || record_.key.is_null()) return {};
+    auto converted = to_document(record_.key, map_order::java_hash);
+    if (!converted) return bad_data("The key isn't a document. " + converted.error().message);
+    key_ = *std::move(converted);
+    return {};
+  }
+
+  result<void> read_name(const name_source& from, std::string& name) {
+    if (from.path.empty()) return {};
+    if (from.is_in_key) MOLDAU_TRY(load_key());
+    const bson_view found = (from.is_in_key ? key() : content()).find_path(from.path);
+    if (!found.is_string()) {
+      if (options_.requires_name_fields) return bad_data("The record has no text in the field " + from.path);
+      return {};
+    }
+    const bool is_database = &from == &options_.database_field;
+    name = found.text();
+    if (name.empty() || name.contains('\0') || name.size() > (is_database ? 63U : 190U) || name.starts_with('.') ||
+        name.starts_with("system.") || name.find_first_of(is_database ? "/\\. \"$" : "$") != std::string::npos) {
+      return bad_data("The field " + from.path + " doesn't hold a valid name");
+    }
+    return {};
+  }
+
+  result<void> run(post_processor step) {
+    if (step == post_processor::rename) return rename();
+    if (step == post_processor::allow_in_key || step == post_processor::block_in_key) {
+      MOLDAU_TRY(load_key());
+      if (key()) key_ = (step == post_processor::allow_in_key ? keep_fields : drop_fields)(key(), options_.key_fields);
+      return {};
+    }
+    if (!content()) return {};
+    if (step == post_processor::add_id) {
+      if (content()["_id"] && !options_.overwrites_id) return {};
+      MOLDAU_TRY_ASSIGN(const bson_value id, make_id());
+      value_ = with_field(content(), "_id", id.view());
+    } else if (step == post_processor::add_kafka_position) {
+      add_kafka_position();
+    } else if (step == post_processor::remove_nulls) {
+      value_ = without_nulls(content());
+    } else {
+      value_ = (step == post_processor::allow_in_value ? keep_fields : drop_fields)(content(), options_.value_fields);
+    }
+    return {};
+  }
+
+  result<void> rename() {
+    const auto for_key = options_.renames.lower_bound("key.");
+    if (for_key != options_.renames.end() && for_key->first.starts_with("key.")) {
+      MOLDAU_TRY(load_key());
+      if (key()) {
+        MOLDAU_TRY_ASSIGN(key_, rename_fields(key(), "key", options_.renames));
+      }
+    }
+    if (content()) {
+      MOLDAU_TRY_ASSIGN(value_, rename_fields(content(), "value", options_.renames));
+    }
+    return {};
+  }
+
+  [[nodiscard]] bson_value kafka_position(char separator) const {
+    return bson_value::of_text(record_.topic + separator + std::to_string(record_.partition.value_or(0)) + separator +
+                               std::to_string(record_.offset));
+  }
+
+  void add_kafka_position() {
+    value_ = with_field(content(), "topic-partition-offset", kafka_position('-').view());
+    if (!record_.timestamp_ms) return;
+    bson_value time{.type = bson_type::int64};
+    append_number(time.bytes, *record_.timestamp_ms);
+    const bool is_append_time = record_.timestamp_type == timestamp_type::log_append_time;
+    value_ = with_field(content(), is_append_time ? "LOG_APPEND_TIME" : "CREATE_TIME", time.view());
+  }
+
+  /// The server refuses a document whose field stays as it is.
+  void convert_time_field() {
+    const bson_view field = content()[options_.converted_time_field];
+    std::optional<std::int64_t> time_ms = parse_iso_time_ms(field.text());
+    if (field.is_integer() || (field.type == bson_type::float64 && field.integer() != 0)) time_ms = field.integer();
+    if (!time_ms) return;
+    bson_value date{.type = bson_type::date};
+    append_number(date.bytes, *time_ms);
+    value_ = with_field(content(), options_.converted_time_field, date.view());
+  }
+
+  result<bson_value> make_id() {
+    switch (options_.id) {
+      case id_strategy::object_id:
+        return new_object_id();
+      case id_strategy::uuid:
+        return options_.has_binary_uuids ? new_uuid() : bson_value::of_text(uuid_text(new_uuid().view().binary()));
+      case id_strategy::kafka_position:
+        return kafka_position('#');
+      case id_strategy::full_key:
+      case id_strategy::partial_key:
+      case id_strategy::partial_value:
+        return make_compound_id();
+      default:
+        return find_provided_id();
+    }
+  }
+
+  result<bson_value> make_compound_id() {
+    bson_value id{.type = bson_type::document};
+    if (options_.id == id_strategy::partial_value) {
+      id.bytes = project(content(), options_.id_projection);
+      // Unless an earlier post-processor has changed the document, the order can be Java's.
+      if (record_.value.kind() == value_kind::map && options_.chain.front() == post_processor::add_id) {
+        MOLDAU_TRY_ASSIGN(const std::string ordered, to_document(record_.value, map_order::java_hash));
+        id.bytes = project(bson_view::of(ordered), options_.id_projection);
+      }
+    } else {
+      MOLDAU_TRY(load_key());
+      id.bytes = options_.id == id_strategy::full_key || !key() ? key_ : project(key(), options_.id_projection);
+    }
+    // All such records would overwrite one document.
+    if (!id.view().has_fields()) return bad_data("The record has none of the fields of its _id");
+    return id;
+  }
+
+  result<bson_value> find_provided_id() {
+    const bool is_in_key = options_.id == id_strategy::id_in_key || options_.id == id_strategy::uuid_in_key;
+    if (is_in_key) MOLDAU_TRY(load_key());
+    const bson_view id = (is_in_key ? key() : content())["_id"];
+    if (id.is_null()) return bad_data(is_in_key ? "The key has no _id" : "The value has no _id");
+    if (options_.id == id_strategy::id_in_key || options_.id == id_strategy::id_in_value) return bson_value::copy_of(id);
+    if (id.binary().size() == 16 && (id.bytes[4] == 3 || id.bytes[4] == uuid_subtype)) return bson_value::copy_of(id);
+    auto uuid = parse_uuid(id.text());
+    if (!uuid) return bad_data("The _id isn't a UUID");
+    return *std::move(uuid);
+  }
+
+  result<write_op> make_removal(write_model model) {
+    MOLDAU_TRY(load_key());
+    if (!key()) return bad_data("The record has no key that names the document to delete");
+    if (content() && model == write_model::remove) {
+      return write_op::remove(key()["_id"] ? key() : bson_view::of(id_filter(key())));
+    }
+    MOLDAU_TRY_ASSIGN(const bson_value id, make_id());
+    return write_op::remove(bson_view::of(model == write_model::remove ? id_filter(id.view()) : flatten_fields(id.view())));
+  }
+
+  result<write_op> make_op(write_model model) {
+    if (model == write_model::insert) return write_op::insert(content());
+    if (model == write_model::remove || model == write_model::remove_by_tombstone_key) return make_removal(model);
+    const bson_view id = content()["_id"];
+    if (!id) return bad_data("The document has no _id; a projector may have removed it");
+    if (model == write_model::replace) return write_op::replace(bson_view::of(id_filter(id)), content(), true);
+
+    std::string filter = id_filter(id);
+    if (model >= write_model::replace_by_business_key) {
+      if (!id.is_document()) {
+        return bad_data("A business key needs an _id that is a document; see document.id.strategy.overwrite.existing");
+      }
+      const bool is_partial = options_.id == id_strategy::partial_key || options_.id == id_strategy::partial_value;
+      filter = is_partial ? flatten_fields(id) : std::string(id.bytes);
+    }
+    if (model == write_model::remove_by_business_key) return write_op::remove(bson_view::of(filter));
+    const std::string fields = with_field(content(), "_id", {});
+    if (model == write_model::replace_by_business_key) {
+      return write_op::replace(bson_view::of(filter), bson_view::of(fields), true);
+    }
+    bson_builder operators;
+    operators.open("$set");
+    for (const bson_view& one : bson_view::of(fields)) {
+      if (model == write_model::update || one.name != "_modifiedTS") operators.add(one);
+    }
+    if (model != write_model::update) {
+      const std::int64_t now_ms = wall_time_ms();
+      operators.add_number("_modifiedTS", bson_type::date, now_ms).close();
+      operators.open("$setOnInsert").add_number("_insertedTS", bson_type::date, now_ms);
+    }
+    return write_op::update(bson_view::of(filter), bson_view::of(operators.finish()), true);
+  }
+
+  const record& record_;
+  const topic_options& options_;
+  std::string key_;
+  std::string value_;
+};
+
+}  // namespace
+
+result<record_writes> plan_writes(const record& from, const topic_options& options) {
+  return write_planner(from, options).plan();
+}
+
+}  // namespace moldau::connectors::mongodb

@@ -1,0 +1,20 @@
+#pragma once
+
+#include "mongodb/sink/sink_config.hpp"
+#include "mongodb/sink/write_op.hpp"
+
+namespace moldau::connectors::mongodb {
+
+/// The writes for one record, in their order. There are none for an event that changes no document.
+struct record_writes {
+  collection_id target;
+  std::vector<write_op> ops = {};
+  /// The name of an event such as "drop", which the sink doesn't apply.
+  std::string ignored_event = {};
+};
+
+/// Applies the namespace mapper, and then the change handler, or else the post-processors and the write model.
+/// Errors: `bad_data`.
+[[nodiscard]] result<record_writes> plan_writes(const record& from, const topic_options& options);
+
+}  // namespace moldau::connectors::mongodb

@@ -1,0 +1,62 @@
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "mongodb/client/connection.hpp"
+#include "mongodb/sink/record_writes.hpp"
+
+namespace moldau::connectors::mongodb {
+
+class mongo_sink final : public connect::identical_tasks {
+ public:
+  [[nodiscard]] static config_definition definition() { return sink_definition(); }
+  [[nodiscard]] static std::vector<config_mistake> check(const settings& with);
+};
+
+/// MongoDB's MongoSinkConnector. `put` returns once the server has acknowledged all of its records.
+///
+/// A `put` that is retried goes on with the command that failed, under the same `txnNumber`. The server then skips the
+/// writes that it has applied, and generated ids stay the same.
+class mongo_sink_task final : public connect::sink_task {
+ public:
+  result<void> start(const settings& with, connect::sink_context& context) override;
+  result<void> put(std::span<const record> records) override;
+  void close(std::span<const connect::topic_offset> partitions) override;
+  void stop() override;
+
+ private:
+  struct pending_write {
+    std::size_t record_index;
+    const topic_options* options;
+    collection_id target;
+    write_op op;
+  };
+
+  result<void> plan(std::span<const record> records);
+  result<void> write_pending(std::span<const record> records);
+  [[nodiscard]] std::size_t batch_end() const;
+  result<void> write_batch(std::span<const record> records);
+  result<void> handle_write_error(const pending_write& failed, const bson_view& failure, std::span<const record> records);
+  result<bool> is_stored_already(const pending_write& insert);
+  result<void> create_time_series(const pending_write& first);
+  result<void> reject(const record& which, const topic_options& options, const error& why);
+  void forget_pending();
+
+  connect::sink_context* context_ = nullptr;
+  settings settings_;
+  connection_options connection_options_;
+  std::unique_ptr<connection> connection_;
+  std::map<std::string, topic_options> topics_;
+  std::set<collection_id> time_series_;
+
+  /// Identifies the records that `pending_` was made of; empty between two puts that succeed.
+  std::string pending_records_;
+  std::vector<pending_write> pending_;
+  std::size_t next_write_ = 0;
+  std::int64_t transaction_number_ = 1;
+  std::int64_t batch_count_ = 0;
+  std::int64_t failure_count_ = 0;
+};
+
+}  // namespace moldau::connectors::mongodb

@@ -1,0 +1,270 @@
+#include "mongodb/source/capture_task.hpp"
+
+#include <set>
+
+#include "common/assert.hpp"
+#include "data/backoff.hpp"
+#include "data/base64.hpp"
+
+namespace moldau::connectors::mongodb {
+namespace {
+
+constexpr std::size_t poll_bytes_max = 1U << 20U;
+/// Keeps the stored token inside the oplog while the captured collections are quiet.
+constexpr std::chrono::seconds checkpoint_interval{5};
+/// A longer wait would delay a stop. The server responds at once when an event arrives.
+constexpr std::int64_t await_ms_max = 500;
+
+}  // namespace
+
+void capture_position::add_copy_entries(std::vector<value::entry>& offset) const {
+  offset.emplace_back("copy.namespace", copying.text());
+  if (!last_id.view()) return;
+  offset.emplace_back("copy.after", data::to_base64(as_bytes(bson_builder().add("_id", last_id.view()).finish())));
+}
+
+result<bool> capture_position::read_copy_entries(const value& offset) {
+  if (offset["copy.namespace"].is_null()) return false;
+  std::string_view name = offset["copy.namespace"].text();
+  copying.database = take_until(name, '.');
+  copying.collection = name;
+  if (offset["copy.after"].is_null()) return true;
+  const auto id = data::from_base64(offset["copy.after"].text());
+  if (!id || !is_valid_bson(*id)) return fatal("The stored offset's copy.after isn't BSON in base64");
+  last_id = bson_value::copy_of(bson_view::of(*id)["_id"]);
+  return true;
+}
+
+result<std::vector<record>> capture_task::poll() {
+  std::vector<record> out;
+  if (failure_count_ > 0 && !context_->wait_ms(data::backoff_ms(100, failure_count_ - 1, 2000))) return out;
+  const result<void> done = read(out);
+  if (done) {
+    failure_count_ = 0;
+    return out;
+  }
+  disconnect();
+  // A lasting error comes again in the next poll, after these records.
+  if (!out.empty()) return out;
+  ++failure_count_;
+  if (done.error().code != history_lost) return std::unexpected(done.error());
+  const std::string loss = "The oplog no longer reaches back to the connector's position, so changes were lost. ";
+  if (!options_.copies_after_loss) {
+    return fatal(loss + "To copy the documents again, " + std::string(recopy_advice()) + ". " + done.error().message);
+  }
+  context_->log(severity::warning, loss + "The documents are copied again, but deletes of that time stay missing");
+  position_ = {.is_copying = true};
+  return out;
+}
+
+void capture_task::stop() {
+  if (cursor_) cursor_->close();
+  disconnect();
+}
+
+void capture_task::disconnect() {
+  cursor_.reset();
+  connection_.reset();
+  held_.reset();
+  copies_.clear();
+  has_begun_copy_ = false;
+}
+
+result<void> capture_task::read(std::vector<record>& into) {
+  if (!position_.is_copying && !options_.streams) {
+    static_cast<void>(context_->wait_ms(await_ms_max));
+    return {};
+  }
+  if (!connection_) {
+    MOLDAU_TRY_ASSIGN(connection_, connection::open(options_.connection));
+  }
+  if (!position_.is_copying) return read_stream(into);
+  return has_begun_copy_ ? read_copy(into) : begin_copy(into);
+}
+
+void capture_task::stamp(std::vector<record>& records, std::size_t first, const bson_view& event) {
+  if (records.size() == first) return;
+  for (std::size_t i = first; i < records.size(); ++i) records[i].source_partition = partition_;
+  records.back().source_offset = make_offset(event);
+  stamped_token_ = position_.token;
+}
+
+void capture_task::add_checkpoint(std::vector<record>& into) {
+  into.emplace_back();
+  stamp(into, into.size() - 1, {});
+  checkpoint_at_ = steady_now() + checkpoint_interval;
+}
+
+result<void> capture_task::open_stream(const capture_position& from) {
+  const collection_id& scope = options_.scope;
+  bson_builder command;
+  if (scope.collection.empty()) {
+    command.add_int32("aggregate", 1);
+  } else {
+    command.add_text("aggregate", scope.collection);
+  }
+  command.open("pipeline", bson_type::array).open("").open("$changeStream");
+  command.add_all(bson_view::of(options_.stream_options));
+  if (scope.database.empty()) command.add_flag("allChangesForCluster", true);
+  // Unlike resumeAfter, startAfter also goes on after a collection was dropped.
+  if (!from.token.empty()) command.add("startAfter", bson_view::of(from.token));
+  if (from.token.empty() && from.start_time != 0) {
+    command.add_number("startAtOperationTime", bson_type::timestamp, from.start_time);
+  }
+  command.close().close().add_all(bson_view::of(options_.pipeline)).close();
+  if (!options_.collation.empty()) command.add("collation", bson_view::of(options_.collation));
+  // An empty first batch gives a token from before the first event.
+  command.open("cursor").add_int32("batchSize", 0);
+  cursor_.emplace(*connection_, scope.database.empty() ? "admin" : scope.database);
+  MOLDAU_TRY(cursor_->open(command.finish()));
+  if (from.token.empty() && !cursor_->reply()["cursor"]["postBatchResumeToken"].is_document()) {
+    return fatal("The server gives no resume token for a new change stream; MongoDB 4.2 or later is needed");
+  }
+  return {};
+}
+
+result<void> capture_task::read_stream(std::vector<record>& into) {
+  if (!cursor_) {
+    MOLDAU_TRY(open_stream(position_));
+    if (position_.token.empty()) {
+      // Stored at once: after a kill, a new stream would start later and miss changes.
+      position_.token = cursor_->reply()["cursor"]["postBatchResumeToken"].bytes;
+      add_checkpoint(into);
+      return {};
+    }
+  }
+  if (cursor_->is_batch_read() && !cursor_->is_closed()) {
+    MOLDAU_TRY(cursor_->fetch(options_.batch_size, std::clamp<std::int64_t>(options_.await_ms, 1, await_ms_max)));
+  }
+  into.reserve(cursor_->is_batch_read() ? 0 : std::min<std::size_t>(options_.poll_records_max, 1000));
+  for (std::size_t bytes = 0; into.size() < options_.poll_records_max && bytes < poll_bytes_max;) {
+    const bson_view event = cursor_->next();
+    if (!event) break;
+    if (!event["_id"].is_document()) return fatal("A change event lacks its _id; the pipeline must keep that field");
+    const std::size_t first = into.size();
+    MOLDAU_TRY(add_event(event, into));
+    position_.token = event["_id"].bytes;
+    stamp(into, first, event);
+    bytes += event.bytes.size();
+  }
+  if (!cursor_->is_batch_read()) return {};
+
+  const bson_view latest = cursor_->reply()["cursor"]["postBatchResumeToken"];
+  if (latest.is_document()) position_.token = latest.bytes;
+  if (cursor_->is_closed()) {
+    // The watched collection was dropped or renamed. A new one of that name is followed.
+    cursor_.reset();
+    static_cast<void>(context_->wait_ms(100));
+  }
+  if (options_.heartbeat_ms > 0 && steady_now() >= heartbeat_at_) {
+    heartbeat_at_ = steady_now() + std::chrono::milliseconds(options_.heartbeat_ms);
+    const std::size_t first = into.size();
+    add_heartbeat(into);
+    stamp(into, first, {});
+  }
+  if (into.empty() && position_.token != stamped_token_ && steady_now() >= checkpoint_at_) add_checkpoint(into);
+  return {};
+}
+
+result<void> capture_task::begin_copy(std::vector<record>& into) {
+  MOLDAU_TRY(open_stream({}));
+  const std::string token(cursor_->reply()["cursor"]["postBatchResumeToken"].bytes);
+  copy_time_ = bson_value::copy_of(cursor_->reply()["$clusterTime"]["clusterTime"]);
+  cursor_->close();
+  cursor_.reset();
+  // After the token, so that the stream covers each collection that the list lacks.
+  MOLDAU_TRY(list_copies());
+  has_begun_copy_ = true;
+  if (!position_.token.empty()) return {};
+  // Stored before the first document. With a later token, a delete of a copied document could be missed.
+  position_.token = token;
+  add_checkpoint(into);
+  return {};
+}
+
+result<void> capture_task::list_copies() {
+  const collection_id& scope = options_.scope;
+  std::vector<std::string> databases{scope.database};
+  if (scope.database.empty()) {
+    MOLDAU_TRY_ASSIGN(databases, list_databases(*connection_));
+  }
+  std::set<collection_id> all;
+  if (!scope.collection.empty()) all.insert(scope);
+  for (std::size_t i = 0; scope.collection.empty() && i < databases.size(); ++i) {
+    MOLDAU_TRY_ASSIGN(const auto names, list_collections(*connection_, databases[i]));
+    for (const std::string& name : names) all.insert({databases[i], name});
+  }
+  for (const collection_id& one : all) {
+    if (one < position_.copying) continue;
+    MOLDAU_TRY_ASSIGN(std::optional<copy_plan> plan, plan_copy(one));
+    if (plan) copies_.push_back({one, *std::move(plan)});
+  }
+  return {};
+}
+
+result<void> capture_task::open_copy(const pending_copy& next) {
+  bson_builder command;
+  command.add_text("aggregate", next.which.collection).open("pipeline", bson_type::array);
+  if (!next.plan.id_path.empty()) {
+    if (next.which == position_.copying && position_.last_id.view()) {
+      // A plain $gt would find only ids of the same type.
+      command.open("").open("$match").open("$expr").open("$gt", bson_type::array).add_text("", "$_id");
+      command.open("").add("$literal", position_.last_id.view()).close().close().close().close().close();
+    }
+    command.open("").open("$sort").add_int32("_id", 1).close().close();
+  }
+  command.add_all(bson_view::of(next.plan.pipeline)).close().add_flag("allowDiskUse", options_.allows_disk_use);
+  // The copy must hold every write before the token, and none that an election may roll back.
+  command.open("readConcern").add_text("level", "majority");
+  if (copy_time_.view()) command.add("afterClusterTime", copy_time_.view());
+  command.close().open("cursor").add_int32("batchSize", options_.batch_size);
+  cursor_.emplace(*connection_, next.which.database);
+  return cursor_->open(command.finish());
+}
+
+result<void> capture_task::read_copy(std::vector<record>& into) {
+  if (copies_.empty()) {
+    MOLDAU_TRY(release_held(true, into));
+    position_ = {.token = position_.token};
+    has_begun_copy_ = false;
+    add_checkpoint(into);
+    context_->log(severity::info, "The copy of the existing documents is complete");
+    return {};
+  }
+  const pending_copy& current = copies_.front();
+  if (!cursor_) {
+    MOLDAU_TRY(open_copy(current));
+  } else if (cursor_->is_batch_read()) {
+    MOLDAU_TRY(cursor_->fetch(options_.batch_size, 0));
+  }
+  for (std::size_t bytes = 0; into.size() < options_.poll_records_max && bytes < poll_bytes_max;) {
+    const bson_view document = cursor_->next();
+    if (!document) break;
+    MOLDAU_TRY(release_held(false, into));
+    held_ = {current.which, current.plan.id_path, std::string(document.bytes)};
+    bytes += document.bytes.size();
+  }
+  if (cursor_->is_batch_read() && cursor_->is_closed()) {
+    cursor_.reset();
+    copies_.pop_front();
+  }
+  return {};
+}
+
+result<void> capture_task::release_held(bool is_last, std::vector<record>& into) {
+  if (!held_) return {};
+  MOLDAU_CONNECTOR_ASSERT(position_.is_copying && !position_.token.empty());
+  const bson_view document = bson_view::of(held_->bytes);
+  const bson_view id = held_->id_path.empty() ? bson_view() : document.find_path(held_->id_path);
+  if (!held_->id_path.empty() && !id) return fatal("A copied document lacks its _id; the pipeline must keep that field");
+  const std::size_t first = into.size();
+  MOLDAU_TRY(add_copied(held_->from, document, is_last, into));
+  position_.is_copying = !is_last;
+  position_.copying = std::move(held_->from);
+  position_.last_id = bson_value::copy_of(id);
+  stamp(into, first, {});
+  held_.reset();
+  return {};
+}
+
+}  // namespace moldau::connectors::mongodb
