@@ -10,6 +10,7 @@ finds its plug-ins by `service_load`.
 COPY, and `sql_sink.vs_bulk` ÷ those of one that sends INSERT statements in a pipeline. `sql_source.vs_cursor` is rows a
 second from a table into a topic ÷ those of one that only reads them.
 connect_s3.py describes `s3_sink.vs_upload`, clickhouse_sink.py `clickhouse_sink.vs_insert`, and connect_cdc.py `cdc.*`.
+connect_mongodb.py describes `mongodb.*`.
 """
 
 import argparse
@@ -31,7 +32,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from bench import clickhouse_sink, connect_cdc, connect_s3, machine
+from bench import clickhouse_sink, connect_cdc, connect_mongodb, connect_s3, machine
 from bench.figures import OURS, Figures, make_parser
 from bench.method import check_output
 from testbed import install
@@ -40,6 +41,7 @@ from testbed.node import BrokerFailed
 from testbed.ports import free_port
 from testbed.probes import read_exactly
 from testbed.process import die_with_parent
+from testbed.servers import mongodb
 
 KINDS = ("kafka", OURS)
 FILE_ROWS = ("connect.file_source.per_cpu", "connect.file_sink.per_cpu")
@@ -327,6 +329,17 @@ class ConnectBench(Figures):
             rows = 20_000 if self.options.quick else 150_000
             connect_cdc.measure(self, connect_cdc.Capture(database, self.broker, workers, end_offset, rows))
 
+    def measure_mongodb(self) -> None:
+        classpath = mongodb.java_classpath("mongodb")
+        with contextlib.ExitStack() as running:
+            server = mongodb.MongoDb(running.enter_context(machine.memory_folder()), "--oplogSize", 2000)
+            running.callback(server.remove)
+            server.start().initiate()
+            started = (Worker(kind, self.new_path(), self.broker, STRING, classpath) for kind in KINDS)
+            workers = {one.kind: running.enter_context(one).run for one in started}
+            count = 10_000 if self.options.quick else 100_000
+            connect_mongodb.measure(self, connect_mongodb.Collections(server, self.broker, workers, end_offset, count))
+
     def measure_all(self) -> None:
         if self.wanted(*FILE_ROWS, "connect.memory"):
             with self.attempt("connect.file"):
@@ -340,6 +353,9 @@ class ConnectBench(Figures):
         if self.wanted(*connect_cdc.ROWS):
             with self.attempt("cdc"):
                 self.measure_capture()
+        if self.wanted(*connect_mongodb.ROWS):
+            with self.attempt("mongodb"):
+                self.measure_mongodb()
         if self.wanted(clickhouse_sink.ROW):
             converter = clickhouse_sink.CONVERTER
             with self.attempt("clickhouse"), Worker(OURS, self.new_path(), self.broker, converter) as worker:

@@ -56,8 +56,8 @@ set(CPACK_COMPONENT_SITE_GROUP server)
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME moldau)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "The broker, the Connect worker with its connectors, and the command-line tools.")
-# The SQL connector loads the databases' libraries at run time, where dpkg-shlibdeps can't see them.
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, tzdata, libpq5, libmariadb3")
+# The SQL and MongoDB connectors load the databases' libraries at run time, where dpkg-shlibdeps can't see them.
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, tzdata, libpq5, libmariadb3, libmongoc-1.0-0")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/debian/)

@@ -48,7 +48,7 @@ endif()
 
 find_package(PkgConfig QUIET)
 if(PKG_CONFIG_FOUND)
-  foreach(module libisal liblz4 libmariadb libpcre2-8 libpq libzstd rocksdb snappy sqlite3 zlib)
+  foreach(module libisal liblz4 libmariadb libmongoc-1.0 libpcre2-8 libpq libzstd rocksdb snappy sqlite3 zlib)
     pkg_check_modules(requirement_${module} QUIET ${module})
     if(NOT requirement_${module}_FOUND)
       string(APPEND missing "\n  ${module} (pkg-config module)")

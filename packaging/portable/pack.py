@@ -20,7 +20,7 @@ from origins import Conda, Debian, Origin
 
 ROOT = Path(__file__).resolve().parents[2]
 # The connectors load these with dlopen.
-DATABASE_LIBRARIES = ("libmariadb.so.3", "libpq.so.5", "libsqlite3.so.0")
+DATABASE_LIBRARIES = ("libmariadb.so.3", "libmongoc-1.0.so.0", "libpq.so.5", "libsqlite3.so.0")
 MARIADB_PLUGINS = ("caching_sha2_password.so", "client_ed25519.so", "dialog.so", "mysql_clear_password.so",
                    "sha256_password.so")
 LICENCES_INTRODUCTION = """\
@@ -70,7 +70,7 @@ def bundle_libraries(tree: Path, origin: Origin) -> list[Path]:
         pending.append(target)
 
     for name in DATABASE_LIBRARIES:
-        copy(origin.libraries / name, "lib", "the SQL connector")
+        copy(origin.libraries / name, "lib", "a connector")
     # apps/moldau/archive_environment.cpp names these two folders.
     for name in MARIADB_PLUGINS:
         copy(origin.mariadb_plugins / name, "lib/mariadb", "the SQL connector")

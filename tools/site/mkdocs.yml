@@ -105,6 +105,7 @@ nav:
       - guide/connect/clickhouse.md
       - guide/connect/search.md
       - guide/connect/mqtt.md
+      - guide/connect/mongodb.md
       - guide/connect/datagen.md
   - Reference:
       - Overview: reference/index.md

@@ -75,15 +75,15 @@ bool is_valid_string(std::string_view bytes) {
   return bytes.size() >= 5 && bytes.back() == '\0';
 }
 
-bool is_valid_document(std::string_view bytes, int depth);
+bool is_valid_document(std::string_view bytes, int levels_left);
 
-bool is_valid_value(const bson_view& one, int depth) {
+bool is_valid_value(const bson_view& one, int levels_left) {
   switch (one.type) {
     case bson_type::missing:
       return false;
     case bson_type::document:
     case bson_type::array:
-      return is_valid_document(one.bytes, depth + 1);
+      return is_valid_document(one.bytes, levels_left - 1);
     case bson_type::string:
     case bson_type::code:
     case bson_type::symbol:
@@ -98,27 +98,27 @@ bool is_valid_value(const bson_view& one, int depth) {
       const std::string_view rest = one.bytes.substr(std::min<std::size_t>(4, one.bytes.size()));
       const std::size_t size = value_size(bson_type::string, rest);
       return size <= rest.size() && is_valid_string(rest.substr(0, size)) &&
-             is_valid_document(rest.substr(size), depth + 1);
+             is_valid_document(rest.substr(size), levels_left - 1);
     }
     default:
       return true;
   }
 }
 
-bool is_valid_document(std::string_view bytes, int depth) {
-  if (depth > bson_depth_max || !is_valid_string(bytes) || load_number<std::uint32_t>(bytes) != bytes.size()) {
+bool is_valid_document(std::string_view bytes, int levels_left) {
+  if (levels_left < 0 || !is_valid_string(bytes) || load_number<std::uint32_t>(bytes) != bytes.size()) {
     return false;
   }
   for (std::string_view rest = bytes.substr(4, bytes.size() - 5); !rest.empty();) {
-    if (!is_valid_value(take_field(rest), depth)) return false;
+    if (!is_valid_value(take_field(rest), levels_left)) return false;
   }
   return true;
 }
 
 }  // namespace
 
-bool is_valid_bson(std::string_view document) {
-  return is_valid_document(document, 0);
+bool is_valid_bson(std::string_view document, int depth_max) {
+  return is_valid_document(document, depth_max);
 }
 
 bson_view::iterator& bson_view::iterator::operator++() {

@@ -108,7 +108,7 @@ class bson_view::iterator {
 };
 
 /// Whether the bytes are one document whose lengths fit together, and that isn't nested too deeply.
-[[nodiscard]] bool is_valid_bson(std::string_view document);
+[[nodiscard]] bool is_valid_bson(std::string_view document, int depth_max = bson_depth_max);
 
 /// A value that owns its bytes.
 struct bson_value {

@@ -122,8 +122,8 @@ class avro_schema_reader {
  private:
   result<schema> find_named(const std::string& name, const std::string& space) const {
     static constexpr std::pair<std::string_view, schema_type> primitives[] = {
-        {"string", schema_type::string}, {"bytes", schema_type::bytes},   {"int", schema_type::int32},
-        {"long", schema_type::int64},    {"float", schema_type::float32}, {"double", schema_type::float64},
+        {"string", schema_type::string},  {"bytes", schema_type::bytes},   {"int", schema_type::int32},
+        {"long", schema_type::int64},     {"float", schema_type::float32}, {"double", schema_type::float64},
         {"boolean", schema_type::boolean}};
     for (const auto& [known, type] : primitives) {
       if (known == name) return schema::of(type);

@@ -92,8 +92,8 @@ std::unexpected<error> classify_failure(const bson_error_t& failure, const bson_
 
 bool is_transient_code(std::int64_t code) {
   // Networks, elections, shutdowns, lost cursors, lagging replicas, moved chunks, conflicts and rate limits.
-  static constexpr std::int64_t codes[] = {6,   7,   24,  43,   46,    50,    63,    64,    89,    91,    94,    112,
-                                           133, 134, 136, 150,  175,   189,   202,   211,   234,   237,   262,   358,
+  static constexpr std::int64_t codes[] = {6,   7,    24,    43,    46,    50,    63,    64,    89,    91,   94,  112,
+                                           133, 134,  136,   150,   175,   189,   202,   211,   234,   237,  262, 358,
                                            462, 9001, 10107, 11600, 11601, 11602, 13388, 13435, 13436, 16500};
   return std::ranges::find(codes, code) != std::end(codes);
 }

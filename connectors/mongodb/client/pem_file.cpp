@@ -41,7 +41,8 @@ result<void> pem_file::convert(const store_file& store, bool with_key) {
   bool is_written = file != nullptr;
   for (const auto& one : read->certificates) is_written = is_written && PEM_write_bio_X509(file.get(), one.get()) == 1;
   if (is_written && with_key) {
-    is_written = PEM_write_bio_PrivateKey(file.get(), read->keys.front().get(), nullptr, nullptr, 0, nullptr, nullptr) == 1;
+    is_written =
+        PEM_write_bio_PrivateKey(file.get(), read->keys.front().get(), nullptr, nullptr, 0, nullptr, nullptr) == 1;
   }
   if (!is_written) return refuse("it can't be converted to PEM");
   return {};

@@ -57,7 +57,8 @@ result<std::string> json_setting(const settings& with, std::string_view name, bs
   if (!parsed) return bad_setting(name, parsed.error().message);
   bool fits = parsed->type == wanted;
   for (const bson_view& item : parsed->view()) fits = fits && (wanted != bson_type::array || item.is_document());
-  if (!fits) return bad_setting(name, wanted == bson_type::array ? "Expected an array of objects" : "Expected an object");
+  if (!fits)
+    return bad_setting(name, wanted == bson_type::array ? "Expected an array of objects" : "Expected an object");
   return std::move(parsed->bytes);
 }
 

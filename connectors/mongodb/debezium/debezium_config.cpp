@@ -7,14 +7,16 @@ namespace moldau::connectors::mongodb {
 namespace {
 
 constexpr setting debezium_settings[] = {
-    {"mongodb.connection.string", config_type::string, "", "The connection string. Its options win over the settings below"},
+    {"mongodb.connection.string", config_type::string, "",
+     "The connection string. Its options win over the settings below"},
     {"topic.prefix", config_type::string, "", "Begins the topics' names, and names the stored offset. Required"},
     {"topic.delimiter", config_type::string, ".", "Joins the prefix, the database and the collection"},
     {"mongodb.user", config_type::string, "", "The user name"},
     {"mongodb.password", config_type::password, "", "The password"},
     {"mongodb.authsource", config_type::string, "admin", "The database that has this user"},
     {"mongodb.ssl.enabled", config_type::boolean, "false", "Uses TLS"},
-    {"mongodb.ssl.invalid.hostname.allowed", config_type::boolean, "false", "Accepts a certificate for another host name"},
+    {"mongodb.ssl.invalid.hostname.allowed", config_type::boolean, "false",
+     "Accepts a certificate for another host name"},
     {"mongodb.ssl.truststore", config_type::string, "", "The trusted certificates, in a JKS, PKCS12 or PEM file"},
     {"mongodb.ssl.truststore.password", config_type::password, "", "The trust store's password"},
     {"mongodb.ssl.keystore", config_type::string, "", "The client's key and certificate, in a JKS, PKCS12 or PEM file"},
@@ -25,37 +27,50 @@ constexpr setting debezium_settings[] = {
     {"mongodb.heartbeat.frequency.ms", config_type::int32, "", "The URI's heartbeatFrequencyMS"},
     {"database.include.list", config_type::string, "", "Patterns of the databases to capture"},
     {"database.exclude.list", config_type::string, "", "Patterns of the databases to leave out"},
-    {"collection.include.list", config_type::string, "", "Patterns of the collections to capture, as database.collection"},
+    {"collection.include.list", config_type::string, "",
+     "Patterns of the collections to capture, as database.collection"},
     {"collection.exclude.list", config_type::string, "", "Patterns of the collections to leave out"},
-    {"filters.match.mode", config_type::string, "regex", "Whether those four lists hold patterns or names", "regex literal"},
-    {"field.exclude.list", config_type::string, "", "Fields to remove, as database.collection.field; * matches any database or collection"},
+    {"filters.match.mode", config_type::string, "regex", "Whether those four lists hold patterns or names",
+     "regex literal"},
+    {"field.exclude.list", config_type::string, "",
+     "Fields to remove, as database.collection.field; * matches any database or collection"},
     {"field.renames", config_type::string, "", "Fields to rename, as database.collection.field:name"},
-    {"capture.mode", config_type::string, "change_streams_update_full", "Whether updates have the document after and before them",
-     "change_streams change_streams_update_full change_streams_with_pre_image change_streams_update_full_with_pre_image"},
+    {"capture.mode", config_type::string, "change_streams_update_full",
+     "Whether updates have the document after and before them",
+     "change_streams change_streams_update_full change_streams_with_pre_image "
+     "change_streams_update_full_with_pre_image"},
     {"capture.mode.full.update.type", config_type::string, "lookup",
      "The document after an update: the current one, or the stored post-image", "lookup post_image"},
-    {"capture.scope", config_type::string, "deployment", "The scope of the change stream, and so of the rights that it needs",
-     "deployment database collection"},
+    {"capture.scope", config_type::string, "deployment",
+     "The scope of the change stream, and so of the rights that it needs", "deployment database collection"},
     {"capture.target", config_type::string, "", "The database, or database.collection, of a narrower scope"},
-    {"capture.start.op.time", config_type::int64, "-1", "Without an offset and a snapshot, the BSON timestamp to start at"},
+    {"capture.start.op.time", config_type::int64, "-1",
+     "Without an offset and a snapshot, the BSON timestamp to start at"},
     {"cursor.pipeline", config_type::string, "", "A JSON array of stages for the change stream"},
-    {"cursor.pipeline.order", config_type::string, "internal_first", "Whether those stages run after or before the server filters by the lists",
-     "internal_first user_first user_only"},
-    {"cursor.max.await.time.ms", config_type::int32, "500", "How long the server waits for an event; at most 500 are used"},
-    {"snapshot.mode", config_type::string, "initial", "When the existing documents are copied; when_needed also copies after a lost oplog",
+    {"cursor.pipeline.order", config_type::string, "internal_first",
+     "Whether those stages run after or before the server filters by the lists", "internal_first user_first user_only"},
+    {"cursor.max.await.time.ms", config_type::int32, "500",
+     "How long the server waits for an event; at most 500 are used"},
+    {"snapshot.mode", config_type::string, "initial",
+     "When the existing documents are copied; when_needed also copies after a lost oplog",
      "initial always initial_only no_data never when_needed"},
-    {"snapshot.include.collection.list", config_type::string, "", "Patterns of the captured collections to copy. Default: all"},
+    {"snapshot.include.collection.list", config_type::string, "",
+     "Patterns of the captured collections to copy. Default: all"},
     {"snapshot.collection.filter.overrides", config_type::string, "", "The collections whose snapshot has a filter"},
-    {"snapshot.collection.filter.overrides.*", config_type::string, "", "The filter of one database.collection, as JSON"},
+    {"snapshot.collection.filter.overrides.*", config_type::string, "",
+     "The filter of one database.collection, as JSON"},
     {"skipped.operations", config_type::list, "t", "The operations to leave out", "c u d t none"},
     {"tombstones.on.delete", config_type::boolean, "true", "A tombstone follows each delete"},
     {"extended.headers.enabled", config_type::boolean, "true", "Adds the headers __debezium.context.*"},
-    {"schema.name.adjustment.mode", config_type::string, "none", "Makes schemas' names valid for Avro", "none avro avro_unicode"},
-    {"heartbeat.interval.ms", config_type::int32, "0", "The interval of heartbeat records. The offset advances without them too"},
+    {"schema.name.adjustment.mode", config_type::string, "none", "Makes schemas' names valid for Avro",
+     "none avro avro_unicode"},
+    {"heartbeat.interval.ms", config_type::int32, "0",
+     "The interval of heartbeat records. The offset advances without them too"},
     {"topic.heartbeat.prefix", config_type::string, "__debezium-heartbeat", "Begins the name of their topic"},
     {"topic.heartbeat.name", config_type::string, "", "The whole name of their topic"},
     {"max.batch.size", config_type::int32, "2048", "The most records of one poll"},
-    {"mongodb.hosts", config_type::string, "", "The older form of the connection string: replica-set/host:port,host:port"},
+    {"mongodb.hosts", config_type::string, "",
+     "The older form of the connection string: replica-set/host:port,host:port"},
     {"mongodb.name", config_type::string, "", "The older name of topic.prefix"},
     {"database.whitelist", config_type::string, "", "The older name of database.include.list"},
     {"database.blacklist", config_type::string, "", "The older name of database.exclude.list"},
@@ -96,12 +111,14 @@ result<connection_options> read_debezium_connection(const settings& with) {
     if (with.integer(name) > 0) uri.add_option(option, std::to_string(with.integer(name)));
   }
   connection_options out;
-  out.trust_store = {text_of(with, "mongodb.ssl.truststore"), std::string(with.text("mongodb.ssl.truststore.password"))};
+  out.trust_store = {text_of(with, "mongodb.ssl.truststore"),
+                     std::string(with.text("mongodb.ssl.truststore.password"))};
   out.key_store = {text_of(with, "mongodb.ssl.keystore"), std::string(with.text("mongodb.ssl.keystore.password"))};
   if (uri.uses_tls()) {
     if (with.flag("mongodb.ssl.invalid.hostname.allowed")) uri.add_option("tlsAllowInvalidHostnames", "true");
   } else if (with.flag("mongodb.ssl.enabled") || !(out.trust_store.path + out.key_store.path).empty()) {
-    return bad_setting("mongodb.ssl.enabled", "Settings ask for TLS, but this one or the connection string turns it off");
+    return bad_setting("mongodb.ssl.enabled",
+                       "Settings ask for TLS, but this one or the connection string turns it off");
   }
   out.uri = uri.text();
   return out;
@@ -133,7 +150,8 @@ result<cdc::name_filter> read_name_filter(const settings& with, const std::strin
 void add_name_stage(bson_builder& stages, const cdc::name_filter& filter, bool has_collection) {
   const bool is_inclusion = !filter.included.empty();
   std::vector<std::string> patterns;
-  for (const auto& one : (is_inclusion ? filter.included : filter.excluded).patterns()) patterns.emplace_back(one.text());
+  for (const auto& one : (is_inclusion ? filter.included : filter.excluded).patterns())
+    patterns.emplace_back(one.text());
   if (patterns.empty()) return;
   stages.open("").open("$match").open("$expr").open("$eq", bson_type::array).add_flag("", is_inclusion);
   stages.open("").open("$regexMatch").add_text("regex", "^(?:" + cdc::join(patterns, "|") + ")$");
@@ -170,7 +188,8 @@ result<void> read_debezium_stream(const settings& with, capture_options& into) {
     into.scope.database = take_until(target, '.');
     into.scope.collection = target;
     if (into.scope.database.empty() || target.empty() != has_value(with, "capture.scope", "database")) {
-      return bad_setting("capture.target", "It must name a database, or with the scope collection a database.collection");
+      return bad_setting("capture.target",
+                         "It must name a database, or with the scope collection a database.collection");
     }
   }
   const auto is_mode = [&](std::string_view name) { return has_value(with, "capture.mode", name); };
@@ -180,7 +199,8 @@ result<void> read_debezium_stream(const settings& with, capture_options& into) {
     const bool is_lookup = has_value(with, "capture.mode.full.update.type", "lookup");
     options.add_text("fullDocument", is_lookup ? "updateLookup" : "whenAvailable");
   }
-  if (has_both || is_mode("change_streams_with_pre_image")) options.add_text("fullDocumentBeforeChange", "whenAvailable");
+  if (has_both || is_mode("change_streams_with_pre_image"))
+    options.add_text("fullDocumentBeforeChange", "whenAvailable");
   into.stream_options = options.finish();
   into.batch_size = static_cast<std::int32_t>(std::max<std::int64_t>(with.integer("max.batch.size"), 1));
   into.poll_records_max = static_cast<std::size_t>(into.batch_size);
@@ -192,7 +212,8 @@ result<void> read_debezium_stream(const settings& with, capture_options& into) {
 result<void> read_debezium_snapshot(const settings& with, debezium_options& into) {
   const auto is_mode = [&](std::string_view name) { return has_value(with, "snapshot.mode", name); };
   into.first_position.is_copying = !is_mode("no_data") && !is_mode("never");
-  into.first_position.start_time = static_cast<std::uint64_t>(std::max<std::int64_t>(with.integer("capture.start.op.time"), 0));
+  into.first_position.start_time =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(with.integer("capture.start.op.time"), 0));
   if (into.first_position.is_copying && into.first_position.start_time != 0) {
     return bad_setting("capture.start.op.time", "It needs snapshot.mode=no_data");
   }
@@ -203,7 +224,8 @@ result<void> read_debezium_snapshot(const settings& with, debezium_options& into
   for (const std::string& name : with.list("snapshot.collection.filter.overrides")) {
     const std::string key = "snapshot.collection.filter.overrides." + name;
     MOLDAU_TRY_ASSIGN(into.copy_filters[name], json_setting(with, key, bson_type::document));
-    if (into.copy_filters[name].empty()) return bad_setting("snapshot.collection.filter.overrides", key + " is missing");
+    if (into.copy_filters[name].empty())
+      return bad_setting("snapshot.collection.filter.overrides", key + " is missing");
   }
   return {};
 }
@@ -228,11 +250,13 @@ result<debezium_options> debezium_options::from(const settings& with) {
   debezium_options out;
   out.prefix = text_of(with, "topic.prefix", "mongodb.name");
   if (out.prefix.empty() || cdc::topic_name(out.prefix) != out.prefix) {
-    return bad_setting("topic.prefix", "It is required, and may have only letters, digits, dots, dashes and underscores");
+    return bad_setting("topic.prefix",
+                       "It is required, and may have only letters, digits, dots, dashes and underscores");
   }
   out.delimiter = text_of(with, "topic.delimiter");
   out.heartbeat_topic = text_of(with, "topic.heartbeat.name");
-  if (out.heartbeat_topic.empty()) out.heartbeat_topic = text_of(with, "topic.heartbeat.prefix") + out.delimiter + out.prefix;
+  if (out.heartbeat_topic.empty())
+    out.heartbeat_topic = text_of(with, "topic.heartbeat.prefix") + out.delimiter + out.prefix;
   out.schema_names = read_name_adjustment(with, "schema.name.adjustment.mode");
   out.has_tombstones = with.flag("tombstones.on.delete");
   out.has_context_headers = with.flag("extended.headers.enabled");

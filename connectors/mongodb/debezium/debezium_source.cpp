@@ -119,8 +119,8 @@ result<void> debezium_source::read_offset(const value& stored) {
   if (text.empty()) {
     if (was_copying) return {};
     if (stored["sec"].integer() <= 0) return fatal("The stored offset has neither resume_token nor sec");
-    position_.start_time =
-        static_cast<std::uint64_t>(stored["sec"].integer()) << 32U | static_cast<std::uint32_t>(stored["ord"].integer());
+    position_.start_time = static_cast<std::uint64_t>(stored["sec"].integer()) << 32U |
+                           static_cast<std::uint32_t>(stored["ord"].integer());
     return {};
   }
   // Older releases of Debezium stored only the token's hexadecimal text.
@@ -196,9 +196,9 @@ result<void> debezium_source::add_event(const bson_view& event, std::vector<reco
   if (kind.empty() || !names["db"].is_string() || !names["coll"].is_string() || !event["documentKey"]["_id"]) {
     return fatal("A change event lacks operationType, ns or documentKey; cursor.pipeline must keep these fields");
   }
-  return add_change({std::string(names["db"].text()), std::string(names["coll"].text())},
-                    {.operation = operation, .key = event["documentKey"], .after = event["fullDocument"], .event = event},
-                    into);
+  return add_change(
+      {std::string(names["db"].text()), std::string(names["coll"].text())},
+      {.operation = operation, .key = event["documentKey"], .after = event["fullDocument"], .event = event}, into);
 }
 
 result<void> debezium_source::add_change(const collection_id& in, const change& one, std::vector<record>& into) {
@@ -233,7 +233,8 @@ result<value> debezium_source::make_envelope(const collection_plan& plan, const 
   MOLDAU_TRY_ASSIGN(const value before, document_text(one.event["fullDocumentBeforeChange"], plan.rules, false));
   MOLDAU_TRY_ASSIGN(const value after, document_text(one.after, plan.rules, false));
   MOLDAU_TRY_ASSIGN(const value update, describe_update(one.event["updateDescription"], plan.rules));
-  return value::structure(plan.envelope, {before, after, update, make_source(plan, one), one.operation, wall_time_ms()});
+  return value::structure(plan.envelope,
+                          {before, after, update, make_source(plan, one), one.operation, wall_time_ms()});
 }
 
 value debezium_source::make_source(const collection_plan& plan, const change& one) const {
@@ -245,11 +246,12 @@ value debezium_source::make_source(const collection_plan& plan, const change& on
   std::int64_t time_ms = seconds < 0 ? 0 : std::int64_t{seconds} * 1000;
   // Bounded, so that the nanoseconds can't overflow.
   if (wall_time) time_ms = std::clamp<std::int64_t>(wall_time.integer(), 0, INT64_MAX / 1'000'000);
-  return value::structure(source_schema_,
-                          {version, connector, name_, time_ms, one.snapshot, plan.database, value(), time_ms * 1000,
-                           time_ms * 1'000'000, plan.collection, ordinal,
-                           transaction ? value(to_json(one.event["lsid"], {json_mode::strict, true}).value_or("")) : value(),
-                           transaction ? value(transaction.integer()) : value(), wall_time ? value(time_ms) : value()});
+  return value::structure(
+      source_schema_,
+      {version, connector, name_, time_ms, one.snapshot, plan.database, value(), time_ms * 1000, time_ms * 1'000'000,
+       plan.collection, ordinal,
+       transaction ? value(to_json(one.event["lsid"], {json_mode::strict, true}).value_or("")) : value(),
+       transaction ? value(transaction.integer()) : value(), wall_time ? value(time_ms) : value()});
 }
 
 void debezium_source::add_heartbeat(std::vector<record>& into) {

@@ -34,7 +34,8 @@ result<void> apply_path(bson_builder& to, const bson_view& from, std::string_vie
                         bool is_dotted) {
   std::vector<std::pair<std::string, bson_view>> renamed;
   for (const bson_view& one : from) {
-    path_match match = from.is_array() ? path_match{.inner_path = path} : match_path(path, replacement, one.name, is_dotted);
+    path_match match =
+        from.is_array() ? path_match{.inner_path = path} : match_path(path, replacement, one.name, is_dotted);
     if (match.is_hit) {
       if (!match.new_name.empty()) renamed.emplace_back(std::move(match.new_name), one);
     } else if (match.inner_path.empty() || !one.has_fields()) {

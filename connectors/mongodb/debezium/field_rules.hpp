@@ -13,7 +13,8 @@ struct field_rule {
   /// Of the path's last field. Empty: the field is removed.
   std::string new_name;
 
-  /// Errors: `bad_data` if the new name is taken. `has_dotted_names` is for an update's fields, such as "items.0.price".
+  /// Errors: `bad_data` if the new name is taken. `has_dotted_names` is for an update's fields, such as
+  /// "items.0.price".
   [[nodiscard]] result<std::string> apply(const bson_view& document, bool has_dotted_names) const;
   /// The same for one such name; empty if the field is removed.
   [[nodiscard]] std::string apply_to_name(std::string_view dotted) const;

@@ -17,7 +17,8 @@ constexpr setting unwrap_settings[] = {
     {"flatten.struct.delimiter", config_type::string, "_", "Joins those names"},
     {"field.name.adjustment.mode", config_type::string, "none", "Makes names valid for Avro", "none avro avro_unicode"},
     {"sanitize.field.names", config_type::boolean, "false", "The older form of field.name.adjustment.mode=avro"},
-    {"delete.tombstone.handling.mode.rewrite-with-id", config_type::boolean, "false", "With rewrite, a delete has its _id"},
+    {"delete.tombstone.handling.mode.rewrite-with-id", config_type::boolean, "false",
+     "With rewrite, a delete has its _id"},
 };
 
 }  // namespace
@@ -36,12 +37,13 @@ result<void> unwrap_document::configure(const settings& with) {
                                              : read_name_adjustment(with, "field.name.adjustment.mode");
   adds_id_to_deletes_ = with.flag("delete.tombstone.handling.mode.rewrite-with-id");
   const bool keeps_tombstones = has_value(with, delete_mode_key, "rewrite-with-tombstone");
-  marks_deletes_ =
-      keeps_tombstones || has_value(with, with.has(delete_mode_key) ? delete_mode_key : "delete.handling.mode", "rewrite");
+  marks_deletes_ = keeps_tombstones ||
+                   has_value(with, with.has(delete_mode_key) ? delete_mode_key : "delete.handling.mode", "rewrite");
   connect::properties of_rows = with.all();
   if (marks_deletes_) {
     // Here __deleted is a boolean, so this transform adds it itself.
-    if (of_rows.erase(std::string(delete_mode_key)) > 0) of_rows["drop.tombstones"] = keeps_tombstones ? "false" : "true";
+    if (of_rows.erase(std::string(delete_mode_key)) > 0)
+      of_rows["drop.tombstones"] = keeps_tombstones ? "false" : "true";
     of_rows["delete.handling.mode"] = "none";
   }
   return rows_.configure(settings({}, std::move(of_rows)));
@@ -74,6 +76,12 @@ result<void> unwrap_document::reshape(bson_builder& to, const bson_view& from, c
     const bson_type type = one.is_array() && has_arrays_as_documents_ ? bson_type::document : one.type;
     if (flattens && type == bson_type::document) {
       MOLDAU_TRY(reshape(to, one, name + delimiter_, true, names));
+      continue;
+    }
+    if (std::string_view rest = one.bytes; flattens && type == bson_type::regex) {
+      bson_builder parts;
+      for (const char* part : {"regex", "options"}) parts.add_text(part, take_until(rest, '\0'));
+      MOLDAU_TRY(reshape(to, bson_view::of(parts.finish()), name + delimiter_, true, names));
       continue;
     }
     if (!is_list && !names.insert(name).second) return bad_data("Two fields of the document get the name " + name);
@@ -119,8 +127,8 @@ value unwrap_document::table_envelope(const value& envelope, const value& row, b
 }
 
 result<std::optional<record>> unwrap_document::apply(record in) {
-  const bool has_document_key = in.key.type() && in.key.type().name().ends_with(".Key") &&
-                                in.key["id"].kind() == value_kind::string;
+  const bool has_document_key =
+      in.key.type() && in.key.type().name().ends_with(".Key") && in.key["id"].kind() == value_kind::string;
   if (!has_document_key || (!in.value.is_null() && !cdc::is_change_envelope(in))) return in;
   MOLDAU_TRY_ASSIGN(const bson_value id, parse_json_value(in.key["id"].text()));
   MOLDAU_TRY_ASSIGN(in.key, to_structure(bson_view::of(with_field({}, "id", id.view())), "", false));
@@ -129,12 +137,15 @@ result<std::optional<record>> unwrap_document::apply(record in) {
     const bool is_delete = in.value["op"].text() == "d";
     MOLDAU_TRY_ASSIGN(std::string document, document_of(in.value, id.view()));
     if (marks_deletes_) {
-      document = bson_builder().add_all(bson_view::of(with_field(bson_view::of(document), "__deleted", {})))
-                     .add_flag("__deleted", is_delete).finish();
+      document = bson_builder()
+                     .add_all(bson_view::of(with_field(bson_view::of(document), "__deleted", {})))
+                     .add_flag("__deleted", is_delete)
+                     .finish();
     }
     std::string_view name = in.value.type().name();
     name.remove_suffix(std::string_view(".Envelope").size());
-    MOLDAU_TRY_ASSIGN(const value row, to_structure(bson_view::of(document), cdc::adjusted_name(name, names_, true), flattens_));
+    MOLDAU_TRY_ASSIGN(const value row,
+                      to_structure(bson_view::of(document), cdc::adjusted_name(name, names_, true), flattens_));
     in.value = table_envelope(in.value, row, is_delete && !marks_deletes_);
   }
   MOLDAU_TRY_ASSIGN(std::optional<record> out, rows_.apply(std::move(in)));

@@ -71,7 +71,8 @@ result<void> apply_document_envelope(const bson_view& key, const bson_view& enve
   }
   const bson_view description = envelope["updateDescription"];
   if (!description["updatedFields"].is_string()) {
-    return bad_data("Debezium's event has neither after nor updateDescription; the patch of Debezium 1 isn't supported");
+    return bad_data(
+        "Debezium's event has neither after nor updateDescription; the patch of Debezium 1 isn't supported");
   }
   MOLDAU_TRY_ASSIGN(const std::string updated, parse_json_document(description["updatedFields"].text()));
   return add_partial_update(into, bson_view::of(filter), bson_view::of(updated), description, removes_nulls);
@@ -125,7 +126,8 @@ result<void> apply_debezium_event(const bson_view& key, const bson_view& envelop
   if (operation != "c" && operation != "r" && operation != "u" && operation != "d") {
     return bad_data("The record isn't Debezium's envelope with the op c, r, u or d");
   }
-  const auto apply = options.handler == change_handler::debezium_mongodb ? apply_document_envelope : apply_table_envelope;
+  const auto apply =
+      options.handler == change_handler::debezium_mongodb ? apply_document_envelope : apply_table_envelope;
   return apply(key, envelope, options.handler_removes_nulls, into);
 }
 

@@ -5,7 +5,8 @@ namespace {
 
 /// Whether `path` is the listed one, or leads to it.
 bool is_on_listed_path(std::string_view listed, std::string_view path) {
-  if (const std::string_view top = listed.substr(0, listed.find('.')); top.size() > 1 && top != "**" && top.ends_with('*')) {
+  if (const std::string_view top = listed.substr(0, listed.find('.'));
+      top.size() > 1 && top != "**" && top.ends_with('*')) {
     return path.starts_with(top.substr(0, top.size() - 1));
   }
   while (!path.empty()) {
@@ -124,7 +125,8 @@ std::string without_nulls(const bson_view& document) {
   return out.finish();
 }
 
-result<std::string> rename_fields(const bson_view& document, const std::string& root, const connect::properties& renames) {
+result<std::string> rename_fields(const bson_view& document, const std::string& root,
+                                  const connect::properties& renames) {
   bson_builder out;
   MOLDAU_TRY(add_renamed(out, document, root, renames));
   return out.finish();

@@ -12,8 +12,8 @@ struct projection {
   std::vector<std::string> paths = {};
 };
 
-/// Paths such as "a.b" enter arrays. `*` is any one field, `**` all that is nested, and "pre*" any name with that start.
-/// A kept document keeps only the fields that are listed too.
+/// Paths such as "a.b" enter arrays. `*` is any one field, `**` all that is nested, and "pre*" any name with that
+/// start. A kept document keeps only the fields that are listed too.
 [[nodiscard]] std::string keep_fields(const bson_view& document, std::span<const std::string> paths);
 [[nodiscard]] std::string drop_fields(const bson_view& document, std::span<const std::string> paths);
 

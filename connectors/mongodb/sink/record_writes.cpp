@@ -172,7 +172,8 @@ class write_planner {
     if (is_in_key) MOLDAU_TRY(load_key());
     const bson_view id = (is_in_key ? key() : content())["_id"];
     if (id.is_null()) return bad_data(is_in_key ? "The key has no _id" : "The value has no _id");
-    if (options_.id == id_strategy::id_in_key || options_.id == id_strategy::id_in_value) return bson_value::copy_of(id);
+    if (options_.id == id_strategy::id_in_key || options_.id == id_strategy::id_in_value)
+      return bson_value::copy_of(id);
     if (id.binary().size() == 16 && (id.bytes[4] == 3 || id.bytes[4] == uuid_subtype)) return bson_value::copy_of(id);
     auto uuid = parse_uuid(id.text());
     if (!uuid) return bad_data("The _id isn't a UUID");
@@ -186,7 +187,8 @@ class write_planner {
       return write_op::remove(key()["_id"] ? key() : bson_view::of(id_filter(key())));
     }
     MOLDAU_TRY_ASSIGN(const bson_value id, make_id());
-    return write_op::remove(bson_view::of(model == write_model::remove ? id_filter(id.view()) : flatten_fields(id.view())));
+    return write_op::remove(
+        bson_view::of(model == write_model::remove ? id_filter(id.view()) : flatten_fields(id.view())));
   }
 
   result<write_op> make_op(write_model model) {

@@ -14,13 +14,15 @@ constexpr std::int64_t duplicate_key_code = 11000;
 /// Whether a write failed because of its document. Other errors would hit good records too, so they are never skipped.
 bool is_document_error(std::int64_t code) {
   // Bad values, types, paths and names, failed validation, sizes, and keys that an index refuses or has already.
-  static constexpr std::int64_t codes[] = {2,  9,  14, 15,  16,  22,  28,    40,    52,    53,    54,    55,    56,
-                                           57, 61, 66, 121, 171, 10334, 11000, 16746, 16755, 16766, 16837, 17280, 17419, 17420, 31025};
+  static constexpr std::int64_t codes[] = {2,     9,     14,    15,    16,    22,    28,    40,   52,    53,
+                                           54,    55,    56,    57,    61,    66,    121,   171,  10334, 11000,
+                                           16746, 16755, 16766, 16837, 17280, 17419, 17420, 31025};
   return std::ranges::find(codes, code) != std::end(codes);
 }
 
 std::string position_text(const record& of) {
-  return of.original_topic + "-" + std::to_string(of.original_partition) + " at offset " + std::to_string(of.original_offset);
+  return of.original_topic + "-" + std::to_string(of.original_partition) + " at offset " +
+         std::to_string(of.original_offset);
 }
 
 }  // namespace
@@ -34,12 +36,20 @@ result<void> mongo_sink_task::start(const settings& with, connect::sink_context&
   context_ = &context;
   settings_ = with;
   MOLDAU_TRY_ASSIGN(connection_options_, read_connection_options(with));
+  // A wrong login shows now instead of with the first record.
+  auto opened = connection::open(connection_options_);
+  const auto reply =
+      opened ? (*opened)->run("admin", bson_builder().add_int32("ping", 1).finish()) : std::unexpected(opened.error());
+  if (!reply && !reply.error().retriable()) return std::unexpected(reply.error());
+  if (!reply) context.log(severity::warning, "will connect again with the first record: " + reply.error().message);
+  if (reply) connection_ = *std::move(opened);
   return {};
 }
 
 result<void> mongo_sink_task::put(std::span<const record> records) {
   if (records.empty()) return {};
-  const std::string identity = position_text(records.front()) + position_text(records.back()) + ":" + std::to_string(records.size());
+  const std::string identity =
+      position_text(records.front()) + position_text(records.back()) + ":" + std::to_string(records.size());
   if (identity != pending_records_) {
     forget_pending();
     MOLDAU_TRY(plan(records));
@@ -88,7 +98,8 @@ result<void> mongo_sink_task::plan(std::span<const record> records) {
       continue;
     }
     if (!writes->ignored_event.empty()) {
-      context_->log(severity::warning, "The event " + writes->ignored_event + " of " + position_text(one) + " isn't applied");
+      context_->log(severity::warning,
+                    "The event " + writes->ignored_event + " of " + position_text(one) + " isn't applied");
     }
     for (write_op& op : writes->ops) pending_.push_back({i, &known->second, writes->target, std::move(op)});
   }
@@ -129,13 +140,16 @@ std::size_t mongo_sink_task::batch_end() const {
   for (std::size_t bytes = first.op.entry.size(); end < pending_.size() && end - next_write_ < count_max; ++end) {
     const pending_write& one = pending_[end];
     bytes += one.op.entry.size();
-    if (one.op.kind != first.op.kind || one.options != first.options || one.target != first.target || bytes > batch_bytes_max) break;
+    if (one.op.kind != first.op.kind || one.options != first.options || one.target != first.target ||
+        bytes > batch_bytes_max)
+      break;
   }
   return end;
 }
 
 result<void> mongo_sink_task::write_batch(std::span<const record> records) {
-  static constexpr std::string_view names[][2] = {{"insert", "documents"}, {"update", "updates"}, {"delete", "deletes"}};
+  static constexpr std::string_view names[][2] = {
+      {"insert", "documents"}, {"update", "updates"}, {"delete", "deletes"}};
   const pending_write& first = pending_[next_write_];
   const auto& [command_name, list_name] = names[static_cast<std::size_t>(first.op.kind)];
   std::size_t end = batch_end();
@@ -165,7 +179,8 @@ result<void> mongo_sink_task::write_batch(std::span<const record> records) {
 result<void> mongo_sink_task::handle_write_error(const pending_write& failed, const bson_view& failure,
                                                  std::span<const record> records) {
   const std::int64_t code = failure["code"].integer();
-  const std::string message = "MongoDB: " + std::string(failure["errmsg"].text()) + " (code " + std::to_string(code) + ")";
+  const std::string message =
+      "MongoDB: " + std::string(failure["errmsg"].text()) + " (code " + std::to_string(code) + ")";
   if (is_transient_code(code)) return connect::retriable(message);
   const record& which = records[failed.record_index];
   if (!is_document_error(code)) return fatal("The record of " + position_text(which) + " can't be written. " + message);

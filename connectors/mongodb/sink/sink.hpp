@@ -37,7 +37,8 @@ class mongo_sink_task final : public connect::sink_task {
   result<void> write_pending(std::span<const record> records);
   [[nodiscard]] std::size_t batch_end() const;
   result<void> write_batch(std::span<const record> records);
-  result<void> handle_write_error(const pending_write& failed, const bson_view& failure, std::span<const record> records);
+  result<void> handle_write_error(const pending_write& failed, const bson_view& failure,
+                                  std::span<const record> records);
   result<bool> is_stored_already(const pending_write& insert);
   result<void> create_time_series(const pending_write& first);
   result<void> reject(const record& which, const topic_options& options, const error& why);

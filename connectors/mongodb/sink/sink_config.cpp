@@ -11,7 +11,8 @@ constexpr std::string_view projection_types = "none allowlist blocklist whitelis
 constexpr setting topic_settings[] = {
     {"database", config_type::string, "", "The database to write to. Required"},
     {"collection", config_type::string, "", "The collection to write to. Default: the topic's name"},
-    {"namespace.mapper", config_type::class_name, "", "FieldPathNamespaceMapper takes those two names from each record"},
+    {"namespace.mapper", config_type::class_name, "",
+     "FieldPathNamespaceMapper takes those two names from each record"},
     {"namespace.mapper.key.database.field", config_type::string, "", "The key's field that names the database"},
     {"namespace.mapper.key.collection.field", config_type::string, "", "The key's field that names the collection"},
     {"namespace.mapper.value.database.field", config_type::string, "", "The value's field that names the database"},
@@ -19,39 +20,58 @@ constexpr setting topic_settings[] = {
     {"namespace.mapper.error.if.invalid", config_type::boolean, "false",
      "A record without such a field is an error, instead of going to database and collection"},
     {"document.id.strategy", config_type::class_name, "", "The source of a document's _id. Default: BsonOidStrategy"},
-    {"document.id.strategy.overwrite.existing", config_type::boolean, "false", "Also replaces an _id that the value has"},
-    {"document.id.strategy.uuid.format", config_type::string, "string", "The form of UuidStrategy's ids", "string binary"},
-    {"document.id.strategy.partial.key.projection.type", config_type::string, "", "Whether PartialKeyStrategy keeps or drops the listed fields", projection_types},
+    {"document.id.strategy.overwrite.existing", config_type::boolean, "false",
+     "Also replaces an _id that the value has"},
+    {"document.id.strategy.uuid.format", config_type::string, "string", "The form of UuidStrategy's ids",
+     "string binary"},
+    {"document.id.strategy.partial.key.projection.type", config_type::string, "",
+     "Whether PartialKeyStrategy keeps or drops the listed fields", projection_types},
     {"document.id.strategy.partial.key.projection.list", config_type::string, "", "The fields for PartialKeyStrategy"},
-    {"document.id.strategy.partial.value.projection.type", config_type::string, "", "Whether PartialValueStrategy keeps or drops the listed fields", projection_types},
-    {"document.id.strategy.partial.value.projection.list", config_type::string, "", "The fields for PartialValueStrategy"},
-    {"post.processor.chain", config_type::list, "", "The classes that change each document, in their order. DocumentIdAdder comes first unless it is listed"},
-    {"key.projection.type", config_type::string, "none", "The default of PartialKeyStrategy's projection type", projection_types},
+    {"document.id.strategy.partial.value.projection.type", config_type::string, "",
+     "Whether PartialValueStrategy keeps or drops the listed fields", projection_types},
+    {"document.id.strategy.partial.value.projection.list", config_type::string, "",
+     "The fields for PartialValueStrategy"},
+    {"post.processor.chain", config_type::list, "",
+     "The classes that change each document, in their order. DocumentIdAdder comes first unless it is listed"},
+    {"key.projection.type", config_type::string, "none", "The default of PartialKeyStrategy's projection type",
+     projection_types},
     {"key.projection.list", config_type::string, "", "The fields for the key's projectors"},
-    {"value.projection.type", config_type::string, "none", "The default of PartialValueStrategy's projection type", projection_types},
+    {"value.projection.type", config_type::string, "none", "The default of PartialValueStrategy's projection type",
+     projection_types},
     {"value.projection.list", config_type::string, "", "The fields for the value's projectors"},
-    {"field.renamer.mapping", config_type::string, "", "For RenameByMapping, a JSON array of objects with oldName and newName"},
-    {"writemodel.strategy", config_type::class_name, "", "How a document is written. Default: ReplaceOneDefaultStrategy, and inserts for a time series"},
-    {"delete.on.null.values", config_type::boolean, "false", "A tombstone deletes its document. Otherwise it is an error"},
-    {"delete.writemodel.strategy", config_type::class_name, "", "How a tombstone finds its document. Default: DeleteOneDefaultStrategy"},
-    {"change.data.capture.handler", config_type::class_name, "", "Applies change events, without ids, post-processors and write models"},
-    {"change.data.capture.handler.remove.null.values", config_type::boolean, "false", "Leaves null fields out of those documents"},
-    {"timeseries.timefield", config_type::string, "", "Writes to a time series with this time field, and creates it if it is missing"},
+    {"field.renamer.mapping", config_type::string, "",
+     "For RenameByMapping, a JSON array of objects with oldName and newName"},
+    {"writemodel.strategy", config_type::class_name, "",
+     "How a document is written. Default: ReplaceOneDefaultStrategy, and inserts for a time series"},
+    {"delete.on.null.values", config_type::boolean, "false",
+     "A tombstone deletes its document. Otherwise it is an error"},
+    {"delete.writemodel.strategy", config_type::class_name, "",
+     "How a tombstone finds its document. Default: DeleteOneDefaultStrategy"},
+    {"change.data.capture.handler", config_type::class_name, "",
+     "Applies change events, without ids, post-processors and write models"},
+    {"change.data.capture.handler.remove.null.values", config_type::boolean, "false",
+     "Leaves null fields out of those documents"},
+    {"timeseries.timefield", config_type::string, "",
+     "Writes to a time series with this time field, and creates it if it is missing"},
     {"timeseries.metafield", config_type::string, "", "The metadata field of a new time series"},
-    {"timeseries.granularity", config_type::string, "", "The granularity of a new time series", "seconds minutes hours"},
+    {"timeseries.granularity", config_type::string, "", "The granularity of a new time series",
+     "seconds minutes hours"},
     {"timeseries.expire.after.seconds", config_type::int64, "0", "The retention of a new time series; 0 keeps all"},
-    {"timeseries.timefield.auto.convert", config_type::boolean, "false", "Turns milliseconds or ISO 8601 text in the time field into a date"},
+    {"timeseries.timefield.auto.convert", config_type::boolean, "false",
+     "Turns milliseconds or ISO 8601 text in the time field into a date"},
+    {"timeseries.timefield.auto.convert.date.format", config_type::string, "",
+     "Must be a form of ISO 8601, all of which are read. For others use the transform TimestampConverter"},
     {"bulk.write.ordered", config_type::boolean, "true", "The server applies a batch in its order"},
     {"max.batch.size", config_type::int32, "0", "The most writes of one batch; 0 leaves only the server's limits"},
     {"rate.limiting.every.n", config_type::int32, "0", "Pauses after this many batches; 0 never pauses"},
     {"rate.limiting.timeout", config_type::int32, "0", "The length of that pause, in milliseconds"},
-    {"topic.override.*", config_type::string, "", "topic.override.TOPIC.SETTING replaces a setting for one topic, except the connection's"},
+    {"topic.override.*", config_type::string, "",
+     "topic.override.TOPIC.SETTING replaces a setting for one topic, except the connection's"},
 };
 
 constexpr refused_setting refused_sink_settings[] = {
     {"csfle.enabled", "false", "Client-side field level encryption isn't available"},
     {"field.value.transformer", "", "Java classes can't be loaded"},
-    {"timeseries.timefield.auto.convert.date.format", "", "Only ISO 8601 is read; use the transform TimestampConverter"},
 };
 
 /// The index of a class among `names`, which are separated by blanks and belong to `package`. Empty text gives 0.
@@ -63,7 +83,8 @@ result<std::size_t> find_class(std::string_view key, std::string_view given, std
   for (std::size_t i = 0; i < known.size(); ++i) {
     if (given == prefix + std::string(known[i])) return i;
   }
-  return bad_setting(key, std::string(given) + " isn't supported. The classes in " + prefix + "* are: " + std::string(names));
+  return bad_setting(
+      key, std::string(given) + " isn't supported. The classes in " + prefix + "* are: " + std::string(names));
 }
 
 result<write_model> read_write_model(const settings& with, std::string_view key) {
@@ -90,7 +111,8 @@ result<void> read_id_options(const settings& with, topic_options& into) {
   const std::string general = into.id == id_strategy::partial_key ? "key.projection." : "value.projection.";
   const std::string own = "document.id.strategy.partial." + general;
   const std::string type = text_of(with, own + "type", general + "type");
-  if (type.empty() || equals_without_case(type, "none")) return bad_setting(own + "type", "Set it to AllowList or BlockList");
+  if (type.empty() || equals_without_case(type, "none"))
+    return bad_setting(own + "type", "Set it to AllowList or BlockList");
   into.id_projection.keeps_listed = equals_without_case(type, "allowlist") || equals_without_case(type, "whitelist");
   into.id_projection.paths = connect::detail::split(text_of(with, own + "list", general + "list"));
   return {};
@@ -108,7 +130,8 @@ result<void> read_post_processors(const settings& with, topic_options& into) {
     // The last four are older names of the four before them.
     into.chain.push_back(static_cast<post_processor>(index < 8 ? index : index - 4));
   }
-  if (std::ranges::count(into.chain, post_processor::add_id) == 0) into.chain.insert(into.chain.begin(), post_processor::add_id);
+  if (std::ranges::count(into.chain, post_processor::add_id) == 0)
+    into.chain.insert(into.chain.begin(), post_processor::add_id);
   into.key_fields = with.list("key.projection.list");
   into.value_fields = with.list("value.projection.list");
   MOLDAU_TRY_ASSIGN(const std::string mapping, json_setting(with, "field.renamer.mapping", bson_type::array));
@@ -123,7 +146,8 @@ result<void> read_post_processors(const settings& with, topic_options& into) {
 
 result<void> read_write_models(const settings& with, topic_options& into) {
   MOLDAU_TRY_ASSIGN(into.model, read_write_model(with, "writemodel.strategy"));
-  if (into.model == write_model::by_default) into.model = into.time_series.empty() ? write_model::replace : write_model::insert;
+  if (into.model == write_model::by_default)
+    into.model = into.time_series.empty() ? write_model::replace : write_model::insert;
   if (into.model == write_model::remove_by_tombstone_key && into.id != id_strategy::partial_key) {
     return bad_setting("writemodel.strategy", "This class needs PartialKeyStrategy");
   }
@@ -134,7 +158,7 @@ result<void> read_write_models(const settings& with, topic_options& into) {
                                  "mongodb.ChangeStreamHandler debezium.mongodb.ChangeStreamHandler "
                                  "debezium.mongodb.MongoDbHandler debezium.rdbms.RdbmsHandler "
                                  "debezium.rdbms.postgres.PostgresHandler debezium.rdbms.mysql.MysqlHandler"));
-    into.handler = index == 0 ? change_handler::change_stream
+    into.handler = index == 0  ? change_handler::change_stream
                    : index < 3 ? change_handler::debezium_mongodb
                                : change_handler::debezium_table;
     into.handler_removes_nulls = with.flag("change.data.capture.handler.remove.null.values");
@@ -145,8 +169,9 @@ result<void> read_write_models(const settings& with, topic_options& into) {
   into.tombstone_model = model == write_model::by_default ? write_model::remove : model;
   if (into.tombstone_model != write_model::remove &&
       (model != write_model::remove_by_tombstone_key || into.id != id_strategy::partial_key)) {
-    return bad_setting("delete.writemodel.strategy",
-                       "Use DeleteOneDefaultStrategy, or DeleteOneTombstoneBusinessKeyStrategy with PartialKeyStrategy");
+    return bad_setting(
+        "delete.writemodel.strategy",
+        "Use DeleteOneDefaultStrategy, or DeleteOneTombstoneBusinessKeyStrategy with PartialKeyStrategy");
   }
   if (into.id != id_strategy::full_key && into.id != id_strategy::partial_key && into.id != id_strategy::id_in_key &&
       into.id != id_strategy::uuid_in_key) {
@@ -164,14 +189,16 @@ result<void> read_target(const settings& with, const std::string& topic, topic_o
   into.target = {text_of(with, "database"), text_of(with, "collection")};
   if (into.target.collection.empty()) into.target.collection = topic;
   if (into.target.database.empty()) return bad_setting("database", "It is required");
-  MOLDAU_TRY_ASSIGN(const std::size_t mapper, find_class("namespace.mapper", text_of(with, "namespace.mapper"), "namespace.mapping",
-                                                         "DefaultNamespaceMapper FieldPathNamespaceMapper"));
+  MOLDAU_TRY_ASSIGN(const std::size_t mapper,
+                    find_class("namespace.mapper", text_of(with, "namespace.mapper"), "namespace.mapping",
+                               "DefaultNamespaceMapper FieldPathNamespaceMapper"));
   if (mapper == 0) return {};
   for (const std::string part : {"database", "collection"}) {
     const std::string in_key = "namespace.mapper.key." + part + ".field";
     const std::string in_value = "namespace.mapper.value." + part + ".field";
     const bool is_in_key = !text_of(with, in_key).empty();
-    if (is_in_key && !text_of(with, in_value).empty()) return bad_setting(in_key, "It can't be set together with " + in_value);
+    if (is_in_key && !text_of(with, in_value).empty())
+      return bad_setting(in_key, "It can't be set together with " + in_value);
     (part == "database" ? into.database_field : into.collection_field) = {text_of(with, in_key, in_value), is_in_key};
   }
   if ((into.database_field.path + into.collection_field.path).empty()) {
@@ -181,25 +208,34 @@ result<void> read_target(const settings& with, const std::string& topic, topic_o
   return {};
 }
 
-void read_time_series(const settings& with, topic_options& into) {
+result<void> read_time_series(const settings& with, topic_options& into) {
   const std::string time_field = text_of(with, "timeseries.timefield");
-  if (time_field.empty()) return;
+  if (time_field.empty()) return {};
+  constexpr std::string_view format_key = "timeseries.timefield.auto.convert.date.format";
+  if (const std::string format = text_of(with, format_key); !format.empty()) {
+    if (!format.starts_with("yyyy-MM-dd") || format.find_first_not_of("THmsSZXxVz[]':. ", 10) != std::string::npos) {
+      return bad_setting(format_key, "Only forms of ISO 8601 are read; use the transform TimestampConverter");
+    }
+  }
   if (with.flag("timeseries.timefield.auto.convert")) into.converted_time_field = time_field;
   bson_builder options;
   if (const std::int64_t seconds = with.integer("timeseries.expire.after.seconds"); seconds > 0) {
     options.add_int64("expireAfterSeconds", seconds);
   }
   options.open("timeseries").add_text("timeField", time_field);
-  if (const std::string field = text_of(with, "timeseries.metafield"); !field.empty()) options.add_text("metaField", field);
+  if (const std::string field = text_of(with, "timeseries.metafield"); !field.empty())
+    options.add_text("metaField", field);
   for (const char* unit : {"seconds", "minutes", "hours"}) {
     if (has_value(with, "timeseries.granularity", unit)) options.add_text("granularity", unit);
   }
   into.time_series = options.finish();
+  return {};
 }
 
 /// The topic of an override. Topics and settings both have dots, so the longest known setting at the end decides.
 result<std::string> overridden_topic(const config_definition& known, const std::string& key, std::string_view text) {
-  for (std::size_t dot = key.find('.', override_prefix.size()); dot != std::string::npos; dot = key.find('.', dot + 1)) {
+  for (std::size_t dot = key.find('.', override_prefix.size()); dot != std::string::npos;
+       dot = key.find('.', dot + 1)) {
     const std::string_view name = std::string_view(key).substr(dot + 1);
     const auto found = std::ranges::find(known, name, &connect::config_key::name);
     if (name.starts_with("connection.") || name.starts_with("server.api.")) break;
@@ -230,7 +266,7 @@ result<topic_options> topic_options::from(const settings& all, const std::string
   const settings with({}, std::move(merged));
   topic_options out;
   MOLDAU_TRY(read_target(with, topic, out));
-  read_time_series(with, out);
+  MOLDAU_TRY(read_time_series(with, out));
   MOLDAU_TRY(read_id_options(with, out));
   MOLDAU_TRY(read_post_processors(with, out));
   MOLDAU_TRY(read_write_models(with, out));

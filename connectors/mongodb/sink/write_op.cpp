@@ -25,6 +25,8 @@ result<write_op> checked_op(write_op::command kind, std::string entry, std::size
   if (document_bytes > document_bytes_max || entry.size() > document_bytes_max + 8192) {
     return bad_data("The document has " + std::to_string(entry.size()) + " bytes, more than MongoDB's 16 MB");
   }
+  // The server stores 180 levels. Beyond 200 it refuses the whole command instead of the one write.
+  if (!is_valid_bson(entry, 190)) return bad_data("The document is nested too deeply");
   return write_op{kind, std::move(entry)};
 }
 

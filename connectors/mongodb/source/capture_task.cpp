@@ -45,7 +45,10 @@ result<std::vector<record>> capture_task::poll() {
   }
   disconnect();
   // A lasting error comes again in the next poll, after these records.
-  if (!out.empty()) return out;
+  if (!out.empty()) {
+    context_->log(severity::warning, "will read again: " + done.error().message);
+    return out;
+  }
   ++failure_count_;
   if (done.error().code != history_lost) return std::unexpected(done.error());
   const std::string loss = "The oplog no longer reaches back to the connector's position, so changes were lost. ";
@@ -175,7 +178,7 @@ result<void> capture_task::begin_copy(std::vector<record>& into) {
   // After the token, so that the stream covers each collection that the list lacks.
   MOLDAU_TRY(list_copies());
   has_begun_copy_ = true;
-  if (!position_.token.empty()) return {};
+  if (!position_.token.empty()) return read_copy(into);
   // Stored before the first document. With a later token, a delete of a copied document could be missed.
   position_.token = token;
   add_checkpoint(into);
@@ -256,7 +259,8 @@ result<void> capture_task::release_held(bool is_last, std::vector<record>& into)
   MOLDAU_CONNECTOR_ASSERT(position_.is_copying && !position_.token.empty());
   const bson_view document = bson_view::of(held_->bytes);
   const bson_view id = held_->id_path.empty() ? bson_view() : document.find_path(held_->id_path);
-  if (!held_->id_path.empty() && !id) return fatal("A copied document lacks its _id; the pipeline must keep that field");
+  if (!held_->id_path.empty() && !id)
+    return fatal("A copied document lacks its _id; the pipeline must keep that field");
   const std::size_t first = into.size();
   MOLDAU_TRY(add_copied(held_->from, document, is_last, into));
   position_.is_copying = !is_last;

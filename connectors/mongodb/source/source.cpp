@@ -128,8 +128,8 @@ result<void> mongo_source::convert(const output_format& how, const bson_view& do
 
 result<void> mongo_source::handle_bad_event(const error& why, const bson_view& key, const bson_view& content,
                                             const bson_view& event, std::vector<record>& into) {
-  const std::string message = "The document " + relaxed_text(event["documentKey"]) + " of " + relaxed_text(event["ns"]) +
-                              " can't be converted. " + why.message;
+  const std::string message = "The document " + relaxed_text(event["documentKey"]) + " of " +
+                              relaxed_text(event["ns"]) + " can't be converted. " + why.message;
   if (!source_.tolerates_errors) return bad_data(message);
   if (source_.dead_letter_topic.empty()) {
     context_->log(severity::warning, "Skipped: " + message);

@@ -24,8 +24,8 @@ class mongo_source final : public capture_task {
   [[nodiscard]] std::string_view recopy_advice() const override;
 
   result<void> convert(const output_format& how, const bson_view& document, schema& type, value& content);
-  result<void> handle_bad_event(const error& why, const bson_view& key, const bson_view& content, const bson_view& event,
-                                std::vector<record>& into);
+  result<void> handle_bad_event(const error& why, const bson_view& key, const bson_view& content,
+                                const bson_view& event, std::vector<record>& into);
 
   source_options source_;
   schema_inference inference_{inference_style::mongodb};

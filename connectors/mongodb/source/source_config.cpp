@@ -12,48 +12,60 @@ namespace {
 constexpr setting source_settings[] = {
     {"database", config_type::string, "", "The database to watch. Without it, the whole deployment"},
     {"collection", config_type::string, "", "The collection to watch. Without it, the whole database"},
-    {"pipeline", config_type::string, "", "A JSON array of stages that filter or change the events, also those of the copy"},
+    {"pipeline", config_type::string, "",
+     "A JSON array of stages that filter or change the events, also those of the copy"},
     {"collation", config_type::string, "", "The collation of the pipeline, as JSON"},
     {"startup.mode", config_type::string, "", "Where to start without a stored offset. Default: latest",
      "latest timestamp copy_existing"},
     {"startup.mode.timestamp.start.at.operation.time", config_type::string, "",
      "The start time: seconds since 1970, an ISO 8601 time, or a BSON timestamp as JSON"},
-    {"startup.mode.copy.existing.pipeline", config_type::string, "", "Stages for the copied documents, before pipeline"},
+    {"startup.mode.copy.existing.pipeline", config_type::string, "",
+     "Stages for the copied documents, before pipeline"},
     {"startup.mode.copy.existing.namespace.regex", config_type::string, "",
      "Copies only the collections whose database.collection contains a match"},
-    {"startup.mode.copy.existing.allow.disk.use", config_type::boolean, "", "Lets the copy's stages use the server's disk. Default: true"},
+    {"startup.mode.copy.existing.allow.disk.use", config_type::boolean, "",
+     "Lets the copy's stages use the server's disk. Default: true"},
     {"copy.existing", config_type::boolean, "false", "The older form of startup.mode=copy_existing"},
     {"copy.existing.pipeline", config_type::string, "", "The older name of startup.mode.copy.existing.pipeline"},
-    {"copy.existing.namespace.regex", config_type::string, "", "The older name of startup.mode.copy.existing.namespace.regex"},
-    {"copy.existing.allow.disk.use", config_type::boolean, "", "The older name of startup.mode.copy.existing.allow.disk.use"},
+    {"copy.existing.namespace.regex", config_type::string, "",
+     "The older name of startup.mode.copy.existing.namespace.regex"},
+    {"copy.existing.allow.disk.use", config_type::boolean, "",
+     "The older name of startup.mode.copy.existing.allow.disk.use"},
     {"change.stream.full.document", config_type::string, "", "Adds the document to update events",
      "default updateLookup whenAvailable required"},
-    {"change.stream.full.document.before.change", config_type::string, "", "Adds the document as it was before the change",
-     "default off whenAvailable required"},
+    {"change.stream.full.document.before.change", config_type::string, "",
+     "Adds the document as it was before the change", "default off whenAvailable required"},
     {"change.stream.show.expanded.events", config_type::boolean, "false", "Adds events about collections and indexes"},
-    {"change.stream.document.key.as.key", config_type::boolean, "true", "The key is the document's key instead of the resume token"},
+    {"change.stream.document.key.as.key", config_type::boolean, "true",
+     "The key is the document's key instead of the resume token"},
     {"publish.full.document.only", config_type::boolean, "false", "The value is the document instead of the event"},
     {"publish.full.document.only.tombstone.on.delete", config_type::boolean, "false",
      "With documents only, sends a tombstone for a delete instead of nothing"},
-    {"output.format.key", config_type::string, "json", "The key's form: JSON text, BSON bytes or a structure", "json bson schema"},
+    {"output.format.key", config_type::string, "json", "The key's form: JSON text, BSON bytes or a structure",
+     "json bson schema"},
     {"output.format.value", config_type::string, "json", "The value's form", "json bson schema"},
     {"output.json.formatter", config_type::class_name, "com.mongodb.kafka.connect.source.json.formatter.DefaultJson",
      "The dialect of JSON: this package's DefaultJson, ExtendedJson or SimplifiedJson"},
-    {"output.schema.key", config_type::string, "", "The key's Avro schema, filled from the event. Default: the resume token"},
-    {"output.schema.value", config_type::string, "", "The value's Avro schema. Default: the event, with documents as JSON text"},
+    {"output.schema.key", config_type::string, "",
+     "The key's Avro schema, filled from the event. Default: the resume token"},
+    {"output.schema.value", config_type::string, "",
+     "The value's Avro schema. Default: the event, with documents as JSON text"},
     {"output.schema.infer.value", config_type::boolean, "false", "Derives the value's schema from each document"},
     {"topic.prefix", config_type::string, "", "Begins each topic's name"},
     {"topic.suffix", config_type::string, "", "Ends each topic's name"},
     {"topic.separator", config_type::string, ".", "Joins the prefix, the database, the collection and the suffix"},
-    {"topic.namespace.map", config_type::string, "", "A JSON object that maps db, db.collection, /pattern or * to a topic"},
+    {"topic.namespace.map", config_type::string, "",
+     "A JSON object that maps db, db.collection, /pattern or * to a topic"},
     {"offset.partition.name", config_type::string, "",
      "The name under which the offset is stored. Default: the URI's hosts, the database and the collection"},
     {"batch.size", config_type::int32, "0", "The events in one response of the server; 0 means poll.max.batch.size"},
     {"poll.max.batch.size", config_type::int32, "1000", "The most records of one poll"},
     {"poll.await.time.ms", config_type::int64, "5000", "How long the server waits for an event; at most 500 are used"},
-    {"heartbeat.interval.ms", config_type::int64, "0", "The interval of heartbeat records. The offset advances without them too"},
+    {"heartbeat.interval.ms", config_type::int64, "0",
+     "The interval of heartbeat records. The offset advances without them too"},
     {"heartbeat.topic.name", config_type::string, "__mongodb_heartbeats", "The topic of heartbeat records"},
-    {"errors.deadletterqueue.topic.name", config_type::string, "", "With errors tolerated, the topic for events that don't fit the schema"},
+    {"errors.deadletterqueue.topic.name", config_type::string, "",
+     "With errors tolerated, the topic for events that don't fit the schema"},
     {"mongo.errors.deadletterqueue.topic.name", config_type::string, "", "Replaces errors.deadletterqueue.topic.name"},
 };
 
@@ -62,7 +74,8 @@ constexpr refused_setting refused_source_settings[] = {
      "Java classes can't be loaded; use topic.namespace.map or RegexRouter"},
 };
 
-constexpr std::string_view default_key_schema = "{type: 'record', name: 'keySchema', fields: [{name: '_id', type: 'string'}]}";
+constexpr std::string_view default_key_schema =
+    "{type: 'record', name: 'keySchema', fields: [{name: '_id', type: 'string'}]}";
 
 std::string default_value_schema() {
   const auto optional = [](const char* name, const std::string& type = "'string'") {
@@ -72,7 +85,8 @@ std::string default_value_schema() {
     return std::string("{type: 'record', name: '") + name + "', fields: [" + fields + "]}";
   };
   const std::string names = "{name: 'db', type: 'string'}, " + optional("coll");
-  const std::string truncation = structure("truncatedArray", "{name: 'field', type: 'string'}, {name: 'newSize', type: 'int'}");
+  const std::string truncation =
+      structure("truncatedArray", "{name: 'field', type: 'string'}, {name: 'newSize', type: 'int'}");
   std::string update = optional("updatedFields");
   update += optional("removedFields", "{type: 'array', items: 'string'}");
   update += optional("truncatedArrays", "{type: 'array', items: " + truncation + "}");
@@ -146,8 +160,9 @@ result<void> read_copy_options(const settings& with, source_options& into) {
   const auto key_of = [&](const std::string& older) {
     return text_of(with, "startup.mode." + older).empty() ? older : "startup.mode." + older;
   };
-  into.first_position.is_copying = text_of(with, "startup.mode").empty() ? with.flag("copy.existing")
-                                                                         : has_value(with, "startup.mode", "copy_existing");
+  into.first_position.is_copying = text_of(with, "startup.mode").empty()
+                                       ? with.flag("copy.existing")
+                                       : has_value(with, "startup.mode", "copy_existing");
   into.capture.allows_disk_use = !has_value(with, key_of("copy.existing.allow.disk.use"), "false");
   MOLDAU_TRY_ASSIGN(into.copy_pipeline, json_setting(with, key_of("copy.existing.pipeline"), bson_type::array));
   for (const bson_view& stage : bson_view::of(into.copy_pipeline)) {
@@ -194,7 +209,8 @@ result<source_options> source_options::from(const settings& with) {
   MOLDAU_TRY_ASSIGN(capture.collation, json_setting(with, "collation", bson_type::document));
   const std::int64_t poll_records = std::max<std::int64_t>(with.integer("poll.max.batch.size"), 1);
   capture.poll_records_max = static_cast<std::size_t>(poll_records);
-  capture.batch_size = static_cast<std::int32_t>(with.integer("batch.size") > 0 ? with.integer("batch.size") : poll_records);
+  capture.batch_size =
+      static_cast<std::int32_t>(with.integer("batch.size") > 0 ? with.integer("batch.size") : poll_records);
   capture.await_ms = with.integer("poll.await.time.ms");
   capture.heartbeat_ms = std::min<std::int64_t>(with.integer("heartbeat.interval.ms"), INT32_MAX);
 

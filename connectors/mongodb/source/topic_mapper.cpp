@@ -40,7 +40,8 @@ result<std::string> topic_mapper::expand(std::string_view pattern, const collect
     if (name == "db" || name == "sep") {
       out += name == "db" ? id.database : separator_;
     } else if (name != "coll" && name != "sep_coll" && name != "coll_sep" && name != "sep_coll_sep") {
-      return bad_setting(namespace_map_key, "Variables are {db}, {sep}, {coll}, {sep_coll}, {coll_sep} and {sep_coll_sep}");
+      return bad_setting(namespace_map_key,
+                         "Variables are {db}, {sep}, {coll}, {sep_coll}, {coll_sep} and {sep_coll_sep}");
     } else if (!id.collection.empty()) {
       out += (name.starts_with("sep") ? separator_ : "") + id.collection + (name.ends_with("sep") ? separator_ : "");
     }
