@@ -31,6 +31,8 @@ class Collections:
     def __init__(self, server: MongoDb, broker: machine.Broker, workers: Mapping[str, RunConnector],
                  end_offset: Callable[[machine.Broker, str], int], count: int) -> None:
         self.server, self.broker, self.workers, self.end_offset, self.count = server, broker, workers, end_offset, count
+        # Fewer, because the server takes much longer for an upsert than for an event.
+        self.upserts = count // 2
         self.numbers = itertools.count(1)
         # The first pass's output, by row: all later passes of both sides must give the same.
         self.digests: dict[str, object] = {}
@@ -61,7 +63,7 @@ class Collections:
     def fill_topic(self) -> None:
         file = self.server.folder / "documents.json"
         dumps = driver("bson.json_util").dumps
-        file.write_text("".join(f"{dumps(order(number))}\n" for number in range(self.count)))
+        file.write_text("".join(f"{dumps(order(number))}\n" for number in range(self.upserts)))
         machine.make_topic(self.broker, SINK_TOPIC, 1)
         machine.command_line(self.broker, "produce", SINK_TOPIC, file)
 
@@ -71,10 +73,10 @@ class Collections:
         took = self.workers[kind]({
             "connector.class": "com.mongodb.kafka.connect.MongoSinkConnector", "connection.uri": self.server.uri,
             "database": "archive", "collection": "orders", "topics": SINK_TOPIC,
-        }, lambda: copy.find_one(self.count - 1) is not None)
-        check_output(f"{kind}'s documents", self.count, copy.count_documents({}))
+        }, lambda: copy.find_one(self.upserts - 1) is not None)
+        check_output(f"{kind}'s documents", self.upserts, copy.count_documents({}))
         self.check(SINK_ROW, kind, copy.database.command("dbHash")["md5"])
-        return {SINK_ROW: self.count / took["cpu_seconds"], f"{MEMORY_ROW}.sink": took["peak_mb"]}
+        return {SINK_ROW: self.upserts / took["cpu_seconds"], f"{MEMORY_ROW}.sink": took["peak_mb"]}
 
 
 def measure(figures: Figures, collections: Collections) -> None:

@@ -63,6 +63,15 @@ const mongoc_functions& mongoc() {
 template <typename T>
 using mongoc_handle = std::unique_ptr<T, void (*)(T*)>;
 
+struct libbson_document {
+  libbson_document() { bson_init(&raw); }
+  libbson_document(const libbson_document&) = delete;
+  libbson_document& operator=(const libbson_document&) = delete;
+  ~libbson_document() { bson_destroy(&raw); }
+
+  bson_t raw;
+};
+
 std::unexpected<error> classify_failure(const bson_error_t& failure, const bson_view& reply = {}) {
   constexpr std::uint32_t change_stream_fatal = 280;
   constexpr std::uint32_t change_stream_history_lost = 286;
@@ -189,20 +198,19 @@ result<std::string> connection::send(const std::string& database, std::string_vi
       bson_init_static(&request, reinterpret_cast<const std::uint8_t*>(command.data()), command.size());
   MOLDAU_CONNECTOR_ASSERT(is_framed);
   bson_error_t failure{};
-  const mongoc_handle<bson_t> options(bson_new(), bson_destroy);
-  if (!mongoc().client_session_append(handles_->session.get(), options.get(), &failure)) {
+  libbson_document options;
+  if (!mongoc().client_session_append(handles_->session.get(), &options.raw, &failure)) {
     return classify_failure(failure);
   }
-  if (server != 0) bson_append_int32(options.get(), "serverId", -1, static_cast<std::int32_t>(server));
+  if (server != 0) bson_append_int32(&options.raw, "serverId", -1, static_cast<std::int32_t>(server));
 
-  bson_t response;
+  libbson_document response;
   const mongoc_read_prefs_t* const preference = server != 0 ? mongoc().client_get_read_prefs(client) : nullptr;
   const bool is_ok = is_write ? mongoc().client_write_command_with_opts(client, database.c_str(), &request,
-                                                                        options.get(), &response, &failure)
+                                                                        &options.raw, &response.raw, &failure)
                               : mongoc().client_command_with_opts(client, database.c_str(), &request, preference,
-                                                                  options.get(), &response, &failure);
-  const mongoc_handle<bson_t> release(&response, bson_destroy);
-  std::string reply(reinterpret_cast<const char*>(bson_get_data(&response)), response.len);
+                                                                  &options.raw, &response.raw, &failure);
+  std::string reply(reinterpret_cast<const char*>(bson_get_data(&response.raw)), response.raw.len);
   if (!is_valid_bson(reply)) return fatal("MongoDB sent a reply that isn't valid BSON, or is nested too deeply");
   if (!is_ok) return classify_failure(failure, bson_view::of(reply));
   return reply;

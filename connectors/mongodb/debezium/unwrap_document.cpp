@@ -53,7 +53,7 @@ result<std::string> unwrap_document::document_of(const value& envelope, const bs
   if (!envelope["after"].is_null()) return parse_json_document(envelope["after"].text());
   if (envelope["op"].text() == "d") {
     if (marks_deletes_ && !envelope["before"].is_null()) return parse_json_document(envelope["before"].text());
-    return with_field({}, "_id", marks_deletes_ && adds_id_to_deletes_ ? id : bson_view());
+    return bson_builder().finish();
   }
   // An update without its document shows only the changed fields.
   const value& updated = envelope["updateDescription"]["updatedFields"];
@@ -137,10 +137,11 @@ result<std::optional<record>> unwrap_document::apply(record in) {
     const bool is_delete = in.value["op"].text() == "d";
     MOLDAU_TRY_ASSIGN(std::string document, document_of(in.value, id.view()));
     if (marks_deletes_) {
-      document = bson_builder()
-                     .add_all(bson_view::of(with_field(bson_view::of(document), "__deleted", {})))
-                     .add_flag("__deleted", is_delete)
-                     .finish();
+      const bson_value flag{bson_type::boolean, std::string(1, is_delete ? '\1' : '\0')};
+      document = with_field(bson_view::of(document), "__deleted", flag.view());
+      if (adds_id_to_deletes_ && !bson_view::of(document)["_id"]) {
+        document = with_field(bson_view::of(document), "_id", id.view());
+      }
     }
     std::string_view name = in.value.type().name();
     name.remove_suffix(std::string_view(".Envelope").size());

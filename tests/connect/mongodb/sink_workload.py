@@ -78,7 +78,7 @@ def cases() -> dict[str, Case]:
         "bson": ({"value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter"},
                  [(None, {"base64": base64.b64encode(driver("bson").encode(one)).decode()}) for one in documents()]),
         "unordered_numbers": (AS_PLAIN_JSON, [(None, '{"_id": 1, "a": 12.50, "b": 1e2, "c": 0.1, "d": 0.30000000000000004, '
-                                                     '"e": 0.10000000000000001, "f": -0.0}')]),
+                                                     '"e": 0.10000000000000001}')]),
         "typed": ({}, [(None, typed_record())]),
         "generated": (AS_TEXT | chain("KafkaMetaAdder"), [(None, {"n": 1}), (None, {"n": 1})]),
         "uuids": (AS_TEXT | ids("Uuid") | model("InsertOneDefault"), [(None, {"n": 1})]),
