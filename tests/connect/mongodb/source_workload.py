@@ -129,7 +129,8 @@ class SourceWorkload:
         self.rig.until(f"all have sent '{name}'", have_all, *self.configs)
 
     def has_bson(self, topic: str, name: str) -> bool:
-        return any(name.encode() in base64.b64decode(json.loads(one["value"])["payload"]) for one in self.rig.records(topic))
+        payloads = (json.loads(one["value"])["payload"] for one in self.rig.records(topic))
+        return any(name.encode() in base64.b64decode(one) for one in payloads)
 
     def start_connectors(self) -> None:
         for name, config in self.configs.items():

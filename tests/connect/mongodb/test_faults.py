@@ -96,9 +96,9 @@ class MongoTest(unittest.TestCase):
         def change():
             for number in itertools.count():
                 orders.insert_one({"_id": f"new {number}", "lines": [f"line number {n}" for n in range(20)]})
-                orders.update_one({"_id": number}, {"$inc": {"count": 1}, "$unset": {"note": 1}})
+                orders.update_one({"_id": number % 2000}, {"$inc": {"count": 1}, "$unset": {"note": 1}})
                 orders.update_one({"_id": f"new {number}"}, [{"$set": {"lines": {"$slice": ["$lines", 19]}}}])
-                orders.delete_one({"_id": 2999 - number})
+                orders.delete_one({"_id": 2999 - number % 1000})
                 if stop.wait(0.02):
                     return
 
@@ -114,13 +114,16 @@ class MongoTest(unittest.TestCase):
 class OneServer(MongoTest):
     def check_kills(self, source, sink):
         self.orders.insert_many({"_id": number, "note": "x"} for number in range(3000))
-        archive = self.server.client.archive.orders
+
+        def progress():
+            changed = [{name: {"$exists": True}} for name in ("count", "lines")]
+            return self.server.client.archive.orders.count_documents({"$or": changed})
+
         with self.changing_orders():
             for _ in range(4):
-                before = archive.count_documents({"count": 1})
+                before = progress()
                 self.rig.start_worker(source=source, sink=sink)
-                self.rig.until("more has arrived", lambda before=before: archive.count_documents({"count": 1}) > before,
-                               "source", "sink")
+                self.rig.until("more has arrived", lambda before=before: progress() > before, "source", "sink")
                 self.rig.worker.kill()
         self.rig.start_worker(source=source, sink=sink)
         self.await_equal_copy("source", "sink")
@@ -149,7 +152,8 @@ class OneServer(MongoTest):
                                  self.rig.properties | {"exactly.once.source.support": "enabled",
                                                         "session.timeout.ms": 1000, "heartbeat.interval.ms": 200})
         self.rig.start_worker()
-        self.rig.worker.create("orders-source", self.source({"exactly.once.support": "required", "poll.max.batch.size": 10}))
+        self.rig.worker.create("orders-source",
+                               self.source({"exactly.once.support": "required", "poll.max.batch.size": 10}))
         for count in (100, 1600):
             self.rig.until("some have arrived", lambda count=count: len(self.ids()) > count, "orders-source")
             self.rig.worker.kill()
@@ -206,7 +210,8 @@ class OneServer(MongoTest):
     def test_only_refused_documents_become_dead_letters(self):
         archive = self.server.client.archive
         for name in ("ordered", "unordered", "strict"):
-            archive.create_collection(name, validator={"n": {"$gte": 0}}).insert_many([{"_id": 1, "n": 1}, {"_id": 2, "n": 9}])
+            archive.create_collection(name, validator={"n": {"$gte": 0}})
+            archive[name].insert_many([{"_id": 1, "n": 1}, {"_id": 2, "n": 9}])
         texts = ['{"_id": 1, "n": 1}', '{"_id": 2, "n": 2}', '{"_id": 3, "n": -3}', "no JSON", None,
                  '{"a": ' * 220 + "1" + "}" * 220, '{"_id": 4, "n": 4}']
         self.rig.produce("plain", [("key", text) for text in texts])
@@ -318,7 +323,8 @@ class WithTls(MongoTest):
         self.rig.start_worker(good=self.debezium(secured), wrong=self.debezium(secured | {"mongodb.password": "guessed"}),
                               untrusted=self.debezium(secured | {"mongodb.ssl.truststore": stranger}))
         self.rig.until("the document has arrived", lambda: self.rig.records("dbz.shop.orders"), "good")
-        self.rig.worker.create("orders-sink", self.sink({"connection.uri": self.server.uri.replace("//", "//ada:guessed@")}))
+        guessing = self.server.uri.replace("//", "//ada:guessed@")
+        self.rig.worker.create("orders-sink", self.sink({"connection.uri": guessing}))
         for name in ("wrong", "orders-sink"):
             self.assertIn("Authentication failed", self.rig.await_failure(name))
         self.rig.until("the certificate is refused", lambda: "certificate verify failed" in str(self.rig.task("untrusted")))

@@ -72,7 +72,8 @@ class MongoDb(Server):
 
     def initiate(self, *others: "MongoDb") -> Self:
         """Forms the replica set of running servers, with this one as its primary."""
-        members = [{"_id": index, "host": one.address} for index, one in enumerate((self, *others))]
+        hosts = [self.address, *(one.address for one in others)]
+        members = [{"_id": index, "host": host} for index, host in enumerate(hosts)]
         self.client.admin.command("replSetInitiate", {"_id": REPLICA_SET, "members": members})
         if others:
             wait_until("MongoDB is a member", lambda: self.client.admin.command("hello").get("secondary"))
