@@ -15,6 +15,10 @@ result<void> cursor::open(std::string_view command) {
 
 result<void> cursor::fetch(std::int32_t batch_size, std::int64_t await_ms) {
   MOLDAU_CONNECTOR_ASSERT(is_batch_read() && !is_closed());
+  // The server limits a batch only to 16 MB, and libmongoc holds it twice more while it arrives.
+  constexpr std::size_t batch_bytes_wanted = 2U << 20U;
+  if (read_count_ > 0) fitting_count_ = batch_bytes_wanted * std::exchange(read_count_, 0) / reply_.size() + 1;
+  batch_size = static_cast<std::int32_t>(std::min(fitting_count_, static_cast<std::size_t>(batch_size)));
   bson_builder command;
   command.add_int64("getMore", id_).add_text("collection", collection_).add_int32("batchSize", batch_size);
   if (await_ms > 0) command.add_int64("maxTimeMS", await_ms);
@@ -36,6 +40,7 @@ result<void> cursor::run(std::string_view command, std::string_view batch_name) 
 bson_view cursor::next() {
   const bson_view out = *at_;
   ++at_;
+  if (out) ++read_count_;
   return out;
 }
 

@@ -8,6 +8,9 @@ namespace moldau::connectors::mongodb {
 /// return its records before it waits for more.
 class cursor {
  public:
+  /// The size of a batch while nothing is known of the documents' sizes.
+  static constexpr std::int32_t first_batch_size = 16;
+
   /// `through` must outlive the cursor.
   cursor(connection& through, std::string database) : connection_(through), database_(std::move(database)) {}
   cursor(const cursor&) = delete;
@@ -15,7 +18,8 @@ class cursor {
 
   /// Runs a command that returns a cursor.
   [[nodiscard]] result<void> open(std::string_view command);
-  /// Replaces the batch. A change stream waits up to `await_ms` for its first event; other cursors need 0.
+  /// Replaces the batch, by a smaller one than `batch_size` if the documents are large. A change stream waits up to
+  /// `await_ms` for its first event; other cursors need 0.
   [[nodiscard]] result<void> fetch(std::int32_t batch_size, std::int64_t await_ms);
   /// Frees the server's cursor. Don't call it after an error, since it may wait for an unreachable server.
   void close();
@@ -38,6 +42,8 @@ class cursor {
   std::int64_t id_ = 0;
   std::string reply_;
   bson_view::iterator at_;
+  std::size_t read_count_ = 0;
+  std::size_t fitting_count_ = first_batch_size;
 };
 
 /// Leaves out views, time series and system collections, which change streams don't cover.

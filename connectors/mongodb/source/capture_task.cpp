@@ -220,7 +220,7 @@ result<void> capture_task::open_copy(const pending_copy& next) {
   // The copy must hold every write before the token, and none that an election may roll back.
   command.open("readConcern").add_text("level", "majority");
   if (copy_time_.view()) command.add("afterClusterTime", copy_time_.view());
-  command.close().open("cursor").add_int32("batchSize", options_.batch_size);
+  command.close().open("cursor").add_int32("batchSize", std::min(options_.batch_size, cursor::first_batch_size));
   cursor_.emplace(*connection_, next.which.database);
   return cursor_->open(command.finish());
 }

@@ -236,11 +236,15 @@ class OneServer(MongoTest):
         self.await_position("source")
         self.assertEqual(0, self.rig.worker.stop())
         fill(1500)
-        self.rig.start_worker(source=self.source(squeezed), again=self.source(squeezed | {"topic.prefix": "again"}))
+        self.rig.start_worker()
+        before = self.rig.worker.memory_mb("VmHWM")
+        self.rig.worker.create("source", self.source(squeezed | {"name": "source"}))
+        self.rig.worker.create("again", self.source(squeezed | {"name": "again", "topic.prefix": "again"}))
         for topic in ("mongo.shop.orders", "again.shop.orders"):
             self.rig.until("all is read", lambda topic=topic: "2999" in against(
                 self.rig.broker, "consume", topic, "-o", "-1", "-e", "-f", "%k").out, "source", "again")
-        self.assertLess(self.rig.worker.memory_mb("VmHWM"), 200, "for a stream of 150 MB beside a copy of 300 MB")
+        growth = self.rig.worker.memory_mb("VmHWM") - before
+        self.assertLess(growth, 120, "for a stream of 150 MB beside a copy of 300 MB")
 
     def test_check_shows_records_and_names_mistakes(self):
         def check(config):

@@ -1,7 +1,8 @@
 """MongoDB from conda-forge, its Python driver, and the Java connectors that ours are compared with."""
 
 import functools
-import importlib
+import importlib.machinery
+import importlib.util
 import shutil
 import socket
 import sys
@@ -31,7 +32,12 @@ def driver(module: str = "pymongo") -> Any:
     """Imports a module of PyMongo, such as bson."""
     home, requirements = install.PEERS / "pymongo", PINS / "requirements.txt"
     install.step("pymongo", [requirements], lambda: install.make_environment(home, requirements))
-    sys.path.append(str(next(home.glob("lib/python3*/site-packages"))))
+    # Only these two packages come from there; the import path stays as it is.
+    for name in (one for one in ("bson", "pymongo") if one not in sys.modules):
+        spec = importlib.machinery.PathFinder.find_spec(name, list(map(str, home.glob("lib/python3*/site-packages"))))
+        assert spec and spec.loader, f"{home} lacks {name}"
+        sys.modules[name] = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(sys.modules[name])
     return importlib.import_module(module)
 
 
