@@ -337,7 +337,7 @@ class ConnectBench(Figures):
             server.start().initiate()
             started = (Worker(kind, self.new_path(), self.broker, STRING, classpath) for kind in KINDS)
             workers = {one.kind: running.enter_context(one).run for one in started}
-            count = 10_000 if self.options.quick else 100_000
+            count = 10_000 if self.options.quick else 60_000
             connect_mongodb.measure(self, connect_mongodb.Collections(server, self.broker, workers, end_offset, count))
 
     def measure_all(self) -> None:
