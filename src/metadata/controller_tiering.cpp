@@ -33,7 +33,13 @@ result<void> controller::check_nodes_have_tiering() const {
 result<void> controller::change_tiering(std::string_view name, const config_map& before, const config_map& after,
                                         record_list& out) const {
   const config::topic_config wanted = config::effective_topic_config(*options_.config, after);
-  const bool was_tiered = config::effective_topic_config(*options_.config, before).remote_storage_enable;
+  const topic* found = latest_.find_topic(name);
+  const auto remote = found == nullptr ? latest_.remote_topics->end() : latest_.remote_topics->find(found->id);
+  const auto has_segments = [](const auto& partition) { return !partition.second->segments.empty(); };
+  // The segments count too, because this controller may have been started without tiered storage.
+  const bool was_tiered =
+      config::effective_topic_config(*options_.config, before).remote_storage_enable ||
+      (remote != latest_.remote_topics->end() && std::ranges::any_of(remote->second->partitions, has_segments));
   if (was_tiered == wanted.remote_storage_enable) return {};
   if (wanted.remote_storage_enable) {
     if (name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state") {
@@ -46,8 +52,6 @@ result<void> controller::change_tiering(std::string_view name, const config_map&
                 "Switching remote.storage.enable off deletes the topic's remote records, so it needs "
                 "remote.log.delete.on.disable=true. To keep them readable, set remote.log.copy.disable=true instead.");
   }
-  const topic* found = latest_.find_topic(name);
-  const auto remote = latest_.remote_topics->find(found->id);
   if (remote == latest_.remote_topics->end()) return {};
   for (const auto& [partition, log] : remote->second->partitions) {
     // The new number makes garbage of an upload that is under way.
