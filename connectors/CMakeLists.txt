@@ -1,16 +1,16 @@
 # moldau_connector(name SYSTEM Pkg::target): the plug-in <build>/lib/connectors/<name>.so of every .cpp in this folder,
-# and <name>_connector_tests of every .cpp in tests/. SYSTEM names third-party targets.
+# and <name>_connector_tests of every .cpp in tests/. SYSTEM names third-party targets; unity.cmake explains COLD and HOT.
 #
 # Only `moldau_connect_library` is visible from outside: two plug-ins, and the worker, may hold different versions of the
 # same thing.
 function(moldau_connector name)
-  cmake_parse_arguments(arg "" "" "SYSTEM;TEST_DEPS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "SYSTEM;TEST_DEPS;COLD;HOT" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cpp)
   set(target moldau_connector_${name})
   # The plug-in, its tests and its fuzz target share one compilation.
   add_library(${target}_code STATIC ${sources})
   target_link_libraries(${target}_code PUBLIC moldau_data ${arg_SYSTEM})
-  moldau_compile(${target}_code)
+  moldau_compile(${target}_code COLD ${arg_COLD} HOT ${arg_HOT})
   add_library(${target} MODULE $<TARGET_OBJECTS:${target}_code>)
   set_target_properties(${target} PROPERTIES
     PREFIX "" OUTPUT_NAME ${name} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/connectors LINKER_LANGUAGE CXX)

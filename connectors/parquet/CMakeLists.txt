@@ -1,5 +1,5 @@
-# The S3 connector's optional Parquet plug-in: the target `parquet`, which `./dev parquet` builds. Debian has no Apache
-# Arrow, so its libraries are downloaded, and lie beside the plug-in.
+# The Parquet plug-in of the S3 and Iceberg connectors. Debian has no Apache Arrow, so its libraries are downloaded, and
+# lie beside the plug-in. `./dev` builds the target `parquet` after `product`, which must build without that download.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(folder ${CMAKE_BINARY_DIR}/lib/connectors/parquet)
 set(arrow_libraries ${folder}/libparquet.so.2600 ${folder}/libarrow.so.2600)
@@ -11,7 +11,7 @@ add_custom_command(OUTPUT ${arrow_libraries}
   VERBATIM)
 add_custom_target(arrow_libraries DEPENDS ${arrow_libraries})
 
-add_library(parquet MODULE EXCLUDE_FROM_ALL decoder.cpp encoder.cpp plugin.cpp)
+add_library(parquet MODULE EXCLUDE_FROM_ALL column_writer.cpp decoder.cpp encoder.cpp plugin.cpp)
 add_dependencies(parquet arrow_libraries)
 set_target_properties(parquet PROPERTIES
   PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${folder} CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON
@@ -25,9 +25,9 @@ target_link_directories(parquet PRIVATE ${folder})
 target_link_libraries(parquet PRIVATE moldau_core -l:libparquet.so.2600 -l:libarrow.so.2600)
 moldau_group_sources(parquet)
 if(NOT MOLDAU_SANITIZE)
-  # Only if it was built. A component of its own keeps it out of the Debian packages.
+  # Only if it was built.
   install(CODE "
     if(EXISTS \"${folder}/parquet.so\")
       file(INSTALL \"${folder}\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/moldau/connectors\" USE_SOURCE_PERMISSIONS)
-    endif()" COMPONENT parquet)
+    endif()" COMPONENT program)
 endif()

@@ -16,6 +16,7 @@
 
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "output.hpp"
 #include "parquet.hpp"
 
 namespace moldau::connectors::parquet_format {
@@ -245,30 +246,6 @@ struct row_appender {
   }
 };
 
-/// Collects the file's bytes until they are taken.
-class collecting_stream final : public arrow::io::OutputStream {
- public:
-  using arrow::io::OutputStream::Write;
-  arrow::Status Write(const void* data, std::int64_t size) override {
-    bytes_.append(static_cast<const char*>(data), static_cast<std::size_t>(size));
-    position_ += size;
-    return arrow::Status::OK();
-  }
-  arrow::Status Close() override { return arrow::Status::OK(); }
-  [[nodiscard]] arrow::Result<std::int64_t> Tell() const override { return position_; }
-  [[nodiscard]] bool closed() const override { return false; }
-
-  void move_to(std::string& out) {
-    out += bytes_;
-    bytes_.clear();
-    bytes_.shrink_to_fit();
-  }
-
- private:
-  std::string bytes_;
-  std::int64_t position_ = 0;
-};
-
 class parquet_encoder final : public s3::object_encoder {
  public:
   explicit parquet_encoder(std::shared_ptr<const column> row) : row_(std::move(row)), column_count_(row_->count()) {}
@@ -357,14 +334,8 @@ class parquet_writing final : public s3::object_format {
 }  // namespace
 
 result<std::unique_ptr<s3::object_format>> make_format(std::string_view codec) {
-  constexpr std::pair<std::string_view, arrow::Compression::type> codecs[] = {
-      {"none", arrow::Compression::UNCOMPRESSED}, {"snappy", arrow::Compression::SNAPPY},
-      {"gzip", arrow::Compression::GZIP},         {"brotli", arrow::Compression::BROTLI},
-      {"lz4", arrow::Compression::LZ4},           {"zstd", arrow::Compression::ZSTD}};
-  for (const auto& [name, type] : codecs) {
-    if (name == codec) return std::make_unique<parquet_writing>(type);
-  }
-  return connect::fatal("Parquet has no codec " + std::string(codec));
+  MOLDAU_TRY_ASSIGN(const auto compression, compression_named(codec));
+  return std::make_unique<parquet_writing>(compression);
 }
 
 }  // namespace moldau::connectors::parquet_format

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "avro_blocks.hpp"
+#include "common/avro/avro_blocks.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/schema/framing.hpp"
 #include "schema/formats/avro_connect.hpp"

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "avro_blocks.hpp"
+#include "common/avro/avro_blocks.hpp"
 #include "object_format.hpp"
 
 namespace moldau::connectors::s3 {

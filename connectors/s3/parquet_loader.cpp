@@ -1,30 +1,11 @@
 #include "parquet_loader.hpp"
 
-#include <dlfcn.h>
-
-#include <filesystem>
-#include <string>
-
-#include "moldau/connect/connector.hpp"
+#include "common/parquet/plugin_loader.hpp"
 
 namespace moldau::connectors::s3 {
 
 result<const parquet_calls*> load_parquet() {
-  static const char in_this_library = 0;
-  Dl_info library{};
-  if (dladdr(&in_this_library, &library) == 0) return connect::fatal("The S3 connector can't find its own folder");
-  const std::string file = std::filesystem::path(library.dli_fname).parent_path() / "parquet" / "parquet.so";
-  const std::string advice =
-      "Run ./dev parquet in moldau's source folder, and then ./dev install for an installed worker";
-  std::error_code ignored;
-  if (!std::filesystem::exists(file, ignored)) {
-    return connect::fatal("Parquet needs the optional plug-in " + file + ". " + advice);
-  }
-  void* const opened = dlopen(file.c_str(), RTLD_NOW | RTLD_LOCAL);
-  void* const entry = opened == nullptr ? nullptr : dlsym(opened, parquet_entry_name);
-  if (entry == nullptr) {
-    return connect::fatal("The Parquet plug-in can't be loaded: " + std::string(dlerror()) + ". " + advice);
-  }
+  MOLDAU_TRY_ASSIGN(void* const entry, parquet_format::find_plugin_entry(parquet_entry_name));
   return reinterpret_cast<const parquet_calls* (*)()>(entry)();
 }
 

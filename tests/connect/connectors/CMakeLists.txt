@@ -12,3 +12,5 @@ moldau_test(connectors.search KIND interop UNITTEST test_search LOCKS maven TIME
             ENVIRONMENT MOLDAU_SEARCH_TESTS=$<TARGET_FILE:search_connector_tests> REQUIRES interop_peers)
 # It downloads MinIO and DuckDB.
 moldau_test(connectors.s3 KIND interop UNITTEST test_s3 NEEDS parquet ${common})
+# It downloads Iceberg's Java library, MinIO and DuckDB.
+moldau_test(connectors.iceberg KIND interop UNITTEST test_iceberg NEEDS parquet PACKAGES test_databases test_java ${common})

@@ -11,7 +11,7 @@
 
 #include "moldau/connect/connector.hpp"
 
-namespace moldau::connectors::s3 {
+namespace moldau::connectors {
 namespace {
 
 constexpr std::array<std::string_view, 4> codec_names = {"null", "deflate", "snappy", "zstandard"};
@@ -139,4 +139,4 @@ result<std::string> decompress_avro_block(avro_codec codec, std::string_view byt
   return std::string(bytes);
 }
 
-}  // namespace moldau::connectors::s3
+}  // namespace moldau::connectors

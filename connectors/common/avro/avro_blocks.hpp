@@ -9,7 +9,7 @@
 #include "moldau/core/result.hpp"
 
 /// The framing and the compression of Avro's object container files.
-namespace moldau::connectors::s3 {
+namespace moldau::connectors {
 
 inline constexpr std::string_view avro_magic = "Obj\x01";
 inline constexpr std::size_t avro_sync_bytes = 16;
@@ -27,4 +27,4 @@ inline constexpr const char* avro_codec_names = "null, deflate, snappy or zstand
 [[nodiscard]] result<std::string> decompress_avro_block(avro_codec codec, std::string_view bytes,
                                                         std::size_t bytes_max);
 
-}  // namespace moldau::connectors::s3
+}  // namespace moldau::connectors

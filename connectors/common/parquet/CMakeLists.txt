@@ -1,0 +1,1 @@
+moldau_connector_library(parquet SYSTEM ${CMAKE_DL_LIBS})

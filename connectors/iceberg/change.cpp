@@ -1,0 +1,56 @@
+#include "change.hpp"
+
+#include "members.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+/// Debezium's letters, and those of Apache's transforms.
+result<bool> is_delete_operation(std::string_view operation) {
+  const auto is_any = [&](std::initializer_list<std::string_view> names) {
+    return std::ranges::any_of(names, [&](std::string_view name) { return is_same_name(name, operation, true); });
+  };
+  if (is_any({"d", "delete"})) return true;
+  if (is_any({"c", "u", "r", "i", "insert", "update"})) return false;
+  if (operation == "t") return bad_data("A TRUNCATE can't be applied to an Iceberg table");
+  return bad_data("The operation '" + std::string(operation.substr(0, 20)) + "' isn't one of c, r, i, u and d");
+}
+
+bool is_change_envelope(const value& one) {
+  if (one["op"].kind() != value_kind::string || one.find("source") == nullptr) return false;
+  const auto is_row = [](const value* row) {
+    return row != nullptr && (row->is_null() || row->kind() == value_kind::structure || row->kind() == value_kind::map);
+  };
+  return is_row(one.find("after")) || is_row(one.find("before"));
+}
+
+result<change> read_envelope(const value& envelope) {
+  MOLDAU_TRY_ASSIGN(const bool is_delete, is_delete_operation(envelope["op"].text()));
+  const value& row = envelope[is_delete ? "before" : "after"];
+  if (!is_delete && row.is_null()) return bad_data("The change event has no row in its field after");
+  const value& before = envelope["before"];
+  return change{is_delete, true, &row, &row.type(), is_delete || before.is_null() ? nullptr : &before};
+}
+
+}  // namespace
+
+const value* find_member(const value& in, std::string_view path) {
+  if (const value* const found = in.find(path)) return found;
+  const std::size_t dot = path.find('.');
+  return dot == std::string_view::npos ? nullptr : find_member(in[path.substr(0, dot)], path.substr(dot + 1));
+}
+
+result<change> read_change(const connect::record& one, const sink_options& options) {
+  change out{.is_delete = one.value.is_null(), .row = &one.value, .row_type = &one.value_schema};
+  if (!options.upserts || out.is_delete) return out;
+  if (is_change_envelope(one.value)) return read_envelope(one.value);
+  const value& marker = one.value[deleted_marker];
+  out.is_delete = marker.boolean() || marker.text() == "true";
+  if (options.cdc_field.empty() || out.is_delete) return out;
+  const value* const operation = find_member(one.value, options.cdc_field);
+  if (operation == nullptr) return bad_data("The record has no field " + options.cdc_field + " with its operation");
+  MOLDAU_TRY_ASSIGN(out.is_delete, is_delete_operation(operation->text()));
+  return out;
+}
+
+}  // namespace moldau::connectors::iceberg

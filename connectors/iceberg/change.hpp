@@ -1,0 +1,27 @@
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "config.hpp"
+
+namespace moldau::connectors::iceberg {
+
+/// The effect of a record on a table. It points into the record.
+struct change {
+  bool is_delete = false;
+  bool is_envelope = false;
+  /// The new row; of a delete the old one, which is null for a tombstone.
+  const value* row = nullptr;
+  const schema* row_type = nullptr;
+  /// The old row of an envelope's update, if it has one.
+  const value* previous = nullptr;
+};
+
+/// Without upserts, every value is a row. Errors: `bad_data`.
+[[nodiscard]] result<change> read_change(const connect::record& one, const sink_options& options);
+
+/// The field at a path such as "source.table"; null if there is none.
+[[nodiscard]] const value* find_member(const value& in, std::string_view path);
+
+}  // namespace moldau::connectors::iceberg

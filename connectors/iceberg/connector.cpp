@@ -1,0 +1,90 @@
+#include "connector.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <thread>
+
+#include "commit.hpp"
+#include "common/parquet/plugin_loader.hpp"
+#include "common/s3/connection_config.hpp"
+#include "rest_catalog.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+constexpr std::int64_t validation_timeout_ms = 10'000;
+
+template <typename Clock>
+std::int64_t clock_ms() {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now().time_since_epoch()).count();
+}
+
+/// With dynamic routing, only the tables themselves say which ones the connector has written.
+result<std::vector<std::string>> written_tables(const services& with, const sink_options& options) {
+  if (!options.is_dynamic) return options.tables;
+  MOLDAU_TRY_ASSIGN(const std::vector<std::string> all, with.tables->list_tables());
+  std::vector<std::string> out;
+  for (const std::string& name : all) {
+    const auto loaded = with.tables->load_table(name);
+    // The connector can't write a table that it may not load.
+    if (!loaded && loaded.error().retriable()) return std::unexpected(loaded.error());
+    const std::string property = progress_property(options.connector, options.of_table(name).branch);
+    if (loaded && (*loaded)["metadata"]["properties"].find(property) != nullptr) out.push_back(name);
+  }
+  return out;
+}
+
+}  // namespace
+
+services make_services(const sink_options& options, const connect::worker_context* context) {
+  http_options http = options.http;
+  if (context != nullptr) http.is_cancelled = [context] { return context->is_stopping(); };
+  return {.tables = make_rest_catalog(options.catalog, std::move(http)),
+          .files = make_file_store(context),
+          .now_ms = clock_ms<std::chrono::system_clock>,
+          .steady_ms = clock_ms<std::chrono::steady_clock>,
+          .wait_ms = [context](std::int64_t time_ms) {
+            if (context != nullptr) return context->wait_ms(time_ms);
+            std::this_thread::sleep_for(std::chrono::milliseconds(time_ms));
+            return true;
+          }};
+}
+
+result<parquet_format::column_file_factory> load_parquet_writer() {
+  MOLDAU_TRY_ASSIGN(void* const entry, parquet_format::find_plugin_entry(parquet_format::column_file_entry_name));
+  return reinterpret_cast<parquet_format::column_file_factory (*)()>(entry)();
+}
+
+result<void> reset_tables(const services& with, const sink_options& options,
+                          std::span<const connect::topic_offset> partitions) {
+  if (partitions.empty()) return {};
+  MOLDAU_TRY_ASSIGN(const std::vector<std::string> names, written_tables(with, options));
+  for (const std::string& name : names) {
+    MOLDAU_TRY(reset_progress({with, options.connector, name, options.of_table(name).branch}, partitions));
+  }
+  return {};
+}
+
+mistakes sink_connector::check(const connect::settings& with) {
+  mistakes out;
+  sink_options options = read_options(with, out);
+  if (!out.empty() || !s3::has_valid_values(definition(), with)) return out;
+  if (const auto loaded = load_parquet_writer(); !loaded) return {{"connector.class", loaded.error().message}};
+  options.http.request_timeout_ms = std::min(options.http.request_timeout_ms, validation_timeout_ms);
+  const auto reached = make_rest_catalog(options.catalog, options.http)->properties();
+  if (!reached) out.push_back({"iceberg.catalog.uri", reached.error().message});
+  return out;
+}
+
+result<void> sink_connector::start(const connect::settings& with, connect::connector_context& context) {
+  for (const std::string& line : ignored_settings(with)) context.log(connect::severity::warning, line);
+  return connector::start(with, context);
+}
+
+result<bool> sink_connector::alter_offsets(const connect::settings& with, std::span<const connect::topic_offset> offsets) {
+  MOLDAU_TRY_ASSIGN(const sink_options options, read_options(with));
+  MOLDAU_TRY(reset_tables(make_services(options, nullptr), options, offsets));
+  return true;
+}
+
+}  // namespace moldau::connectors::iceberg

@@ -1,0 +1,208 @@
+#include "conversion.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <limits>
+#include <utility>
+
+#include "common/sql/times.hpp"
+#include "data/base64.hpp"
+#include "data/java_text.hpp"
+#include "data/json.hpp"
+#include "moldau/connect/decimal.hpp"
+#include "moldau/connect/utf8.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+constexpr std::string_view debezium_time_package = "io.debezium.time.";
+constexpr std::string_view variable_decimal_name = "io.debezium.data.VariableScaleDecimal";
+constexpr std::pair<std::string_view, type_kind> debezium_times[] = {
+    {"Date", type_kind::date},
+    {"IsoDate", type_kind::date},
+    {"Time", type_kind::time},
+    {"MicroTime", type_kind::time},
+    {"NanoTime", type_kind::time},
+    {"IsoTime", type_kind::time},
+    {"Timestamp", type_kind::timestamp},
+    {"MicroTimestamp", type_kind::timestamp},
+    {"NanoTimestamp", type_kind::timestamp},
+    {"IsoTimestamp", type_kind::timestamp},
+    {"ZonedTimestamp", type_kind::timestamptz}};
+/// The years 1 to 9999. A bare number outside of them is probably in another unit.
+constexpr std::int64_t first_plain_ms = -62'135'596'800'000;
+constexpr std::int64_t last_plain_ms = 253'402'300'799'999;
+
+bool is_whole_number(const value& one) {
+  return one.kind() >= value_kind::int8 && one.kind() <= value_kind::int64;
+}
+
+bool is_float(const value& one) {
+  return one.kind() == value_kind::float32 || one.kind() == value_kind::float64;
+}
+
+std::optional<int128> unscaled_of(const value& decimal) {
+  const bytes_view bytes = decimal.bytes();
+  int128 out = !bytes.empty() && (bytes[0] & std::byte{0x80}) != std::byte{0} ? -1 : 0;
+  for (const std::byte one : bytes) {
+    if ((out >> 119) != 0 && (out >> 119) != -1) return std::nullopt;
+    out = out * 256 + std::to_integer<int>(one);
+  }
+  return out;
+}
+
+/// A number, or a text of one, times 10 to the `scale`.
+std::optional<int128> scaled_number(const value& one, std::int32_t scale) {
+  if (is_whole_number(one) && scale == 0) return one.integer();
+  if (one.kind() == value_kind::decimal && one.scale() == scale) return unscaled_of(one);
+  const bool is_text = one.kind() == value_kind::string;
+  if (!is_text && !is_whole_number(one) && !is_float(one) && one.kind() != value_kind::decimal) return std::nullopt;
+  const auto parsed = connect::parse_decimal(is_text ? std::string(one.text()) : data::java_text(one), scale);
+  return parsed ? unscaled_of(*parsed) : std::nullopt;
+}
+
+std::optional<double> exact_double(const value& one) {
+  if (is_float(one)) return one.number();
+  if (is_whole_number(one)) {
+    return static_cast<int128>(one.number()) == one.integer() ? std::optional(one.number()) : std::nullopt;
+  }
+  if (one.kind() != value_kind::string && one.kind() != value_kind::decimal) return std::nullopt;
+  const std::string text = one.kind() == value_kind::string ? std::string(one.text()) : data::java_decimal(one);
+  if (text == "NaN" || text == "Infinity" || text == "-Infinity") return connect::detail::parse<double>(text);
+  // The JSON reader gives a float64 only if that changes no digit.
+  const auto parsed = data::parse_json(text);
+  return parsed && (is_float(*parsed) || is_whole_number(*parsed)) ? exact_double(*parsed) : std::nullopt;
+}
+
+/// 0.1 is accepted too: the nearest float has the same shortest text.
+bool fits_float(double number) {
+  if (!std::isfinite(number)) return true;
+  if (std::abs(number) > 3.4028235e38) return false;
+  const auto narrow = static_cast<float>(number);
+  return narrow == number || connect::detail::parse<double>(data::java_float(narrow)) == number;
+}
+
+bool has_digits_below_microseconds(std::string_view text) {
+  const std::size_t point = text.find('.');
+  if (point == std::string_view::npos) return false;
+  const std::string_view fraction = text.substr(point + 1, text.find_first_not_of("0123456789", point + 1) - point - 1);
+  return fraction.find_first_not_of('0', 6) != std::string_view::npos;
+}
+
+std::optional<std::int64_t> time_from_text(type_kind kind, std::string_view text) {
+  if (has_digits_below_microseconds(text)) return std::nullopt;
+  if (kind == type_kind::time) return sql::parse_time_us(text);
+  if (kind != type_kind::date) return sql::parse_timestamp_us(text);
+  // Debezium's IsoDate ends with a Z.
+  if (text.ends_with('Z')) text.remove_suffix(1);
+  return sql::parse_date(text);
+}
+
+std::optional<std::int64_t> time_from_number(type_kind kind, const schema& type, const value& one) {
+  const bool is_instant = kind == type_kind::timestamp || kind == type_kind::timestamptz;
+  const std::int64_t number = one.integer();
+  if (!is_whole_number(one)) {
+    const value_kind own = kind == type_kind::date ? value_kind::date : value_kind::time;
+    if (one.kind() != (is_instant ? value_kind::timestamp : own)) return std::nullopt;
+  } else if (type && type.name().starts_with(debezium_time_package)) {
+    const auto named = debezium_kind(type);
+    if (named != (is_instant ? type_kind::timestamp : kind)) return std::nullopt;
+    const std::string_view name = type.name().substr(debezium_time_package.size());
+    if (name.starts_with("Micro")) return number;
+    if (name.starts_with("Nano")) return number % 1000 == 0 ? std::optional(number / 1000) : std::nullopt;
+  } else if (number < first_plain_ms || number > last_plain_ms) {
+    return std::nullopt;
+  }
+  return kind == type_kind::date ? number : sql::microseconds_from_ms(number);
+}
+
+/// Days or microseconds. PostgreSQL's infinities, and times beyond one day, are out of range.
+std::optional<std::int64_t> time_of(type_kind kind, const schema& type, const value& one) {
+  const auto out = one.kind() == value_kind::string ? time_from_text(kind, one.text()) : time_from_number(kind, type, one);
+  const std::int64_t limit = kind == type_kind::date ? sql::time_limit_us / sql::us_per_day : sql::time_limit_us;
+  if (!out || *out < -limit || *out > limit) return std::nullopt;
+  return kind == type_kind::time && (*out < 0 || *out >= sql::us_per_day) ? std::nullopt : out;
+}
+
+std::optional<std::string_view> text_of(const value& one, std::string& scratch) {
+  if (one.kind() == value_kind::string) return connect::is_utf8(one.text()) ? std::optional(one.text()) : std::nullopt;
+  if (one.kind() == value_kind::bytes || one.kind() > value_kind::decimal) return std::nullopt;
+  scratch.clear();
+  if (one.kind() == value_kind::decimal) return scratch = connect::decimal_text(one);
+  if (is_float(one)) return scratch = data::java_text(one);
+  if (!data::append_json(scratch, one)) return std::nullopt;
+  return scratch;
+}
+
+std::optional<std::string> parse_uuid(std::string_view text) {
+  if (text.size() != 36) return std::nullopt;
+  std::string out;
+  for (std::size_t at = 0; at < text.size(); at += 2) {
+    if ((at == 8 || at == 13 || at == 18 || at == 23) && text[at++] != '-') return std::nullopt;
+    unsigned char byte = 0;
+    if (std::from_chars(&text[at], &text[at] + 2, byte, 16).ptr != &text[at] + 2) return std::nullopt;
+    out.push_back(static_cast<char>(byte));
+  }
+  return out;
+}
+
+std::optional<std::string_view> bytes_of(const field& column, const value& one, std::string& scratch) {
+  if (column.kind == type_kind::string) return text_of(one, scratch);
+  std::string_view out = as_text(one.bytes());
+  if (one.kind() == value_kind::string) {
+    auto decoded = column.kind == type_kind::uuid ? parse_uuid(out) : data::from_base64(out);
+    if (!decoded) return std::nullopt;
+    out = scratch = *std::move(decoded);
+  } else if (one.kind() != value_kind::bytes) {
+    return std::nullopt;
+  }
+  return column.kind == type_kind::binary || std::ssize(out) == column.length ? std::optional(out) : std::nullopt;
+}
+
+std::optional<int128> integer_of(const field& column, const schema& type, const value& one) {
+  if (column.kind == type_kind::boolean) {
+    if (one.kind() == value_kind::boolean) return one.integer();
+    return one.text() == "true" || one.text() == "false" ? std::optional<int128>(one.text() == "true") : std::nullopt;
+  }
+  if (column.kind >= type_kind::date && column.kind <= type_kind::timestamptz) return time_of(column.kind, type, one);
+  const auto out = scaled_number(one, column.scale);
+  if (!out) return out;
+  if (column.kind == type_kind::decimal) return fits_precision(*out, column.precision) ? out : std::nullopt;
+  const int128 limit = int128{1} << (column.kind == type_kind::int32 ? 31 : 63);
+  return *out >= -limit && *out < limit ? out : std::nullopt;
+}
+
+}  // namespace
+
+std::optional<type_kind> debezium_kind(const schema& type) {
+  if (!type) return std::nullopt;
+  // No decimal of one scale holds all its values.
+  if (type.name() == variable_decimal_name) return type_kind::string;
+  if (!type.name().starts_with(debezium_time_package)) return std::nullopt;
+  for (const auto& [name, kind] : debezium_times) {
+    if (name == type.name().substr(debezium_time_package.size())) return kind;
+  }
+  return std::nullopt;
+}
+
+std::optional<scalar> to_scalar(const field& column, const schema& type, const value& one, std::string& scratch) {
+  if (one.kind() == value_kind::structure && one.type().name() == variable_decimal_name) {
+    const std::int64_t scale = one["scale"].integer();
+    if (scale < -connect::decimal_digits_max || scale > connect::decimal_digits_max) return std::nullopt;
+    return to_scalar(column, {}, value::decimal(one["value"].bytes(), static_cast<std::int32_t>(scale)), scratch);
+  }
+  if (has_bytes(column.kind)) {
+    const auto bytes = bytes_of(column, one, scratch);
+    return bytes ? std::optional(scalar{.bytes = *bytes}) : std::nullopt;
+  }
+  if (column.is_floating()) {
+    const auto real = exact_double(one);
+    if (!real || (column.kind == type_kind::float32 && !fits_float(*real))) return std::nullopt;
+    return scalar{.real = *real};
+  }
+  const auto integer = integer_of(column, type, one);
+  return integer ? std::optional(scalar{.integer = *integer}) : std::nullopt;
+}
+
+}  // namespace moldau::connectors::iceberg

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "scalar.hpp"
+
+/// Converts Connect's values to Iceberg's primitive types.
+namespace moldau::connectors::iceberg {
+
+/// The column type that a name of one of Debezium's schemas asks for.
+[[nodiscard]] std::optional<type_kind> debezium_kind(const schema& type);
+
+/// Returns nothing if the column can't hold the value exactly. `one` isn't null, and `type` may be none. The result
+/// may point into `one` or `scratch`.
+[[nodiscard]] std::optional<scalar> to_scalar(const field& column, const schema& type, const value& one,
+                                              std::string& scratch);
+
+}  // namespace moldau::connectors::iceberg

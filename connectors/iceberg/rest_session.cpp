@@ -1,0 +1,106 @@
+#include "rest_session.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "catalog.hpp"
+#include "data/json.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+constexpr std::string_view header_prefix = "header.";
+constexpr std::int64_t token_seconds_max = 365 * 86'400;
+
+std::string without_last_slashes(std::string_view url) {
+  url = connect::detail::trim(url);
+  while (url.ends_with('/')) url.remove_suffix(1);
+  return std::string(url);
+}
+
+http_options with_url(http_options options, const std::string& url) {
+  options.urls = {url};
+  return options;
+}
+
+bool is_login_refused(const http_response& response) {
+  return response.status == 401 || response.status == 419;
+}
+
+}  // namespace
+
+rest_session::rest_session(connect::settings with, http_options http)
+    : with_(std::move(with)),
+      uri_(without_last_slashes(with_.text("uri"))),
+      options_(std::move(http)),
+      http_(with_url(options_, uri_)),
+      token_(connect::detail::trim(with_.text("token"))) {}
+
+error rest_session::explain(const std::string& action, const http_response& response) const {
+  const value body = data::parse_json(response.body).value_or(value());
+  std::string message = "The catalog " + server_of(uri_) + " couldn't " + action + ": status " + std::to_string(response.status);
+  for (const value& part : {body["error"], body["error_description"], body["error"]["message"]}) {
+    if (!part.text().empty()) message.append(", ").append(part.text().substr(0, 1000));
+  }
+  const int status = response.status;
+  if (is_login_refused(response)) message += ". Check iceberg.catalog.credential or iceberg.catalog.token";
+  if (status == 404) return {errc::not_found, message};
+  if (status == 409) return {commit_conflict, message};
+  const bool may_pass = status == 408 || status == 429 || (status >= 500 && status != 501);
+  return (may_pass ? connect::retriable(message) : fatal(message)).error();
+}
+
+result<void> rest_session::fetch_token() {
+  const std::string_view credential = connect::detail::trim(with_.text("credential"));
+  const std::size_t colon = credential.find(':');
+  std::vector<std::pair<std::string, std::string>> form = {
+      {"grant_type", "client_credentials"},
+      {"client_secret", std::string(credential.substr(colon + 1))},
+      {"scope", std::string(with_.has("scope") ? with_.text("scope") : "catalog")}};
+  if (colon != std::string_view::npos) form.emplace_back("client_id", credential.substr(0, colon));
+  for (const char* const name : {"audience", "resource"}) {
+    if (!with_.text(name).empty()) form.emplace_back(name, with_.text(name));
+  }
+  std::string url(connect::detail::trim(with_.text("oauth2-server-uri")));
+  if (url.empty()) url = uri_ + "/v1/oauth/tokens";
+  const std::string body = url_query(form).substr(1);
+  http_request request{.method = "POST", .target = url, .headers = {{"Content-Type", "application/x-www-form-urlencoded"}}, .body = {body}};
+  // The catalog's own endpoint may need its headers, for example to find the realm.
+  for (const auto& [name, text] : with_.all()) {
+    if (name.starts_with(header_prefix) && origin_of(url) == origin_of(uri_)) {
+      request.headers.emplace_back(name.substr(header_prefix.size()), text);
+    }
+  }
+  MOLDAU_TRY_ASSIGN(const http_response response, http_client(with_url(options_, url)).send(request));
+  if (!response.is_success()) {
+    const error why = explain("be reached with a token of " + server_of(url), response);
+    return why.retriable() ? std::unexpected(why) : fatal(why.message);
+  }
+  const value granted = data::parse_json(response.body).value_or(value());
+  token_ = granted["access_token"].text();
+  if (token_.empty()) return fatal("The response of " + server_of(url) + " has no access_token");
+  renewal_time_.reset();
+  if (const std::int64_t seconds = std::min(granted["expires_in"].integer(), token_seconds_max); seconds > 0) {
+    renewal_time_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(seconds * 900);
+  }
+  return {};
+}
+
+result<http_response> rest_session::send(const char* method, const std::string& path, std::string_view body) {
+  const bool has_credential = !connect::detail::trim(with_.text("credential")).empty();
+  bool renews = has_credential && (token_.empty() || (renewal_time_ && std::chrono::steady_clock::now() >= *renewal_time_));
+  while (true) {
+    if (renews) MOLDAU_TRY(fetch_token());
+    http_request request{.method = method, .target = path, .headers = {{"Accept", "application/json"}}, .body = {body}};
+    if (!body.empty()) request.headers.emplace_back("Content-Type", "application/json");
+    if (!token_.empty()) request.headers.emplace_back("Authorization", "Bearer " + token_);
+    for (const auto& [name, text] : with_.all()) {
+      if (name.starts_with(header_prefix)) request.headers.emplace_back(name.substr(header_prefix.size()), text);
+    }
+    auto response = http_.send(request);
+    if (!response || !is_login_refused(*response) || !has_credential || renews) return response;
+    renews = true;
+  }
+}
+
+}  // namespace moldau::connectors::iceberg

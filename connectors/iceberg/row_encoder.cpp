@@ -1,0 +1,118 @@
+#include "row_encoder.hpp"
+
+#include <array>
+
+#include "common/assert.hpp"
+#include "conversion.hpp"
+#include "members.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+std::unexpected<error> refuse_value(const field& column, const value& one) {
+  constexpr std::array<const char*, 18> kinds = {
+      "null",  "boolean", "int8", "int16",  "int32",   "int64", "float32", "float64",   "string",
+      "bytes", "array",   "map",  "struct", "decimal", "date",  "time",    "timestamp", "schema"};
+  const std::string kind = kinds.at(static_cast<std::size_t>(one.kind()));
+  if (column.name.empty()) return bad_data("A row must be a struct or a map with text keys, and not this " + kind);
+  return bad_data("The column " + column.name + " of type " + type_name(column) + " can't hold this " + kind + " exactly");
+}
+
+}  // namespace
+
+row_encoder::row_encoder(const field& root, const schema_rules& rules, std::span<const std::int32_t> watched_ids)
+    : root_(root), rules_(rules) {
+  for (const std::int32_t id : watched_ids) {
+    const field* const column = find_by_id(root, id);
+    watched_.push_back({.id = id, .kind = column == nullptr ? type_kind::int32 : column->kind});
+  }
+}
+
+result<void> row_encoder::encode(const schema& type, const value& row, std::string& out) {
+  out.clear();
+  slots_.clear();
+  for (watched_column& one : watched_) one.position.reset();
+  return encode_structure(root_, type, row, out);
+}
+
+std::optional<scalar> row_encoder::watched(std::size_t index, const std::string& row) const {
+  const watched_column& column = watched_[index];
+  if (!column.position) return std::nullopt;
+  MOLDAU_CONNECTOR_ASSERT(*column.position < row.size());
+  const char* from = row.data() + *column.position;
+  return take_scalar(from, column.kind);
+}
+
+result<void> row_encoder::encode_column(const field& column, const schema& type, const value& one, std::string& out) {
+  if (!column.is_required) out.push_back(one.is_null() ? '\0' : '\1');
+  if (one.is_null()) {
+    if (column.is_required) return bad_data("The column " + column.name + " is required, but is null or missing");
+    return {};
+  }
+  if (column.kind == type_kind::structure) return encode_structure(column, type, one, out);
+  if (column.is_nested()) return encode_collection(column, type, one, out);
+  const auto converted = to_scalar(column, type, one, scratch_);
+  if (!converted) return refuse_value(column, one);
+  for (watched_column& each : watched_) {
+    if (each.id == column.id) each.position = out.size();
+  }
+  append_scalar(out, column.kind, *converted);
+  return {};
+}
+
+result<void> row_encoder::encode_collection(const field& column, const schema& type, const value& one,
+                                            std::string& out) {
+  const bool is_list = column.kind == type_kind::list;
+  if (one.kind() != (is_list ? value_kind::array : value_kind::map)) return refuse_value(column, one);
+  append_number(out, static_cast<std::uint32_t>(is_list ? one.items().size() : one.map_size()));
+  for (const value& item : one.items()) MOLDAU_TRY(encode_column(column.children[0], item_schema(type), item, out));
+  for (std::size_t i = 0; i < one.map_size(); ++i) {
+    MOLDAU_TRY(encode_column(column.children[0], key_schema(type), one.map_key(i), out));
+    MOLDAU_TRY(encode_column(column.children[1], item_schema(type), one.map_value(i), out));
+  }
+  return {};
+}
+
+result<void> row_encoder::encode_structure(const field& column, const schema& type, const value& one,
+                                           std::string& out) {
+  const members given(type, one);
+  if (!given.is_valid()) return refuse_value(column, one);
+  const std::vector<field>& children = column.children;
+  const std::size_t first = slots_.size();
+  slots_.resize(first + children.size());
+  // Members mostly come in the order of the columns.
+  std::size_t next = 0;
+  for (std::size_t i = 0; i < given.size(); ++i) {
+    const std::string_view name = given.name(i);
+    if (next >= children.size() || children[next].name != name) {
+      const field* const found = find_child(column, name, rules_.ignores_case);
+      if (found == nullptr) {
+        MOLDAU_TRY(check_unknown(column, name, given.type(i), given.at(i)));
+        continue;
+      }
+      next = static_cast<std::size_t>(found - children.data());
+    }
+    auto& slot = slots_[first + next++];
+    if (slot.second != nullptr) return bad_data("Two fields belong to the column " + std::string(name));
+    slot = {&given.type(i), &given.at(i)};
+  }
+  for (std::size_t i = 0; i < children.size(); ++i) {
+    const auto [member_type, member] = slots_[first + i];
+    MOLDAU_TRY(member == nullptr ? encode_column(children[i], {}, {}, out)
+                                 : encode_column(children[i], *member_type, *member, out));
+  }
+  slots_.resize(first);
+  return {};
+}
+
+result<void> row_encoder::check_unknown(const field& parent, std::string_view name, const schema& type,
+                                        const value& one) const {
+  if (rules_.ignores_unknown_fields || (one.is_null() && !rules_.evolves)) return {};
+  if (rules_.has_deleted_marker && &parent == &root_ && name == deleted_marker) return {};
+  MOLDAU_TRY_ASSIGN(const auto column, infer_column(type, one, rules_));
+  if (!column) return {};
+  return bad_data("There is no column for the field " + std::string(name) +
+                  ". Add it, or set iceberg.tables.evolve-schema-enabled or iceberg.tables.ignore-unknown-fields");
+}
+
+}  // namespace moldau::connectors::iceberg

@@ -1,0 +1,79 @@
+#include "row_keys.hpp"
+
+#include <utility>
+
+#include "members.hpp"
+
+namespace moldau::connectors::iceberg {
+
+std::vector<std::string> key_member_names(const connect::record& one) {
+  std::vector<std::string> out;
+  const members key(one.key_schema, one.key);
+  for (std::size_t i = 0; key.is_valid() && i < key.size(); ++i) out.emplace_back(key.name(i));
+  return out;
+}
+
+result<field> row_keys::choose_columns(const table_schema& table, const std::vector<std::string>& id_columns,
+                                       const connect::record& first, bool ignores_case) {
+  std::vector<std::string> names = id_columns;
+  if (names.empty()) {
+    for (const field& column : table.root.children) {
+      if (std::ranges::count(table.identifier_ids, column.id) > 0) names.push_back(column.name);
+    }
+    if (names.size() != table.identifier_ids.size()) return fatal("Upserts need identifier fields at the top level");
+  }
+  const bool is_from_record = names.empty();
+  if (is_from_record) names = key_member_names(first);
+  if (names.empty()) {
+    return bad_data("Upserts need a key: set iceberg.tables.default-id-columns, or give the records a struct as their key");
+  }
+  field out{.is_required = true};
+  for (const field& column : table.root.children) {
+    const auto is_named = [&](const std::string& name) { return find_child(table.root, name, ignores_case) == &column; };
+    if (column.is_nested() || column.is_floating() || std::erase_if(names, is_named) == 0) continue;
+    out.children.push_back(column);
+    out.children.back().is_required = true;
+  }
+  if (names.empty()) return out;
+  const std::string why = "The key " + names.front() + " must be a top-level column that is neither nested nor floating-point";
+  return is_from_record ? bad_data(why) : fatal(why);
+}
+
+row_keys::row_keys(field columns, bool is_configured, bool ignores_case)
+    : columns_(std::move(columns)),
+      is_configured_(is_configured),
+      ignores_case_(ignores_case),
+      encoder_(columns_, {.ignores_case = ignores_case, .ignores_unknown_fields = true}) {}
+
+result<void> row_keys::check_record_key(const connect::record& one, const change& what) const {
+  const members key(one.key_schema, one.key);
+  if (!key.is_valid() || (is_configured_ && !what.is_envelope)) return {};
+  std::size_t shared = 0;
+  for (std::size_t i = 0; i < key.size(); ++i) shared += find_child(columns_, key.name(i), ignores_case_) != nullptr ? 1U : 0U;
+  // Rows with different keys would replace each other, or a delete would lack the values to find its row.
+  if (shared == columns_.children.size() && (is_configured_ || shared == key.size())) return {};
+  return bad_data(is_configured_ ? "The id-columns must be in the key of each change event"
+                                 : "The record's key has other fields than the table's key. Change the table's identifier "
+                                   "fields, or set id-columns");
+}
+
+result<void> row_keys::encode_row(const schema& type, const value& row, std::string& out) {
+  auto done = encoder_.encode(type, row, out);
+  if (!done) done.error().message.insert(0, "The row's key is invalid: ");
+  return done;
+}
+
+result<void> row_keys::encode(const connect::record& one, const change& what, std::string& out) {
+  MOLDAU_TRY(check_record_key(one, what));
+  const bool has_named_key = members(one.key_schema, one.key).is_valid();
+  // The old row of a delete event may be missing, or have filler values.
+  if (!what.row->is_null() && !(what.is_delete && what.is_envelope && has_named_key)) {
+    return encode_row(*what.row_type, *what.row, out);
+  }
+  if (has_named_key) return encode_row(one.key_schema, one.key, out);
+  if (one.key.is_null() || columns_.children.size() > 1) return bad_data("A tombstone's key must hold the table's key columns");
+  const schema type = one.key_schema ? schema::map(schema::string(), one.key_schema) : schema();
+  return encode_row(type, value::map({{columns_.children[0].name, one.key}}), out);
+}
+
+}  // namespace moldau::connectors::iceberg

@@ -1,0 +1,188 @@
+#include "table_batch.hpp"
+
+#include <utility>
+
+#include "common/assert.hpp"
+#include "members.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+/// The memory of a column's metrics in a file's description.
+constexpr std::size_t column_description_bytes = 160;
+
+std::size_t count_columns(const field& of) {
+  std::size_t out = 1;
+  for (const field& child : of.children) out += count_columns(child);
+  return out;
+}
+
+std::vector<std::int32_t> partition_source_ids(const partition_spec& spec) {
+  std::vector<std::int32_t> out;
+  for (const partition_field& one : spec.fields) out.push_back(one.source.id);
+  return out;
+}
+
+}  // namespace
+
+table_batch::table_batch(const table_client& table, const sink_options& options, table_state state,
+                         write_options writing, std::optional<field> key_columns)
+    : table_(table),
+      options_(options),
+      state_(std::move(state)),
+      writing_(std::move(writing)),
+      encoder_(state_.columns.root, options.rules, partition_source_ids(state_.spec)),
+      description_bytes_((count_columns(state_.columns.root) + 1) * column_description_bytes),
+      rows_(description_bytes_),
+      staged_{.table_uuid = state_.uuid, .metadata_folder = writing_.metadata_folder} {
+  state_.snapshot_ids.clear();
+  if (key_columns) {
+    keys_.emplace(*std::move(key_columns), !options.of_table(table.name).id_columns.empty(), options.rules.ignores_case);
+  }
+}
+
+std::size_t table_batch::held_bytes() const {
+  // The schema takes about as much as two descriptions.
+  return rows_.held_bytes() + (data_files_.size() + delete_files_.size() + 2) * description_bytes_;
+}
+
+bool table_batch::holds(const connect::record& one) {
+  if (source_.second != one.original_partition || source_.first != one.original_topic) {
+    source_ = {one.original_topic, one.original_partition};
+    const auto found = staged_.to.find(source_);
+    position_ = found == staged_.to.end() ? nullptr : &found->second;
+  }
+  return one.original_offset < (position_ != nullptr ? *position_ : position_in(state_.progress, source_)).next_offset;
+}
+
+result<void> table_batch::add(const connect::record& one, const change& what) {
+  MOLDAU_CONNECTOR_ASSERT(!is_sealed_ && one.original_offset >= 0);
+  if (holds(one)) return {};
+  MOLDAU_TRY(buffer(one, what));
+  if (position_ == nullptr) {
+    position_ = &staged_.to[source_];
+    *position_ = staged_.from[source_] = position_in(state_.progress, source_);
+  }
+  position_->next_offset = one.original_offset + 1;
+  return {};
+}
+
+result<void> table_batch::buffer(const connect::record& one, const change& what) {
+  if (keys_) MOLDAU_TRY(keys_->encode(one, what, key_));
+  if (what.is_delete) {
+    MOLDAU_CONNECTOR_ASSERT(keys_.has_value());
+    rows_.remove(key_);
+    return {};
+  }
+  if (keys_) MOLDAU_TRY(refuse_placeholders(what));
+  MOLDAU_TRY(encoder_.encode(*what.row_type, *what.row, row_));
+  MOLDAU_TRY(encode_partition());
+  if (!keys_) {
+    rows_.append(partition_, row_);
+    return {};
+  }
+  // Events with a key report its change as a delete and a create; those without one as an update.
+  if (what.previous != nullptr && !members(one.key_schema, one.key).is_valid()) {
+    MOLDAU_TRY(keys_->encode_row(what.previous->type(), *what.previous, previous_key_));
+    rows_.remove(previous_key_);
+  }
+  rows_.upsert(key_, partition_, row_);
+  return {};
+}
+
+result<void> table_batch::refuse_placeholders(const change& what) const {
+  const members row(*what.row_type, *what.row);
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    if (!options_.placeholder.matches(row.at(i))) continue;
+    if (options_.rules.ignores_unknown_fields && !find_child(state_.columns.root, row.name(i), options_.rules.ignores_case)) continue;
+    return bad_data("The field " + std::string(row.name(i)) + " holds unavailable.value.placeholder, but an upsert " +
+                    "replaces the whole row. In PostgreSQL, run ALTER TABLE ... REPLICA IDENTITY FULL");
+  }
+  return {};
+}
+
+result<void> table_batch::encode_partition() {
+  partition_.clear();
+  for (std::size_t i = 0; i < state_.spec.fields.size(); ++i) {
+    const partition_field& by = state_.spec.fields[i];
+    const auto source = by.transform.kind == transform_kind::always_null ? std::nullopt : encoder_.watched(i, row_);
+    partition_.push_back(source ? '\1' : '\0');
+    if (!source) continue;
+    const auto transformed = by.transform.apply(by.source, *source);
+    if (!transformed) return bad_data("The partition value " + by.output.name + " is beyond the range of its type");
+    append_scalar(partition_, by.output.kind, *transformed);
+  }
+  return {};
+}
+
+result<data_file> table_batch::write_file(const field& root, std::span<const char* const> rows) const {
+  MOLDAU_TRY_ASSIGN(encoded_file file, encode_file(root, rows, writing_, table_.with.open_file));
+  file.description.location = writing_.data_folder + unique_name() + ".parquet";
+  MOLDAU_TRY(table_.with.files->write(state_.storage, file.description.location, file.bytes));
+  return std::move(file.description);
+}
+
+result<void> table_batch::write_files() {
+  if (rows_.is_empty()) return {};
+  // Credentials from the catalog may have expired, and files of a stale batch would only be orphans.
+  MOLDAU_TRY_ASSIGN(const table_state current, reload(table_, state_.uuid));
+  MOLDAU_TRY(check_progress(table_, current, staged_.from));
+  state_.storage = current.storage;
+  std::vector<data_file> written;
+  for (const row_buffer::file_rows& one : rows_.files(writing_.target_file_bytes)) {
+    MOLDAU_TRY_ASSIGN(data_file file, write_file(state_.columns.root, one.rows));
+    file.partition = one.partition;
+    written.push_back(std::move(file));
+  }
+  if (keys_) {
+    MOLDAU_TRY_ASSIGN(data_file file, write_file(keys_->columns(), rows_.keys()));
+    delete_files_.push_back(std::move(file));
+    // A later delete in this snapshot wouldn't reach these rows.
+    is_sealed_ = true;
+  }
+  std::ranges::move(written, std::back_inserter(data_files_));
+  rows_ = row_buffer(description_bytes_);
+  return {};
+}
+
+result<manifest_file> table_batch::write_manifest(const partition_spec& spec, std::span<const data_file> files,
+                                                  std::span<const std::int32_t> equality_ids) {
+  MOLDAU_TRY_ASSIGN(encoded_manifest out, encode_manifest(state_.columns, spec, staged_.id, files, equality_ids));
+  out.description.location = writing_.metadata_folder + unique_name() + "-m.avro";
+  MOLDAU_TRY(table_.with.files->write(state_.storage, out.description.location, out.bytes));
+  return std::move(out.description);
+}
+
+result<void> table_batch::write_manifests() {
+  std::vector<manifest_file> manifests;
+  if (!data_files_.empty()) {
+    MOLDAU_TRY_ASSIGN(manifests.emplace_back(), write_manifest(state_.spec, data_files_, {}));
+  }
+  if (keys_) {
+    MOLDAU_CONNECTOR_ASSERT(delete_files_.size() == 1 && state_.unpartitioned_spec_id.has_value());
+    std::vector<std::int32_t> ids;
+    for (const field& column : keys_->columns().children) ids.push_back(column.id);
+    const partition_spec unpartitioned{.id = state_.unpartitioned_spec_id.value_or(0)};
+    MOLDAU_TRY_ASSIGN(manifests.emplace_back(), write_manifest(unpartitioned, delete_files_, ids));
+  }
+  for (const data_file& one : data_files_) staged_.file_bytes += one.size_bytes;
+  for (const data_file& one : delete_files_) staged_.file_bytes += one.size_bytes;
+  staged_.manifests = std::move(manifests);
+  return {};
+}
+
+result<void> table_batch::commit() {
+  if (is_empty()) return {};
+  is_sealed_ = true;
+  if (staged_.manifests.empty()) {
+    if (rows_.is_empty()) {
+      MOLDAU_TRY_ASSIGN(const table_state current, reload(table_, state_.uuid));
+      state_.storage = current.storage;
+    }
+    MOLDAU_TRY(write_files());
+    MOLDAU_TRY(write_manifests());
+  }
+  return commit_snapshot(table_, staged_);
+}
+
+}  // namespace moldau::connectors::iceberg

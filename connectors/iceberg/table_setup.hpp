@@ -1,0 +1,19 @@
+#pragma once
+
+#include <optional>
+
+#include "change.hpp"
+#include "table_client.hpp"
+
+namespace moldau::connectors::iceberg {
+
+/// Loads a table for its first record. It creates a missing one if the options allow that, and adds the unpartitioned
+/// spec that deletes need. Returns nothing for a delete from a table that is yet to be created.
+/// Errors: the catalog's, and `bad_data`.
+[[nodiscard]] result<std::optional<table_state>> open_table(const table_client& table, const sink_options& options,
+                                                            const connect::record& first, const change& what);
+
+/// The schema that makes room for the row; nothing if none does, or if the options forbid changes.
+[[nodiscard]] std::optional<table_schema> schema_for(const table_schema& current, const change& what, const schema_rules& rules);
+
+}  // namespace moldau::connectors::iceberg

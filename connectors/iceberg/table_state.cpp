@@ -1,0 +1,83 @@
+#include "table_state.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include "catalog.hpp"
+
+namespace moldau::connectors::iceberg {
+namespace {
+
+result<void> read_layout(const value& metadata, table_state& to) {
+  value columns;
+  for (const value& one : metadata["schemas"].items()) {
+    to.last_schema_id = std::max(to.last_schema_id, json_int(one["schema-id"]));
+    if (one["schema-id"] == metadata["current-schema-id"]) columns = one;
+  }
+  MOLDAU_TRY_ASSIGN(to.columns, parse_schema(columns));
+  value spec;
+  for (const value& one : metadata["partition-specs"].items()) {
+    to.spec_ids.insert(one["spec-id"].integer());
+    if (one["fields"].items().empty()) to.unpartitioned_spec_id = json_int(one["spec-id"]);
+    if (one["spec-id"] == metadata["default-spec-id"]) spec = one;
+  }
+  if (spec.is_null()) return fatal("its default partition spec is missing");
+  MOLDAU_TRY_ASSIGN(to.spec, parse_spec(spec, to.columns.root));
+  return {};
+}
+
+result<void> read_history(const value& metadata, std::string_view connector, std::string_view branch, table_state& to) {
+  std::map<std::int64_t, value> snapshots;
+  for (const value& one : metadata["snapshots"].items()) {
+    snapshots[one["snapshot-id"].integer()] = one;
+    to.snapshot_ids.insert(one["snapshot-id"].integer());
+  }
+  value main = metadata["refs"]["main"];
+  const value& current = metadata["current-snapshot-id"];
+  if (main.is_null() && !current.is_null() && current.integer() != -1) {
+    main = value::map({{"snapshot-id", current}, {"type", "branch"}});
+  }
+  to.branch = branch == "main" ? main : metadata["refs"][branch];
+  if (to.branch["type"].text() == "tag") return fatal(std::string(branch) + " is a tag, and not a branch");
+  value id = (to.branch.is_null() ? main : to.branch)["snapshot-id"];
+  if (!id.is_null()) {
+    to.parent = snapshots[id.integer()];
+    if (to.parent["manifest-list"].text().empty()) return fatal("its current snapshot has no manifest list");
+  }
+  // Other writers' snapshots lack the key, and the oldest ones may have expired.
+  const std::string key = progress_summary_key(connector);
+  while (!id.is_null()) {
+    const value snapshot = std::exchange(snapshots[id.integer()], {});
+    if (const value* const stored = snapshot["summary"].find(key)) MOLDAU_TRY(add_older_progress(to.progress, stored->text()));
+    id = snapshot["parent-snapshot-id"];
+  }
+  const auto property = to.properties.find(progress_property(connector, branch));
+  return property == to.properties.end() ? result<void>() : add_older_progress(to.progress, property->second);
+}
+
+}  // namespace
+
+result<table_state> parse_table_state(const value& loaded, connect::properties catalog_properties,
+                                      std::string_view connector, std::string_view branch) {
+  const value& metadata = loaded["metadata"];
+  if (const std::int64_t version = metadata["format-version"].integer(); version != 2) {
+    return fatal("it has format version " + std::to_string(version) + ", and only version 2 is supported");
+  }
+  table_state out{.uuid = std::string(metadata["table-uuid"].text()),
+                  .location = std::string(metadata["location"].text()),
+                  .storage = {std::move(catalog_properties)},
+                  .last_column_id = json_int(metadata["last-column-id"]),
+                  .last_partition_id = json_int(metadata["last-partition-id"]),
+                  .last_sequence_number = metadata["last-sequence-number"].integer()};
+  add_properties(out.properties, metadata["properties"]);
+  if (out.properties.contains("encryption.key-id")) return fatal("encrypted tables aren't supported");
+  add_properties(out.storage.common, loaded["config"]);
+  for (const value& one : loaded["storage-credentials"].items()) {
+    add_properties(out.storage.by_prefix[std::string(one["prefix"].text())], one["config"]);
+  }
+  MOLDAU_TRY(read_layout(metadata, out));
+  MOLDAU_TRY(read_history(metadata, connector, branch, out));
+  return out;
+}
+
+}  // namespace moldau::connectors::iceberg
