@@ -10,6 +10,7 @@ finds its plug-ins by `service_load`.
 COPY, and `sql_sink.vs_bulk` ÷ those of one that sends INSERT statements in a pipeline. `sql_source.vs_cursor` is rows a
 second from a table into a topic ÷ those of one that only reads them.
 connect_s3.py describes `s3_sink.vs_upload`, clickhouse_sink.py `clickhouse_sink.vs_insert`, and connect_cdc.py `cdc.*`.
+connect_iceberg.py describes `iceberg.per_cpu`.
 """
 
 import argparse
@@ -31,7 +32,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from bench import clickhouse_sink, connect_cdc, connect_s3, machine
+from bench import clickhouse_sink, connect_cdc, connect_iceberg, connect_s3, machine
 from bench.figures import OURS, Figures, make_parser
 from bench.method import check_output
 from testbed import install
@@ -81,7 +82,7 @@ class Worker:
     """A standalone worker, whose connectors come over REST. It ends, and its folder goes, at the end."""
 
     def __init__(self, kind: str, folder: Path, broker: machine.Broker, converter: str = STRING,
-                 classpath: str = install.CONNECT_CLASSPATH) -> None:
+                 classpath: str = install.CONNECT_CLASSPATH, more: dict[str, str] | None = None) -> None:
         self.kind = kind
         self.folder = folder
         self.port = free_port()
@@ -89,7 +90,7 @@ class Worker:
         config = folder / "worker.properties"
         properties = {"bootstrap.servers": broker.bootstrap, "listeners": f"http://127.0.0.1:{self.port}",
                       "key.converter": converter, "value.converter": converter,
-                      "offset.storage.file.filename": folder / "offsets", "plugin.discovery": "service_load"}
+                      "offset.storage.file.filename": folder / "offsets", "plugin.discovery": "service_load", **(more or {})}
         config.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
         if kind == "moldau":
             self.command = [machine.release_binary("moldau"), "connect", "standalone", str(config)]
@@ -344,6 +345,10 @@ class ConnectBench(Figures):
             converter = clickhouse_sink.CONVERTER
             with self.attempt("clickhouse"), Worker(OURS, self.new_path(), self.broker, converter) as worker:
                 clickhouse_sink.measure(self, self.broker, worker.run)
+        if self.wanted(connect_iceberg.ROW):
+            with self.attempt("iceberg"):
+                connect_iceberg.measure(self, self.broker, lambda kind: Worker(
+                    kind, self.new_path(), self.broker, STRING, connect_iceberg.CLASSPATH, connect_iceberg.WORKER))
         if self.wanted(connect_s3.ROW):
             with self.attempt("s3"), Worker(OURS, self.new_path(), self.broker) as worker:
                 connect_s3.measure(self, self.broker, worker.run)

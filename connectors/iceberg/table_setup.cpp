@@ -59,12 +59,13 @@ result<std::optional<table_state>> open_table(const table_client& table, const s
   return connect::retriable("The catalog doesn't show the table " + table.name + ", or the spec that was added to it");
 }
 
-std::optional<table_schema> schema_for(const table_schema& current, const change& what, const schema_rules& rules) {
+result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what, const schema_rules& rules) {
   if (!rules.evolves || what.is_delete) return std::nullopt;
   table_schema out = current;
-  if (!evolve_schema(out, *what.row_type, *what.row, rules) || out.root == current.root) return std::nullopt;
+  MOLDAU_TRY(evolve_schema(out, *what.row_type, *what.row, rules));
+  if (out.root == current.root) return std::nullopt;
   std::string row;
-  if (!row_encoder(out.root, rules).encode(*what.row_type, *what.row, row)) return std::nullopt;
+  MOLDAU_TRY(row_encoder(out.root, rules).encode(*what.row_type, *what.row, row));
   return out;
 }
 

@@ -13,7 +13,8 @@ namespace moldau::connectors::iceberg {
 [[nodiscard]] result<std::optional<table_state>> open_table(const table_client& table, const sink_options& options,
                                                             const connect::record& first, const change& what);
 
-/// The schema that makes room for the row; nothing if none does, or if the options forbid changes.
-[[nodiscard]] std::optional<table_schema> schema_for(const table_schema& current, const change& what, const schema_rules& rules);
+/// The schema that makes room for the row; nothing if no change is needed or allowed.
+/// Errors: `bad_data` if the row wouldn't fit even then.
+[[nodiscard]] result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what, const schema_rules& rules);
 
 }  // namespace moldau::connectors::iceberg

@@ -26,8 +26,7 @@ result<void> table_writer::begin_batch(const connect::record& first, const chang
   return {};
 }
 
-result<bool> table_writer::adapt_schema(const table_state& known, const change& what) {
-  auto wanted = schema_for(known.columns, what, options_.rules);
+result<bool> table_writer::adapt_schema(const table_state& known, std::optional<table_schema> wanted) {
   if (std::exchange(has_checked_schema_, true) && !wanted) return false;
   MOLDAU_TRY_ASSIGN(const table_state current, reload(table_, known.uuid));
   const bool is_current = current.columns.id == known.columns.id;
@@ -47,8 +46,9 @@ result<void> table_writer::add(const connect::record& one, const change& what) {
     if (!batch_) return {};
     auto added = batch_->add(one, what);
     if (added) return {};
-    MOLDAU_TRY_ASSIGN(const bool has_new_schema, adapt_schema(batch_->state(), what));
-    if (!has_new_schema) return bad_data("Table " + table_.name + ": " + added.error().message);
+    const auto wanted = schema_for(batch_->state().columns, what, options_.rules);
+    MOLDAU_TRY_ASSIGN(const bool has_new_schema, adapt_schema(batch_->state(), wanted.value_or(std::nullopt)));
+    if (!has_new_schema) return bad_data("Table " + table_.name + ": " + (wanted ? added.error() : wanted.error()).message);
   }
   return connect::retriable("The schema of the table " + table_.name + " keeps changing");
 }

@@ -33,7 +33,7 @@ class table_writer {
  private:
   result<void> begin_batch(const connect::record& first, const change& what);
   /// Returns whether the table has a new schema, which the next batch will use.
-  result<bool> adapt_schema(const table_state& known, const change& what);
+  result<bool> adapt_schema(const table_state& known, std::optional<table_schema> wanted);
 
   const sink_options& options_;
   table_client table_;

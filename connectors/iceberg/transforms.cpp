@@ -48,6 +48,8 @@ bool partition_transform::accepts(const field& source) const {
   const bool is_instant = type == type_kind::timestamp || type == type_kind::timestamptz;
   switch (kind) {
     case transform_kind::identity:
+      // Iceberg's Java library 1.12 misreads a manifest with a fixed as its partition value.
+      return !source.is_nested() && type != type_kind::fixed;
     case transform_kind::always_null:
       return !source.is_nested();
     case transform_kind::bucket:

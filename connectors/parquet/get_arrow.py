@@ -30,7 +30,7 @@ def download() -> None:
         # The C++ libraries are the same for every Python, so one wheel serves all machines.
         subprocess.run([f"{environment}/bin/pip", "download", "-q", "--disable-pip-version-check", "--no-deps",
                         "--only-binary=:all:", "--python-version=3.11", "--platform=manylinux_2_28_x86_64",
-                        "--require-hashes", "-r", REQUIREMENTS, "-d", CACHE], check=True)
+                        "--retries=2", "--require-hashes", "-r", REQUIREMENTS, "-d", CACHE], check=True)
 
 
 def destination(name: str, libraries: Path, headers: Path) -> Path | None:
@@ -51,7 +51,10 @@ def main(libraries: Path, headers: Path, processor: str) -> None:
     with open(CACHE / ".lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if cached_wheel() is None:
-            download()
+            try:
+                download()
+            except subprocess.CalledProcessError:
+                sys.exit("get_arrow.py: Apache Arrow couldn't be downloaded; that needs PyPI, and Python's module venv")
     path = cached_wheel()
     assert path is not None
     with zipfile.ZipFile(path) as wheel:

@@ -102,6 +102,8 @@ nav:
       - guide/connect/s3-source.md
       - guide/connect/http-sink.md
       - guide/connect/http-source.md
+      - guide/connect/iceberg.md
+      - guide/connect/postgres-to-iceberg.md
       - guide/connect/clickhouse.md
       - guide/connect/search.md
       - guide/connect/mqtt.md

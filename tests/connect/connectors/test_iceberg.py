@@ -156,7 +156,7 @@ COLUMNS: dict[str, tuple[str, list[str], list[Any]]] = {
     "a text-ü": ("string", ["truncate[3]", "bucket[100]"], ["ä😀€" + "ÿ" * 30, "iceberg, a table format" + "\x7f"]),
     "key": ("uuid", ["bucket[8]"], UUIDS),
     "blob": ("binary", ["truncate[2]", "bucket[8]"], ["00" + "ff" * 20, "ff" * 20]),
-    "code": ("fixed[3]", ["identity"], ["ff0001", "000102"])}
+    "code": ("fixed[3]", ["bucket[4]", "void"], ["ff0001", "000102"])}
 NESTED = {"type": "list", "element-id": 101, "element-required": False, "element": {"type": "struct", "fields": [
     field(102, "n", "long", True),
     field(103, "m", {"type": "map", "key-id": 104, "key": "string", "value-id": 105, "value-required": False,
@@ -244,7 +244,7 @@ class InFolder(IcebergTest):
             return [self.ids("deep.down.a"), self.ids("deep.b", branch="audit"), self.ids("deep.b")]
 
         self.until_there("both tables are written", lambda: stored() == [[1, 3, 5], [0, 2, 4], []])
-        self.tool(self.broker, "topic", "delete", "routed", "--yes")
+        self.tool(self.broker, "topic", "delete", "routed")
         self.produce("routed", [{"id": 7, "to": "deep.down.a"}, {"id": 8, "to": "deep.b"}])
         self.until_there("the new topic is written", lambda: stored() == [[1, 3, 5, 7], [0, 2, 4, 8], []])
 

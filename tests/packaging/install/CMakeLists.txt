@@ -15,13 +15,18 @@ moldau_test_code(streams_metrics)
 add_library(install_guest OBJECT EXCLUDE_FROM_ALL outside/guest.cpp)
 target_link_libraries(install_guest PRIVATE moldau_core)
 
+set(installed product)
+if(MOLDAU_X86_64)
+  list(APPEND installed parquet)
+endif()
+
 # moldau_install_test(name labels words...): `words` tell unittest what to run, and may end with arguments of moldau_test.
 function(moldau_install_test name labels)
   set(flag)
   if("slow" IN_LIST labels)
     set(flag SLOW)
   endif()
-  moldau_test(install.${name} KIND install ${flag} PROGRAM NEEDS product READS . TIMEOUT 1800
+  moldau_test(install.${name} KIND install ${flag} PROGRAM NEEDS ${installed} READS . TIMEOUT 1800
               ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR} UNITTEST ${ARGN})
 endfunction()
 moldau_install_test(product install test_product.Installed)

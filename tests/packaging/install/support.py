@@ -1,6 +1,8 @@
-"""Helpers of the tests of the image and the monitoring files."""
+"""Helpers of the tests of the installed product."""
 
 import json
+import platform
+import socket
 import subprocess
 
 
@@ -16,3 +18,17 @@ def read_yaml(path):
     # python3-yaml belongs to Debian's Python, which may not be the one that runs the tests.
     return json.loads(run("/usr/bin/python3", "-c", "import json, sys, yaml; print(json.dumps(yaml.safe_load(sys.stdin)))",
                           input=path.read_text()))
+
+
+def check_parquet(moldau, folder):
+    """The Iceberg sink asks its catalog only once it has loaded the Parquet plug-in."""
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{closed.getsockname()[1]}"
+        (folder / "iceberg.json").write_text(json.dumps({
+            "name": "lake", "connector.class": "org.apache.iceberg.connect.IcebergSinkConnector", "topics": "a",
+            "iceberg.tables": "a.b", "iceberg.catalog.uri": f"http://{address}"}))
+        done = subprocess.run([moldau, "connect", "check", folder / "iceberg.json"], text=True, capture_output=True,
+                              timeout=600)
+    if (address if platform.machine() == "x86_64" else "needs x86-64") not in done.stderr:
+        raise AssertionError(done.stderr)

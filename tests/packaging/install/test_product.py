@@ -9,6 +9,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from support import check_parquet
 from testbed.node import Node
 from testbed.ports import free_port, free_ports
 from testbed.process import die_with_parent
@@ -55,7 +56,8 @@ class WithPrefix(unittest.TestCase):
         return wait_until("the worker lists its plugins", listed, 60)
 
     def check_files(self):
-        self.assertEqual(sorted(path.name for path in (self.prefix / "lib/moldau/connectors").iterdir()), CONNECTORS)
+        self.assertEqual(sorted(path.name for path in (self.prefix / "lib/moldau/connectors").glob("*.so")), CONNECTORS)
+        check_parquet(self.moldau, self.folder)
         # The build says which libraries and programs there are, and the tree which other files.
         libraries = [path.name for path in BUILD.glob("libmoldau_*.so")]
         programs = [f"libexec/moldau/{path.name}" for path in (BUILD / "libexec/moldau").iterdir()]

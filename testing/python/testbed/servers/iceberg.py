@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import urllib.error
 import urllib.parse
 import urllib.request
 from pathlib import Path
@@ -82,8 +83,11 @@ class Catalog(Server):
     def act(self, action: str, **parameters: str) -> Any:
         """One of CatalogServer's actions below /test/."""
         url = f"{self.url}/test/{action}?{urllib.parse.urlencode(parameters)}"
-        with urllib.request.urlopen(url, timeout=120) as response:
-            return json.load(response)
+        try:
+            with urllib.request.urlopen(url, timeout=120) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as failure:
+            raise AssertionError(f"{action} {parameters}: {failure.read()[:1000]!r}\n{self.log_tail()}") from None
 
     def rest(self, method: str, path: str, body: object = None) -> Any:
         headers = {"Authorization": f"Bearer {self.act('token')}", "Content-Type": "application/json"}

@@ -1,0 +1,218 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/tests/random_values.hpp"
+#include "fake_lake.hpp"
+
+namespace moldau::connectors::iceberg::test {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+class IcebergSink : public testing::Test {
+ protected:
+  void start(connect::properties given) {
+    given.insert({{"iceberg.tables.auto-create-enabled", "true"}, {"iceberg.control.commit.interval-ms", "1000"}});
+    options = read_options(sink_settings(std::move(given))).value();
+    running = std::make_unique<running_task>(lake, options);
+  }
+  result<void> put(const value& content, const value& key = {}) {
+    return running->task.put(std::vector{record_at(0, next_offset++, content, key)});
+  }
+  void send(std::string_view content, std::string_view key = "null") { ASSERT_TRUE(put(json(content), json(key))); }
+  /// Returns the offset that is safe after the interval.
+  std::int64_t commit() {
+    lake->now_ms += 1000;
+    return running->task.pre_commit({{"t", 0, next_offset}}).value()[0].offset;
+  }
+  std::multiset<std::string> committed(const std::string& table = "db.t") {
+    EXPECT_EQ(commit(), next_offset);
+    return lake->rows(table);
+  }
+  std::vector<std::string> refusals() {
+    std::vector<std::string> out;
+    for (const auto& [record, why] : std::exchange(running->worker.reported, {})) out.push_back(why.message);
+    return out;
+  }
+
+  std::shared_ptr<fake_lake> lake = std::make_shared<fake_lake>();
+  sink_options options;
+  std::unique_ptr<running_task> running;
+  std::int64_t next_offset = 0;
+};
+
+TEST_F(IcebergSink, OffsetsAreSafeOnlyOnceTheSnapshotHasThem) {
+  start({});
+  send(R"({"id":1})");
+  send("null");
+  EXPECT_EQ(running->task.pre_commit({{"t", 0, 2}}).value()[0].offset, 0);
+  EXPECT_THAT(lake->rows("db.t"), IsEmpty());
+  EXPECT_THAT(committed(), ElementsAre("id=1"));
+  EXPECT_EQ(lake->tables["db.t"].snapshots.back()["summary"]["moldau.connect.offsets.sink"].text(), R"({"t":{"0":1}})");
+}
+
+TEST_F(IcebergSink, EnvelopesInsertUpdateAndDelete) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-partition-by", "v"}});
+  const auto event = [&](const std::string& rest, int id) {
+    send(R"({"source":{},)" + rest + "}", R"({"id":)" + std::to_string(id) + "}");
+  };
+  event(R"("op":"d","before":{"id":9})", 9);
+  for (int id = 1; id <= 3; ++id) event(R"("op":"r","after":{"id":)" + std::to_string(id) + R"(,"v":"a"})", id);
+  EXPECT_THAT(committed(), ElementsAre("id=1 v=a", "id=2 v=a", "id=3 v=a"));
+  event(R"("op":"u","before":null,"after":{"id":1,"v":"b"})", 1);
+  event(R"("op":"d","before":null,"after":null)", 2);
+  event(R"("op":"t","before":null,"after":null)", 0);
+  event(R"("op":"u","after":{"id":3,"v":"__debezium_unavailable_value"})", 3);
+  send(R"({"id":3,"v":"c"})", R"({"id":3,"v":"c"})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("TRUNCATE"), HasSubstr("REPLICA IDENTITY FULL"), HasSubstr("other fields")));
+  EXPECT_THAT(committed(), ElementsAre("id=1 v=b", "id=3 v=a"));
+  EXPECT_EQ(lake->columns("db.t"), "id long required, v string");
+}
+
+TEST_F(IcebergSink, AnUpdateWithoutARecordKeyDeletesItsOldKey) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  send(R"({"source":{},"op":"c","after":{"id":1}})");
+  commit();
+  send(R"({"source":{},"op":"u","before":{"id":1},"after":{"id":2}})");
+  send(R"({"source":{},"op":"d","before":{"id":0}})", R"({"other":1})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("must be in the key")));
+  EXPECT_THAT(committed(), ElementsAre("id=2"));
+}
+
+TEST_F(IcebergSink, FlattenedEventsDeleteByMarkerOperationOrTombstone) {
+  start({{"iceberg.tables.cdc-field", "__op"}, {"iceberg.tables.default-id-columns", "id"}});
+  for (int id = 1; id <= 4; ++id) send(R"({"__op":"I","__deleted":"false","id":)" + std::to_string(id) + "}");
+  commit();
+  send(R"({"id":1,"__deleted":"true"})");
+  send(R"({"id":2,"__op":"D"})");
+  send("null", R"("3")");
+  send("null");
+  send(R"({"id":4})");
+  send(R"({"id":null,"__op":"u"})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("tombstone's key"), HasSubstr("no field __op"), HasSubstr("key is invalid")));
+  EXPECT_THAT(committed(), ElementsAre("__op=I id=4"));
+}
+
+TEST_F(IcebergSink, TheSchemaEvolvesOnlyForRecordsThatThenFit) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}});
+  const schema row = schema::structure().field("id", schema::int32()).field("name", schema::string());
+  ASSERT_TRUE(put(value::structure(row, {1, "a"})));
+  EXPECT_EQ(lake->columns("db.t"), "id int required, name string required");
+  send(R"({"id":1.5,"junk":1})");
+  send(R"({"id":5000000000,"note":"b","later":null})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("id of type int can't hold")  ));
+  EXPECT_EQ(lake->columns("db.t"), "id long required, name string, note string");
+  EXPECT_THAT(committed(), ElementsAre("id=1 name=a", "id=5000000000 note=b"));
+}
+
+TEST_F(IcebergSink, UnknownFieldsAreRefusedUntilSomeoneAddsTheirColumn) {
+  start({{"iceberg.tables.schema-case-insensitive", "true"}});
+  send(R"({"id":1})");
+  send(R"({"ID":2,"a":null})");
+  send(R"({"id":3,"a":"x"})");
+  send(R"({"id":3,"ID":4})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("no column for the field a"), HasSubstr("Two fields")));
+  const services with = services_of(lake);
+  const table_client other{with, "other", "db.t", "main"};
+  table_schema wider = other.load().value().columns;
+  wider.root.children.push_back({.name = "a", .kind = type_kind::string});
+  ASSERT_TRUE(other.change_schema(other.load().value(), wider));
+  send(R"({"id":5,"a":"x"})");
+  EXPECT_THAT(committed(), ElementsAre("id=1", "id=2", "id=5 a=x"));
+  start({{"iceberg.tables.ignore-unknown-fields", "true"}});
+  send(R"({"id":6,"b":"x"})");
+  EXPECT_EQ(committed().count("id=6"), 1U);
+}
+
+TEST_F(IcebergSink, DynamicRoutesMustNameATable) {
+  start({{"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"},
+         {"iceberg.tables.upsert-mode-enabled", "true"}});
+  for (const std::string to : {R"("DB.A")", R"("db./../a")", R"("a")", "null"}) send(R"({"id":1,"to":)" + to + "}", R"({"id":1})");
+  send("null", R"({"id":1})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("isn't NAMESPACE.TABLE"), HasSubstr("isn't NAMESPACE.TABLE"),
+                                      HasSubstr("no value in the route field"), HasSubstr("tombstone can't be routed")));
+  EXPECT_THAT(committed("db.a"), ElementsAre("id=1 to=DB.A"));
+}
+
+TEST_F(IcebergSink, AResetFencesATaskThatStillHoldsRecordsOfTheOldTopic) {
+  start({});
+  send(R"({"id":1})");
+  ASSERT_TRUE(reset_tables(services_of(lake), options, std::vector<connect::topic_offset>{{"t", 0, -1}}));
+  EXPECT_EQ(commit(), 0);
+  start({});
+  next_offset = 0;
+  send(R"({"id":2})");
+  EXPECT_THAT(committed(), ElementsAre("id=2"));
+}
+
+TEST_F(IcebergSink, UncommittedRecordsOfADroppedTableAreReadAgain) {
+  start({});
+  send(R"({"id":1})");
+  lake->tables.clear();
+  EXPECT_EQ(commit(), 0);
+  EXPECT_THAT(running->worker.positions, ElementsAre(connect::topic_offset{"t", 0, 0}));
+}
+
+TEST_F(IcebergSink, AMissingTableOrARefusedCommitFailsTheTask) {
+  start({{"iceberg.tables.auto-create-enabled", "false"}});
+  EXPECT_THAT(put(json(R"({"id":1})")).error().message, HasSubstr("db.t doesn't exist"));
+  start({{"iceberg.control.commit.interval-ms", "0"}});
+  lake->deliver = [](const auto&) -> result<void> { return fatal("403"); };
+  EXPECT_EQ(put(json(R"({"id":1})")).error(), fatal("403").error());
+}
+
+TEST_F(IcebergSink, MemoryIsBoundedWithManyKeysPartitionsAndTables) {
+  for (const char* const upserts : {"false", "true"}) {
+    lake->tables.clear();
+    start({{"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"},
+           {"iceberg.tables.default-partition-by", "id"}, {"iceberg.tables.default-id-columns", "id"},
+           {"iceberg.tables.upsert-mode-enabled", upserts}, {"iceberg.buffer.bytes", "40000"}});
+    for (int id = 0; id < 300; ++id) {
+      ASSERT_TRUE(put(value::map({{"id", id}, {"to", "db.t" + std::to_string(id / 10)}})));
+      ASSERT_LT(running->task.held_bytes(), 45000U);
+    }
+    EXPECT_EQ(committed("db.t7").size(), 10U);
+  }
+}
+
+TEST_F(IcebergSink, AnyValueIsWrittenOrRefusedWithoutFailingTheTask) {
+  for (std::uint64_t seed = 0; seed < 30; ++seed) {
+    lake->tables.clear();
+    start({{"iceberg.tables.evolve-schema-enabled", "true"}});
+    test_support::random_values values(seed);
+    for (int id = 0; id < 12; ++id) {
+      const auto done = put(value::map({{"id", id}, {"v" + std::to_string(id % 4), values.any()}}));
+      ASSERT_TRUE(done) << seed << ": " << done.error().message;
+    }
+    EXPECT_EQ(committed().size() + refusals().size(), 12U) << seed;
+  }
+}
+
+TEST(IcebergSettings, UnsupportedAndContradictorySettingsAreRefused) {
+  const std::pair<std::string, std::string> cases[] = {{"iceberg.catalog.catalog-impl", "org.apache.iceberg.aws.glue.GlueCatalog"},
+                                                       {"iceberg.catalog.rest.sigv4-enabled", "true"},
+                                                       {"iceberg.catalog.uri", "thrift://hive:9083"},
+                                                       {"iceberg.catalog.s3.acl", "public-read"},
+                                                       {"iceberg.hadoop.fs.s3a.endpoint", "x"},
+                                                       {"iceberg.tables", "no_namespace"},
+                                                       {"iceberg.tables.write-props.write.format.default", "orc"},
+                                                       {"iceberg.tables.auto-create-props.format-version", "3"},
+                                                       {"iceberg.tables.default-partition-by", "bucket(id, 0)"},
+                                                       {"iceberg.tables.default-partition-by", "day(a"},
+                                                       {"iceberg.table.db.other.id-columns", "id"},
+                                                       {"iceberg.table.db.t.route-regex", "a"}};
+  for (const auto& [key, text] : cases) {
+    const auto options = read_options(sink_settings({{key, text}}));
+    ASSERT_FALSE(options) << key;
+    EXPECT_THAT(options.error().message, HasSubstr(key));
+  }
+  EXPECT_TRUE(read_options(sink_settings({{"iceberg.catalog", "lake"},
+                                          {"iceberg.control.topic", "control"},
+                                          {"iceberg.catalog.io-impl", "org.apache.iceberg.aws.s3.S3FileIO"},
+                                          {"iceberg.tables.default-partition-by", "days(a), bucket(b, 4),c"}})));
+}
+
+}  // namespace
+}  // namespace moldau::connectors::iceberg::test

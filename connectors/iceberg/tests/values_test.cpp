@@ -1,0 +1,155 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <limits>
+
+#include "common/tests/scripted_server.hpp"
+#include "fake_lake.hpp"
+#include "iceberg/conversion.hpp"
+#include "iceberg/rest_catalog.hpp"
+#include "moldau/connect/decimal.hpp"
+
+namespace moldau::connectors::iceberg::test {
+namespace {
+
+using namespace std::string_literals;
+
+field column_of_type(const std::string& type) {
+  return parse_schema(json(R"({"type":"struct","fields":[{"id":1,"name":"c","type":")" + type + R"("}]})")).value().root.children[0];
+}
+
+/// The converted value as text, or "refused".
+std::string converted(const std::string& type, const value& one, const schema& own = {}) {
+  std::string scratch;
+  const field column = column_of_type(type);
+  const auto out = to_scalar(column, own, one, scratch);
+  if (!out) return "refused";
+  if (column.is_floating()) return data::to_json(out->real);
+  return has_bytes(column.kind) ? std::string(out->bytes) : std::to_string(static_cast<std::int64_t>(out->integer));
+}
+
+TEST(IcebergValues, ArriveExactlyOrAreRefused) {
+  const std::array<const char*, 3> cases[] = {{"int", "2147483647", "2147483647"},
+                                              {"int", "2147483648", "refused"},
+                                              {"int", "2.0", "2"},
+                                              {"int", "2.5", "refused"},
+                                              {"int", "true", "refused"},
+                                              {"long", R"("-7")", "-7"},
+                                              {"long", "9223372036854775808", "refused"},
+                                              {"double", "9007199254740993", "refused"},
+                                              {"double", "0.12345678901234567890123", "refused"},
+                                              {"double", R"("1.5")", "1.5"},
+                                              {"float", "0.1", "0.1"},
+                                              {"float", "16777217", "refused"},
+                                              {"float", "1e39", "refused"},
+                                              {"decimal(4, 2)", "-99.99", "-9999"},
+                                              {"decimal(4, 2)", "100", "refused"},
+                                              {"decimal(4, 2)", "0.001", "refused"},
+                                              {"decimal(38, 0)", "1e60", "refused"},
+                                              {"boolean", "1", "refused"},
+                                              {"date", R"("1969-12-31")", "-1"},
+                                              {"date", R"("2023-02-29")", "refused"},
+                                              {"date", "2147483647", "refused"},
+                                              {"time", R"("24:00:00")", "refused"},
+                                              {"timestamp", "1500", "1500000"},
+                                              {"timestamp", "1700000000000000", "refused"},
+                                              {"timestamptz", R"("1970-01-01T01:00:00.000001000+01:00")", "1"},
+                                              {"timestamptz", R"("1970-01-01T00:00:00.0000001Z")", "refused"},
+                                              {"string", R"({"a":[1]})", R"({"a":[1]})"},
+                                              {"binary", R"("YWJj")", "abc"},
+                                              {"fixed[2]", R"("YWJj")", "refused"},
+                                              {"uuid", R"("61616161-6161-6161-6161-616161616161")", "aaaaaaaaaaaaaaaa"},
+                                              {"uuid", R"("61616161-6161-6161-6161-61616161616x")", "refused"}};
+  for (const auto& [type, text, expected] : cases) EXPECT_EQ(converted(type, json(text)), expected) << type << " " << text;
+  EXPECT_EQ(converted("string", "\xff"), "refused");
+}
+
+TEST(IcebergValues, DebeziumsTimesKeepTheirUnits) {
+  const auto named = [](const std::string& name) { return schema::int64().named("io.debezium.time." + name); };
+  EXPECT_EQ(converted("timestamp", 7, named("Timestamp")), "7000");
+  EXPECT_EQ(converted("timestamptz", 7, named("MicroTimestamp")), "7");
+  EXPECT_EQ(converted("time", 7000, named("NanoTime")), "7");
+  EXPECT_EQ(converted("timestamp", 7, named("NanoTimestamp")), "refused");
+  EXPECT_EQ(converted("timestamp", 7, named("Date")), "refused");
+  EXPECT_EQ(converted("timestamp", std::numeric_limits<std::int64_t>::max(), named("MicroTimestamp")), "refused");
+}
+
+TEST(IcebergPartitions, BucketsMatchTheSpecificationsExamples) {
+  const auto hash = [](const std::string& type, const value& one) {
+    std::string scratch;
+    const field column = column_of_type(type);
+    const partition_transform all{transform_kind::bucket, std::numeric_limits<std::int32_t>::max()};
+    return static_cast<std::int64_t>(all.apply(column, to_scalar(column, {}, one, scratch).value()).value().integer);
+  };
+  EXPECT_EQ(hash("int", 34), 2017239379);
+  EXPECT_EQ(hash("decimal(9, 2)", "14.20"), -500754589 & 0x7fffffff);
+  EXPECT_EQ(hash("date", "2017-11-16"), -653330422 & 0x7fffffff);
+  EXPECT_EQ(hash("string", "iceberg"), 1210000089);
+  EXPECT_EQ(hash("uuid", "f79c3e09-677c-4bbd-a479-3f349cb785e7"), 1488055340);
+}
+
+TEST(IcebergBounds, ShortenedBoundsStillEncloseTheValues) {
+  const auto upper = [](type_kind kind, std::string_view bytes) {
+    value_range range(kind);
+    range.add({.bytes = bytes});
+    EXPECT_LE(range.lower_bound(2), bytes);
+    return range.upper_bound(2).value_or("none");
+  };
+  EXPECT_EQ(upper(type_kind::string, "ab"), "ab");
+  EXPECT_EQ(upper(type_kind::string, "abc"), "ac");
+  EXPECT_EQ(upper(type_kind::string, "aäc"), "aå");
+  EXPECT_EQ(upper(type_kind::string, "a\U0010ffffc"), "b");
+  EXPECT_EQ(upper(type_kind::string, "\x7f\x7f\x7f"), "none");
+  EXPECT_EQ(upper(type_kind::binary, "\x01\xff\x01"), "\x02");
+}
+
+TEST(IcebergBounds, ExcludeNanAndOrderZeros) {
+  value_range range(type_kind::float64);
+  for (const double one : {std::numeric_limits<double>::quiet_NaN(), 0.0, -0.0}) range.add({.real = one});
+  EXPECT_EQ(range.nan_count(), 1);
+  EXPECT_EQ(range.lower_bound(16), "\0\0\0\0\0\0\0\x80"s);
+  EXPECT_EQ(range.upper_bound(16), std::string(8, '\0'));
+}
+
+TEST(IcebergManifests, ADamagedListIsNeverReadAsAShorterOne) {
+  const std::vector<manifest_file> manifests = {{.location = "a", .added_files = 1, .partitions = {{{.lower_bound = "x"}}}},
+                                                {.location = "b", .sequence_number = 7}};
+  const std::string list = encode_manifest_list(manifests, {}).value();
+  const std::vector<manifest_file> read = decode_manifest_list(list).value();
+  ASSERT_EQ(read.size(), 2U);
+  EXPECT_EQ(read[0].partitions.value()[0].lower_bound, "x");
+  EXPECT_EQ(read[1].sequence_number, 7);
+  for (std::size_t cut = 1; cut < 30; ++cut) EXPECT_FALSE(decode_manifest_list(list.substr(0, list.size() - cut)));
+}
+
+TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
+  using test_support::scripted_server;
+  const scripted_server store([](const scripted_server::request& one) -> scripted_server::response {
+    const bool is_right = one.target() == "/bucket/t/a%20b" && one.headers.contains("Credential=vended/");
+    return {is_right ? 200 : 403};
+  });
+  const std::map<std::string, std::string> responses = {
+      {"/api/v1/config?warehouse=a%2Fb", R"({"overrides":{"prefix":"w/1","namespace-separator":"%2E"}})"},
+      {"/api/v1/w/1/namespaces", R"({"namespaces":[["a","b c"]]})"},
+      {"/api/v1/w/1/namespaces/a.b%20c/tables", R"({"identifiers":[],"next-page-token":"x&y"})"},
+      {"/api/v1/w/1/namespaces/a.b%20c/tables?pageToken=x%26y", R"({"identifiers":[{"name":"t?"}]})"},
+      {"/api/v1/w/1/namespaces/a.b%20c/tables/t%3F",
+       R"({"config":{"s3.path-style-access":"true","s3.endpoint":")" + store.url() + R"("},"storage-credentials":[
+         {"prefix":"s3://bucket/t","config":{"s3.access-key-id":"vended","s3.secret-access-key":"s"}},
+         {"prefix":"s3://","config":{"s3.access-key-id":"general","s3.secret-access-key":"s"}}],
+         "metadata":{"format-version":2,"schemas":[{"type":"struct"}],"partition-specs":[{}]}})"}};
+  const scripted_server server([&](const scripted_server::request& one) -> scripted_server::response {
+    if (!one.has("Authorization: Bearer abc") || !one.has("X-Realm: r")) return {401};
+    return responses.contains(one.target()) ? scripted_server::response(200, responses.at(one.target())) : 404;
+  });
+  const services with{
+      .tables = make_rest_catalog({{"uri", server.url() + "/api/"}, {"warehouse", "a/b"}, {"token", "abc"}, {"header.X-Realm", "r"}}, {}),
+      .files = make_file_store(nullptr)};
+  EXPECT_THAT(with.tables->list_tables().value(), testing::ElementsAre("a.b c.t?"));
+  const table_state state = table_client{with, "sink", "a.b c.t?", "main"}.load().value();
+  EXPECT_TRUE(with.files->write(state.storage, "s3://bucket/t/a b", "x"));
+  EXPECT_THAT(with.files->write(state.storage, "gs://bucket/t", "x").error().message, testing::HasSubstr("neither in S3"));
+}
+
+}  // namespace
+}  // namespace moldau::connectors::iceberg::test
