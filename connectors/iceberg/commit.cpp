@@ -27,12 +27,13 @@ connect::properties summary_of(const table_client& table, const staged_snapshot&
   connect::properties out = {{"operation", files[1] > 0 ? with_deletes : "append"},
                              {"engine-name", "moldau"},
                              {progress_summary_key(table.connector), progress_text(staged.to)}};
-  const std::pair<std::string, std::int64_t> counts[] = {
-      {"data-files", files[0]},      {"records", rows[0]},    {"delete-files", files[1]},
-      {"equality-deletes", rows[1]}, {"position-deletes", 0}, {"files-size", staged.file_bytes}};
+  const std::pair<std::string, std::int64_t> counts[] = {{"data-files", files[0]},   {"records", rows[0]},
+                                                         {"delete-files", files[1]}, {"equality-deletes", rows[1]},
+                                                         {"position-deletes", 0},    {"files-size", staged.file_bytes}};
   for (const auto& [name, added] : counts) {
     if (added > 0) out["added-" + name] = std::to_string(added);
-    const auto before = parent.is_null() ? 0 : connect::detail::parse<std::int64_t>(parent["summary"]["total-" + name].text());
+    const auto before =
+        parent.is_null() ? 0 : connect::detail::parse<std::int64_t>(parent["summary"]["total-" + name].text());
     if (before) out["total-" + name] = std::to_string(*before + added);
   }
   if (files[1] > 0) out["added-equality-delete-files"] = std::to_string(files[1]);
@@ -40,7 +41,8 @@ connect::properties summary_of(const table_client& table, const staged_snapshot&
 }
 
 /// Returns the location of a list with the staged manifests and those of the parent.
-result<std::string> write_manifest_list(const table_client& table, const table_state& base, const staged_snapshot& staged) {
+result<std::string> write_manifest_list(const table_client& table, const table_state& base,
+                                        const staged_snapshot& staged) {
   const std::int64_t sequence_number = base.last_sequence_number + 1;
   std::vector<manifest_file> manifests = staged.manifests;
   for (manifest_file& one : manifests) one.sequence_number = one.min_sequence_number = sequence_number;
@@ -48,7 +50,9 @@ result<std::string> write_manifest_list(const table_client& table, const table_s
     const std::string location(base.parent["manifest-list"].text());
     const auto bytes = table.with.files->read(base.storage, location);
     // The parent may have been replaced and expired since it was loaded.
-    if (!bytes) return bytes.error().code == errc::not_found ? connect::retriable(bytes.error().message) : std::unexpected(bytes.error());
+    if (!bytes)
+      return bytes.error().code == errc::not_found ? connect::retriable(bytes.error().message)
+                                                   : std::unexpected(bytes.error());
     const auto inherited = decode_manifest_list(*bytes);
     if (!inherited) return fatal("The manifest list " + location + " can't be read: " + inherited.error().message);
     for (const manifest_file& one : *inherited) {
@@ -56,9 +60,10 @@ result<std::string> write_manifest_list(const table_client& table, const table_s
     }
   }
   const std::string parent_id = base.parent.is_null() ? "null" : std::to_string(base.parent["snapshot-id"].integer());
-  MOLDAU_TRY_ASSIGN(const std::string list, encode_manifest_list(manifests, {{"snapshot-id", std::to_string(staged.id)},
-                                                                             {"parent-snapshot-id", parent_id},
-                                                                             {"sequence-number", std::to_string(sequence_number)}}));
+  MOLDAU_TRY_ASSIGN(const std::string list,
+                    encode_manifest_list(manifests, {{"snapshot-id", std::to_string(staged.id)},
+                                                     {"parent-snapshot-id", parent_id},
+                                                     {"sequence-number", std::to_string(sequence_number)}}));
   std::string location = staged.metadata_folder + "snap-" + std::to_string(staged.id) + "-" + unique_name() + ".avro";
   MOLDAU_TRY(table.with.files->write(base.storage, location, list));
   return location;
@@ -84,7 +89,8 @@ result<void> try_commit(const table_client& table, const table_state& base, cons
   const value property = properties_json({{progress_property(table.connector, table.branch), progress_text(all)}});
   return table.update(
       base,
-      {value::map({{"type", "assert-ref-snapshot-id"}, {"ref", table.branch}, {"snapshot-id", base.branch["snapshot-id"]}})},
+      {value::map(
+          {{"type", "assert-ref-snapshot-id"}, {"ref", table.branch}, {"snapshot-id", base.branch["snapshot-id"]}})},
       {value::map({{"action", "add-snapshot"}, {"snapshot", value::map(snapshot)}}), value::map(ref),
        value::map({{"action", "set-properties"}, {"updates", property}})});
 }
@@ -123,7 +129,8 @@ result<void> commit_snapshot(const table_client& table, const staged_snapshot& s
       const bool has_lost_race = failure->code == commit_conflict || base.last_sequence_number != tried_sequence_number;
       if (!has_lost_race && !failure->retriable()) return fatal(failure->message);
       unknown_outcomes += failure->retriable() ? 1 : 0;
-      if (attempt >= commit_attempts_max || unknown_outcomes >= unknown_outcomes_max) return connect::retriable(failure->message);
+      if (attempt >= commit_attempts_max || unknown_outcomes >= unknown_outcomes_max)
+        return connect::retriable(failure->message);
     }
     const result<void> done = try_commit(table, base, staged);
     if (done) return {};
@@ -137,7 +144,8 @@ result<void> commit_snapshot(const table_client& table, const staged_snapshot& s
 result<void> reset_progress(const table_client& table, std::span<const connect::topic_offset> partitions) {
   const auto state = table.load();
   if (!state) return state.error().code == errc::not_found ? result<void>() : std::unexpected(state.error());
-  MOLDAU_TRY_ASSIGN(const write_options options, read_write_options(state->properties, state->location, state->columns.root));
+  MOLDAU_TRY_ASSIGN(const write_options options,
+                    read_write_options(state->properties, state->location, state->columns.root));
   staged_snapshot staged{.table_uuid = state->uuid, .metadata_folder = options.metadata_folder};
   for (const connect::topic_offset& one : partitions) {
     const source_partition partition(one.topic, one.partition);

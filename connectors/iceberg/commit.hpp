@@ -35,7 +35,8 @@ struct staged_snapshot {
 /// Loads a table that was loaded before. Errors: `stale_progress` if it was dropped or replaced.
 [[nodiscard]] result<table_state> reload(const table_client& table, const std::string& uuid);
 /// Errors: `stale_progress` unless the table has these positions.
-[[nodiscard]] result<void> check_progress(const table_client& table, const table_state& state, const table_progress& expected);
+[[nodiscard]] result<void> check_progress(const table_client& table, const table_state& state,
+                                          const table_progress& expected);
 
 /// After a retriable error the outcome is unknown; calling it again is safe. Errors: also `stale_progress`.
 [[nodiscard]] result<void> commit_snapshot(const table_client& table, const staged_snapshot& staged);

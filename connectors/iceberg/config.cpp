@@ -22,8 +22,8 @@ constexpr std::string_view write_prefix = "iceberg.tables.write-props.";
 constexpr std::string_view table_suffixes[] = {".route-regex", ".partition-by", ".id-columns", ".commit-branch"};
 /// The control topic with its clients, and Java's caches and connection pools.
 constexpr std::string_view ignored_prefixes[] = {
-    "iceberg.control.topic",  "iceberg.control.group-id",   "iceberg.control.commit.threads",
-    "iceberg.coordinator.",   "iceberg.connect.group-id",   "iceberg.kafka.",
+    "iceberg.control.topic",  "iceberg.control.group-id",     "iceberg.control.commit.threads",
+    "iceberg.coordinator.",   "iceberg.connect.group-id",     "iceberg.kafka.",
     "iceberg.catalog.cache",  "iceberg.catalog.http-client.", "iceberg.catalog.rest.client.",
     "iceberg.catalog.token-", "iceberg.catalog.rest-metrics-"};
 /// Java classes and choices that are built in.
@@ -70,11 +70,15 @@ void refuse_unknown_settings(const connect::settings& with, mistakes& out) {
   for (const connect::config_key& key : sink_definition()) known.insert(key.name);
   for (const auto& [name, given] : with.all()) {
     const std::string_view text = connect::detail::trim(given);
-    if (!name.starts_with("iceberg.") || known.contains(name) || is_ignored_setting(name) || !table_of_key(name).empty()) continue;
-    if (name.starts_with(create_prefix) && (name.substr(create_prefix.size()) != "format-version" || text == "2")) continue;
+    if (!name.starts_with("iceberg.") || known.contains(name) || is_ignored_setting(name) ||
+        !table_of_key(name).empty())
+      continue;
+    if (name.starts_with(create_prefix) && (name.substr(create_prefix.size()) != "format-version" || text == "2"))
+      continue;
     if (name.starts_with(write_prefix) && is_write_property(name.substr(write_prefix.size()), text)) continue;
     if (name.starts_with(catalog_prefix) && is_catalog_setting(name.substr(catalog_prefix.size()), text)) continue;
-    refuse(out, name, "isn't supported, or not with this value. The sink writes Parquet to tables of format 2 in a REST catalog");
+    refuse(out, name,
+           "isn't supported, or not with this value. The sink writes Parquet to tables of format 2 in a REST catalog");
   }
 }
 
@@ -86,7 +90,8 @@ void read_catalog(const connect::settings& with, sink_options& to, mistakes& out
       refuse(out, key, "must be a REST server's URL, such as http://host:8181, without a user");
     }
   }
-  if (!is_header_value(trimmed(with, "iceberg.catalog.token"))) refuse(out, "iceberg.catalog.token", "must be one line");
+  if (!is_header_value(trimmed(with, "iceberg.catalog.token")))
+    refuse(out, "iceberg.catalog.token", "must be one line");
   if (const auto checked = check_storage_properties(to.catalog); !checked) {
     out.push_back({"iceberg.catalog.s3.endpoint", "Below iceberg.catalog: " + checked.error().message});
   }
@@ -98,7 +103,8 @@ void read_catalog(const connect::settings& with, sink_options& to, mistakes& out
 }
 
 /// Replaces the options that have a key behind `prefix`.
-table_options read_table(const connect::settings& with, const std::string& prefix, table_options options, mistakes& out) {
+table_options read_table(const connect::settings& with, const std::string& prefix, table_options options,
+                         mistakes& out) {
   if (const std::string branch = trimmed(with, prefix + "commit-branch"); !branch.empty()) options.branch = branch;
   if (with.has(prefix + "id-columns")) options.id_columns = with.list(prefix + "id-columns");
   if (const std::string key = prefix + "partition-by"; with.has(key)) {
@@ -125,9 +131,11 @@ void read_tables(const connect::settings& with, sink_options& to, mistakes& out)
     } else if (key.ends_with(".route-regex") && (to.is_dynamic || !is_routed)) {
       refuse(out, key, "needs iceberg.tables, and iceberg.tables.route-field or iceberg.tables.route-by-topic");
     }
-    if (!to.by_table.contains(name)) to.by_table[name] = read_table(with, std::string(table_prefix) + name + ".", to.defaults, out);
+    if (!to.by_table.contains(name))
+      to.by_table[name] = read_table(with, std::string(table_prefix) + name + ".", to.defaults, out);
   }
-  if (to.is_dynamic != to.tables.empty()) refuse(out, "iceberg.tables", "or else iceberg.tables.dynamic-enabled must be set");
+  if (to.is_dynamic != to.tables.empty())
+    refuse(out, "iceberg.tables", "or else iceberg.tables.dynamic-enabled must be set");
   if ((to.is_dynamic && !is_routed) || (to.routes_by_topic && !to.route_field.empty())) {
     refuse(out, "iceberg.tables.route-field", "or else iceberg.tables.route-by-topic must be set");
   }
@@ -178,7 +186,8 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
     refuse(out, "iceberg.tables.ignore-unknown-fields", "can't be combined with iceberg.tables.evolve-schema-enabled");
   }
   for (const auto& properties : {options.create_properties, options.write_properties}) {
-    if (const auto read = read_write_options(properties, "", {}); !read) out.push_back({"iceberg.tables", read.error().message});
+    if (const auto read = read_write_options(properties, "", {}); !read)
+      out.push_back({"iceberg.tables", read.error().message});
   }
   read_catalog(with, options, out);
   read_tables(with, options, out);
@@ -197,7 +206,8 @@ std::vector<std::string> ignored_settings(const connect::settings& with) {
   std::vector<std::string> out;
   for (const auto& [name, text] : with.all()) {
     // The worker reports the others, which aren't declared.
-    if (is_ignored_setting(name) && name.starts_with(catalog_prefix)) out.push_back(name + " is ignored: it tunes a part that only the Java connector has");
+    if (is_ignored_setting(name) && name.starts_with(catalog_prefix))
+      out.push_back(name + " is ignored: it tunes a part that only the Java connector has");
   }
   return out;
 }

@@ -1,5 +1,5 @@
-#include "common/http/http_settings.hpp"
 #include "common/s3/config_keys.hpp"
+#include "common/http/http_settings.hpp"
 #include "config.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -9,7 +9,9 @@ connect::config_definition sink_definition() {
   using s3::number_key;
   using s3::secret_key;
   using s3::text_key;
-  const auto unset_key = [](const char* name, const char* doc) { return connect::config_key{.name = name, .doc = doc}; };
+  const auto unset_key = [](const char* name, const char* doc) {
+    return connect::config_key{.name = name, .doc = doc};
+  };
   connect::config_definition out;
   s3::add_group(
       out, "Tables",
@@ -20,22 +22,28 @@ connect::config_definition sink_definition() {
        text_key("iceberg.tables.default-commit-branch", "main", "The branch that is written"),
        text_key("iceberg.tables.default-id-columns", "", "The columns that identify a row"),
        text_key("iceberg.tables.default-partition-by", "", "The partitioning of new tables, such as day(created)"),
-       unset_key("iceberg.table.*", "NAME.route-regex, NAME.commit-branch, NAME.id-columns and NAME.partition-by, for one table"),
+       unset_key("iceberg.table.*",
+                 "NAME.route-regex, NAME.commit-branch, NAME.id-columns and NAME.partition-by, for one table"),
        unset_key("iceberg.tables.auto-create-props.*", "The properties of new tables"),
-       unset_key("iceberg.tables.write-props.*", "Replace a table's write properties, such as write.parquet.compression-codec"),
+       unset_key("iceberg.tables.write-props.*",
+                 "Replace a table's write properties, such as write.parquet.compression-codec"),
        flag_key("iceberg.tables.auto-create-enabled", "false", "Creates missing tables from their first record"),
        flag_key("iceberg.tables.evolve-schema-enabled", "false", "Adds, widens and makes optional columns as needed"),
-       flag_key("iceberg.tables.ignore-unknown-fields", "false", "Drops fields without a column instead of refusing them"),
+       flag_key("iceberg.tables.ignore-unknown-fields", "false",
+                "Drops fields without a column instead of refusing them"),
        flag_key("iceberg.tables.schema-force-optional", "false", "Makes the columns of new tables optional"),
        flag_key("iceberg.tables.schema-case-insensitive", "false", "Matches fields to columns regardless of case"),
        flag_key("iceberg.tables.upsert-mode-enabled", "false", "Each record replaces or deletes the row with its key"),
        text_key("iceberg.tables.cdc-field", "", "The field with the operation, such as __op; it turns upserts on"),
-       text_key("unavailable.value.placeholder", "__debezium_unavailable_value", "An upsert with this value is refused")});
+       text_key("unavailable.value.placeholder", "__debezium_unavailable_value",
+                "An upsert with this value is refused")});
   s3::add_group(
       out, "Commits",
-      {number_key("iceberg.control.commit.interval-ms", "300000", 0, s3::large_number, "The longest wait of a record for its commit"),
+      {number_key("iceberg.control.commit.interval-ms", "300000", 0, s3::large_number,
+                  "The longest wait of a record for its commit"),
        number_key("iceberg.control.commit.timeout-ms", "30000", 1, 1e9, "The longest time of a request to the catalog"),
-       number_key("iceberg.buffer.bytes", "67108864", 1024, 1 << 30, "The memory of a task for rows that aren't in files yet"),
+       number_key("iceberg.buffer.bytes", "67108864", 1024, 1 << 30,
+                  "The memory of a task for rows that aren't in files yet"),
        number_key("retry.backoff.ms", "5000", 0, 1e9, "The delay before a stalled task tries again")});
   s3::add_group(
       out, "Catalog",
@@ -46,8 +54,7 @@ connect::config_definition sink_definition() {
        secret_key("iceberg.catalog.credential", "CLIENT_ID:SECRET, for tokens by OAuth 2"),
        unset_key("iceberg.catalog.oauth2-server-uri", "The token endpoint; the catalog's own if empty"),
        text_key("iceberg.catalog.scope", "catalog", "The scope of those tokens"),
-       unset_key("iceberg.catalog.audience", "Their audience"),
-       unset_key("iceberg.catalog.resource", "Their resource"),
+       unset_key("iceberg.catalog.audience", "Their audience"), unset_key("iceberg.catalog.resource", "Their resource"),
        secret_key("iceberg.catalog.header.*", "Headers for each request to the catalog"),
        unset_key("iceberg.catalog.*", "Further properties of Iceberg's clients; unsupported ones are refused")});
   define_tls(out, "iceberg.catalog.ssl.", "Catalog");

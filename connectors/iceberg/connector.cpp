@@ -81,7 +81,8 @@ result<void> sink_connector::start(const connect::settings& with, connect::conne
   return connector::start(with, context);
 }
 
-result<bool> sink_connector::alter_offsets(const connect::settings& with, std::span<const connect::topic_offset> offsets) {
+result<bool> sink_connector::alter_offsets(const connect::settings& with,
+                                           std::span<const connect::topic_offset> offsets) {
   MOLDAU_TRY_ASSIGN(const sink_options options, read_options(with));
   MOLDAU_TRY(reset_tables(make_services(options, nullptr), options, offsets));
   return true;

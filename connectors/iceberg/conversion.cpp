@@ -18,18 +18,17 @@ namespace {
 
 constexpr std::string_view debezium_time_package = "io.debezium.time.";
 constexpr std::string_view variable_decimal_name = "io.debezium.data.VariableScaleDecimal";
-constexpr std::pair<std::string_view, type_kind> debezium_times[] = {
-    {"Date", type_kind::date},
-    {"IsoDate", type_kind::date},
-    {"Time", type_kind::time},
-    {"MicroTime", type_kind::time},
-    {"NanoTime", type_kind::time},
-    {"IsoTime", type_kind::time},
-    {"Timestamp", type_kind::timestamp},
-    {"MicroTimestamp", type_kind::timestamp},
-    {"NanoTimestamp", type_kind::timestamp},
-    {"IsoTimestamp", type_kind::timestamp},
-    {"ZonedTimestamp", type_kind::timestamptz}};
+constexpr std::pair<std::string_view, type_kind> debezium_times[] = {{"Date", type_kind::date},
+                                                                     {"IsoDate", type_kind::date},
+                                                                     {"Time", type_kind::time},
+                                                                     {"MicroTime", type_kind::time},
+                                                                     {"NanoTime", type_kind::time},
+                                                                     {"IsoTime", type_kind::time},
+                                                                     {"Timestamp", type_kind::timestamp},
+                                                                     {"MicroTimestamp", type_kind::timestamp},
+                                                                     {"NanoTimestamp", type_kind::timestamp},
+                                                                     {"IsoTimestamp", type_kind::timestamp},
+                                                                     {"ZonedTimestamp", type_kind::timestamptz}};
 /// The years 1 to 9999. A bare number outside of them is probably in another unit.
 constexpr std::int64_t first_plain_ms = -62'135'596'800'000;
 constexpr std::int64_t last_plain_ms = 253'402'300'799'999;
@@ -119,7 +118,8 @@ std::optional<std::int64_t> time_from_number(type_kind kind, const schema& type,
 
 /// Days or microseconds. PostgreSQL's infinities, and times beyond one day, are out of range.
 std::optional<std::int64_t> time_of(type_kind kind, const schema& type, const value& one) {
-  const auto out = one.kind() == value_kind::string ? time_from_text(kind, one.text()) : time_from_number(kind, type, one);
+  const auto out =
+      one.kind() == value_kind::string ? time_from_text(kind, one.text()) : time_from_number(kind, type, one);
   const std::int64_t limit = kind == type_kind::date ? sql::time_limit_us / sql::us_per_day : sql::time_limit_us;
   if (!out || *out < -limit || *out > limit) return std::nullopt;
   return kind == type_kind::time && (*out < 0 || *out >= sql::us_per_day) ? std::nullopt : out;

@@ -123,20 +123,22 @@ class row_shredder {
                     .logical = logical,
                     .precision = column.precision,
                     .scale = column.scale};
-    if (physical == physical_type::fixed) out.length = column.length > 0 ? column.length : decimal_length(column.precision);
+    if (physical == physical_type::fixed)
+      out.length = column.length > 0 ? column.length : decimal_length(column.precision);
     const bool is_repeated = column.kind == type_kind::list || column.kind == type_kind::map;
     to.column = &column;
     to.first_leaf = leaves_.size();
     to.item_level = static_cast<std::int16_t>(repetition_level + (is_repeated ? 1 : 0));
-    for (const field& child : column.children) out.children.push_back(plan(child, to.children.emplace_back(), to.item_level));
+    for (const field& child : column.children)
+      out.children.push_back(plan(child, to.children.emplace_back(), to.item_level));
     if (is_repeated) {
       const char* const name = column.kind == type_kind::list ? "list" : "key_value";
       out.children = {{.name = name, .repeats = repetition::repeated, .children = out.children}};
     } else if (!column.is_nested()) {
       const auto own = options_.column_metrics.find(column.id);
       const metrics_mode mode = own == options_.column_metrics.end() ? options_.default_metrics : own->second;
-      leaves_.push_back(
-          {&column, physical, out.length, repetition_level > 0 ? metrics_mode{false, 0} : mode, value_range(column.kind)});
+      leaves_.push_back({&column, physical, out.length, repetition_level > 0 ? metrics_mode{false, 0} : mode,
+                         value_range(column.kind)});
     }
     to.end_leaf = leaves_.size();
     return out;
@@ -214,7 +216,8 @@ result<encoded_file> encode_file(const field& root, std::span<const char* const>
   }
   MOLDAU_TRY(shredder.move_to(*file));
   MOLDAU_TRY_ASSIGN(std::string bytes, file->finish());
-  data_file description{.record_count = std::ssize(rows), .size_bytes = std::ssize(bytes), .metrics = shredder.metrics()};
+  data_file description{
+      .record_count = std::ssize(rows), .size_bytes = std::ssize(bytes), .metrics = shredder.metrics()};
   return encoded_file{std::move(bytes), std::move(description)};
 }
 

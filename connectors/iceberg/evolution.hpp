@@ -22,7 +22,8 @@ struct schema_rules {
 
 /// A column without a name or ids for this value. Returns nothing if the value shows no type: without a schema, that is
 /// null, or a list or map of such values. Errors: `bad_data`.
-[[nodiscard]] result<std::optional<field>> infer_column(const schema& type, const value& one, const schema_rules& rules);
+[[nodiscard]] result<std::optional<field>> infer_column(const schema& type, const value& one,
+                                                        const schema_rules& rules);
 
 /// Adds, widens and makes optional the columns that keep `row` out of the table. New columns have no ids yet. The row
 /// may still not fit. Errors: `bad_data`.

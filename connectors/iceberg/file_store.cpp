@@ -36,8 +36,9 @@ constexpr std::size_t s3_clients_max = 8;
 
 result<s3::s3_options> read_s3_options(const connect::properties& given, const std::string& bucket) {
   const connect::settings with({}, given);
-  if (with.flag("s3.remote-signing-enabled")) {
-    return fatal("Remote signing of S3 requests isn't supported: let the catalog vend credentials, or set your own");
+  if (with.flag("s3.remote-signing-enabled") && with.text("s3.access-key-id").empty()) {
+    return fatal(
+        "Remote signing of S3 requests isn't supported: let the catalog vend credentials, or set s3.access-key-id");
   }
   const std::string region = s3::process_variable("AWS_REGION");
   connect::properties own = {{"s3.bucket.name", bucket},
@@ -61,13 +62,15 @@ result<s3::s3_options> read_s3_options(const connect::properties& given, const s
   if (found.empty()) return out;
   std::string message = found.front().message;
   for (const auto& [name, own_name] : s3_property_names) {
-    if (const std::size_t at = message.find(own_name); at != std::string::npos) message.replace(at, own_name.size(), name);
+    if (const std::size_t at = message.find(own_name); at != std::string::npos)
+      message.replace(at, own_name.size(), name);
   }
   return fatal(message);
 }
 
 std::unexpected<error> file_error(const char* action, const std::string& path, int number = errno) {
-  const std::string message = std::string("Can't ") + action + " " + path + ": " + std::generic_category().message(number);
+  const std::string message =
+      std::string("Can't ") + action + " " + path + ": " + std::generic_category().message(number);
   if (number == ENOENT) return fail(errc::not_found, message);
   return number == ENOSPC || number == EDQUOT || number == EMFILE ? connect::retriable(message) : fatal(message);
 }
@@ -165,7 +168,8 @@ class real_file_store final : public file_store {
     std::pair key(location.substr(colon + 3, slash - colon - 3), access.common);
     // Longer prefixes of one location sort later.
     const connect::properties* vended = nullptr;
-    for (const auto& [prefix, properties] : access.by_prefix) vended = location.starts_with(prefix) ? &properties : vended;
+    for (const auto& [prefix, properties] : access.by_prefix)
+      vended = location.starts_with(prefix) ? &properties : vended;
     if (vended != nullptr) {
       for (const auto& [name, text] : *vended) key.second[name] = text;
     }

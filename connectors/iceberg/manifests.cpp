@@ -30,14 +30,16 @@ std::string array_type(std::int32_t element_id, const std::string& items) {
 
 /// A map by field id, whose key and value have the ids `key_id` and the next.
 std::string metric_field(const std::string& name, std::int32_t id, std::int32_t key_id, const std::string& type) {
-  const std::string entry = record_type("k" + std::to_string(key_id) + "_v" + std::to_string(key_id + 1),
-                                        {required_field("key", key_id, R"("int")"), required_field("value", key_id + 1, type)});
+  const std::string entry =
+      record_type("k" + std::to_string(key_id) + "_v" + std::to_string(key_id + 1),
+                  {required_field("key", key_id, R"("int")"), required_field("value", key_id + 1, type)});
   return optional_field(name, id, R"({"type":"array","logicalType":"map","items":)" + entry + "}");
 }
 
 std::string partition_type(const field& of) {
   const auto fixed = [&](std::int32_t length, const std::string& more) {
-    return R"({"type":"fixed","name":"fixed_)" + std::to_string(of.id) + R"(","size":)" + std::to_string(length) + more + "}";
+    return R"({"type":"fixed","name":"fixed_)" + std::to_string(of.id) + R"(","size":)" + std::to_string(length) +
+           more + "}";
   };
   switch (of.kind) {
     case type_kind::date:
@@ -56,7 +58,8 @@ std::string partition_type(const field& of) {
       return fixed(of.length, "");
     case type_kind::decimal:
       return fixed(decimal_length(of.precision), R"(,"logicalType":"decimal","precision":)" +
-                                                     std::to_string(of.precision) + R"(,"scale":)" + std::to_string(of.scale));
+                                                     std::to_string(of.precision) + R"(,"scale":)" +
+                                                     std::to_string(of.scale));
     default:
       return '"' + type_name(of) + '"';
   }
@@ -86,15 +89,16 @@ std::string entry_schema(const partition_spec& spec) {
     partition.push_back(optional_field(avro_name(one.output), one.output.id, partition_type(one.output)));
   }
   const std::string file = record_type(
-      "r2", {required_field("content", 134, int_type), required_field("file_path", 100, R"("string")"),
-             required_field("file_format", 101, R"("string")"),
-             required_field("partition", 102, record_type("r102", partition)),
-             required_field("record_count", 103, long_type), required_field("file_size_in_bytes", 104, long_type),
-             metric_field("column_sizes", 108, 117, long_type), metric_field("value_counts", 109, 119, long_type),
-             metric_field("null_value_counts", 110, 121, long_type), metric_field("nan_value_counts", 137, 138, long_type),
-             metric_field("lower_bounds", 125, 126, bytes_type), metric_field("upper_bounds", 128, 129, bytes_type),
-             optional_field("key_metadata", 131, bytes_type), optional_field("split_offsets", 132, array_type(133, long_type)),
-             optional_field("equality_ids", 135, array_type(136, int_type)), optional_field("sort_order_id", 140, int_type)});
+      "r2",
+      {required_field("content", 134, int_type), required_field("file_path", 100, R"("string")"),
+       required_field("file_format", 101, R"("string")"),
+       required_field("partition", 102, record_type("r102", partition)), required_field("record_count", 103, long_type),
+       required_field("file_size_in_bytes", 104, long_type), metric_field("column_sizes", 108, 117, long_type),
+       metric_field("value_counts", 109, 119, long_type), metric_field("null_value_counts", 110, 121, long_type),
+       metric_field("nan_value_counts", 137, 138, long_type), metric_field("lower_bounds", 125, 126, bytes_type),
+       metric_field("upper_bounds", 128, 129, bytes_type), optional_field("key_metadata", 131, bytes_type),
+       optional_field("split_offsets", 132, array_type(133, long_type)),
+       optional_field("equality_ids", 135, array_type(136, int_type)), optional_field("sort_order_id", 140, int_type)});
   return record_type("manifest_entry",
                      {required_field("status", 0, int_type), optional_field("snapshot_id", 1, long_type),
                       optional_field("sequence_number", 3, long_type),
@@ -193,8 +197,9 @@ constexpr std::int32_t key_metadata_id = 519;
 
 std::string list_schema() {
   const std::string summary = record_type(
-      "r508", {required_field("contains_null", 509, R"("boolean")"), optional_field("contains_nan", 518, R"("boolean")"),
-               optional_field("lower_bound", 510, R"("bytes")"), optional_field("upper_bound", 511, R"("bytes")")});
+      "r508",
+      {required_field("contains_null", 509, R"("boolean")"), optional_field("contains_nan", 518, R"("boolean")"),
+       optional_field("lower_bound", 510, R"("bytes")"), optional_field("upper_bound", 511, R"("bytes")")});
   std::vector<std::string> fields = {required_field("manifest_path", manifest_path_id, R"("string")")};
   for (const list_number& one : list_numbers) fields.push_back(required_field(one.name, one.id, one.type));
   fields.push_back(optional_field("partitions", partitions_id, array_type(508, summary)));

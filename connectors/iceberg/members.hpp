@@ -38,7 +38,9 @@ class members {
   [[nodiscard]] std::string_view name(std::size_t i) const {
     return is_map_ ? of_.map_key(i).text() : of_.type().field_name(i);
   }
-  [[nodiscard]] const schema& type(std::size_t i) const { return is_map_ ? item_schema(type_) : of_.type().field_type(i); }
+  [[nodiscard]] const schema& type(std::size_t i) const {
+    return is_map_ ? item_schema(type_) : of_.type().field_type(i);
+  }
   [[nodiscard]] const value& at(std::size_t i) const { return is_map_ ? of_.map_value(i) : of_.items()[i]; }
 
  private:

@@ -89,20 +89,26 @@ class rest_catalog final : public catalog {
     if (!root_.empty()) return {};
     const connect::settings with({}, given_);
     const std::string warehouse(connect::detail::trim(with.text("warehouse")));
-    const auto config = call("send its configuration", "GET", "/v1/config" + (warehouse.empty() ? "" : "?warehouse=" + url_part(warehouse)));
+    const auto config = call("send its configuration", "GET",
+                             "/v1/config" + (warehouse.empty() ? "" : "?warehouse=" + url_part(warehouse)));
     if (!config) return config.error().retriable() ? std::unexpected(config.error()) : fatal(config.error().message);
     add_properties(merged_, (*config)["defaults"]);
     for (const auto& [name, text] : given_) merged_[name] = text;
     add_properties(merged_, (*config)["overrides"]);
     // Catalogs send these two encoded, or not.
-    const auto encoded = [](const std::string& text) { return text.contains('%') ? url_path(form_decoded(text)) : url_path(text); };
-    if (const auto found = merged_.find("namespace-separator"); found != merged_.end()) separator_ = encoded(found->second);
+    const auto encoded = [](const std::string& text) {
+      return text.contains('%') ? url_path(form_decoded(text)) : url_path(text);
+    };
+    if (const auto found = merged_.find("namespace-separator"); found != merged_.end())
+      separator_ = encoded(found->second);
     const std::string& prefix = merged_["prefix"];
-    root_ = prefix.empty() ? "/v1" : "/v1/" + (prefix.contains('%') && is_header_value(prefix) ? prefix : encoded(prefix));
+    root_ =
+        prefix.empty() ? "/v1" : "/v1/" + (prefix.contains('%') && is_header_value(prefix) ? prefix : encoded(prefix));
     return {};
   }
 
-  result<value> call(const std::string& action, const char* method, const std::string& path, const value& request = {}) {
+  result<value> call(const std::string& action, const char* method, const std::string& path,
+                     const value& request = {}) {
     std::string body;
     if (!request.is_null()) {
       MOLDAU_TRY_ASSIGN(body, json_text(request));
@@ -123,10 +129,14 @@ class rest_catalog final : public catalog {
   result<std::vector<value>> list(const std::string& path, std::string_view member, bool may_be_hidden) {
     std::vector<value> out;
     for (std::string token;;) {
-      const std::string page_path = token.empty() ? path : path + (path.contains('?') ? "&" : "?") + "pageToken=" + url_part(token);
+      const std::string page_path =
+          token.empty() ? path : path + (path.contains('?') ? "&" : "?") + "pageToken=" + url_part(token);
       MOLDAU_TRY_ASSIGN(const http_response response, session_.send("GET", page_path));
-      if (may_be_hidden && (response.status == 403 || response.status == 404)) return out;
-      if (!response.is_success()) return std::unexpected(session_.explain("list its tables", response));
+      if (!response.is_success()) {
+        const error why = session_.explain("list its tables", response);
+        if (may_be_hidden && (response.status == 403 || why.code == errc::not_found)) return out;
+        return std::unexpected(why);
+      }
       MOLDAU_TRY_ASSIGN(const value page, parse_response(response));
       out.insert(out.end(), page[member].items().begin(), page[member].items().end());
       const std::string_view next = page["next-page-token"].text();

@@ -38,15 +38,17 @@ rest_session::rest_session(connect::settings with, http_options http)
 
 error rest_session::explain(const std::string& action, const http_response& response) const {
   const value body = data::parse_json(response.body).value_or(value());
-  std::string message = "The catalog " + server_of(uri_) + " couldn't " + action + ": status " + std::to_string(response.status);
+  std::string message =
+      "The catalog " + server_of(uri_) + " couldn't " + action + ": status " + std::to_string(response.status);
   for (const value& part : {body["error"], body["error_description"], body["error"]["message"]}) {
     if (!part.text().empty()) message.append(", ").append(part.text().substr(0, 1000));
   }
   const int status = response.status;
   if (is_login_refused(response)) message += ". Check iceberg.catalog.credential or iceberg.catalog.token";
-  if (status == 404) return {errc::not_found, message};
+  // A proxy without its backend says 404 too. Taking that for a missing table would drop deletes.
+  if (status == 404 && body["error"].kind() == value_kind::map) return {errc::not_found, message};
   if (status == 409) return {commit_conflict, message};
-  const bool may_pass = status == 408 || status == 429 || (status >= 500 && status != 501);
+  const bool may_pass = status == 404 || status == 408 || status == 429 || (status >= 500 && status != 501);
   return (may_pass ? connect::retriable(message) : fatal(message)).error();
 }
 
@@ -64,7 +66,10 @@ result<void> rest_session::fetch_token() {
   std::string url(connect::detail::trim(with_.text("oauth2-server-uri")));
   if (url.empty()) url = uri_ + "/v1/oauth/tokens";
   const std::string body = url_query(form).substr(1);
-  http_request request{.method = "POST", .target = url, .headers = {{"Content-Type", "application/x-www-form-urlencoded"}}, .body = {body}};
+  http_request request{.method = "POST",
+                       .target = url,
+                       .headers = {{"Content-Type", "application/x-www-form-urlencoded"}},
+                       .body = {body}};
   // The catalog's own endpoint may need its headers, for example to find the realm.
   for (const auto& [name, text] : with_.all()) {
     if (name.starts_with(header_prefix) && origin_of(url) == origin_of(uri_)) {
@@ -88,7 +93,8 @@ result<void> rest_session::fetch_token() {
 
 result<http_response> rest_session::send(const char* method, const std::string& path, std::string_view body) {
   const bool has_credential = !connect::detail::trim(with_.text("credential")).empty();
-  bool renews = has_credential && (token_.empty() || (renewal_time_ && std::chrono::steady_clock::now() >= *renewal_time_));
+  bool renews =
+      has_credential && (token_.empty() || (renewal_time_ && std::chrono::steady_clock::now() >= *renewal_time_));
   while (true) {
     if (renews) MOLDAU_TRY(fetch_token());
     http_request request{.method = method, .target = path, .headers = {{"Accept", "application/json"}}, .body = {body}};

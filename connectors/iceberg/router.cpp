@@ -30,7 +30,8 @@ result<std::span<const std::string>> table_router::tables_for(std::string_view r
   last_route_.reset();
   last_tables_.clear();
   if (options_.is_dynamic) {
-    if (!is_table_name(route)) return bad_data("The route '" + std::string(route.substr(0, 100)) + "' isn't NAMESPACE.TABLE");
+    if (!is_table_name(route))
+      return bad_data("The route '" + std::string(route.substr(0, 100)) + "' isn't NAMESPACE.TABLE");
     last_tables_.push_back(s3::lower_case(std::string(route)));
   }
   for (const std::string& name : options_.tables) {
@@ -39,8 +40,9 @@ result<std::span<const std::string>> table_router::tables_for(std::string_view r
     if (*matches) last_tables_.push_back(name);
   }
   if (last_tables_.empty() && !std::exchange(has_warned_, true)) {
-    context_.log(connect::severity::warning, "Records that match no route-regex are dropped; the first has the route '" +
-                                                 std::string(route.substr(0, 100)) + "'");
+    context_.log(connect::severity::warning,
+                 "Records that match no route-regex are dropped; the first has the route '" +
+                     std::string(route.substr(0, 100)) + "'");
   }
   last_route_ = route;
   return last_tables_;

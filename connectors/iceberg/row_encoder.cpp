@@ -10,12 +10,13 @@ namespace moldau::connectors::iceberg {
 namespace {
 
 std::unexpected<error> refuse_value(const field& column, const value& one) {
-  constexpr std::array<const char*, 18> kinds = {
-      "null",  "boolean", "int8", "int16",  "int32",   "int64", "float32", "float64",   "string",
-      "bytes", "array",   "map",  "struct", "decimal", "date",  "time",    "timestamp", "schema"};
+  constexpr std::array<const char*, 18> kinds = {"null",    "boolean", "int8",   "int16", "int32",     "int64",
+                                                 "float32", "float64", "string", "bytes", "array",     "map",
+                                                 "struct",  "decimal", "date",   "time",  "timestamp", "schema"};
   const std::string kind = kinds.at(static_cast<std::size_t>(one.kind()));
   if (column.name.empty()) return bad_data("A row must be a struct or a map with text keys, and not this " + kind);
-  return bad_data("The column " + column.name + " of type " + type_name(column) + " can't hold this " + kind + " exactly");
+  return bad_data("The column " + column.name + " of type " + type_name(column) + " can't hold this " + kind +
+                  " exactly");
 }
 
 }  // namespace

@@ -25,17 +25,21 @@ result<field> row_keys::choose_columns(const table_schema& table, const std::vec
   const bool is_from_record = names.empty();
   if (is_from_record) names = key_member_names(first);
   if (names.empty()) {
-    return bad_data("Upserts need a key: set iceberg.tables.default-id-columns, or give the records a struct as their key");
+    return bad_data(
+        "Upserts need a key: set iceberg.tables.default-id-columns, or give the records a struct as their key");
   }
   field out{.is_required = true};
   for (const field& column : table.root.children) {
-    const auto is_named = [&](const std::string& name) { return find_child(table.root, name, ignores_case) == &column; };
+    const auto is_named = [&](const std::string& name) {
+      return find_child(table.root, name, ignores_case) == &column;
+    };
     if (column.is_nested() || column.is_floating() || std::erase_if(names, is_named) == 0) continue;
     out.children.push_back(column);
     out.children.back().is_required = true;
   }
   if (names.empty()) return out;
-  const std::string why = "The key " + names.front() + " must be a top-level column that is neither nested nor floating-point";
+  const std::string why =
+      "The key " + names.front() + " must be a top-level column that is neither nested nor floating-point";
   return is_from_record ? bad_data(why) : fatal(why);
 }
 
@@ -49,12 +53,14 @@ result<void> row_keys::check_record_key(const connect::record& one, const change
   const members key(one.key_schema, one.key);
   if (!key.is_valid() || (is_configured_ && !what.is_envelope)) return {};
   std::size_t shared = 0;
-  for (std::size_t i = 0; i < key.size(); ++i) shared += find_child(columns_, key.name(i), ignores_case_) != nullptr ? 1U : 0U;
+  for (std::size_t i = 0; i < key.size(); ++i)
+    shared += find_child(columns_, key.name(i), ignores_case_) != nullptr ? 1U : 0U;
   // Rows with different keys would replace each other, or a delete would lack the values to find its row.
   if (shared == columns_.children.size() && (is_configured_ || shared == key.size())) return {};
-  return bad_data(is_configured_ ? "The id-columns must be in the key of each change event"
-                                 : "The record's key has other fields than the table's key. Change the table's identifier "
-                                   "fields, or set id-columns");
+  return bad_data(is_configured_
+                      ? "The id-columns must be in the key of each change event"
+                      : "The record's key has other fields than the table's key. Change the table's identifier "
+                        "fields, or set id-columns");
 }
 
 result<void> row_keys::encode_row(const schema& type, const value& row, std::string& out) {
@@ -71,7 +77,8 @@ result<void> row_keys::encode(const connect::record& one, const change& what, st
     return encode_row(*what.row_type, *what.row, out);
   }
   if (has_named_key) return encode_row(one.key_schema, one.key, out);
-  if (one.key.is_null() || columns_.children.size() > 1) return bad_data("A tombstone's key must hold the table's key columns");
+  if (one.key.is_null() || columns_.children.size() > 1)
+    return bad_data("A tombstone's key must hold the table's key columns");
   const schema type = one.key_schema ? schema::map(schema::string(), one.key_schema) : schema();
   return encode_row(type, value::map({{columns_.children[0].name, one.key}}), out);
 }

@@ -17,7 +17,8 @@ class row_keys {
  public:
   /// Chooses `id_columns`, or else the table's identifier fields, or else the members of the record's key.
   /// Errors: `bad_data` if the record names no columns, or unknown ones; otherwise fatal.
-  [[nodiscard]] static result<field> choose_columns(const table_schema& table, const std::vector<std::string>& id_columns,
+  [[nodiscard]] static result<field> choose_columns(const table_schema& table,
+                                                    const std::vector<std::string>& id_columns,
                                                     const connect::record& first, bool ignores_case);
 
   /// `columns` is the result of `choose_columns`. `is_configured`: they are from `id_columns`.

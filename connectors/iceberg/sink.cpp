@@ -57,8 +57,10 @@ void sink_task::close(std::span<const connect::topic_offset> partitions) {
 void sink_task::note_offsets(std::span<const connect::record> records) {
   const connect::record* last = nullptr;
   for (const connect::record& one : records) {
-    if (last == nullptr || last->original_partition != one.original_partition || last->original_topic != one.original_topic) {
-      auto& offset = unsafe_from_.try_emplace({one.original_topic, one.original_partition}, one.original_offset).first->second;
+    if (last == nullptr || last->original_partition != one.original_partition ||
+        last->original_topic != one.original_topic) {
+      auto& offset =
+          unsafe_from_.try_emplace({one.original_topic, one.original_partition}, one.original_offset).first->second;
       offset = std::min(offset, one.original_offset);
     }
     last = &one;

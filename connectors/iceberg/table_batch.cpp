@@ -37,7 +37,8 @@ table_batch::table_batch(const table_client& table, const sink_options& options,
       staged_{.table_uuid = state_.uuid, .metadata_folder = writing_.metadata_folder} {
   state_.snapshot_ids.clear();
   if (key_columns) {
-    keys_.emplace(*std::move(key_columns), !options.of_table(table.name).id_columns.empty(), options.rules.ignores_case);
+    keys_.emplace(*std::move(key_columns), !options.of_table(table.name).id_columns.empty(),
+                  options.rules.ignores_case);
   }
 }
 
@@ -94,7 +95,9 @@ result<void> table_batch::refuse_placeholders(const change& what) const {
   const members row(*what.row_type, *what.row);
   for (std::size_t i = 0; i < row.size(); ++i) {
     if (!options_.placeholder.matches(row.at(i))) continue;
-    if (options_.rules.ignores_unknown_fields && !find_child(state_.columns.root, row.name(i), options_.rules.ignores_case)) continue;
+    if (options_.rules.ignores_unknown_fields &&
+        !find_child(state_.columns.root, row.name(i), options_.rules.ignores_case))
+      continue;
     return bad_data("The field " + std::string(row.name(i)) + " holds unavailable.value.placeholder, but an upsert " +
                     "replaces the whole row. In PostgreSQL, run ALTER TABLE ... REPLICA IDENTITY FULL");
   }

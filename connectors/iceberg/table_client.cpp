@@ -40,11 +40,12 @@ result<void> table_client::change_schema(const table_state& base, table_schema c
   assign_ids(columns.root, last_id);
   columns.id = base.last_schema_id + 1;
   // Schema -1 is the one that this request adds.
-  return update(base,
-                {value::map({{"type", "assert-current-schema-id"}, {"current-schema-id", base.columns.id}}),
-                 value::map({{"type", "assert-last-assigned-field-id"}, {"last-assigned-field-id", base.last_column_id}})},
-                {value::map({{"action", "add-schema"}, {"schema", schema_json(columns)}, {"last-column-id", last_id}}),
-                 value::map({{"action", "set-current-schema"}, {"schema-id", -1}})});
+  return update(
+      base,
+      {value::map({{"type", "assert-current-schema-id"}, {"current-schema-id", base.columns.id}}),
+       value::map({{"type", "assert-last-assigned-field-id"}, {"last-assigned-field-id", base.last_column_id}})},
+      {value::map({{"action", "add-schema"}, {"schema", schema_json(columns)}, {"last-column-id", last_id}}),
+       value::map({{"action", "set-current-schema"}, {"schema-id", -1}})});
 }
 
 result<void> table_client::add_unpartitioned_spec(const table_state& base) const {

@@ -48,7 +48,8 @@ result<std::optional<table_state>> open_table(const table_client& table, const s
     } else if (state.error().code != errc::not_found) {
       return std::unexpected(state.error());
     } else if (!options.creates_tables) {
-      const std::string why = "The table " + table.name + " doesn't exist. Create it, or set iceberg.tables.auto-create-enabled";
+      const std::string why =
+          "The table " + table.name + " doesn't exist. Create it, or set iceberg.tables.auto-create-enabled";
       return options.is_dynamic ? bad_data(why) : fatal(why);
     } else if (what.is_delete) {
       return std::nullopt;
@@ -59,7 +60,8 @@ result<std::optional<table_state>> open_table(const table_client& table, const s
   return connect::retriable("The catalog doesn't show the table " + table.name + ", or the spec that was added to it");
 }
 
-result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what, const schema_rules& rules) {
+result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what,
+                                               const schema_rules& rules) {
   if (!rules.evolves || what.is_delete) return std::nullopt;
   table_schema out = current;
   MOLDAU_TRY(evolve_schema(out, *what.row_type, *what.row, rules));

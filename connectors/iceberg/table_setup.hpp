@@ -15,6 +15,7 @@ namespace moldau::connectors::iceberg {
 
 /// The schema that makes room for the row; nothing if no change is needed or allowed.
 /// Errors: `bad_data` if the row wouldn't fit even then.
-[[nodiscard]] result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what, const schema_rules& rules);
+[[nodiscard]] result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what,
+                                                             const schema_rules& rules);
 
 }  // namespace moldau::connectors::iceberg

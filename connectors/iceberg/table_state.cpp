@@ -48,7 +48,8 @@ result<void> read_history(const value& metadata, std::string_view connector, std
   const std::string key = progress_summary_key(connector);
   while (!id.is_null()) {
     const value snapshot = std::exchange(snapshots[id.integer()], {});
-    if (const value* const stored = snapshot["summary"].find(key)) MOLDAU_TRY(add_older_progress(to.progress, stored->text()));
+    if (const value* const stored = snapshot["summary"].find(key))
+      MOLDAU_TRY(add_older_progress(to.progress, stored->text()));
     id = snapshot["parent-snapshot-id"];
   }
   const auto property = to.properties.find(progress_property(connector, branch));

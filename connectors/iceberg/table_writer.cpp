@@ -48,7 +48,8 @@ result<void> table_writer::add(const connect::record& one, const change& what) {
     if (added) return {};
     const auto wanted = schema_for(batch_->state().columns, what, options_.rules);
     MOLDAU_TRY_ASSIGN(const bool has_new_schema, adapt_schema(batch_->state(), wanted.value_or(std::nullopt)));
-    if (!has_new_schema) return bad_data("Table " + table_.name + ": " + (wanted ? added.error() : wanted.error()).message);
+    if (!has_new_schema)
+      return bad_data("Table " + table_.name + ": " + (wanted ? added.error() : wanted.error()).message);
   }
   return connect::retriable("The schema of the table " + table_.name + " keeps changing");
 }

@@ -18,7 +18,8 @@ std::uint32_t bucket_hash(type_kind kind, const scalar& one) {
 }
 
 std::optional<scalar> truncated(const field& source, const scalar& one, std::int32_t width) {
-  if (has_bytes(source.kind)) return scalar{.bytes = prefix_of(source.kind, one.bytes, static_cast<std::size_t>(width))};
+  if (has_bytes(source.kind))
+    return scalar{.bytes = prefix_of(source.kind, one.bytes, static_cast<std::size_t>(width))};
   const int128 out = one.integer - (one.integer % width + width) % width;
   const bool fits = source.kind == type_kind::decimal ? fits_precision(out, source.precision)
                     : source.kind == type_kind::int32 ? out >= std::numeric_limits<std::int32_t>::min()

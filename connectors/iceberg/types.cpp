@@ -65,7 +65,8 @@ result<void> parse_type(const value& json, field& to) {
     MOLDAU_TRY(parse_child(to, one["name"].text(), one["id"], one["required"].boolean(), one["type"]));
     to.children.back().doc = one["doc"].text();
   }
-  if (to.children.empty() && to.id != 0) return fatal("Parquet can't hold the column " + to.name + ": it has no fields");
+  if (to.children.empty() && to.id != 0)
+    return fatal("Parquet can't hold the column " + to.name + ": it has no fields");
   return {};
 }
 

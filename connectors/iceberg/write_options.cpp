@@ -27,7 +27,8 @@ result<metrics_mode> parse_metrics_mode(std::string_view name, const std::string
   if (text == "full") return metrics_mode{true, SIZE_MAX};
   constexpr std::string_view truncate = "truncate(";
   if (text.starts_with(truncate) && text.ends_with(')')) {
-    const auto length = connect::detail::parse<std::size_t>(text.substr(truncate.size(), text.size() - truncate.size() - 1));
+    const auto length =
+        connect::detail::parse<std::size_t>(text.substr(truncate.size(), text.size() - truncate.size() - 1));
     if (length > 0) return metrics_mode{true, *length};
   }
   return invalid_property(name, given);

@@ -15,6 +15,7 @@ namespace moldau::connectors::parquet_format {
 [[nodiscard]] result<std::unique_ptr<s3::object_decoder>> open_decoder(s3::range_reader read, std::int64_t size_bytes,
                                                                        std::int64_t skipped_rows);
 
-[[nodiscard]] result<std::unique_ptr<column_file>> make_column_file(const schema_node& root, std::string_view codec, std::optional<int> level);
+[[nodiscard]] result<std::unique_ptr<column_file>> make_column_file(const schema_node& root, std::string_view codec,
+                                                                    std::optional<int> level);
 
 }  // namespace moldau::connectors::parquet_format

@@ -44,7 +44,8 @@ class json_column_file final : public parquet_format::column_file {
       const char* numbers = columns[i].values.data();
       auto text = columns[i].byte_arrays.begin();
       for (std::size_t row = first; row < rows_.size(); ++row) {
-        if (node.repeats != parquet_format::repetition::required && columns[i].definition_levels[row - first] == 0) continue;
+        if (node.repeats != parquet_format::repetition::required && columns[i].definition_levels[row - first] == 0)
+          continue;
         value one;
         if (node.physical == parquet_format::physical_type::byte_array) one = *text++;
         if (node.physical == parquet_format::physical_type::int64) one = take_number<std::int64_t>(numbers);
@@ -141,8 +142,9 @@ class fake_lake final : public catalog, public file_store {
     const value parent = of.snapshots.back();
     const value id = unique_number();
     if (expires) of.snapshots.clear();
-    of.snapshots.push_back(value::map(
-        {{"snapshot-id", id}, {"parent-snapshot-id", parent["snapshot-id"]}, {"manifest-list", parent["manifest-list"]}}));
+    of.snapshots.push_back(value::map({{"snapshot-id", id},
+                                       {"parent-snapshot-id", parent["snapshot-id"]},
+                                       {"manifest-list", parent["manifest-list"]}}));
     of.refs = with_member(of.refs, "main", with_member(of.refs["main"], "snapshot-id", id));
     ++of.last_sequence_number;
   }
@@ -155,8 +157,10 @@ class fake_lake final : public catalog, public file_store {
     std::vector<std::pair<std::int64_t, value>> deleted;
     const std::string list(tables[name].snapshots.back()["manifest-list"].text());
     for (const manifest_file& manifest : decode_manifest_list(files.at(list)).value()) {
-      if (manifest.content == 1) EXPECT_TRUE(tables[name].specs.at(static_cast<std::size_t>(manifest.spec_id))["fields"].items().empty());
-      for (const value& row : rows_of(manifest.location)) (manifest.content == 0 ? added : deleted).emplace_back(manifest.sequence_number, row);
+      if (manifest.content == 1)
+        EXPECT_TRUE(tables[name].specs.at(static_cast<std::size_t>(manifest.spec_id))["fields"].items().empty());
+      for (const value& row : rows_of(manifest.location))
+        (manifest.content == 0 ? added : deleted).emplace_back(manifest.sequence_number, row);
     }
     for (const auto& [sequence_number, row] : added) {
       const auto hides = [&](const auto& key) {
@@ -206,9 +210,11 @@ class fake_lake final : public catalog, public file_store {
   static bool holds(const table& of, const value& requirement) {
     const std::string_view type = requirement["type"].text();
     if (type == "assert-table-uuid") return requirement["uuid"].text() == of.uuid;
-    if (type == "assert-ref-snapshot-id") return requirement["snapshot-id"] == of.refs[requirement["ref"].text()]["snapshot-id"];
+    if (type == "assert-ref-snapshot-id")
+      return requirement["snapshot-id"] == of.refs[requirement["ref"].text()]["snapshot-id"];
     if (type == "assert-current-schema-id") return requirement["current-schema-id"] == of.schemas.back()["schema-id"];
-    if (type == "assert-last-assigned-field-id") return requirement["last-assigned-field-id"].integer() == of.last_column_id;
+    if (type == "assert-last-assigned-field-id")
+      return requirement["last-assigned-field-id"].integer() == of.last_column_id;
     return type == "assert-last-assigned-partition-id";
   }
 
@@ -251,8 +257,10 @@ inline services services_of(const std::shared_ptr<fake_lake>& lake) {
   const auto clock = [lake] { return lake->now_ms; };
   return {.tables = lake,
           .files = lake,
-          .open_file = [](const parquet_format::schema_node& root, std::string_view, std::optional<int>)
-              -> result<std::unique_ptr<parquet_format::column_file>> { return std::make_unique<json_column_file>(root); },
+          .open_file = [](const parquet_format::schema_node& root, std::string_view,
+                          std::optional<int>) -> result<std::unique_ptr<parquet_format::column_file>> {
+            return std::make_unique<json_column_file>(root);
+          },
           .now_ms = clock,
           .steady_ms = clock,
           .wait_ms = [](std::int64_t) { return true; }};
@@ -269,8 +277,12 @@ struct running_task {
 };
 
 inline connect::record record_at(std::int32_t partition, std::int64_t offset, value content, value key = {}) {
-  return {.topic = "t", .key = std::move(key), .value = std::move(content), .original_topic = "t",
-          .original_partition = partition, .original_offset = offset};
+  return {.topic = "t",
+          .key = std::move(key),
+          .value = std::move(content),
+          .original_topic = "t",
+          .original_partition = partition,
+          .original_offset = offset};
 }
 
 }  // namespace moldau::connectors::iceberg::test

@@ -84,7 +84,8 @@ class sink_model {
     std::vector<value::entry> row = {{"id", id}, {"to", to}, {"v", sent_++}};
     if (chance(5)) row.emplace_back("x" + std::to_string(below(3)), "y");
     const value content = upserts_ && chance(25) ? value() : value::map(row);
-    log(partition).push_back(record_at(partition, std::ssize(log(partition)), content, value::map({{"id", id}, {"to", to}})));
+    log(partition).push_back(
+        record_at(partition, std::ssize(log(partition)), content, value::map({{"id", id}, {"to", to}})));
   }
 
   std::multiset<std::string> expected(std::string_view table) {
@@ -94,7 +95,8 @@ class sink_model {
         if (one.key["to"].text() != "both" && one.key["to"].text() != table.substr(3)) continue;
         std::string& text = rows[one.key["id"].integer()] = "";
         for (std::size_t i = 0; i < one.value.map_size(); ++i) {
-          text += (i == 0 ? "" : " ") + std::string(one.value.map_key(i).text()) + "=" + data::to_json(one.value.map_value(i));
+          text += (i == 0 ? "" : " ") + std::string(one.value.map_key(i).text()) + "=" +
+                  data::to_json(one.value.map_value(i));
         }
         std::erase(text, '"');
       }

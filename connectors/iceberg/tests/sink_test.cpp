@@ -66,7 +66,8 @@ TEST_F(IcebergSink, EnvelopesInsertUpdateAndDelete) {
   event(R"("op":"t","before":null,"after":null)", 0);
   event(R"("op":"u","after":{"id":3,"v":"__debezium_unavailable_value"})", 3);
   send(R"({"id":3,"v":"c"})", R"({"id":3,"v":"c"})");
-  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("TRUNCATE"), HasSubstr("REPLICA IDENTITY FULL"), HasSubstr("other fields")));
+  EXPECT_THAT(refusals(),
+              ElementsAre(HasSubstr("TRUNCATE"), HasSubstr("REPLICA IDENTITY FULL"), HasSubstr("other fields")));
   EXPECT_THAT(committed(), ElementsAre("id=1 v=b", "id=3 v=a"));
   EXPECT_EQ(lake->columns("db.t"), "id long required, v string");
 }
@@ -91,7 +92,8 @@ TEST_F(IcebergSink, FlattenedEventsDeleteByMarkerOperationOrTombstone) {
   send("null");
   send(R"({"id":4})");
   send(R"({"id":null,"__op":"u"})");
-  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("tombstone's key"), HasSubstr("no field __op"), HasSubstr("key is invalid")));
+  EXPECT_THAT(refusals(),
+              ElementsAre(HasSubstr("tombstone's key"), HasSubstr("no field __op"), HasSubstr("key is invalid")));
   EXPECT_THAT(committed(), ElementsAre("__op=I id=4"));
 }
 
@@ -102,7 +104,7 @@ TEST_F(IcebergSink, TheSchemaEvolvesOnlyForRecordsThatThenFit) {
   EXPECT_EQ(lake->columns("db.t"), "id int required, name string required");
   send(R"({"id":1.5,"junk":1})");
   send(R"({"id":5000000000,"note":"b","later":null})");
-  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("id of type int can't hold")  ));
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("id of type int can't hold")));
   EXPECT_EQ(lake->columns("db.t"), "id long required, name string, note string");
   EXPECT_THAT(committed(), ElementsAre("id=1 name=a", "id=5000000000 note=b"));
 }
@@ -127,12 +129,15 @@ TEST_F(IcebergSink, UnknownFieldsAreRefusedUntilSomeoneAddsTheirColumn) {
 }
 
 TEST_F(IcebergSink, DynamicRoutesMustNameATable) {
-  start({{"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"},
+  start({{"iceberg.tables.dynamic-enabled", "true"},
+         {"iceberg.tables.route-field", "to"},
          {"iceberg.tables.upsert-mode-enabled", "true"}});
-  for (const std::string to : {R"("DB.A")", R"("db./../a")", R"("a")", "null"}) send(R"({"id":1,"to":)" + to + "}", R"({"id":1})");
+  for (const std::string to : {R"("DB.A")", R"("db./../a")", R"("a")", "null"})
+    send(R"({"id":1,"to":)" + to + "}", R"({"id":1})");
   send("null", R"({"id":1})");
-  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("isn't NAMESPACE.TABLE"), HasSubstr("isn't NAMESPACE.TABLE"),
-                                      HasSubstr("no value in the route field"), HasSubstr("tombstone can't be routed")));
+  EXPECT_THAT(refusals(),
+              ElementsAre(HasSubstr("isn't NAMESPACE.TABLE"), HasSubstr("isn't NAMESPACE.TABLE"),
+                          HasSubstr("no value in the route field"), HasSubstr("tombstone can't be routed")));
   EXPECT_THAT(committed("db.a"), ElementsAre("id=1 to=DB.A"));
 }
 
@@ -166,9 +171,12 @@ TEST_F(IcebergSink, AMissingTableOrARefusedCommitFailsTheTask) {
 TEST_F(IcebergSink, MemoryIsBoundedWithManyKeysPartitionsAndTables) {
   for (const char* const upserts : {"false", "true"}) {
     lake->tables.clear();
-    start({{"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"},
-           {"iceberg.tables.default-partition-by", "id"}, {"iceberg.tables.default-id-columns", "id"},
-           {"iceberg.tables.upsert-mode-enabled", upserts}, {"iceberg.buffer.bytes", "40000"}});
+    start({{"iceberg.tables.dynamic-enabled", "true"},
+           {"iceberg.tables.route-field", "to"},
+           {"iceberg.tables.default-partition-by", "id"},
+           {"iceberg.tables.default-id-columns", "id"},
+           {"iceberg.tables.upsert-mode-enabled", upserts},
+           {"iceberg.buffer.bytes", "40000"}});
     for (int id = 0; id < 300; ++id) {
       ASSERT_TRUE(put(value::map({{"id", id}, {"to", "db.t" + std::to_string(id / 10)}})));
       ASSERT_LT(running->task.held_bytes(), 45000U);
@@ -191,18 +199,19 @@ TEST_F(IcebergSink, AnyValueIsWrittenOrRefusedWithoutFailingTheTask) {
 }
 
 TEST(IcebergSettings, UnsupportedAndContradictorySettingsAreRefused) {
-  const std::pair<std::string, std::string> cases[] = {{"iceberg.catalog.catalog-impl", "org.apache.iceberg.aws.glue.GlueCatalog"},
-                                                       {"iceberg.catalog.rest.sigv4-enabled", "true"},
-                                                       {"iceberg.catalog.uri", "thrift://hive:9083"},
-                                                       {"iceberg.catalog.s3.acl", "public-read"},
-                                                       {"iceberg.hadoop.fs.s3a.endpoint", "x"},
-                                                       {"iceberg.tables", "no_namespace"},
-                                                       {"iceberg.tables.write-props.write.format.default", "orc"},
-                                                       {"iceberg.tables.auto-create-props.format-version", "3"},
-                                                       {"iceberg.tables.default-partition-by", "bucket(id, 0)"},
-                                                       {"iceberg.tables.default-partition-by", "day(a"},
-                                                       {"iceberg.table.db.other.id-columns", "id"},
-                                                       {"iceberg.table.db.t.route-regex", "a"}};
+  const std::pair<std::string, std::string> cases[] = {
+      {"iceberg.catalog.catalog-impl", "org.apache.iceberg.aws.glue.GlueCatalog"},
+      {"iceberg.catalog.rest.sigv4-enabled", "true"},
+      {"iceberg.catalog.uri", "thrift://hive:9083"},
+      {"iceberg.catalog.s3.acl", "public-read"},
+      {"iceberg.hadoop.fs.s3a.endpoint", "x"},
+      {"iceberg.tables", "no_namespace"},
+      {"iceberg.tables.write-props.write.format.default", "orc"},
+      {"iceberg.tables.auto-create-props.format-version", "3"},
+      {"iceberg.tables.default-partition-by", "bucket(id, 0)"},
+      {"iceberg.tables.default-partition-by", "day(a"},
+      {"iceberg.table.db.other.id-columns", "id"},
+      {"iceberg.table.db.t.route-regex", "a"}};
   for (const auto& [key, text] : cases) {
     const auto options = read_options(sink_settings({{key, text}}));
     ASSERT_FALSE(options) << key;

@@ -15,7 +15,9 @@ namespace {
 using namespace std::string_literals;
 
 field column_of_type(const std::string& type) {
-  return parse_schema(json(R"({"type":"struct","fields":[{"id":1,"name":"c","type":")" + type + R"("}]})")).value().root.children[0];
+  return parse_schema(json(R"({"type":"struct","fields":[{"id":1,"name":"c","type":")" + type + R"("}]})"))
+      .value()
+      .root.children[0];
 }
 
 /// The converted value as text, or "refused".
@@ -60,7 +62,8 @@ TEST(IcebergValues, ArriveExactlyOrAreRefused) {
                                               {"fixed[2]", R"("YWJj")", "refused"},
                                               {"uuid", R"("61616161-6161-6161-6161-616161616161")", "aaaaaaaaaaaaaaaa"},
                                               {"uuid", R"("61616161-6161-6161-6161-61616161616x")", "refused"}};
-  for (const auto& [type, text, expected] : cases) EXPECT_EQ(converted(type, json(text)), expected) << type << " " << text;
+  for (const auto& [type, text, expected] : cases)
+    EXPECT_EQ(converted(type, json(text)), expected) << type << " " << text;
   EXPECT_EQ(converted("string", "\xff"), "refused");
 }
 
@@ -112,8 +115,9 @@ TEST(IcebergBounds, ExcludeNanAndOrderZeros) {
 }
 
 TEST(IcebergManifests, ADamagedListIsNeverReadAsAShorterOne) {
-  const std::vector<manifest_file> manifests = {{.location = "a", .added_files = 1, .partitions = {{{.lower_bound = "x"}}}},
-                                                {.location = "b", .sequence_number = 7}};
+  const std::vector<manifest_file> manifests = {
+      {.location = "a", .added_files = 1, .partitions = {{{.lower_bound = "x"}}}},
+      {.location = "b", .sequence_number = 7}};
   const std::string list = encode_manifest_list(manifests, {}).value();
   const std::vector<manifest_file> read = decode_manifest_list(list).value();
   ASSERT_EQ(read.size(), 2U);
@@ -140,15 +144,20 @@ TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
          "metadata":{"format-version":2,"schemas":[{"type":"struct"}],"partition-specs":[{}]}})"}};
   const scripted_server server([&](const scripted_server::request& one) -> scripted_server::response {
     if (!one.has("Authorization: Bearer abc") || !one.has("X-Realm: r")) return {401};
+    if (one.target().ends_with("/gone") || one.target().contains("parent=")) return {404, R"({"error":{"code":404}})"};
     return responses.contains(one.target()) ? scripted_server::response(200, responses.at(one.target())) : 404;
   });
   const services with{
-      .tables = make_rest_catalog({{"uri", server.url() + "/api/"}, {"warehouse", "a/b"}, {"token", "abc"}, {"header.X-Realm", "r"}}, {}),
+      .tables = make_rest_catalog(
+          {{"uri", server.url() + "/api/"}, {"warehouse", "a/b"}, {"token", "abc"}, {"header.X-Realm", "r"}}, {}),
       .files = make_file_store(nullptr)};
   EXPECT_THAT(with.tables->list_tables().value(), testing::ElementsAre("a.b c.t?"));
+  EXPECT_EQ(with.tables->load_table("a.gone").error().code, errc::not_found);
+  EXPECT_TRUE(with.tables->load_table("a.behind_a_proxy").error().retriable());
   const table_state state = table_client{with, "sink", "a.b c.t?", "main"}.load().value();
   EXPECT_TRUE(with.files->write(state.storage, "s3://bucket/t/a b", "x"));
-  EXPECT_THAT(with.files->write(state.storage, "gs://bucket/t", "x").error().message, testing::HasSubstr("neither in S3"));
+  EXPECT_THAT(with.files->write(state.storage, "gs://bucket/t", "x").error().message,
+              testing::HasSubstr("neither in S3"));
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ CREDENTIAL = "moldau:s&e=cret 100%"
 QUICK = {"iceberg.control.commit.interval-ms": 200, "retry.backoff.ms": 100, "consumer.override.session.timeout.ms": 6000}
 
 TABLES = """
-CREATE TABLE customers (id serial PRIMARY KEY, name text NOT NULL, born date, story text NOT NULL);
+CREATE TABLE customers (id serial PRIMARY KEY, name text NOT NULL, born date, story text NOT NULL, note text DEFAULT 'none');
 ALTER TABLE customers ALTER story SET STORAGE EXTERNAL;
 ALTER TABLE customers REPLICA IDENTITY FULL;
 CREATE TABLE orders (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), customer int NOT NULL, total numeric(10,2),
@@ -34,14 +34,14 @@ INSERT INTO customers (name, born, story) SELECT 'Žofie ' || i, date '1950-01-0
 INSERT INTO orders (customer, total, rate, placed, due, tags, photo)
   SELECT i, i / -8.0, i * 0.001, now() - i * interval '1 day', localtimestamp, array['a', i::text], int4send(i)
   FROM generate_series(1, 60) i;
-UPDATE customers SET name = name || '!' WHERE id % 3 = 0;
+UPDATE customers SET name = name || '!', note = NULL WHERE id % 3 = 0;
 UPDATE customers SET id = -id WHERE id > 0 AND id % 20 = 19;
 UPDATE orders SET placed = placed - interval '40 days', total = NULL WHERE customer % 7 = {number};
 DELETE FROM customers WHERE id % 11 = {number};
 DELETE FROM orders WHERE customer % 9 = {number};
 """
 # Both engines make the same text of a row.
-CUSTOMERS = "SELECT concat_ws('|', id, name, born, md5(story), email) FROM {table}"
+CUSTOMERS = "SELECT concat_ws('|', id, name, born, md5(story), note, email) FROM {table}"
 ORDERS = ("SELECT concat_ws('|', id, customer, total, rate::numeric(9,3), {placed}, {due}, array_to_string(tags, ','), "
           "md5(photo)) FROM {table}")
 
