@@ -90,7 +90,8 @@ class Worker:
         config = folder / "worker.properties"
         properties = {"bootstrap.servers": broker.bootstrap, "listeners": f"http://127.0.0.1:{self.port}",
                       "key.converter": converter, "value.converter": converter,
-                      "offset.storage.file.filename": folder / "offsets", "plugin.discovery": "service_load", **(more or {})}
+                      "offset.storage.file.filename": folder / "offsets", "plugin.discovery": "service_load"}
+        properties |= more or {}
         config.write_text("".join(f"{name}={value}\n" for name, value in properties.items()))
         if kind == "moldau":
             self.command = [machine.release_binary("moldau"), "connect", "standalone", str(config)]

@@ -1,4 +1,4 @@
-"""The row `iceberg.per_cpu` of `./dev bench connect`: records per processor second of the worker, beside Apache's connector.
+"""The row `iceberg.per_cpu` of `./dev bench connect`: records per processor second of the worker ÷ Apache's connector's.
 
 Both append JSON without schemas to a new, unpartitioned table of Iceberg's REST catalog in MinIO, and commit every second.
 DuckDB checks each table. The processor time of the catalog, of MinIO and of the broker isn't counted.
@@ -23,7 +23,8 @@ CLASSPATH = iceberg.CONNECT_CLASSPATH
 # Once Apache's task is idle, it hears of a commit only at the next offset flush.
 WORKER = {"offset.flush.interval.ms": "500"}
 TOPIC = "iceberg-orders"
-COLUMNS = {"id": "long", "customer": "int", "name": "string", "price": "double", "paid": "boolean", "created": "timestamptz"}
+COLUMNS = {"id": "long", "customer": "int", "name": "string", "price": "double", "paid": "boolean",
+           "created": "timestamptz"}
 FIRST_MS = 1_700_000_000_000
 CHECK = """SELECT count(*), count(DISTINCT id) FILTER (customer = id % 5000 AND name = 'customer number ' || customer
            AND price = id % 1000 / 4 AND paid = (id % 3 = 0) AND epoch_ms(created) = {first} + id) FROM t"""
@@ -55,8 +56,8 @@ class Appends:
         fields = [{"id": number, "name": column, "type": type_, "required": False}
                   for number, (column, type_) in enumerate(COLUMNS.items(), 1)]
         self.catalog.rest("POST", "namespaces/bench/tables", {"name": name, "schema": {"type": "struct", "fields": fields}})
-        config = {**self.catalog.access, "connector.class": iceberg.SINK, "topics": TOPIC, "iceberg.tables": f"bench.{name}",
-                  "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+        config = {**self.catalog.access, "connector.class": iceberg.SINK, "topics": TOPIC,
+                  "iceberg.tables": f"bench.{name}", "value.converter": "org.apache.kafka.connect.json.JsonConverter",
                   "value.converter.schemas.enable": "false", "iceberg.control.commit.interval-ms": "1000"}
         if kind != OURS:
             machine.make_topic(self.broker, f"control-{name}", 1)

@@ -22,7 +22,8 @@ CREDENTIAL = "moldau:s&e=cret 100%"
 QUICK = {"iceberg.control.commit.interval-ms": 200, "retry.backoff.ms": 100, "consumer.override.session.timeout.ms": 6000}
 
 TABLES = """
-CREATE TABLE customers (id serial PRIMARY KEY, name text NOT NULL, born date, story text NOT NULL, note text DEFAULT 'none');
+CREATE TABLE customers (id serial PRIMARY KEY, name text NOT NULL, born date, story text NOT NULL,
+  note text DEFAULT 'none');
 ALTER TABLE customers ALTER story SET STORAGE EXTERNAL;
 ALTER TABLE customers REPLICA IDENTITY FULL;
 CREATE TABLE orders (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), customer int NOT NULL, total numeric(10,2),
@@ -103,7 +104,8 @@ class InS3(IcebergTest):
         self.until_there("the snapshot is copied", is_copied)
         for number, part in enumerate((self.worker, self.catalog, self.minio, self.broker, database), 1):
             if part is self.minio:
-                database.run("ALTER TABLE customers ADD email text; UPDATE customers SET email = 'a@b' WHERE id % 4 = 0;", "shop")
+                database.run("ALTER TABLE customers ADD email text;"
+                             "UPDATE customers SET email = 'a@b' WHERE id % 4 = 0;", "shop")
             said = len(self.worker.log_text())
             database.run(ROUND.format(number=number), "shop")
             part.kill()
@@ -248,7 +250,7 @@ class InFolder(IcebergTest):
         self.produce("routed", [{"id": 7, "to": "deep.down.a"}, {"id": 8, "to": "deep.b"}])
         self.until_there("the new topic is written", lambda: stored() == [[1, 3, 5, 7], [0, 2, 4, 8], []])
 
-    def test_memory_stays_far_below_the_data_of_one_commit(self) -> None:
+    def test_memory_stays_far_below_the_size_of_the_data(self) -> None:
         count, noise = 30_000, base64.b64encode(os.urandom(40_000)).decode()
         self.produce("wide", [{"id": one, "text": noise[one:one + 10_000]} for one in range(count)])
         self.start(self.sink("wide", "memory.wide", **{
@@ -258,7 +260,8 @@ class InFolder(IcebergTest):
         def stored() -> int:
             if not self.catalog.rows("memory.wide", filter=json.dumps({"type": "eq", "term": "id", "value": count - 1})):
                 return 0
-            return max(int(one["summary"]["total-records"]) for one in self.catalog.load("memory.wide")["metadata"]["snapshots"])
+            snapshots = self.catalog.load("memory.wide")["metadata"]["snapshots"]
+            return max(int(one["summary"]["total-records"]) for one in snapshots)
 
         self.until_there("300 MB are written", lambda: stored() == count)
         self.assertLess(self.worker.memory_mb("VmHWM"), 150)
