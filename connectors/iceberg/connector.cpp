@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <thread>
 
 #include "commit.hpp"
 #include "common/parquet/plugin_loader.hpp"
@@ -43,11 +42,7 @@ services make_services(const sink_options& options, const connect::worker_contex
           .files = make_file_store(context),
           .now_ms = clock_ms<std::chrono::system_clock>,
           .steady_ms = clock_ms<std::chrono::steady_clock>,
-          .wait_ms = [context](std::int64_t time_ms) {
-            if (context != nullptr) return context->wait_ms(time_ms);
-            std::this_thread::sleep_for(std::chrono::milliseconds(time_ms));
-            return true;
-          }};
+          .wait_ms = [context](std::int64_t time_ms) { return context == nullptr || context->wait_ms(time_ms); }};
 }
 
 result<parquet_format::column_file_factory> load_parquet_writer() {

@@ -7,8 +7,8 @@
 
 namespace moldau::connectors::iceberg {
 
-/// The real catalog, storage and clocks, without the Parquet writer. `context` may be null, and must outlive the
-/// result.
+/// The real catalog, storage and clocks, without the Parquet writer. `context` must outlive the result.
+/// Without one, retries don't wait.
 [[nodiscard]] services make_services(const sink_options& options, const connect::worker_context* context);
 /// Errors: the plug-in is missing.
 [[nodiscard]] result<parquet_format::column_file_factory> load_parquet_writer();

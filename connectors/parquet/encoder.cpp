@@ -7,6 +7,7 @@
 #include <arrow/memory_pool.h>
 #include <arrow/record_batch.h>
 #include <arrow/table_builder.h>
+#include <arrow/util/decimal.h>
 #include <parquet/arrow/writer.h>
 
 #include <algorithm>
