@@ -10,7 +10,7 @@ finds its plug-ins by `service_load`.
 COPY, and `sql_sink.vs_bulk` ÷ those of one that sends INSERT statements in a pipeline. `sql_source.vs_cursor` is rows a
 second from a table into a topic ÷ those of one that only reads them.
 connect_s3.py describes `s3_sink.vs_upload`, clickhouse_sink.py `clickhouse_sink.vs_insert`, and connect_cdc.py `cdc.*`.
-connect_iceberg.py describes `iceberg.per_cpu`.
+connect_iceberg.py describes `iceberg.*`.
 """
 
 import argparse
@@ -346,9 +346,9 @@ class ConnectBench(Figures):
             converter = clickhouse_sink.CONVERTER
             with self.attempt("clickhouse"), Worker(OURS, self.new_path(), self.broker, converter) as worker:
                 clickhouse_sink.measure(self, self.broker, worker.run)
-        if self.wanted(connect_iceberg.ROW):
+        for row in filter(self.wanted, connect_iceberg.ROWS):
             with self.attempt("iceberg"):
-                connect_iceberg.measure(self, self.broker, lambda kind: Worker(
+                connect_iceberg.measure(self, row, self.broker, lambda kind: Worker(
                     kind, self.new_path(), self.broker, STRING, connect_iceberg.CLASSPATH, connect_iceberg.WORKER))
         if self.wanted(connect_s3.ROW):
             with self.attempt("s3"), Worker(OURS, self.new_path(), self.broker) as worker:
