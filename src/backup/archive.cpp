@@ -115,16 +115,21 @@ result<shared_bytes> archive::read_piece(const piece& which) {
 result<archive::pruned> archive::prune(std::size_t keep) {
   MOLDAU_TRY_ASSIGN(const auto all, list_backups());
   if (all.empty()) return fail(errc::not_found, "there is no backup at this URL");
-  const auto first_kept = all.end() - static_cast<std::ptrdiff_t>(std::clamp<std::size_t>(keep, 1, all.size()));
   MOLDAU_TRY_ASSIGN(auto unneeded, list_pieces());
-  for (auto id = first_kept; id != all.end(); ++id) {
-    MOLDAU_TRY_ASSIGN(const catalog kept, read_catalog(*id));
-    for (const piece& one : kept.pieces()) {
-      unneeded.erase(one.key);
+  pruned out;
+  // A backup of some topics must not replace those of the others.
+  std::map<std::set<std::string>, std::size_t> counts;
+  for (auto id = all.rbegin(); id != all.rend(); ++id) {
+    const auto found = read_catalog(*id);
+    const bool is_old_and_damaged = !found && found.error().code == errc::corrupt_message && counts[{}] >= keep;
+    if (!is_old_and_damaged) MOLDAU_TRY(found);
+    if (is_old_and_damaged || ++counts[found->selection] > std::max<std::size_t>(keep, 1)) {
+      out.backups.insert(out.backups.begin(), *id);
+      continue;
     }
+    for (const piece& one : found->pieces()) unneeded.erase(one.key);
   }
   // The catalogs go first, so that an interruption leaves none without its pieces.
-  pruned out{.backups = {all.begin(), first_kept}};
   for (const std::string& id : out.backups)
     MOLDAU_TRY(store_->send({.what = operation::remove, .key = catalog_key(id)}));
   for (const std::string& key : unneeded) {

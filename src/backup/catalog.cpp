@@ -105,6 +105,7 @@ saved_topic topic_from_json(const json& in) {
 
 catalog catalog_from_json(const json& in) {
   catalog out{.id = text_at(in, "id"), .began_ms = number_at(in, "began_ms"), .cluster_id = text_at(in, "cluster_id")};
+  for (const json& one : in.at("selection")) out.selection.insert(unescaped(one.get<std::string>()));
   for (const json& one : in.at("topics")) out.topics[text_at(one, "name")] = topic_from_json(one);
   for (const json& one : in.at("groups")) {
     saved_group& group = out.groups[text_at(one, "name")];
@@ -134,7 +135,8 @@ std::string checksum_line(std::string_view body) {
 
 std::string catalog::encode() const {
   json out = {{"format", catalog_format}, {"id", id}, {"began_ms", began_ms}, {"cluster_id", escaped(cluster_id)}};
-  out["topics"] = out["groups"] = out["acls"] = json::array();
+  out["topics"] = out["groups"] = out["acls"] = out["selection"] = json::array();
+  for (const std::string& name : selection) out["selection"].push_back(escaped(name));
   for (const auto& [name, topic] : topics) out["topics"].emplace_back(topic_to_json(topic))["name"] = escaped(name);
   for (const auto& [name, group] : groups) {
     json offsets = json::array();

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,6 +60,8 @@ struct catalog {
   std::string id;
   std::int64_t began_ms = 0;
   std::string cluster_id;
+  /// The topics that were named; empty for a backup of all.
+  std::set<std::string> selection;
   std::map<std::string, saved_topic> topics;
   std::map<std::string, saved_group> groups;
   std::vector<client::acl_binding> acls;

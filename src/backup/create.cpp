@@ -46,18 +46,31 @@ class backup_run {
     out_.began_ms = with_.wall_ms();
     out_.id = backup_id_at(out_.began_ms);
     out_.cluster_id = cluster.id;
+    out_.selection = {options_.topics.begin(), options_.topics.end()};
     if (earlier.empty()) return {};
     if (out_.id <= earlier.back()) {
       return fail(errc::invalid_argument, fmt::format("this machine's clock is behind the backup {}", earlier.back()));
     }
     if (options_.is_full) return {};
     MOLDAU_TRY_ASSIGN(previous_, with_.store.read_catalog(earlier.back()));
-    if (previous_.cluster_id == cluster.id) return {};
+    if (previous_.cluster_id == cluster.id) {
+      prefer_same_selection(earlier);
+      return {};
+    }
     return fail(
         errc::inconsistent_cluster_id,
         fmt::format("the newest backup there is of the cluster {}, and this one is {}. Give each cluster a URL of "
                     "its own, or add --full if this cluster replaces the other",
                     previous_.cluster_id, cluster.id));
+  }
+
+  /// An earlier backup of the same topics has more to share than the newest. Unreadable ones are passed over.
+  void prefer_same_selection(const std::vector<std::string>& earlier) {
+    for (auto id = earlier.rbegin() + 1; id != earlier.rend() && previous_.selection != out_.selection; ++id) {
+      auto found = with_.store.read_catalog(*id);
+      if (found && found->selection == out_.selection && found->cluster_id == out_.cluster_id)
+        previous_ = *std::move(found);
+    }
   }
 
   result<void> describe_topics() {
@@ -135,8 +148,17 @@ class backup_run {
     using client::offset_spec;
     MOLDAU_TRY_ASSIGN(const auto starts,
                       list_offsets(with_.admin, partitions_, offset_spec::earliest(), isolation::read_committed));
+    MOLDAU_TRY_ASSIGN(const auto written,
+                      list_offsets(with_.admin, partitions_, offset_spec::latest(), isolation::read_uncommitted));
     MOLDAU_TRY_ASSIGN(const auto ends,
                       list_offsets(with_.admin, partitions_, offset_spec::latest(), isolation::read_committed));
+    const auto is_cut = [&](const topic_partition& one) { return ends.at(one)->offset < written.at(one)->offset; };
+    if (const auto cut = std::ranges::find_if(partitions_, is_cut); cut != partitions_.end()) {
+      with_.note(
+          fmt::format("the backup of {} partition(s) ends before an open transaction, such as {}-{} at offset {} of {}",
+                      std::ranges::count_if(partitions_, is_cut), cut->topic, cut->partition.value(),
+                      ends.at(*cut)->offset.value(), written.at(*cut)->offset.value()));
+    }
     for (const topic_partition& one : partitions_) {
       saved(one) = {.start = starts.at(one)->offset, .end = std::max(starts.at(one)->offset, ends.at(one)->offset)};
       resume_at_[one] = saved(one).start;

@@ -40,6 +40,10 @@ class restore_run {
       if (backup_.topics.contains(name)) continue;
       return fail(errc::not_found, fmt::format("the backup {} has no topic '{}'", backup_.id, name));
     }
+    if (options_.id.empty() && options_.topics.empty() && !backup_.selection.empty()) {
+      with_.note(fmt::format("the newest backup, {}, has only the topics that were named for it; --id chooses another",
+                             backup_.id));
+    }
     const auto is_left_out = [&](const std::string& name) {
       return !options_.topics.empty() && std::ranges::count(options_.topics, name) == 0;
     };
@@ -90,7 +94,7 @@ class restore_run {
     return with_.run_each(present.size(), [&](worker& by, std::size_t i) -> result<void> {
       const topic_partition& one = present[i];
       MOLDAU_TRY_ASSIGN(const bool is_ours, ends_like_backup(by, one, starts.at(one)->offset));
-      if (is_ours) return {};
+      if (is_ours) return check_compacted(by, one, starts.at(one)->offset);
       return fail(
           errc::topic_already_exists,
           fmt::format("partition {} of '{}' has records that aren't the backup's. Delete the topic first, or name "
@@ -120,6 +124,39 @@ class restore_run {
     return false;
   }
 
+  /// An earlier restore may have left a key whose value and tombstone compaction has since removed from the backup.
+  result<void> check_compacted(worker& by, const topic_partition& of, offset start) {
+    const offset end = ends_.at(of);
+    const auto& retention = backup_.topics.at(of.topic).retention;
+    const auto policy = retention.find("cleanup.policy");
+    if (end == saved(of).end || policy == retention.end() || !policy->second.contains("compact")) return {};
+    std::vector<std::pair<offset, std::uint32_t>> in_backup;
+    for (const piece& one : saved(of).pieces) {
+      if (one.base >= end) break;
+      MOLDAU_TRY_ASSIGN(const shared_bytes content, by.store.read_piece(one));
+      wire::batch_iterator walk(content);
+      for (auto batch = walk.next(); batch && *batch; batch = walk.next()) {
+        in_backup.emplace_back((*batch)->base_offset(), (*batch)->crc());
+      }
+    }
+    for (offset at = std::max(start, saved(of).start); at < end;) {
+      MOLDAU_TRY_ASSIGN(const fetched_batches got, by.cluster.fetch(of, at, restore_request_bytes));
+      MOLDAU_TRY(wire::first_batch(got.bytes));
+      wire::batch_iterator walk(got.bytes);
+      for (auto batch = walk.next(); batch && *batch; batch = walk.next()) {
+        at = (*batch)->next_offset();
+        if ((*batch)->record_count() == 0 ||
+            std::ranges::binary_search(in_backup, std::pair((*batch)->base_offset(), (*batch)->crc())))
+          continue;
+        return fail(errc::topic_already_exists,
+                    fmt::format("partition {} of '{}' is compacted otherwise than in the backup, so deleted keys could "
+                                "come back. Delete the topic first",
+                                of.partition.value(), of.topic));
+      }
+    }
+    return {};
+  }
+
   result<void> create_acls() {
     const auto done = all_outcomes(with_.admin.create_acls(backup_.acls).get());
     if (done) return {};
@@ -140,8 +177,9 @@ class restore_run {
       if (done) continue;
       const errc code = done.error().code;
       const std::string_view advice = code == errc::invalid_replication_factor ? " --replication-factor sets another."
-                                      : code == errc::invalid_config           ? " --config replaces a setting."
-                                                                               : "";
+                                      : code == errc::invalid_config
+                                          ? " --config replaces a setting, as in --config remote.storage.enable=false."
+                                          : "";
       return fail(code, fmt::format("'{}' can't be created: {}{}", name, done.error().message, advice));
     }
     return {};

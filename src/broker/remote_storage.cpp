@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <numeric>
 
 #include "broker/shard.hpp"
 #include "metadata/remote_log.hpp"
@@ -12,6 +13,19 @@ namespace {
 
 rt::time_point remote_fetch_deadline(shard& at) {
   return at.world().now() + std::chrono::milliseconds(at.config().int32("remote.fetch.max.wait.ms"));
+}
+
+rt::time_point remote_search_deadline(shard& at, std::int64_t timeout_ms) {
+  if (timeout_ms <= 0) timeout_ms = at.config().wait_ms("remote.list.offsets.request.timeout.ms");
+  return at.world().now() + std::chrono::milliseconds(timeout_ms);
+}
+
+rt::task<result<std::optional<storage::timestamp_offset>>> search_all_tiers(shard& at, replica::partition& partition,
+                                                                            std::int64_t timestamp_ms,
+                                                                            rt::time_point deadline) {
+  auto found = co_await at.remote().offset_for_timestamp(partition, timestamp_ms, deadline);
+  if (!found && found.error().code == errc::would_block) co_return fail(errc::request_timed_out);
+  co_return found;
 }
 
 }  // namespace
@@ -32,25 +46,33 @@ rt::task<result<std::vector<storage::aborted_transaction>>> find_aborted_transac
 
 rt::task<result<std::optional<storage::timestamp_offset>>> find_offset_for_timestamp(shard& at,
                                                                                      replica::partition& partition,
-                                                                                     std::int64_t timestamp_ms) {
-  if (partition.remote() == nullptr || !at.has_remote()) {
-    co_return co_await partition.log().offset_for_timestamp(timestamp_ms);
-  }
-  const auto timeout = std::chrono::milliseconds(at.config().wait_ms("remote.list.offsets.request.timeout.ms"));
-  auto found = co_await at.remote().offset_for_timestamp(partition, timestamp_ms, at.world().now() + timeout);
-  if (!found && found.error().code == errc::would_block) co_return fail(errc::request_timed_out);
-  co_return found;
+                                                                                     std::int64_t timestamp_ms,
+                                                                                     std::int64_t timeout_ms) {
+  if (partition.remote() == nullptr || !at.has_remote()) return partition.log().offset_for_timestamp(timestamp_ms);
+  return search_all_tiers(at, partition, timestamp_ms, remote_search_deadline(at, timeout_ms));
 }
 
 rt::task<result<std::optional<storage::timestamp_offset>>> find_offset_of_max_timestamp(shard& at,
-                                                                                        replica::partition& partition) {
+                                                                                        replica::partition& partition,
+                                                                                        std::int64_t timeout_ms) {
   MOLDAU_CO_TRY_ASSIGN(const auto local, co_await partition.log().offset_of_max_timestamp());
-  if (!partition.has_remote_segments()) co_return local;
-  const std::int64_t remote_ms =
+  if (!partition.has_remote_segments() || !at.has_remote()) co_return local;
+  std::int64_t too_high_ms =
       std::ranges::max(partition.remote()->segments, {}, &metadata::remote_segment::max_timestamp_ms).max_timestamp_ms;
-  if (remote_ms < 0 || (local && local->timestamp_ms > remote_ms)) co_return local;
-  MOLDAU_CO_TRY_ASSIGN(const auto found, co_await find_offset_for_timestamp(at, partition, remote_ms));
-  co_return found ? found : local;
+  if (too_high_ms < 0 || (local && local->timestamp_ms > too_high_ms)) co_return local;
+  const rt::time_point deadline = remote_search_deadline(at, timeout_ms);
+  MOLDAU_CO_TRY_ASSIGN(auto best, co_await search_all_tiers(at, partition, too_high_ms, deadline));
+  if (best) co_return best;
+  // The record with that timestamp is below the log start. A binary search finds the largest of the others.
+  for (std::int64_t reached_ms = -1; reached_ms + 1 < too_high_ms;) {
+    const std::int64_t middle_ms = std::midpoint(too_high_ms, reached_ms);
+    MOLDAU_CO_TRY_ASSIGN(const auto found, co_await search_all_tiers(at, partition, middle_ms, deadline));
+    if (found) best = found;
+    if (found && found->timestamp_ms >= too_high_ms) break;
+    if (found) reached_ms = found->timestamp_ms;
+    if (!found) too_high_ms = middle_ms;
+  }
+  co_return best ? best : local;
 }
 
 }  // namespace moldau::broker

@@ -55,10 +55,11 @@ class remote_storage {
                                                                          storage::read_options wanted);
 [[nodiscard]] rt::task<result<std::vector<storage::aborted_transaction>>> find_aborted_transactions(
     shard& at, replica::partition& partition, offset from, offset to);
-/// These two wait up to `remote.list.offsets.request.timeout.ms`, and then fail with `request_timed_out`.
+/// These two wait up to `timeout_ms`, or without it up to `remote.list.offsets.request.timeout.ms`, and then fail with
+/// `request_timed_out`.
 [[nodiscard]] rt::task<result<std::optional<storage::timestamp_offset>>> find_offset_for_timestamp(
-    shard& at, replica::partition& partition, std::int64_t timestamp_ms);
+    shard& at, replica::partition& partition, std::int64_t timestamp_ms, std::int64_t timeout_ms = 0);
 [[nodiscard]] rt::task<result<std::optional<storage::timestamp_offset>>> find_offset_of_max_timestamp(
-    shard& at, replica::partition& partition);
+    shard& at, replica::partition& partition, std::int64_t timeout_ms);
 
 }  // namespace moldau::broker

@@ -4,11 +4,13 @@
 #include <cmath>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "data/json.hpp"
+#include "data/quick_json_reader.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -21,6 +23,10 @@ using connect::value;
 constexpr std::size_t number_length_max = 1000;
 /// Objects with more members than this find equal names by a hash table.
 constexpr std::size_t linear_search_max = 16;
+
+bool is_float_letter(char letter) {
+  return letter == '.' || letter == 'e' || letter == 'E';
+}
 
 /// The digits of a number, without its exponent and without zeros at either end.
 std::string significant_digits(std::string_view number) {
@@ -62,9 +68,9 @@ class value_builder {
     return std::in_range<std::int64_t>(number) ? add(static_cast<std::int64_t>(number))
                                                : add_decimal(std::to_string(number));
   }
-  bool number_float(double number, const std::string& text) {
+  bool number_float(double number, std::string_view text) {
     if (text.size() > number_length_max) return refuse("a JSON number has more than 1000 characters");
-    if (text.find_first_of(".eE") == std::string::npos) return add_decimal(text);
+    if (std::ranges::none_of(text, is_float_letter)) return add_decimal(text);
     const bool wants_float = fractions_ == json_fractions::float64 || (number == 0 && std::signbit(number));
     if (!wants_float || !keeps_digits(number, text)) return add_decimal(text);
     if (!keeps_notation_) return add(number);
@@ -83,6 +89,21 @@ class value_builder {
   bool end_array() { return close(value::array(levels_.back().items)); }
   bool parse_error(std::size_t position, const std::string&, const nlohmann::json::exception&) {
     return refuse("this isn't JSON from byte " + std::to_string(position) + " on");
+  }
+
+  /// Converts a number for `quick_json_reader`, outside any object or array. Leaves those out of range to the parser.
+  std::optional<value> number_of(std::string_view text) {
+    const char* const end = text.data() + text.size();
+    std::int64_t whole = 0;
+    if (const auto read = std::from_chars(text.data(), end, whole); read.ptr == end) {
+      if (read.ec != std::errc()) return std::nullopt;
+      if (text != "-0") return value(whole);
+      number_integer(whole);
+      return take();
+    }
+    double number = 0;
+    if (std::from_chars(text.data(), end, number).ec != std::errc() || !number_float(number, text)) return std::nullopt;
+    return take();
   }
 
   [[nodiscard]] const std::string& failure() const { return failure_; }
@@ -152,6 +173,8 @@ class value_builder {
 };
 
 result<value> build_value(std::string_view text, value_builder builder) {
+  quick_json_reader quick(text, [&](std::string_view number) { return builder.number_of(number); });
+  if (auto document = quick.read()) return *std::move(document);
   // The parser takes a zero byte for the end. Allow that of a C string, but no data after it.
   if (const std::size_t zero = text.find('\0'); text.find_first_not_of('\0', zero) != std::string_view::npos) {
     return connect::bad_data("this isn't JSON from byte " + std::to_string(zero + 1) + " on");

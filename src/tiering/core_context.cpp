@@ -17,6 +17,9 @@ namespace moldau::tiering {
 namespace {
 
 constexpr auto between_warnings = std::chrono::minutes(1);
+constexpr auto slow_request_time = std::chrono::seconds(20);
+/// Bounds the log lines of a minute if a whole store is lost.
+constexpr std::size_t damage_warnings_max = 100;
 
 struct activity_text {
   std::string_view name;
@@ -71,6 +74,15 @@ replica::partition* core_context::find_led(const topic_id_partition& id, leader_
 
 std::string core_context::folder_of(const replica::partition& partition) {
   return partition_folder(shard_.owner().cluster_id(), partition.topic(), partition.id());
+}
+
+rt::task<result<object_store::response>> core_context::send(object_store::request what) {
+  const auto warning = world().post_at(world().now() + slow_request_time, [this, key = what.key] {
+    if (hang_logged_at_ && world().now() - *hang_logged_at_ < between_warnings) return;
+    hang_logged_at_ = world().now();
+    log_.warn("the object store hasn't answered a request for {} within {} s", key, slow_request_time.count());
+  });
+  co_return co_await store_->send(std::move(what));
 }
 
 rt::task<result<shared_bytes>> core_context::download(object_store::request what, std::uint32_t crc) {
@@ -141,7 +153,11 @@ void core_context::note_failure(activity what, std::string_view subject, const e
   if (is_stopping_) return;
   failures& known = failures_.at(std::to_underlying(what));
   known.count->add();
-  if (known.logged_at && world().now() - *known.logged_at < between_warnings) return;
+  std::erase_if(damage_logged_at_, [&](const auto& one) { return world().now() - one.second >= between_warnings; });
+  const bool is_new_damage = (why.code == errc::not_found || why.code == errc::corrupt_message) &&
+                             damage_logged_at_.size() < damage_warnings_max &&
+                             damage_logged_at_.emplace(subject, world().now()).second;
+  if (!is_new_damage && known.logged_at && world().now() - *known.logged_at < between_warnings) return;
   known.logged_at = world().now();
   known.is_recovery_due = true;
   const activity_text& text = activity_texts.at(std::to_underlying(what));

@@ -3,7 +3,9 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -51,9 +53,7 @@ class core_context {
   [[nodiscard]] replica::partition* find_led(const topic_id_partition& id, leader_epoch epoch);
   [[nodiscard]] std::string folder_of(const replica::partition& partition);
 
-  [[nodiscard]] rt::task<result<object_store::response>> send(object_store::request what) {
-    return store_->send(std::move(what));
-  }
+  [[nodiscard]] rt::task<result<object_store::response>> send(object_store::request what);
   /// Downloads a range and compares its checksum. Errors: the store's; `corrupt_message`.
   [[nodiscard]] rt::task<result<shared_bytes>> download(object_store::request what, std::uint32_t crc);
   [[nodiscard]] rt::task<result<manifest>> download_manifest(std::string folder, metadata::remote_segment segment,
@@ -69,7 +69,8 @@ class core_context {
   /// Errors: `closed`.
   [[nodiscard]] rt::task<result<void>> sleep_until(rt::time_point at) { return wait_for({}, at); }
 
-  /// Counts and logs a failure. A long outage is logged once a minute for each kind.
+  /// Counts and logs a failure. A long outage is logged once a minute for each kind, and a damaged or missing
+  /// object once a minute for each partition.
   enum class activity : std::uint8_t { upload, download, deletion, retention };
   void note_failure(activity what, std::string_view subject, const error& why);
   void note_success(activity what);
@@ -94,6 +95,8 @@ class core_context {
   std::unique_ptr<base::counter> uploaded_bytes_;
   std::unique_ptr<base::counter> downloaded_bytes_;
   std::array<failures, 4> failures_;
+  std::map<std::string, rt::time_point, std::less<>> damage_logged_at_;
+  std::optional<rt::time_point> hang_logged_at_;
   rt::callback_list on_stop_;
   rt::gate tasks_;
   bool is_stopping_ = false;

@@ -15,14 +15,18 @@ constexpr std::size_t attempt_digits = 16;
 
 }  // namespace
 
-std::string topic_folder(std::string_view cluster_id, std::string_view topic, const topic_id& id) {
+std::string cluster_folder(std::string_view cluster_id) {
   // A cluster's id can be any text. The topic's random id keeps clusters apart even if their ids are equal.
   std::string cluster(cluster_id.substr(0, name_bytes_max));
   const auto is_unsafe = [](char c) {
     return (c < '0' || c > '9') && (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && c != '-';
   };
   std::ranges::replace_if(cluster, is_unsafe, '_');
-  return fmt::format("{}/{}-{}/", cluster, topic.substr(0, name_bytes_max), id.to_string());
+  return cluster + "/";
+}
+
+std::string topic_folder(std::string_view cluster_id, std::string_view topic, const topic_id& id) {
+  return fmt::format("{}{}-{}/", cluster_folder(cluster_id), topic.substr(0, name_bytes_max), id.to_string());
 }
 
 std::string partition_folder(std::string_view cluster_id, std::string_view topic, const topic_id_partition& id) {

@@ -12,6 +12,7 @@ namespace moldau::tiering {
 
 inline constexpr std::string_view manifest_name = "manifest";
 
+[[nodiscard]] std::string cluster_folder(std::string_view cluster_id);
 [[nodiscard]] std::string topic_folder(std::string_view cluster_id, std::string_view topic, const topic_id& id);
 [[nodiscard]] std::string partition_folder(std::string_view cluster_id, std::string_view topic,
                                            const topic_id_partition& id);

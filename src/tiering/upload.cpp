@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "broker/node.hpp"
 #include "broker/topic_view.hpp"
 #include "bytes/crc32c.hpp"
 #include "tiering/garbage.hpp"
@@ -19,6 +20,13 @@ using object_store::operation;
 
 constexpr auto upload_commit_timeout = std::chrono::seconds(30);
 constexpr auto between_commit_attempts = std::chrono::seconds(1);
+
+bool has_uploaded_segments(const metadata::image& image) {
+  return std::ranges::any_of(*image.remote_topics, [&](const auto& topic) {
+    return image.find_topic(topic.first) != nullptr &&
+           std::ranges::any_of(topic.second->partitions, [](const auto& one) { return !one.second->segments.empty(); });
+  });
+}
 
 class segment_upload {
  public:
@@ -35,8 +43,10 @@ class segment_upload {
       MOLDAU_CO_TRY(co_await change_remote_log(core_, change_, core_.world().now() + upload_commit_timeout));
       co_return true;
     }
+    MOLDAU_CO_TRY(co_await check_store(!has_uploaded_segments(*core_.shard().view().image)));
     MOLDAU_CO_TRY(co_await scan());
     auto done = co_await send_objects();
+    if (done) done = co_await check_store(false);
     bool may_be_recorded = false;
     if (done) {
       may_be_recorded = true;
@@ -77,6 +87,22 @@ class segment_upload {
     MOLDAU_CO_TRY_ASSIGN(source_, co_await held->log().open_finished(from_, held->last_stable_offset()));
     if (!has_entry_) change_.epochs.clear();
     co_return source_.has_value();
+  }
+
+  /// The first upload marks the store. An empty mount point or another bucket then takes no segments.
+  rt::task<result<void>> check_store(bool is_first_upload) {
+    const std::string key = cluster_folder(core_.shard().owner().cluster_id()) + "marker";
+    const auto found = co_await core_.send({.key = key, .size_bytes = 1});
+    if (found) co_return result<void>();
+    if (found.error().code != errc::not_found) co_return std::unexpected(found.error());
+    if (!is_first_upload) {
+      co_return fail(errc::io_error, fmt::format("this store lacks the object {}, so it isn't the one with the earlier "
+                                                 "segments. Check its URL, and that its folder is mounted",
+                                                 key));
+    }
+    const auto content = shared_bytes::copy_of(as_bytes(std::string_view("moldau's tiered storage\n")));
+    MOLDAU_CO_TRY(co_await core_.send({.what = operation::put, .key = key, .body = content}));
+    co_return result<void>();
   }
 
   rt::task<result<void>> scan() {

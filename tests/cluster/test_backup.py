@@ -115,7 +115,9 @@ class Backups(FaultTest):
         old, new = self.started("old", CLEANER), self.started("new")
         self.tool(old, "topic", "create", "table", *COMPACTED, "-c", "delete.retention.ms=1")
         self.tool(old, "produce", "table", "-K", ":", stdin="gone:value\n")
+        self.tool(old, "produce", "table", "-K", ":", stdin="kept:value\n")
         self.back_up(old)
+        self.tool(new, "restore", self.url)
         self.tool(old, "produce", "table", "-K", ":", "-Z", stdin="gone:\n")
 
         def is_purged():
@@ -124,13 +126,26 @@ class Backups(FaultTest):
 
         self.until("the tombstone is removed", is_purged)
         self.back_up(old)
+        self.assertIn("deleted keys could come back", self.refusal(new, "restore", self.url))
+        self.tool(new, "topic", "delete", "table")
         self.tool(new, "restore", self.url)
         self.assertNotIn("gone", "".join(self.records(new, "table")))
+
+    def test_a_backup_of_some_topics_does_not_replace_those_of_all(self):
+        old = self.started("old")
+        for topic in ("orders", "payments"):
+            self.tool(old, "produce", topic, stdin="saved\n")
+        _, first, _ = self.back_up(old), self.back_up(old, "-t", "orders"), self.back_up(old, "-t", "orders")
+        self.assertEqual(run("--output", "json", "backup", "prune", self.url, "--keep", 1).json,
+                         {"deleted_backups": [first["id"]], "deleted_objects": 0})
+        self.assertEqual(self.back_up(old)["copied_bytes"], 0)
 
     def test_damage_other_records_and_missing_rights_are_refused(self):
         old = self.started("old")
         self.tool(old, "produce", "orders", stdin="saved\n")
         self.back_up(old)
+        self.assertIn("store.ulr isn't a setting", self.refusal(old, "backup", "list", "s3://bucket", "--store", "store.ulr=x",
+                                                                "--store", f"store.url=http://127.0.0.1:{free_port()}"))
         used = self.started("used")
         self.tool(used, "produce", "orders", stdin="other\n")
         self.assertIn("has records that aren't the backup's", self.refusal(used, "restore", self.url))

@@ -70,7 +70,7 @@ class InAFolder(FaultTest):
     def test_consumers_and_share_groups_read_from_any_offset_or_time(self):
         self.tool(self.broker, "topic", "create", "orders", *tiered(10 * MIB))
         # The largest timestamp isn't the last.
-        times = [5000 if number == 7000 else 1000 + number // 10 for number in range(24000)]
+        times = [{7000: 5000, 15000: 4000}.get(number, 1000 + number // 10) for number in range(24000)]
         records = "".join(json.dumps({"value": line, "timestamp": at}) + "\n"
                           for line, at in zip(lines(0, len(times)).splitlines(), times, strict=True))
         self.tool(self.broker, "produce", "orders", "--json", stdin=records)
@@ -89,6 +89,8 @@ class InAFolder(FaultTest):
             self.assertEqual(run("log", "dump", file).code, 0, file)
         self.assertEqual(metric(self.broker, "kafka_server_brokertopicmetrics_remotelogsizebytes"),
                          sum(file.stat().st_size for file in self.objects()))
+        self.tool(self.broker, "topic", "delete-records", "orders", "0:7001")
+        self.assertEqual(list_offset(self.broker, "orders", MAX_TIMESTAMP), 15000)
 
     def test_deletions_and_retention_remove_the_objects(self):
         self.fill("orders", 8000)
@@ -103,10 +105,10 @@ class InAFolder(FaultTest):
                                                           bootstrap=self.broker.bootstrap).err)
         self.tool(self.broker, "topic", "alter", "orders", "-c", "remote.storage.enable=false", "-c",
                   "remote.log.delete.on.disable=true")
-        self.until("no object is left", lambda: not any(self.store.iterdir()))
+        self.until("no object is left", lambda: [path.name for path in self.store.glob("*/*")] == ["marker"])
         self.fill("other", 4000)
         self.tool(self.broker, "topic", "delete", "other")
-        self.until("no object is left", lambda: not any(self.store.iterdir()))
+        self.until("no object is left", lambda: [path.name for path in self.store.glob("*/*")] == ["marker"])
 
     def test_an_outage_is_reported_and_local_work_goes_on(self):
         self.fill("orders", 4000)
@@ -114,13 +116,26 @@ class InAFolder(FaultTest):
         self.tool(self.broker, "produce", "orders", stdin=lines(4000, 8000))
         self.until("the failure is counted", lambda: metric(self.broker, "moldau_tiering_failing_replicas") == 1
                    and metric(self.broker, "kafka_server_brokertopicmetrics_remotecopylagbytes") > 2 * MIB)
-        self.assertIn(f"{self.store} doesn't exist", self.broker.said())
+        self.assertRegex(self.broker.said(), f"uploads of orders-0 fail, and are retried: .*{self.store}")
         self.assertTrue(self.tool(self.broker, "consume", "orders", "-o", 4000, "-e").out == lines(4000, 8000))
         self.assertLessEqual(list_offset(self.broker, "orders", EARLIEST_LOCAL), 4000)
         self.assertIsNone(list_offset(self.broker, "orders", 0))
         (self.folder / "away").rename(self.store)
         self.until_local_start("orders", 5000)
         self.assertTrue(self.tool(self.broker, "consume", "orders", "-e").out == lines(0, 8000))
+
+    def test_an_empty_mount_point_takes_no_segments(self):
+        self.fill("orders", 4000)
+        self.broker.stop()
+        self.store.rename(self.folder / "unmounted")
+        self.store.mkdir()
+        self.broker.start()
+        self.tool(self.broker, "topic", "create", "other", *tiered())
+        for topic in ("orders", "other"):
+            self.tool(self.broker, "produce", topic, stdin=lines(4000, 8000))
+        self.until("both uploads are refused", lambda: metric(self.broker, "moldau_tiering_failing_replicas") == 2)
+        self.until("the log says why", lambda: "its folder is mounted" in self.broker.said())
+        self.assertEqual(self.objects(""), [])
 
     def test_a_damaged_object_is_not_served(self):
         self.fill("orders", 4000)
@@ -203,7 +218,7 @@ class OnThreeNodes(ClusterTest):
         self.assertTrue(by_kcat("orders", "%o %k\\n").splitlines() == expected)
         self.assertTrue(by_kcat("large", "%s\\n") == lines(0, 24000))
 
-        read = self.tool(everybody, "consume", "orders", "-g", "billing", "-c", 1234, "-f", "%o %k\\n").lines
+        read = self.tool(everybody, "consume", "orders", "-g", "billing", "-o", "beginning", "-c", 1234, "-f", "%o %k\\n").lines
         store = [part for name, value in minio.access.items() for part in ("--store", f"{name}={value}")]
         self.tool(everybody, "backup", "create", "s3://history/backups", *store)
         for node in nodes:

@@ -320,7 +320,9 @@ std::string tiering_checks::find_orphan() {
     }
   }
   for (const auto& [key, content] : store_.objects()) {
-    if (!key.starts_with("other-cluster/") && !listed.contains(key.substr(0, key.rfind('/') + 1))) return key;
+    if (!key.starts_with("other-cluster/") && !key.ends_with("/marker") &&
+        !listed.contains(key.substr(0, key.rfind('/') + 1)))
+      return key;
   }
   return store_.open_uploads() > 0 ? "an unfinished upload" : "";
 }

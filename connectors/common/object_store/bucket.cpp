@@ -126,6 +126,9 @@ result<std::unique_ptr<client>> open_bucket(const options& chosen) {
   connect::properties given{{"s3.bucket.name", path.substr(0, slash)}};
   for (const auto& [name, text] : chosen.settings) {
     const bool is_known = std::ranges::count(keys, name, &connect::config_key::name) > 0;
+    // A misspelled store.url would send a backup to Amazon. A broker's file may hold the keys of a Kafka plug-in.
+    if (!is_known && chosen.settings_prefix.empty())
+      return fail(errc::invalid_config, name + " isn't a setting of the store");
     if (!is_known || !given.emplace(name, text).second) chosen.warn(chosen.settings_prefix + name + " has no effect");
   }
   add_from_environment(given, "s3.region", {"AWS_REGION", "AWS_DEFAULT_REGION"});

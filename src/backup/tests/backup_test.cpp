@@ -8,7 +8,7 @@ namespace moldau::backup {
 namespace {
 
 TEST(BackupCatalog, KeepsAnyBytesAndRefusesDamage) {
-  catalog written{.id = "20261229T111500.000Z", .began_ms = 5, .cluster_id = "100%"};
+  catalog written{.id = "20261229T111500.000Z", .began_ms = 5, .cluster_id = "100%", .selection = {"orders"}};
   written.topics["orders"] = {.replication_factor = 3,
                               .settings = {{"cleanup.policy", "compact"}},
                               .partitions = {{.start = offset(INT64_MAX - 2),

@@ -73,6 +73,8 @@ struct offsets_reader {
   bool follows = false;
   bool knows_not_available = true;
   rt::time_point backlog_deadline = {};
+  /// For the object store. Zero before version 10.
+  std::int32_t timeout_ms = 0;
 };
 
 rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader) {
@@ -112,15 +114,16 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
       if (partition->has_remote_segments()) found(*what.answer, remote_end - 1, -1, epoch_at(remote_end - 1));
       co_return;
     case earliest_pending_upload:
-      if (const offset pending = std::max(remote_end, local_start); log.options().is_tiered && pending < end) {
+      if (const offset pending = std::max(remote_end, local_start); log.options().is_tiered) {
         found(*what.answer, pending, -1, epoch_at(pending));
       }
       co_return;
     default:
       break;
   }
-  auto hit = what.timestamp == max_timestamp ? co_await find_offset_of_max_timestamp(there, *partition)
-                                             : co_await find_offset_for_timestamp(there, *partition, what.timestamp);
+  auto hit = what.timestamp == max_timestamp
+                 ? co_await find_offset_of_max_timestamp(there, *partition, reader.timeout_ms)
+                 : co_await find_offset_for_timestamp(there, *partition, what.timestamp, reader.timeout_ms);
   if (!hit) {
     what.answer->error_code = hit.error().code;
     co_return;
@@ -171,7 +174,8 @@ rt::task<list_offsets_response> answer_list_offsets(shard& at, request& what, co
   const offsets_reader reader{.level = static_cast<replica::isolation>(message.isolation_level),
                               .follows = message.replica_id >= broker_id(0),
                               .knows_not_available = what.api_version >= first_with_not_available,
-                              .backlog_deadline = at.world().now() + backlog_search_time};
+                              .backlog_deadline = at.world().now() + backlog_search_time,
+                              .timeout_ms = message.timeout_ms};
   for (unsigned core = 0; core < of_core.size(); ++core) {
     if (of_core[core].empty()) continue;
     co_await at.world().call_on(core, [&]() -> rt::task<void> {

@@ -229,7 +229,8 @@ rt::task<bool> partition_roles::create_log(const metadata::topic& topic, const m
   if (const auto lost = directory_missing(partition, around_.self, logs_)) {
     world_.log().named("broker").error(
         "{}-{} is in the log directory {}, which this broker doesn't have, so this replica is offline. Put that "
-        "directory back into log.dirs (is its disk mounted?), or delete the topic.",
+        "directory back into log.dirs (is its disk mounted?). If it is lost, reassign the partition. Delete the topic "
+        "only if no other replica and no object store has its records.",
         topic.name, partition.id.value(), lost->to_string());
     co_return false;
   }

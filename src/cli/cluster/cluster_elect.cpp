@@ -37,7 +37,7 @@ error explain_failed_election(error why) {
   if (why.code == errc::preferred_leader_not_available) {
     why.message = "its preferred replica is down or out of sync";
   } else if (why.code == errc::eligible_leaders_not_available) {
-    why.message = "none of its replicas runs: start one of their brokers";
+    why.message = "none of its replicas runs: start one of their brokers, or reassign it if their disks are lost";
   }
   return why;
 }

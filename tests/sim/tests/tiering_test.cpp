@@ -103,7 +103,8 @@ TEST_F(Tiering, UploadsADamagedPartAgainAndForgetsADeletedTopic) {
   EXPECT_GT(world_.run(operator_.host(), fetch({"history"})).at(0), 1'000'000U);
   ASSERT_EQ(operator_.perform(operator_.delete_topic("history")), errc::none);
   world_.run_for(1min);
-  EXPECT_TRUE(store_.objects().empty());
+  ASSERT_EQ(store_.objects().size(), 1U);
+  EXPECT_TRUE(store_.objects().begin()->first.ends_with("/marker"));
   EXPECT_EQ(store_.open_uploads(), 0U);
   EXPECT_FALSE(brokers_.newest_image()->remote_topics->empty());
   world_.run_for(15min);
