@@ -162,7 +162,15 @@ result<void> source_runner::open() {
   MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
-  tolerates_sends_ = detail::trim(settings({}, env_.config).text("errors.tolerance")) == "all";
+  const settings with({}, env_.config);
+  // Some sources have a dead-letter topic of their own. A record that Kafka refuses can't reach it, so it isn't
+  // skipped.
+  for (const config_key& key : env_.connector->definition()) {
+    if (key.name.ends_with("errors.deadletterqueue.topic.name") && !detail::trim(with.text(key.name)).empty()) {
+      has_dead_letter_topic_ = true;
+    }
+  }
+  tolerates_sends_ = detail::trim(with.text("errors.tolerance")) == "all" && !has_dead_letter_topic_;
   MOLDAU_TRY_ASSIGN(auto options, env_.worker->producer_options(env_.id, env_.config, "connector-producer-"));
   options.on_delivery = [this](const client::delivery_report& report) { take_report(report); };
   // `hand_over` waits for room itself, so that it can report a stall and notice a stop.
@@ -410,8 +418,14 @@ result<void> source_runner::hand_over(const client::outgoing_record& out, const 
     if (!is_bad_record(sent.error())) {
       return fatal(fmt::format("a record can't be sent to topic {}: {}", out.topic, sent.error().message));
     }
+    if (has_dead_letter_topic_) {
+      return fatal(fmt::format("a record can't be sent to topic {}, and so can't become a dead letter either: {}",
+                               out.topic, sent.error().message));
+    }
     MOLDAU_TRY(errors_.give_up(stage::produce, "org.apache.kafka.clients.producer.KafkaProducer", {.made = &made},
                                sent.error()));
+    env_.say(severity::warning,
+             fmt::format("skipped a record that can't be sent to topic {}: {}", out.topic, sent.error().message));
     drop(made);
     return {};
   }

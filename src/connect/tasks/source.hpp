@@ -156,6 +156,7 @@ class source_runner {
   std::atomic<bool> has_failed_ = false;
   std::atomic<std::int64_t> failed_sends_ = 0;
   bool tolerates_sends_ = false;
+  bool has_dead_letter_topic_ = false;
   /// The number of acknowledged or failed records at the last check, and the last time of progress.
   std::int64_t settled_count_ = 0;
   executor::time_point progress_at_;
