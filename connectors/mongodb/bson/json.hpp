@@ -26,7 +26,8 @@ struct json_format {
 [[nodiscard]] result<std::string> to_json(const bson_view& from, json_format format = {});
 
 /// Reads any value in either version, also with the shell's syntax: bare names, single quotes, `/pattern/`, and
-/// `ObjectId("…")` and its like. The last of two equal names wins. Errors: `bad_data`, with the position.
+/// `ObjectId("…")` and its like. The last of two equal names wins. A number with more digits than an int64 or a
+/// double holds becomes a Decimal128. Errors: `bad_data`, with the position.
 [[nodiscard]] result<bson_value> parse_json_value(std::string_view text);
 /// The same, and an error if the value isn't a document.
 [[nodiscard]] result<std::string> parse_json_document(std::string_view text);

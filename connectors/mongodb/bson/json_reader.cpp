@@ -1,12 +1,22 @@
 #include <algorithm>
 #include <functional>
 
+#include "data/written_numbers.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "mongodb/bson/json.hpp"
+#include "mongodb/bson/scalars.hpp"
 #include "mongodb/bson/shell_syntax.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
+
+/// Whether `number` has lost digits of `text`, by the rule of the JSON converter.
+[[gnu::noinline]] bool has_lost_digits(double number, std::string_view text) {
+  char shortest[32];
+  if (std::string_view(shortest, std::to_chars(shortest, std::end(shortest), number).ptr) == text) return false;
+  const auto exact = data::parse_record_json(text);
+  return exact && exact->kind() == value_kind::decimal;
+}
 
 /// Each `read_` function appends a value's bytes and returns its type, or `missing` after an error.
 class extended_json_reader {
@@ -153,7 +163,7 @@ class extended_json_reader {
     if (word.empty()) return refuse("expected a value");
     std::int64_t integer = 0;
     if (const auto [stop, failure] = std::from_chars(word.data(), end, integer); stop == end) {
-      if (failure != std::errc()) return refuse("an integer has more than 64 bits");
+      if (failure != std::errc()) return put(parse_decimal128(word));
       const bool is_small = integer == static_cast<std::int32_t>(integer);
       out_.append(reinterpret_cast<const char*>(&integer), is_small ? 4 : 8);
       return is_small ? bson_type::int32 : bson_type::int64;
@@ -166,6 +176,9 @@ class extended_json_reader {
     double number = 0;
     if (const auto [stop, failure] = std::from_chars(word.data(), end, number); stop == end) {
       if (failure != std::errc()) return refuse("a number doesn't fit into a double");
+      if (word.size() > std::numeric_limits<double>::digits10 && has_lost_digits(number, word)) {
+        return put(parse_decimal128(word));
+      }
       append_number(out_, number);
       return bson_type::float64;
     }

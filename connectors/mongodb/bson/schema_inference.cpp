@@ -15,6 +15,7 @@ struct shape {
   bson_type type = bson_type::null;
   std::int32_t scale = 0;
   bool is_mixed = false;
+  bool has_wide_integer = false;
   std::string_view name = {};
   /// A document's fields, or the one shape of an array's items.
   std::vector<shape> children = {};
@@ -50,8 +51,20 @@ bson_type inferred_type(bson_type type, inference_style style) {
   }
 }
 
+/// Whether it is an integer that a double may not hold exactly.
+bool is_wide_integer(const bson_view& one) {
+  constexpr std::int64_t exact_max = std::int64_t{1} << 53U;
+  return one.type == bson_type::int64 && (one.integer() > exact_max || one.integer() < -exact_max);
+}
+
+/// 0 for other types. A number of a higher rank holds those of a lower one, except for wide integers.
+int number_rank(bson_type type) {
+  return type == bson_type::int32 ? 1 : type == bson_type::int64 ? 2 : type == bson_type::float64 ? 3 : 0;
+}
+
 void append_signature(std::string& to, const bson_view& one) {
   to.push_back(static_cast<char>(one.type));
+  if (one.type == bson_type::int64) to.push_back(is_wide_integer(one) ? 'w' : 'n');
   if (one.type == bson_type::decimal128) append_number(to, decimal128_scale(one.bytes));
   if (!one.is_document() && !one.is_array()) return;
   std::size_t previous = to.size();
@@ -73,6 +86,13 @@ void append_signature(std::string& to, const bson_view& one) {
 void merge_into(shape& into, const bson_view& one, inference_style style) {
   const bson_type type = inferred_type(one.type, style);
   if (type == bson_type::null || into.is_mixed) return;
+  into.has_wide_integer = into.has_wide_integer || is_wide_integer(one);
+  if (number_rank(type) > 0 && number_rank(into.type) > 0) {
+    if (number_rank(type) > number_rank(into.type)) into.type = type;
+    into.is_mixed = into.type == bson_type::float64 && into.has_wide_integer;
+    if (into.is_mixed) into.type = bson_type::string;
+    return;
+  }
   const std::int32_t scale = type == bson_type::decimal128 ? decimal128_scale(one.bytes) : 0;
   into.is_mixed = into.type != bson_type::null && (into.type != type || into.scale != scale);
   into.type = into.is_mixed ? bson_type::string : type;

@@ -63,12 +63,41 @@ TEST(MongoBson, DamagedInputIsRefusedOrReadWithinItsBounds) {
 
 TEST(MongoBson, JsonThatWouldChangeIsRefused) {
   for (const char* text :
-       {"{a: 9223372036854775808}", "{a: 1e999}", "{a: 1} x", R"({a: "\ud800"})", R"({"a\u0000": 1})",
-        "{a: {$numberInt: '2147483648'}}", "{a: {$oid: '12'}}", "{a: {$date: 'soon'}}", "[1]",
-        "{a: NumberDecimal('1.00000000000000000000000000000000001')}", "{a: 1 b: 2}", "{a: '\xff'}"}) {
+       {"{a: 12345678901234567890123456789012345}", "{a: 0.12345678901234567890123456789012345}", "{a: 1e999}",
+        "{a: 1} x", R"({a: "\ud800"})", R"({"a\u0000": 1})", "{a: {$numberInt: '2147483648'}}", "{a: {$oid: '12'}}",
+        "{a: {$date: 'soon'}}", "[1]", "{a: NumberDecimal('1.00000000000000000000000000000000001')}", "{a: 1 b: 2}",
+        "{a: '\xff'}"}) {
     EXPECT_FALSE(parse_json_document(text)) << text;
   }
   EXPECT_FALSE(parse_json_value(std::string(100'000, '[')));
+}
+
+TEST(MongoBson, ALongNumberKeepsItsDigits) {
+  for (const std::string text :
+       {"0.12345678901234567890123", "123456789012345678901234567890", "9223372036854775808"}) {
+    EXPECT_EQ(to_json(parse_json_value(text).value().view()).value(), R"({"$numberDecimal": ")" + text + "\"}");
+  }
+  for (const char* text :
+       {"0.30000000000000004", "0.10000000000000001", "1.7976931348623157E308", "1.50000000000000000"}) {
+    EXPECT_EQ(parse_json_value(text).value().type, bson_type::float64) << text;
+  }
+}
+
+TEST(MongoBson, NumbersOfAnArrayAreWidenedIfNoneChanges) {
+  for (const inference_style style : {inference_style::mongodb, inference_style::debezium}) {
+    schema_inference inference(style);
+    const auto items_of = [&](const std::string& json) -> value {
+      const std::string document = parse_json_document("{a: " + json + "}").value();
+      const auto type = inference.infer(bson_view::of(document), "default");
+      return type ? to_value(*type, bson_view::of(document), json_mode::relaxed).value()["a"] : value();
+    };
+    EXPECT_EQ(items_of("[-73, 40.7]"), value::array({-73.0, 40.7}));
+    EXPECT_EQ(items_of("[1, 1099511627776]"), value::array({std::int64_t{1}, std::int64_t{1} << 40U}));
+    EXPECT_EQ(items_of("[[1], [], [3.5]]").items()[0].items()[0], value(1.0));
+    EXPECT_EQ(items_of("[1099511627776, 0.5]"), value::array({0x1p40, 0.5}));
+    EXPECT_EQ(items_of("[9007199254740993, 0.5]"),
+              style == inference_style::debezium ? value() : value::array({value("9007199254740993"), value("0.5")}));
+  }
 }
 
 TEST(MongoBson, ANumberMustFitItsSchema) {
