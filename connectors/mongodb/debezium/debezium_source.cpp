@@ -3,6 +3,7 @@
 #include "cdc/core/record_writer.hpp"
 #include "data/base64.hpp"
 #include "mongodb/bson/scalars.hpp"
+#include "mongodb/source/dotted_names.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
@@ -169,6 +170,11 @@ result<const debezium_source::collection_plan*> debezium_source::plan_for(const 
     MOLDAU_TRY_ASSIGN(const bool applies, rule.collections.matches(which.text()));
     if (applies) plan.rules.push_back(&rule);
   }
+  for (const auto& [other, known] : plans_) {
+    if (!plan.is_captured || !known.is_captured || known.topic != plan.topic) continue;
+    context_->log(severity::warning, "The collections " + other.text() + " and " + which.text() + " share the topic " +
+                                         plan.topic + ", so their keys may collide");
+  }
   if (plans_.size() >= collection_plans_max) plans_.clear();
   return &(plans_[which] = std::move(plan));
 }
@@ -230,6 +236,9 @@ result<void> debezium_source::add_change(const collection_id& in, const change& 
 }
 
 result<value> debezium_source::make_envelope(const collection_plan& plan, const change& one) const {
+  if (!one.after.is_document() && has_dotted_name(one.event["updateDescription"]["disambiguatedPaths"])) {
+    return bad_data("An updated field has a dot in its name; set capture.mode=change_streams_update_full");
+  }
   MOLDAU_TRY_ASSIGN(const value before, document_text(one.event["fullDocumentBeforeChange"], plan.rules, false));
   MOLDAU_TRY_ASSIGN(const value after, document_text(one.after, plan.rules, false));
   MOLDAU_TRY_ASSIGN(const value update, describe_update(one.event["updateDescription"], plan.rules));

@@ -56,13 +56,24 @@ result<std::string> unwrap_document::document_of(const value& envelope, const bs
     return bson_builder().finish();
   }
   // An update without its document shows only the changed fields.
-  const value& updated = envelope["updateDescription"]["updatedFields"];
+  const value& description = envelope["updateDescription"];
+  if (!description["truncatedArrays"].items().empty()) {
+    return bad_data(
+        "An update shortens an array, which only the whole document can show; set "
+        "capture.mode=change_streams_update_full");
+  }
+  const value& updated = description["updatedFields"];
   MOLDAU_TRY_ASSIGN(const std::string fields, parse_json_document(updated.is_null() ? "{}" : updated.text()));
   bson_builder out;
-  for (const bson_view& one : bson_view::of(fields)) {
+  const auto add_field = [&](std::string_view path, const bson_view& content) {
     std::string name;
-    for (const char letter : one.name) name += flattens_ && letter == '.' ? delimiter_ : std::string(1, letter);
-    out.add(name, one);
+    for (const char letter : path) name += flattens_ && letter == '.' ? delimiter_ : std::string(1, letter);
+    out.add(name, content);
+  };
+  for (const bson_view& one : bson_view::of(fields)) add_field(one.name, one);
+  for (const value& removed : description["removedFields"].items()) {
+    if (removed.text().contains('\0')) return bad_data("removedFields is malformed");
+    add_field(removed.text(), {.type = bson_type::null});
   }
   return with_field(bson_view::of(out.finish()), "_id", id);
 }

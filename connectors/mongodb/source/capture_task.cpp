@@ -5,6 +5,7 @@
 #include "common/assert.hpp"
 #include "data/backoff.hpp"
 #include "data/base64.hpp"
+#include "mongodb/source/dotted_names.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
@@ -14,6 +15,20 @@ constexpr std::size_t poll_bytes_max = 1U << 20U;
 constexpr std::chrono::seconds checkpoint_interval{5};
 /// A longer wait would delay a stop. The server responds at once when an event arrives.
 constexpr std::int64_t await_ms_max = 500;
+
+/// The event as a stream without `showExpandedEvents` has it, but with the paths of fields that have a dot in their
+/// name.
+std::string without_expansion(const bson_view& event) {
+  bson_builder out;
+  for (const bson_view& one : event) {
+    if (one.name == "updateDescription" && one["disambiguatedPaths"] && !has_dotted_name(one["disambiguatedPaths"])) {
+      out.add(one.name, bson_view::of(with_field(one, "disambiguatedPaths", {})));
+    } else if (one.name != "collectionUUID" && one.name != "operationDescription") {
+      out.add(one);
+    }
+  }
+  return out.finish();
+}
 
 }  // namespace
 
@@ -99,6 +114,22 @@ void capture_task::add_checkpoint(std::vector<record>& into) {
 }
 
 result<void> capture_task::open_stream(const capture_position& from) {
+  const bson_view wanted = bson_view::of(options_.stream_options);
+  const std::string_view documents = wanted["fullDocument"].text();
+  hides_expansion_ = !wanted["showExpandedEvents"] && documents != "updateLookup" && documents != "required";
+  const result<void> opened = open_stream_cursor(from);
+  if (opened || opened.error().retriable() || !hides_expansion_) return opened;
+  // Servers before 6.0 lack the option.
+  hides_expansion_ = false;
+  MOLDAU_TRY(open_stream_cursor(from));
+  context_->log(severity::warning,
+                "An update of a field with a dot in its name will look like that of a nested field, because the server "
+                "refuses showExpandedEvents. " +
+                    opened.error().message);
+  return {};
+}
+
+result<void> capture_task::open_stream_cursor(const capture_position& from) {
   const collection_id& scope = options_.scope;
   bson_builder command;
   if (scope.collection.empty()) {
@@ -108,13 +139,22 @@ result<void> capture_task::open_stream(const capture_position& from) {
   }
   command.open("pipeline", bson_type::array).open("").open("$changeStream");
   command.add_all(bson_view::of(options_.stream_options));
+  if (hides_expansion_) command.add_flag("showExpandedEvents", true);
   if (scope.database.empty()) command.add_flag("allChangesForCluster", true);
   // Unlike resumeAfter, startAfter also goes on after a collection was dropped.
   if (!from.token.empty()) command.add("startAfter", bson_view::of(from.token));
   if (from.token.empty() && from.start_time != 0) {
     command.add_number("startAtOperationTime", bson_type::timestamp, from.start_time);
   }
-  command.close().close().add_all(bson_view::of(options_.pipeline)).close();
+  command.close().close();
+  if (hides_expansion_) {
+    command.open("").open("$match").open("operationType").open("$in", bson_type::array);
+    for (const char* kind : {"insert", "update", "replace", "delete", "drop", "rename", "dropDatabase", "invalidate"}) {
+      command.add_text("", kind);
+    }
+    command.close().close().close().close();
+  }
+  command.add_all(bson_view::of(options_.pipeline)).close();
   if (!options_.collation.empty()) command.add("collation", bson_view::of(options_.collation));
   // An empty first batch gives a token from before the first event.
   command.open("cursor").add_int32("batchSize", 0);
@@ -145,7 +185,7 @@ result<void> capture_task::read_stream(std::vector<record>& into) {
     if (!event) break;
     if (!event["_id"].is_document()) return fatal("A change event lacks its _id; the pipeline must keep that field");
     const std::size_t first = into.size();
-    MOLDAU_TRY(add_event(event, into));
+    MOLDAU_TRY(add_event(hides_expansion_ ? bson_view::of(without_expansion(event)) : event, into));
     position_.token = event["_id"].bytes;
     stamp(into, first, event);
     bytes += event.bytes.size();

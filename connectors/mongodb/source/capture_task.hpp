@@ -94,6 +94,7 @@ class capture_task : public connect::source_task {
 
   result<void> read(std::vector<record>& into);
   result<void> open_stream(const capture_position& from);
+  result<void> open_stream_cursor(const capture_position& from);
   result<void> read_stream(std::vector<record>& into);
   result<void> begin_copy(std::vector<record>& into);
   result<void> list_copies();
@@ -108,6 +109,8 @@ class capture_task : public connect::source_task {
   std::unique_ptr<connection> connection_;
   std::optional<cursor> cursor_;
   std::int64_t failure_count_ = 0;
+  /// The stream has expanded events only for their `disambiguatedPaths`, so their other additions are removed.
+  bool hides_expansion_ = false;
 
   /// The cluster time that the copy must see.
   bson_value copy_time_;

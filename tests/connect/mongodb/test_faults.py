@@ -199,6 +199,40 @@ class OneServer(MongoTest):
         self.await_position("lenient")
         self.assertEqual(([1], [1, 3], [2]), (self.ids(), self.ids("lenient.shop.orders"), self.ids("dead")))
 
+    def test_an_oversized_document_is_logged_or_fails_the_task_that_wants_dead_letters(self):
+        self.orders.insert_many([{"_id": 1, "text": "x" * 2_000_000}, {"_id": 2}])
+        lenient = {"errors.tolerance": "all"}
+        self.rig.start_worker(skipping=self.source(lenient), keeping=self.source(lenient | {
+            "topic.prefix": "keeping", "errors.deadletterqueue.topic.name": "dead"}))
+        self.assertIn("max.request.size", self.rig.await_failure("keeping"))
+        self.await_position("skipping")
+        self.assertEqual([2], self.ids())
+        self.assertIn("skipped a record that can't be sent to topic mongo.shop.orders", self.rig.worker.log_text())
+
+    def test_a_partial_update_of_a_dotted_name_never_changes_the_nested_field(self):
+        original = {"_id": 1, "a.b": 1, "a": {"b": 2}, "pad": "x" * 300}
+        self.orders.insert_one(original)
+        self.rig.start_worker(source=self.source({"change.stream.full.document": None}), sink=self.sink(),
+                              debezium=self.debezium({"capture.mode": "change_streams"}))
+        for name in ("source", "debezium"):
+            self.await_position(name)
+        self.await_equal_copy("sink")
+        self.orders.create_index("a")
+        self.orders.update_one({}, [{"$replaceWith": {"$setField": {"field": "a.b", "input": "$$ROOT", "value": 9}}}])
+        for name in ("sink", "debezium"):
+            self.assertIn("a dot in its name", self.rig.await_failure(name))
+        self.assertEqual(original, self.server.client.archive.orders.find_one())
+        self.assertEqual([1, 1], self.ids())
+
+    def test_a_server_without_expanded_events_is_followed_with_a_warning(self):
+        self.fail_commands({"times": 1}, failCommands=["aggregate"], errorCode=40415)
+        self.rig.start_worker(source=self.source(self.named_uri() | {"change.stream.full.document": None,
+                                                                     "startup.mode": "latest"}))
+        self.await_position("source")
+        self.orders.insert_one({"_id": 1})
+        self.rig.until("the document has arrived", self.ids, "source")
+        self.assertIn("refuses showExpandedEvents", self.rig.worker.log_text())
+
     def test_a_write_without_a_response_is_applied_once(self):
         self.rig.produce("plain", [(None, json.dumps({"n": number})) for number in range(100)])
         self.fail_commands({"times": 2}, failCommands=["insert"], writeConcernError={"code": 91, "errmsg": "shutdown"})
