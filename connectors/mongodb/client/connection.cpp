@@ -76,6 +76,9 @@ std::unexpected<error> classify_failure(const bson_error_t& failure, const bson_
   constexpr std::uint32_t change_stream_fatal = 280;
   constexpr std::uint32_t change_stream_history_lost = 286;
   std::string message = std::string("MongoDB: ") + failure.message;
+  // This is libmongoc's default, not the user's option.
+  constexpr std::string_view try_once = " (`serverSelectionTryOnce` set)";
+  if (const std::size_t at = message.find(try_once); at != std::string::npos) message.erase(at, try_once.size());
   bool is_transient = false;
   if (failure.domain == MONGOC_ERROR_SERVER || failure.domain == MONGOC_ERROR_WRITE_CONCERN) {
     message += " (code " + std::to_string(failure.code) + ")";

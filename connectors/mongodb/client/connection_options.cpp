@@ -1,5 +1,6 @@
 #include "mongodb/client/connection_options.hpp"
 
+#include "common/sql/url_parameters.hpp"
 #include "data/percent_encoding.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -27,6 +28,42 @@ constexpr refused_setting refused_connection_settings[] = {
     {"mongo.custom.auth.mechanism.enable", "false", "Java classes can't be loaded; put the login into connection.uri"},
 };
 
+/// The options that libmongoc reads. It ignores all others.
+constexpr std::string_view honoured_uri_options =
+    "appName authMechanism authMechanismProperties authSource canonicalizeHostname compressors connectTimeoutMS "
+    "directConnection gssapiServiceName heartbeatFrequencyMS journal loadBalanced localThresholdMS maxStalenessSeconds "
+    "readConcernLevel readPreference readPreferenceTags replicaSet retryReads retryWrites safe "
+    "serverSelectionTimeoutMS "
+    "serverSelectionTryOnce socketCheckIntervalMS socketTimeoutMS srvMaxHosts srvServiceName ssl "
+    "sslAllowInvalidCertificates sslAllowInvalidHostnames sslCertificateAuthorityFile sslClientCertificateKeyFile "
+    "sslClientCertificateKeyPassword tls tlsAllowInvalidCertificates tlsAllowInvalidHostnames tlsCAFile "
+    "tlsCertificateKeyFile tlsCertificateKeyFilePassword tlsDisableCertificateRevocationCheck "
+    "tlsDisableOCSPEndpointCheck tlsInsecure w wTimeoutMS zlibCompressionLevel";
+/// Options for the Java driver's pool, threads and UUID objects, none of which a task has.
+constexpr std::string_view pool_uri_options =
+    "maxConnecting maxIdleTimeMS maxLifeTimeMS maxPoolSize minPoolSize serverMonitoringMode streamType "
+    "uuidRepresentation waitQueueMultiple waitQueueTimeoutMS";
+
+/// A misspelled option could turn off TLS or weaken the write concern.
+result<void> check_uri_options(std::string_view setting_name, std::string_view query) {
+  // A password that isn't escaped may look like an option.
+  const bool may_have_secret = query.contains('@') || query.contains("assword") || query.contains("TOKEN");
+  while (!query.empty()) {
+    std::string_view text = take_until(query, '&');
+    const std::string_view name = take_until(text, '=');
+    if (text.find('=', text.find(';')) != std::string_view::npos) {
+      return bad_setting(setting_name, "Separate its options with & instead of a semicolon");
+    }
+    const auto is_among = [&](std::string_view names) {
+      return std::ranges::any_of(sql::split_words(names), [&](auto one) { return equals_without_case(one, name); });
+    };
+    if (name.empty() || is_among(honoured_uri_options) || is_among(pool_uri_options)) continue;
+    return bad_setting(setting_name, (may_have_secret ? "An option" : "The option " + std::string(name)) +
+                                         " is unknown or unsupported");
+  }
+  return {};
+}
+
 }  // namespace
 
 result<uri_parts> uri_parts::parse(std::string_view name, std::string_view text) {
@@ -46,6 +83,7 @@ result<uri_parts> uri_parts::parse(std::string_view name, std::string_view text)
   }
   // libmongoc would ignore it, and connect directly.
   if (out.option("proxyHost")) return bad_setting(name, "SOCKS proxies (proxyHost) aren't supported");
+  MOLDAU_TRY(check_uri_options(name, out.query));
   return out;
 }
 

@@ -15,6 +15,8 @@ void declare(config_definition& into, std::span<const setting> table) {
     if (one.type == config_type::int32) key.least = 0;
     key.ignores_case = true;
     for (const std::string_view choice : sql::split_words(one.choices)) key.choices.emplace_back(choice);
+    // The plug-in interface doesn't carry the choices to the reference.
+    if (!key.choices.empty()) key.doc += ". Values: " + cdc::join(key.choices, ", ");
     if (!key.choices.empty() && one.default_value.empty()) key.choices.emplace_back();
   }
 }
@@ -24,7 +26,8 @@ void declare(config_definition& into, std::span<const refused_setting> table) {
     connect::config_key& key = into.emplace_back();
     key.name = one.name;
     key.importance = connect::importance::low;
-    key.doc = "Not supported. " + std::string(one.note);
+    key.doc = one.harmless.empty() ? "Not supported. " : "Only " + std::string(one.harmless) + " is supported. ";
+    key.doc += one.note;
     key.check = [&one](std::string_view text) {
       return std::string(trim(text).empty() || equals_without_case(trim(text), one.harmless) ? "" : one.note);
     };
