@@ -1,7 +1,9 @@
 #include "mongodb/sink/change_handlers.hpp"
 
+#include "common/sql/placeholder.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
+#include "mongodb/source/dotted_names.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
@@ -19,12 +21,11 @@ result<void> add_replacement(record_writes& into, const bson_view& filter, const
 }
 
 result<void> add_partial_update(record_writes& into, const bson_view& filter, const bson_view& updated,
-                                const bson_view& description, bool removes_nulls) {
+                                const bson_view& description, bool removes_nulls, bool upserts = false) {
   if (!updated.is_document()) return bad_data("An update event has neither the document nor updatedFields");
-  for (const bson_view& path : description["disambiguatedPaths"]) {
-    for (const bson_view& part : path) {
-      if (part.text().contains('.')) return bad_data("An updated field has a dot in its name; send whole documents");
-    }
+  if (has_dotted_name(description["disambiguatedPaths"])) {
+    return bad_data(
+        "An updated field has a dot in its name; set the source's change.stream.full.document=updateLookup");
   }
   // By itself, since one update can't both shorten an array and set one of its items.
   if (description["truncatedArrays"].has_fields()) {
@@ -53,7 +54,7 @@ result<void> add_partial_update(record_writes& into, const bson_view& filter, co
   const std::string update = operators.finish();
   // An update without operators would replace the document by an empty one.
   if (!bson_view::of(update).has_fields()) return {};
-  return add_op(into, write_op::update(filter, bson_view::of(update), false));
+  return add_op(into, write_op::update(filter, bson_view::of(update), upserts));
 }
 
 result<void> apply_document_envelope(const bson_view& key, const bson_view& envelope, bool removes_nulls,
@@ -78,6 +79,24 @@ result<void> apply_document_envelope(const bson_view& key, const bson_view& enve
   return add_partial_update(into, bson_view::of(filter), bson_view::of(updated), description, removes_nulls);
 }
 
+/// Enough of a column to compare it with the forms of Debezium's placeholder.
+value placeholder_candidate(const bson_view& from) {
+  if (from.is_string()) return value(from.text());
+  if (from.type == bson_type::binary) return value::bytes(as_bytes(from.binary()));
+  if (!from.has_fields()) return value(from.integer());
+  std::vector<value> items;
+  std::vector<value::entry> entries;
+  for (const bson_view& one : from) entries.emplace_back(one.name, items.emplace_back(placeholder_candidate(one)));
+  return from.is_array() ? value::array(items) : value::map(entries);
+}
+
+/// Debezium sends a placeholder for a large value that an update has left alone.
+bool is_unavailable(const bson_view& column) {
+  static const sql::value_placeholder placeholder("__debezium_unavailable_value");
+  return column.bytes.size() >= placeholder.text().size() && column.bytes.size() < 1000 &&
+         placeholder.matches(placeholder_candidate(column));
+}
+
 result<void> apply_table_envelope(const bson_view& key, const bson_view& envelope, bool removes_nulls,
                                   record_writes& into) {
   const std::string_view operation = envelope["op"].text();
@@ -92,12 +111,42 @@ result<void> apply_table_envelope(const bson_view& key, const bson_view& envelop
   const bson_view id = bson_view::of(filter)["_id"];
   bson_builder document;
   if (id) document.add(id);
+  std::string_view unavailable;
+  bool has_dotted_column = false;
   for (const bson_view& column : envelope["after"]) {
     if (key[column.name]) continue;
     if (id && column.name == "_id") return bad_data("The row has a column _id that isn't in its key");
+    if (is_unavailable(column)) {
+      unavailable = column.name;
+      continue;
+    }
+    has_dotted_column = has_dotted_column || column.name.contains('.');
     document.add(column);
   }
-  return add_replacement(into, bson_view::of(filter), bson_view::of(document.finish()), true, removes_nulls);
+  const std::string row = document.finish();
+  if (unavailable.empty()) return add_replacement(into, bson_view::of(filter), bson_view::of(row), true, removes_nulls);
+  if (operation != "u" || has_dotted_column) {
+    return bad_data("The column " + std::string(unavailable) +
+                    " has Debezium's placeholder instead of its value; set the table's REPLICA IDENTITY to FULL");
+  }
+  const std::string columns = id ? with_field(bson_view::of(row), "_id", {}) : row;
+  return add_partial_update(into, bson_view::of(filter), bson_view::of(columns), {}, removes_nulls, true);
+}
+
+/// The source's default schema has the event's documents as JSON text.
+result<std::string> with_parsed_documents(const bson_view& from) {
+  bson_builder out;
+  for (const bson_view& one : from) {
+    std::string document;
+    if (one.name == "updateDescription" && one.is_document()) {
+      MOLDAU_TRY_ASSIGN(document, with_parsed_documents(one));
+    } else if (one.is_string() && (one.name == "documentKey" || one.name == "fullDocument" ||
+                                   one.name == "updatedFields" || one.name == "disambiguatedPaths")) {
+      MOLDAU_TRY_ASSIGN(document, parse_json_document(one.text()));
+    }
+    out.add(one.name, document.empty() ? one : bson_view::of(document));
+  }
+  return out.finish();
 }
 
 }  // namespace
@@ -110,6 +159,10 @@ result<void> apply_change_event(const bson_view& event, bool removes_nulls, reco
     return {};
   }
   const bson_view key = event["documentKey"];
+  if (key.is_string()) {
+    MOLDAU_TRY_ASSIGN(const std::string parsed, with_parsed_documents(event));
+    return apply_change_event(bson_view::of(parsed), removes_nulls, into);
+  }
   const bson_view document = event["fullDocument"];
   if (!key.is_document()) return bad_data("The change event's documentKey isn't a document");
   if (operation == "delete") return add_op(into, write_op::remove(key));

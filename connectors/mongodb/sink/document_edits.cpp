@@ -31,18 +31,27 @@ void add_kept(bson_builder& to, const bson_view& from, const std::string& path, 
   }
 }
 
+/// Whether one part of a BlockList's path, such as "name", "na*" or "*", covers the field.
+bool is_blocked_name(std::string_view part, std::string_view name) {
+  return part.ends_with('*') ? name.starts_with(part.substr(0, part.find_last_not_of('*') + 1)) : part == name;
+}
+
 void add_undropped(bson_builder& to, const bson_view& from, std::string_view path) {
   std::string_view rest = path;
   const std::string_view first = take_until(rest, '.');
-  for (const bson_view& one : from) {
-    std::string_view inner = from.is_array() ? path : "";
-    if (from.is_document()) {
-      const bool is_prefix = rest.empty() && first != "*" && first.ends_with('*');
-      if (first == "**" || (first == "*" && !one.is_document()) || (rest.empty() && first == one.name) ||
-          (is_prefix && one.name.starts_with(first.substr(0, first.size() - 1)))) {
-        continue;
-      }
-      if (first == "*" || first == one.name) inner = rest;
+  const bool is_any_depth = first == "**" && !rest.empty();
+  std::string dropped_here;
+  if (is_any_depth && from.is_document()) {
+    bson_builder kept;
+    add_undropped(kept, from, rest);
+    dropped_here = kept.finish();
+  }
+  for (const bson_view& one : dropped_here.empty() ? from : bson_view::of(dropped_here)) {
+    std::string_view inner = from.is_array() || is_any_depth ? path : "";
+    if (inner.empty() && is_blocked_name(first, one.name)) {
+      // A final * leaves nested documents, as in the Java connector.
+      if (rest.empty() && (first != "*" || !one.is_document())) continue;
+      inner = rest;
     }
     if (inner.empty() || !one.has_fields()) {
       to.add(one);

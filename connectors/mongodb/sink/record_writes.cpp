@@ -1,6 +1,7 @@
 #include "mongodb/sink/record_writes.hpp"
 
 #include "mongodb/bson/from_connect.hpp"
+#include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
 #include "mongodb/sink/change_handlers.hpp"
 
@@ -9,6 +10,17 @@ namespace {
 
 std::string project(const bson_view& document, const projection& how) {
   return how.keeps_listed ? keep_fields(document, how.paths) : drop_fields(document, how.paths);
+}
+
+/// Whether a business key has the field of an AllowList's path. An array or a scalar on the way is compared as a whole.
+bool has_key_field(bson_view at, std::string_view path) {
+  if (at[path]) at = at[std::exchange(path, {})];
+  while (at.is_document() && !path.empty()) {
+    const std::string_view part = take_until(path, '.');
+    if (part.ends_with('*')) break;
+    at = at[part];
+  }
+  return at.is_document() ? bson_view::of(flatten_fields(at)).has_fields() : static_cast<bool>(at);
 }
 
 class write_planner {
@@ -32,7 +44,11 @@ class write_planner {
       return out;
     }
     for (const post_processor step : options_.chain) MOLDAU_TRY(run(step));
-    if (!options_.converted_time_field.empty() && content()) convert_time_field();
+    if (!options_.converted_time_field.empty() && content()) MOLDAU_TRY(convert_time_field());
+    if (record_.value.kind() == value_kind::map && content()["_id"].front().name.starts_with('$')) {
+      return bad_data("The _id has a field that begins with $. Extended JSON needs value.converter=StringConverter");
+    }
+    out.has_undeletable_id = has_undeletable_id_;
     if (!content() && !options_.tombstone_model) {
       return bad_data("The record has no value; set delete.on.null.values=true, or filter tombstones out");
     }
@@ -80,15 +96,27 @@ class write_planner {
     }
     if (!content()) return {};
     if (step == post_processor::add_id) {
-      if (content()["_id"] && !options_.overwrites_id) return {};
+      if (const bson_view own = content()["_id"]; own && !options_.overwrites_id) {
+        if (options_.tombstone_model != write_model::remove) return {};
+        const result<bson_value> of_key = make_id();
+        const bool are_integers = of_key && own.is_integer() && of_key->view().is_integer();
+        has_undeletable_id_ =
+            of_key && (are_integers ? own.integer() != of_key->view().integer() : own.bytes != of_key->bytes);
+        return {};
+      }
       MOLDAU_TRY_ASSIGN(const bson_value id, make_id());
       value_ = with_field(content(), "_id", id.view());
     } else if (step == post_processor::add_kafka_position) {
       add_kafka_position();
     } else if (step == post_processor::remove_nulls) {
       value_ = without_nulls(content());
+    } else if (step == post_processor::block_in_value) {
+      value_ = drop_fields(content(), options_.value_fields);
     } else {
-      value_ = (step == post_processor::allow_in_value ? keep_fields : drop_fields)(content(), options_.value_fields);
+      const std::string kept = keep_fields(content(), options_.value_fields);
+      // A compound _id stays whole: without its fields, all records would overwrite one document.
+      const bool has_compound_id = bson_view::of(kept)["_id"].is_document();
+      value_ = has_compound_id ? with_field(bson_view::of(kept), "_id", content()["_id"]) : kept;
     }
     return {};
   }
@@ -121,15 +149,23 @@ class write_planner {
     value_ = with_field(content(), is_append_time ? "LOG_APPEND_TIME" : "CREATE_TIME", time.view());
   }
 
-  /// The server refuses a document whose field stays as it is.
-  void convert_time_field() {
+  result<void> convert_time_field() {
     const bson_view field = content()[options_.converted_time_field];
-    std::optional<std::int64_t> time_ms = parse_iso_time_ms(field.text());
+    if (field.type == bson_type::date) return {};
+    // Milliseconds have 13 digits from 2001 to 2286. Other runs of digits may be dates, such as 20210712.
+    std::optional<std::int64_t> time_ms = field.text().size() == 13 ? parse<std::int64_t>(field.text()) : std::nullopt;
+    if (!time_ms) time_ms = parse_iso_time_ms(field.text());
     if (field.is_integer() || (field.type == bson_type::float64 && field.integer() != 0)) time_ms = field.integer();
-    if (!time_ms) return;
+    if (!time_ms) {
+      return bad_data(
+          "timeseries.timefield.auto.convert needs whole milliseconds or a time such as "
+          "2024-01-31T12:00:00Z, but the field " +
+          options_.converted_time_field + " is " + (field ? to_json(field).value_or("").substr(0, 100) : "missing"));
+    }
     bson_value date{.type = bson_type::date};
     append_number(date.bytes, *time_ms);
     value_ = with_field(content(), options_.converted_time_field, date.view());
+    return {};
   }
 
   result<bson_value> make_id() {
@@ -180,6 +216,20 @@ class write_planner {
     return *std::move(uuid);
   }
 
+  /// With a part missing, the filter would match the documents of other keys.
+  [[nodiscard]] result<std::string> business_key_filter(const bson_view& id) const {
+    if (options_.id != id_strategy::partial_key && options_.id != id_strategy::partial_value) {
+      return std::string(id.bytes);
+    }
+    for (const std::string& path : options_.id_projection.paths) {
+      if (options_.id_projection.keeps_listed && !has_key_field(id, path)) {
+        return bad_data("The record lacks the field " + path +
+                        " of its business key. For a nested document, list its fields or " + path + ".**");
+      }
+    }
+    return flatten_fields(id);
+  }
+
   result<write_op> make_removal(write_model model) {
     MOLDAU_TRY(load_key());
     if (!key()) return bad_data("The record has no key that names the document to delete");
@@ -187,8 +237,9 @@ class write_planner {
       return write_op::remove(key()["_id"] ? key() : bson_view::of(id_filter(key())));
     }
     MOLDAU_TRY_ASSIGN(const bson_value id, make_id());
-    return write_op::remove(
-        bson_view::of(model == write_model::remove ? id_filter(id.view()) : flatten_fields(id.view())));
+    if (model == write_model::remove) return write_op::remove(bson_view::of(id_filter(id.view())));
+    MOLDAU_TRY_ASSIGN(const std::string filter, business_key_filter(id.view()));
+    return write_op::remove(bson_view::of(filter));
   }
 
   result<write_op> make_op(write_model model) {
@@ -203,8 +254,7 @@ class write_planner {
       if (!id.is_document()) {
         return bad_data("A business key needs an _id that is a document; see document.id.strategy.overwrite.existing");
       }
-      const bool is_partial = options_.id == id_strategy::partial_key || options_.id == id_strategy::partial_value;
-      filter = is_partial ? flatten_fields(id) : std::string(id.bytes);
+      MOLDAU_TRY_ASSIGN(filter, business_key_filter(id));
     }
     if (model == write_model::remove_by_business_key) return write_op::remove(bson_view::of(filter));
     const std::string fields = with_field(content(), "_id", {});
@@ -214,12 +264,17 @@ class write_planner {
     bson_builder operators;
     operators.open("$set");
     for (const bson_view& one : bson_view::of(fields)) {
-      if (model == write_model::update || one.name != "_modifiedTS") operators.add(one);
+      if (model == write_model::update || (one.name != "_modifiedTS" && one.name != "_insertedTS")) operators.add(one);
     }
     if (model != write_model::update) {
       const std::int64_t now_ms = wall_time_ms();
       operators.add_number("_modifiedTS", bson_type::date, now_ms).close();
-      operators.open("$setOnInsert").add_number("_insertedTS", bson_type::date, now_ms);
+      operators.open("$setOnInsert");
+      if (const bson_view own = content()["_insertedTS"]; !own.is_null()) {
+        operators.add(own);
+      } else {
+        operators.add_number("_insertedTS", bson_type::date, now_ms);
+      }
     }
     return write_op::update(bson_view::of(filter), bson_view::of(operators.finish()), true);
   }
@@ -228,6 +283,7 @@ class write_planner {
   const topic_options& options_;
   std::string key_;
   std::string value_;
+  bool has_undeletable_id_ = false;
 };
 
 }  // namespace

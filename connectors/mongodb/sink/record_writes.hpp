@@ -11,6 +11,8 @@ struct record_writes {
   std::vector<write_op> ops = {};
   /// The name of an event such as "drop", which the sink doesn't apply.
   std::string ignored_event = {};
+  /// The value's own _id differs from the key's, so a tombstone won't find the document.
+  bool has_undeletable_id = false;
 };
 
 /// Applies the namespace mapper, and then the change handler, or else the post-processors and the write model.

@@ -101,6 +101,11 @@ result<void> mongo_sink_task::plan(std::span<const record> records) {
       context_->log(severity::warning,
                     "The event " + writes->ignored_event + " of " + position_text(one) + " isn't applied");
     }
+    if (writes->has_undeletable_id && !std::exchange(has_warned_of_ids_, true)) {
+      context_->log(severity::warning, "The value of " + position_text(one) +
+                                           " has its own _id, so a tombstone won't delete such a document. Set "
+                                           "document.id.strategy.overwrite.existing=true");
+    }
     for (write_op& op : writes->ops) pending_.push_back({i, &known->second, writes->target, std::move(op)});
   }
   return {};

@@ -50,6 +50,7 @@ class mongo_sink_task final : public connect::sink_task {
   std::unique_ptr<connection> connection_;
   std::map<std::string, topic_options> topics_;
   std::set<collection_id> time_series_;
+  bool has_warned_of_ids_ = false;
 
   /// Identifies the records that `pending_` was made of; empty between two puts that succeed.
   std::string pending_records_;

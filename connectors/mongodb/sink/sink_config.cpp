@@ -1,5 +1,7 @@
 #include "mongodb/sink/sink_config.hpp"
 
+#include <map>
+
 #include "common/sql/url_parameters.hpp"
 
 namespace moldau::connectors::mongodb {
@@ -35,12 +37,13 @@ constexpr setting topic_settings[] = {
      "The classes that change each document, in their order. DocumentIdAdder comes first unless it is listed"},
     {"key.projection.type", config_type::string, "none", "The default of PartialKeyStrategy's projection type",
      projection_types},
-    {"key.projection.list", config_type::string, "", "The fields for the key's projectors"},
+    {"key.projection.list", config_type::string, "", "The fields for the key's projectors, such as a.b, a.* or a.**"},
     {"value.projection.type", config_type::string, "none", "The default of PartialValueStrategy's projection type",
      projection_types},
-    {"value.projection.list", config_type::string, "", "The fields for the value's projectors"},
+    {"value.projection.list", config_type::string, "",
+     "The fields for the value's projectors, such as a.b, a.* or a.**"},
     {"field.renamer.mapping", config_type::string, "",
-     "For RenameByMapping, a JSON array of objects with oldName and newName"},
+     "For RenameByMapping, a JSON array of objects with oldName, such as value.a.b or key.a, and newName"},
     {"writemodel.strategy", config_type::class_name, "",
      "How a document is written. Default: ReplaceOneDefaultStrategy, and inserts for a time series"},
     {"delete.on.null.values", config_type::boolean, "false",
@@ -139,6 +142,9 @@ result<void> read_post_processors(const settings& with, topic_options& into) {
     if (one["oldName"].text().empty() || one["newName"].text().empty()) {
       return bad_setting("field.renamer.mapping", "Each entry needs oldName and newName");
     }
+    if (!one["oldName"].text().starts_with("key.") && !one["oldName"].text().starts_with("value.")) {
+      return bad_setting("field.renamer.mapping", "Each oldName must begin with key. or value.");
+    }
     into.renames[std::string(one["oldName"].text())] = one["newName"].text();
   }
   return {};
@@ -183,6 +189,51 @@ result<void> read_write_models(const settings& with, topic_options& into) {
     into.tombstone_model = write_model::remove_by_tombstone_key;
   }
   return {};
+}
+
+/// Refuses a chain that would leave every document without the _id that its write model needs.
+result<void> check_id_is_kept(const topic_options& options) {
+  if (options.handler != change_handler::none || options.model == write_model::insert ||
+      options.model == write_model::remove || options.model == write_model::remove_by_tombstone_key) {
+    return {};
+  }
+  const std::string probe = bson_builder().open("_id", bson_type::document).finish();
+  for (auto step = options.chain.rbegin(); *step != post_processor::add_id; ++step) {
+    const auto gives_id = [](const auto& rename) { return rename.second == "_id"; };
+    if (*step == post_processor::rename && std::ranges::any_of(options.renames, gives_id)) break;
+    const bool allows = *step == post_processor::allow_in_value;
+    if (!allows && *step != post_processor::block_in_value) continue;
+    if (bson_view::of((allows ? keep_fields : drop_fields)(bson_view::of(probe), options.value_fields))["_id"])
+      continue;
+    return bad_setting("value.projection.list",
+                       std::string(allows ? "Add _id to it" : "It must not cover _id") +
+                           ", or list DocumentIdAdder after the projector in post.processor.chain");
+  }
+  return {};
+}
+
+/// The settings of projectors and renamers that have a value, but that nothing reads for this topic.
+std::vector<std::string> find_unused_settings(const settings& with, const topic_options& options) {
+  const bool has_chain = options.handler == change_handler::none;
+  const auto runs = [&](post_processor step) { return has_chain && std::ranges::count(options.chain, step) > 0; };
+  std::vector<std::string> out;
+  if (!options.renames.empty() && !runs(post_processor::rename)) out.emplace_back("field.renamer.mapping");
+  for (const bool is_key : {true, false}) {
+    const std::string prefix = is_key ? "key.projection." : "value.projection.";
+    const auto is_read_for_id = [&](const char* name) {
+      return has_chain && options.id == (is_key ? id_strategy::partial_key : id_strategy::partial_value) &&
+             text_of(with, "document.id.strategy.partial." + prefix + name).empty();
+    };
+    const bool allows = runs(is_key ? post_processor::allow_in_key : post_processor::allow_in_value);
+    const bool blocks = runs(is_key ? post_processor::block_in_key : post_processor::block_in_value);
+    if (text_of(with, prefix + "list").empty()) continue;
+    if (!allows && !blocks && !is_read_for_id("list")) out.push_back(prefix + "list");
+    const auto has_type = [&](const char* type) { return has_value(with, prefix + "type", type); };
+    const bool is_opposite = allows != blocks && (allows ? has_type("blocklist") || has_type("blacklist")
+                                                         : has_type("allowlist") || has_type("whitelist"));
+    if (is_opposite && !is_read_for_id("type")) out.push_back(prefix + "type");
+  }
+  return out;
 }
 
 result<void> read_target(const settings& with, const std::string& topic, topic_options& into) {
@@ -270,6 +321,8 @@ result<topic_options> topic_options::from(const settings& all, const std::string
   MOLDAU_TRY(read_id_options(with, out));
   MOLDAU_TRY(read_post_processors(with, out));
   MOLDAU_TRY(read_write_models(with, out));
+  MOLDAU_TRY(check_id_is_kept(out));
+  out.unused_settings = find_unused_settings(with, out);
   out.is_ordered = with.flag("bulk.write.ordered");
   out.batch_size_max = static_cast<std::size_t>(with.integer("max.batch.size"));
   out.pause_ms = with.integer("rate.limiting.timeout");
@@ -289,7 +342,18 @@ result<void> check_sink(const settings& with) {
   }
   // Any other topic gets the settings without overrides.
   if (topics.empty() || (with.list("topics").empty() && with.has("database"))) topics.emplace_back("*");
-  for (const std::string& topic : topics) MOLDAU_TRY(topic_options::from(with, topic));
+  // A general setting may serve only some of the topics.
+  std::map<std::string, std::size_t> unused_counts;
+  for (const std::string& topic : topics) {
+    MOLDAU_TRY_ASSIGN(const topic_options options, topic_options::from(with, topic));
+    for (const std::string& name : options.unused_settings) {
+      const std::string own = std::string(override_prefix) + topic + "." + name;
+      if (!with.has(own) && ++unused_counts[name] < topics.size()) continue;
+      return bad_setting(with.has(own) ? own : name,
+                         "It has no effect unless post.processor.chain has the matching projector or renamer, and "
+                         "change.data.capture.handler isn't set");
+    }
+  }
   return {};
 }
 

@@ -85,6 +85,8 @@ struct topic_options {
   std::int64_t pause_ms = 0;
   std::int64_t pause_every = 0;
   bool tolerates_errors = false;
+  /// Settings of projectors and renamers that don't apply to this topic.
+  std::vector<std::string> unused_settings = {};
 
   /// Applies `topic.override.<topic>.*`.
   [[nodiscard]] static result<topic_options> from(const settings& all, const std::string& topic);

@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "mongodb/debezium/debezium_source.hpp"
+#include "mongodb/debezium/unwrap_document.hpp"
 #include "mongodb/sink/sink.hpp"
 #include "mongodb/source/source.hpp"
 
@@ -29,12 +30,13 @@ std::string first_entry(const result<record_writes>& writes) {
 }
 
 TEST(MongoSettings, CommonAndOlderFormsAreAccepted) {
-  EXPECT_EQ(refused_names<mongo_source>({{"connection.uri", "mongodb://u:p@a:1,b:2"},
-                                         {"pipeline", R"([{"$match": {"a": 1}}, {$addFields : {"b.c": "d"}}])"},
-                                         {"change.stream.full.document", ""},
-                                         {"copy.existing", "true"},
-                                         {"topic.namespace.map", R"({"*": "all"})"}}),
-            "");
+  EXPECT_EQ(
+      refused_names<mongo_source>({{"connection.uri", "mongodb://u:p@a:1,b:2/?TLS=true&w=majority&maxPoolSize=5&"},
+                                   {"pipeline", R"([{"$match": {"a": 1}}, {$addFields : {"b.c": "d"}}])"},
+                                   {"change.stream.full.document", ""},
+                                   {"copy.existing", "true"},
+                                   {"topic.namespace.map", R"({"*": "all"})"}}),
+      "");
   const connect::properties older = {
       {"mongodb.hosts", "rs0/a:1,b:2"}, {"mongodb.name", "n"},          {"mongodb.user", "u"},
       {"mongodb.password", "p@"},       {"database.whitelist", "shop"}, {"database.history.kafka.topic", "h"}};
@@ -52,6 +54,12 @@ TEST(MongoSettings, UnsupportedOnesAreRefusedByName) {
       {"change.data.capture.handler", sink_package + "cdc.qlik.rdbms.RdbmsHandler"},
       {"topic.override.t.connection.uri", "mongodb://other"},
       {"topic.override.t.max.batch.size", "-1"},
+      {"value.projection.list", "secret"},
+      {"topic.override.t.key.projection.list", "secret"},
+      {"field.renamer.mapping", "[{oldName: 'value.a', newName: 'b'}]"},
+      {"connection.uri", "mongodb://host/?tsl=true"},
+      {"connection.uri", "mongodb://host/?tls=true&ww=majority"},
+      {"connection.uri", "mongodb://host/?appName=a;tls=true"},
       {"connection.uri", "mongodb://user:pass/word@host"}};
   for (const auto& [name, text] : of_sink)
     EXPECT_EQ(refused_names<mongo_sink>({{"database", "d"}, {name, text}}), name);
@@ -95,6 +103,122 @@ TEST(MongoSink, AnEmptyUpdateWritesNothingAndARenameOverwritesNothing) {
                 "{operationType: 'update', documentKey: {_id: 1}, updateDescription: {updatedFields: {}}}");
   EXPECT_TRUE(empty.value().ops.empty());
   EXPECT_FALSE(rename_fields(bson_view::of(parse_json_document("{a: 1, b: 2}").value()), "value", {{"value.a", "b"}}));
+}
+
+TEST(MongoSink, AnIncompleteBusinessKeyIsRefused) {
+  const connect::properties business = {
+      {"writemodel.strategy", sink_package + "writemodel.strategy.ReplaceOneBusinessKeyStrategy"},
+      {"document.id.strategy", sink_package + "processor.id.strategy.PartialKeyStrategy"},
+      {"key.projection.type", "AllowList"},
+      {"key.projection.list", "tenant,user.name"},
+      {"delete.on.null.values", "true"}};
+  for (const value& content : {value("{s: 1}"), value()}) {
+    EXPECT_TRUE(writes_of(business, "{tenant: 1, user: {name: 'ann'}}", content));
+    for (const char* key : {"{tenant: 1}", "{tenant: 1, user: {age: 1}}", "{tenant: 1, user: {name: {first: 'a'}}}"}) {
+      EXPECT_TRUE(first_entry(writes_of(business, key, content)).contains("lacks the field user.name")) << key;
+    }
+  }
+}
+
+TEST(MongoSink, ABlockListRemovesOnlyTheListedFields) {
+  const std::string document = parse_json_document("{_id: 1, x: {ssn: 1, cc: 1, y: [{cc: 1, k: 2}]}}").value();
+  const auto without = [&](const std::string& path) {
+    return to_json(bson_view::of(drop_fields(bson_view::of(document), {&path, 1}))).value();
+  };
+  EXPECT_EQ(without("x.*.cc"), R"({"_id": 1, "x": {"ssn": 1, "cc": 1, "y": [{"k": 2}]}})");
+  EXPECT_EQ(without("x.**.cc"), R"({"_id": 1, "x": {"ssn": 1, "y": [{"k": 2}]}})");
+  EXPECT_EQ(without("**.cc"), without("x.**.cc"));
+  EXPECT_EQ(without("*.ssn"), R"({"_id": 1, "x": {"cc": 1, "y": [{"cc": 1, "k": 2}]}})");
+  EXPECT_EQ(without("x.**"), R"({"_id": 1, "x": {}})");
+}
+
+TEST(MongoSink, AnAllowListMustKeepTheIdAndKeepsItWhole) {
+  const std::string projector = sink_package + "processor.AllowListValueProjector";
+  const auto with = [&](const std::string& fields, const std::string& more = "") -> connect::properties {
+    return {{"database", "d"}, {"post.processor.chain", projector + more}, {"value.projection.list", fields}};
+  };
+  EXPECT_EQ(refused_names<mongo_sink>(with("name")), "value.projection.list");
+  EXPECT_EQ(refused_names<mongo_sink>(with("name", "," + sink_package + "processor.DocumentIdAdder")), "");
+  EXPECT_TRUE(first_entry(writes_of(with("_id"), {}, "{_id: {k: 1}, a: 1}")).contains(R"("u": {"_id": {"k": 1}})"));
+  connect::properties opposite = with("_id");
+  opposite["value.projection.type"] = "BlockList";
+  EXPECT_EQ(refused_names<mongo_sink>(opposite), "value.projection.type");
+  EXPECT_EQ(refused_names<mongo_sink>({{"database", "d"},
+                                       {"topics", "a,b"},
+                                       {"value.projection.list", "_id"},
+                                       {"topic.override.b.post.processor.chain", projector}}),
+            "");
+}
+
+TEST(MongoSink, AnIdThatTombstonesWillMissIsReported) {
+  const connect::properties deleting = {
+      {"document.id.strategy", sink_package + "processor.id.strategy.ProvidedInKeyStrategy"},
+      {"delete.on.null.values", "true"}};
+  EXPECT_TRUE(writes_of(deleting, "{_id: 1}", "{_id: 'own'}").value().has_undeletable_id);
+  EXPECT_FALSE(writes_of(deleting, "{_id: 1}", "{_id: NumberLong(1)}").value().has_undeletable_id);
+}
+
+TEST(MongoSink, DebeziumsPlaceholderKeepsTheStoredValue) {
+  const auto entry_of = [](const std::string& operation) {
+    return first_entry(writes_of(
+        {{"change.data.capture.handler", sink_package + "cdc.debezium.rdbms.postgres.PostgresHandler"}}, "{id: 1}",
+        "{op: '" + operation +
+            "', after: {id: 1, n: 2, a: '__debezium_unavailable_value', b: ['__debezium_unavailable_value']}}"));
+  };
+  EXPECT_EQ(entry_of("u"), R"({"q": {"_id": {"$eq": {"id": 1}}}, "u": {"$set": {"n": 2}}, "upsert": true})");
+  EXPECT_TRUE(entry_of("c").contains("placeholder"));
+}
+
+TEST(MongoSink, AnEventMayHaveItsDocumentsAsText) {
+  const auto entry_of = [](const std::string& more) {
+    return first_entry(writes_of({{"change.data.capture.handler", sink_package + "cdc.mongodb.ChangeStreamHandler"}},
+                                 {},
+                                 "{operationType: 'update', documentKey: '{_id: 1}', fullDocument: null, "
+                                 R"(updateDescription: {updatedFields: '{"a.b": 2}', )" +
+                                     more + "}}"));
+  };
+  EXPECT_EQ(entry_of(""), R"({"q": {"_id": 1}, "u": {"$set": {"a.b": 2}}, "upsert": false})");
+  EXPECT_TRUE(entry_of(R"(disambiguatedPaths: '{"a.b": ["a.b"]}')").contains("a dot in its name"));
+}
+
+TEST(MongoSink, TimesAreConvertedOrTheMistakeIsNamed) {
+  const connect::properties series = {{"timeseries.timefield", "t"}, {"timeseries.timefield.auto.convert", "true"}};
+  EXPECT_TRUE(first_entry(writes_of(series, {}, "{t: '1626067235000'}")).contains("2021-07-12T05:20:35Z"));
+  EXPECT_TRUE(first_entry(writes_of(series, {}, "{t: 'soon'}")).ends_with(R"(the field t is "soon")"));
+  EXPECT_TRUE(
+      first_entry(writes_of({{"writemodel.strategy", sink_package + "writemodel.strategy.UpdateOneTimestampsStrategy"}},
+                            {}, "{_insertedTS: 5}"))
+          .contains(R"(}}, "$setOnInsert": {"_insertedTS": 5})"));
+  EXPECT_TRUE(
+      first_entry(writes_of({}, {}, value::map({{"_id", value::map({{"$oid", "1"}})}}))).contains("StringConverter"));
+}
+
+TEST(MongoDebezium, UnwrappingShowsARemovedFieldAndRefusesAShortenedArray) {
+  const schema names = schema::array(schema::string()).optional();
+  const schema description = schema::structure("d").field("removedFields", names).field("truncatedArrays", names);
+  const schema text = schema::string().optional();
+  const schema envelope = schema::structure("t.Envelope")
+                              .field("before", text)
+                              .field("after", text)
+                              .field("updateDescription", description)
+                              .field("source", text)
+                              .field("op", text);
+  const schema key = schema::structure("t.Key").field("id", schema::string());
+  unwrap_document transform;
+  ASSERT_TRUE(transform.configure(settings(unwrap_document::definition(), {})));
+  const auto unwrap = [&](const value& removed, const value& truncated) {
+    record in{.topic = "t"};
+    in.key_schema = key;
+    in.key = value::structure(key, {value("1")});
+    in.value_schema = envelope;
+    in.value = value::structure(
+        envelope, {value(), value(), value::structure(description, {removed, truncated}), value(), value("u")});
+    return transform.apply(std::move(in));
+  };
+  const value one = value::array({value("a")});
+  EXPECT_EQ(unwrap(one, {}).value().value().value.type().field_name(0), "a");
+  const auto shortened = unwrap({}, one);
+  EXPECT_TRUE(!shortened && shortened.error().message.contains("shortens an array"));
 }
 
 TEST(MongoDebezium, AnExcludedFieldIsRemovedFromUpdatesOfAnyDepth) {
