@@ -34,6 +34,8 @@ class java_pattern {
   /// Java's `Matcher.replaceFirst`. In `replacement`, `$1` and `${name}` are groups and a backslash quotes the next
   /// character. Errors: those of `matches`, and `errc::invalid_argument` for a reference to an unknown group.
   [[nodiscard]] result<std::string> replace_first(std::string_view text, std::string_view replacement) const;
+  /// Java's `Matcher.replaceAll`, otherwise as `replace_first`.
+  [[nodiscard]] result<std::string> replace_all(std::string_view text, std::string_view replacement) const;
 
   /// The pattern as it was written.
   [[nodiscard]] std::string_view text() const;

@@ -45,11 +45,12 @@ struct java_pattern::compiled {
   std::uint32_t group_count = 0;
 
   /// Returns null if there is no match.
-  [[nodiscard]] result<match_pointer> match(std::string_view subject, std::uint32_t options) const {
+  [[nodiscard]] result<match_pointer> match(std::string_view subject, std::uint32_t options,
+                                            std::size_t start = 0) const {
     match_pointer found(pcre2_match_data_create_from_pattern(code.get(), nullptr));
     if (!found) throw std::bad_alloc();
     const int outcome =
-        pcre2_match(code.get(), code_units(subject), subject.size(), 0, options, found.get(), limits.get());
+        pcre2_match(code.get(), code_units(subject), subject.size(), start, options, found.get(), limits.get());
     if (outcome == PCRE2_ERROR_NOMATCH) return match_pointer();
     if (outcome >= 0) return found;
     return match_failure(subject, outcome);
@@ -95,6 +96,28 @@ struct java_pattern::compiled {
     } while (has_digit() && group * 10 + static_cast<std::size_t>(rest.front() - '0') <= group_count);
     if (group > group_count) return fail(errc::invalid_argument, fmt::format("'{}' has no group {}", text, group));
     return group;
+  }
+
+  /// `bounds` are those of a match's groups in `subject`.
+  [[nodiscard]] result<void> append_replacement(std::string& out, std::string_view subject, const PCRE2_SIZE* bounds,
+                                                std::string_view replacement) const {
+    while (!replacement.empty()) {
+      const char letter = replacement.front();
+      replacement.remove_prefix(1);
+      if (letter == '$') {
+        MOLDAU_TRY_ASSIGN(const std::size_t group, take_group_reference(replacement));
+        const PCRE2_SIZE from = bounds[2 * group];
+        if (from != PCRE2_UNSET) out += subject.substr(from, bounds[2 * group + 1] - from);
+      } else if (letter != '\\') {
+        out += letter;
+      } else if (replacement.empty()) {
+        return fail(errc::invalid_argument, "a replacement ends with a backslash");
+      } else {
+        out += replacement.front();
+        replacement.remove_prefix(1);
+      }
+    }
+    return {};
   }
 };
 
@@ -154,23 +177,27 @@ result<std::string> java_pattern::replace_first(std::string_view text, std::stri
   if (!found) return std::string(text);
   const PCRE2_SIZE* const bounds = pcre2_get_ovector_pointer(found.get());
   std::string out(text.substr(0, bounds[0]));
-  while (!replacement.empty()) {
-    const char letter = replacement.front();
-    replacement.remove_prefix(1);
-    if (letter == '$') {
-      MOLDAU_TRY_ASSIGN(const std::size_t group, compiled_->take_group_reference(replacement));
-      const PCRE2_SIZE from = bounds[2 * group];
-      if (from != PCRE2_UNSET) out += text.substr(from, bounds[2 * group + 1] - from);
-    } else if (letter != '\\') {
-      out += letter;
-    } else if (replacement.empty()) {
-      return fail(errc::invalid_argument, "a replacement ends with a backslash");
-    } else {
-      out += replacement.front();
-      replacement.remove_prefix(1);
-    }
-  }
+  MOLDAU_TRY(compiled_->append_replacement(out, text, bounds, replacement));
   out += text.substr(bounds[1]);
+  return out;
+}
+
+result<std::string> java_pattern::replace_all(std::string_view text, std::string_view replacement) const {
+  std::string out;
+  std::size_t copied = 0;
+  for (std::size_t start = 0; compiled_ && start <= text.size();) {
+    MOLDAU_TRY_ASSIGN(const match_pointer found, compiled_->match(text, 0, start));
+    if (!found) break;
+    const PCRE2_SIZE* const bounds = pcre2_get_ovector_pointer(found.get());
+    out += text.substr(copied, bounds[0] - copied);
+    MOLDAU_TRY(compiled_->append_replacement(out, text, bounds, replacement));
+    start = copied = bounds[1];
+    if (bounds[0] != bounds[1]) continue;
+    // After an empty match, the search resumes at the next character.
+    ++start;
+    while (start < text.size() && (static_cast<unsigned char>(text[start]) & 0xc0U) == 0x80U) ++start;
+  }
+  out += text.substr(copied);
   return out;
 }
 

@@ -55,6 +55,15 @@ TEST(JavaPattern, RefusesSyntaxThatJavaLacksOrThatWouldMeanSomethingElse) {
   }
 }
 
+TEST(JavaPattern, ReplacesAllMatchesIncludingEmptyOnes) {
+  const auto replaced = [](const char* pattern, const char* text, const char* replacement) {
+    return java_pattern::compile(pattern).value().replace_all(text, replacement).value();
+  };
+  EXPECT_EQ(replaced("-(.)", "a-b-c", "_$1"), "a_b_c");
+  EXPECT_EQ(replaced("^a", "aaa", ""), "aa");
+  EXPECT_EQ(replaced("x*", "éxb", "-"), "-é--b-");
+}
+
 TEST(JavaPattern, ReplacesTheFirstMatchWithGroups) {
   const auto pattern = java_pattern::compile("(?<schema>[a-z]+)\\.(x)?([a-z]+)").value();
   EXPECT_EQ(pattern.replace_first("1shop.orders2", "$3_${schema}$2\\$$10").value(), "1orders_shop$shop02");
