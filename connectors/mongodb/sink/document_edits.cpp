@@ -73,27 +73,40 @@ void add_non_null(bson_builder& to, const bson_view& from) {
   }
 }
 
+result<std::string> new_name_of(const std::string& parent, std::string_view name, const connect::properties& renames,
+                                std::span<const regex_rename> rules) {
+  const std::string path = parent + "." + std::string(name);
+  const auto found = renames.find(path);
+  result<std::string> out = found == renames.end() ? std::string(name) : found->second;
+  for (const regex_rename& rule : rules) {
+    const result<bool> applies = rule.paths.matches(path);
+    if (applies && *applies) out = rule.pattern.replace_all(*out, rule.replacement);
+    if (!applies || !out) return bad_data("field.renamer.regexp: " + (applies ? out.error() : applies.error()).message);
+  }
+  if (out->contains('\0')) return bad_data("The new name of the field " + path + " has a zero byte");
+  return out;
+}
+
 result<void> add_renamed(bson_builder& to, const bson_view& from, const std::string& path,
-                         const connect::properties& renames) {
-  std::vector<std::string_view> new_names;
+                         const connect::properties& renames, std::span<const regex_rename> rules) {
+  std::vector<std::string> names;
+  for (const bson_view& one : from) {
+    MOLDAU_TRY_ASSIGN(names.emplace_back(), new_name_of(path, one.name, renames, rules));
+  }
   // Renamed fields move to the end, as in the Java connector.
   for (const bool adds_renamed : {false, true}) {
+    std::size_t index = 0;
     for (const bson_view& one : from) {
-      const auto found = renames.find(path + "." + std::string(one.name));
-      const std::string_view name = found == renames.end() ? one.name : found->second;
+      const std::string& name = names[index++];
       if ((name != one.name) != adds_renamed) continue;
-      if (adds_renamed) {
-        const bool stays = from[name] && !renames.contains(path + "." + std::string(name));
-        if (stays || std::ranges::count(new_names, name) > 0) {
-          return bad_data("field.renamer.mapping: the document already has a field " + std::string(name));
-        }
-        new_names.push_back(name);
+      if (adds_renamed && std::ranges::count(names, name) > 1) {
+        return bad_data("The field " + std::string(one.name) + " can't be renamed: another one gets the name " + name);
       }
       if (!one.is_document()) {
         to.add(name, one);
         continue;
       }
-      MOLDAU_TRY(add_renamed(to.open(name), one, path + "." + std::string(name), renames));
+      MOLDAU_TRY(add_renamed(to.open(name), one, path + "." + name, renames, rules));
       to.close();
     }
   }
@@ -135,9 +148,9 @@ std::string without_nulls(const bson_view& document) {
 }
 
 result<std::string> rename_fields(const bson_view& document, const std::string& root,
-                                  const connect::properties& renames) {
+                                  const connect::properties& renames, std::span<const regex_rename> rules) {
   bson_builder out;
-  MOLDAU_TRY(add_renamed(out, document, root, renames));
+  MOLDAU_TRY(add_renamed(out, document, root, renames, rules));
   return out.finish();
 }
 

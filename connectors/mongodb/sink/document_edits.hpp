@@ -2,6 +2,7 @@
 
 #include <span>
 
+#include "data/java_pattern.hpp"
 #include "mongodb/bson/bson.hpp"
 
 /// The edits of the sink's post-processors. Each returns a new document.
@@ -20,9 +21,18 @@ struct projection {
 /// Null items of arrays stay.
 [[nodiscard]] std::string without_nulls(const bson_view& document);
 
-/// `renames` maps paths that begin with `root` to new names. Errors: `bad_data` if a new name is taken.
+/// In the name of each field whose path matches `paths`, replaces all matches of `pattern`.
+struct regex_rename {
+  data::java_pattern paths;
+  data::java_pattern pattern;
+  std::string replacement;
+};
+
+/// `renames` maps paths that begin with `root` to new names; `rules` then apply in their order. Errors: `bad_data` if a
+/// new name is taken.
 [[nodiscard]] result<std::string> rename_fields(const bson_view& document, const std::string& root,
-                                                const connect::properties& renames);
+                                                const connect::properties& renames,
+                                                std::span<const regex_rename> rules = {});
 
 /// {a: {b: 1}} becomes {"a.b": 1}.
 [[nodiscard]] std::string flatten_fields(const bson_view& document);

@@ -89,6 +89,7 @@ class write_planner {
 
   result<void> run(post_processor step) {
     if (step == post_processor::rename) return rename();
+    if (step == post_processor::rename_by_regex) return rename_by_regex();
     if (step == post_processor::allow_in_key || step == post_processor::block_in_key) {
       MOLDAU_TRY(load_key());
       if (key()) key_ = (step == post_processor::allow_in_key ? keep_fields : drop_fields)(key(), options_.key_fields);
@@ -131,6 +132,17 @@ class write_planner {
     }
     if (content()) {
       MOLDAU_TRY_ASSIGN(value_, rename_fields(content(), "value", options_.renames));
+    }
+    return {};
+  }
+
+  result<void> rename_by_regex() {
+    // A key of plain text has no fields to rename.
+    if (load_key() && key()) {
+      MOLDAU_TRY_ASSIGN(key_, rename_fields(key(), "key", {}, options_.regex_renames));
+    }
+    if (content()) {
+      MOLDAU_TRY_ASSIGN(value_, rename_fields(content(), "value", {}, options_.regex_renames));
     }
     return {};
   }

@@ -44,6 +44,8 @@ constexpr setting topic_settings[] = {
      "The fields for the value's projectors, such as a.b, a.* or a.**"},
     {"field.renamer.mapping", config_type::string, "",
      "For RenameByMapping, a JSON array of objects with oldName, such as value.a.b or key.a, and newName"},
+    {"field.renamer.regexp", config_type::string, "",
+     "For RenameByRegExp, a JSON array of objects with regexp (for paths such as value.a.b), pattern and replace"},
     {"writemodel.strategy", config_type::class_name, "",
      "How a document is written. Default: ReplaceOneDefaultStrategy, and inserts for a time series"},
     {"delete.on.null.values", config_type::boolean, "false",
@@ -121,17 +123,33 @@ result<void> read_id_options(const settings& with, topic_options& into) {
   return {};
 }
 
+result<void> read_regex_renames(const settings& with, topic_options& into) {
+  constexpr std::string_view key = "field.renamer.regexp";
+  MOLDAU_TRY_ASSIGN(const std::string rules, json_setting(with, key, bson_type::array));
+  for (const bson_view& one : bson_view::of(rules)) {
+    if (!one["regexp"].is_string() || !one["pattern"].is_string() || !one["replace"].is_string()) {
+      return bad_setting(key, "Each entry needs regexp, pattern and replace");
+    }
+    const auto paths = data::java_pattern::compile(one["regexp"].text());
+    const auto pattern = data::java_pattern::compile(one["pattern"].text());
+    if (!paths || !pattern) return bad_setting(key, (paths ? pattern : paths).error().message);
+    into.regex_renames.push_back({*paths, *pattern, std::string(one["replace"].text())});
+  }
+  return {};
+}
+
 result<void> read_post_processors(const settings& with, topic_options& into) {
   constexpr std::string_view key = "post.processor.chain";
   for (const std::string& name : with.list(key)) {
     MOLDAU_TRY_ASSIGN(const std::size_t index,
                       find_class(key, name, "processor",
                                  "DocumentIdAdder KafkaMetaAdder NullFieldValueRemover field.renaming.RenameByMapping "
+                                 "field.renaming.RenameByRegExp "
                                  "AllowListKeyProjector BlockListKeyProjector AllowListValueProjector "
                                  "BlockListValueProjector WhitelistKeyProjector BlacklistKeyProjector "
                                  "WhitelistValueProjector BlacklistValueProjector"));
     // The last four are older names of the four before them.
-    into.chain.push_back(static_cast<post_processor>(index < 8 ? index : index - 4));
+    into.chain.push_back(static_cast<post_processor>(index < 9 ? index : index - 4));
   }
   if (std::ranges::count(into.chain, post_processor::add_id) == 0)
     into.chain.insert(into.chain.begin(), post_processor::add_id);
@@ -147,7 +165,7 @@ result<void> read_post_processors(const settings& with, topic_options& into) {
     }
     into.renames[std::string(one["oldName"].text())] = one["newName"].text();
   }
-  return {};
+  return read_regex_renames(with, into);
 }
 
 result<void> read_write_models(const settings& with, topic_options& into) {
@@ -201,6 +219,7 @@ result<void> check_id_is_kept(const topic_options& options) {
   for (auto step = options.chain.rbegin(); *step != post_processor::add_id; ++step) {
     const auto gives_id = [](const auto& rename) { return rename.second == "_id"; };
     if (*step == post_processor::rename && std::ranges::any_of(options.renames, gives_id)) break;
+    if (*step == post_processor::rename_by_regex) break;
     const bool allows = *step == post_processor::allow_in_value;
     if (!allows && *step != post_processor::block_in_value) continue;
     if (bson_view::of((allows ? keep_fields : drop_fields)(bson_view::of(probe), options.value_fields))["_id"])
@@ -218,6 +237,8 @@ std::vector<std::string> find_unused_settings(const settings& with, const topic_
   const auto runs = [&](post_processor step) { return has_chain && std::ranges::count(options.chain, step) > 0; };
   std::vector<std::string> out;
   if (!options.renames.empty() && !runs(post_processor::rename)) out.emplace_back("field.renamer.mapping");
+  if (!options.regex_renames.empty() && !runs(post_processor::rename_by_regex))
+    out.emplace_back("field.renamer.regexp");
   for (const bool is_key : {true, false}) {
     const std::string prefix = is_key ? "key.projection." : "value.projection.";
     const auto is_read_for_id = [&](const char* name) {

@@ -37,6 +37,7 @@ enum class post_processor : std::uint8_t {
   add_kafka_position,
   remove_nulls,
   rename,
+  rename_by_regex,
   allow_in_key,
   block_in_key,
   allow_in_value,
@@ -68,6 +69,7 @@ struct topic_options {
   std::vector<std::string> value_fields = {};
   /// By paths that begin with "key." or "value.".
   connect::properties renames = {};
+  std::vector<regex_rename> regex_renames = {};
 
   write_model model = write_model::replace;
   /// Nothing: a tombstone is an error.

@@ -50,7 +50,8 @@ TEST(MongoSettings, UnsupportedOnesAreRefusedByName) {
   const std::pair<std::string, std::string> of_sink[] = {
       {"csfle.enabled", "true"},
       {"delete.on.null.values", "true"},
-      {"post.processor.chain", sink_package + "processor.field.renaming.RenameByRegExp"},
+      {"post.processor.chain", "com.example.MyProcessor"},
+      {"field.renamer.regexp", "[{regexp: '.*', pattern: 'a', replace: 'b'}]"},
       {"change.data.capture.handler", sink_package + "cdc.qlik.rdbms.RdbmsHandler"},
       {"topic.override.t.connection.uri", "mongodb://other"},
       {"topic.override.t.max.batch.size", "-1"},
@@ -103,6 +104,15 @@ TEST(MongoSink, AnEmptyUpdateWritesNothingAndARenameOverwritesNothing) {
                 "{operationType: 'update', documentKey: {_id: 1}, updateDescription: {updatedFields: {}}}");
   EXPECT_TRUE(empty.value().ops.empty());
   EXPECT_FALSE(rename_fields(bson_view::of(parse_json_document("{a: 1, b: 2}").value()), "value", {{"value.a", "b"}}));
+}
+
+TEST(MongoSink, APatternRenamesTheFieldsOfMatchingPaths) {
+  const connect::properties renaming = {
+      {"post.processor.chain", sink_package + "processor.field.renaming.RenameByRegExp"},
+      {"field.renamer.regexp", "[{regexp: 'value.a.*', pattern: '-', replace: '_'}]"}};
+  EXPECT_EQ(first_entry(writes_of(renaming, "plain text", "{_id: 1, 'a-b-c': {'d-e': 1}, 'x-y': 2}")),
+            R"({"q": {"_id": 1}, "u": {"_id": 1, "x-y": 2, "a_b_c": {"d_e": 1}}, "upsert": true})");
+  EXPECT_FALSE(writes_of(renaming, {}, "{'a-b': 1, a_b: 2}"));
 }
 
 TEST(MongoSink, AnIncompleteBusinessKeyIsRefused) {
