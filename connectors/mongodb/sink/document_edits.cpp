@@ -31,18 +31,27 @@ void add_kept(bson_builder& to, const bson_view& from, const std::string& path, 
   }
 }
 
+/// Whether one part of a BlockList's path, such as "name", "na*" or "*", covers the field.
+bool is_blocked_name(std::string_view part, std::string_view name) {
+  return part.ends_with('*') ? name.starts_with(part.substr(0, part.find_last_not_of('*') + 1)) : part == name;
+}
+
 void add_undropped(bson_builder& to, const bson_view& from, std::string_view path) {
   std::string_view rest = path;
   const std::string_view first = take_until(rest, '.');
-  for (const bson_view& one : from) {
-    std::string_view inner = from.is_array() ? path : "";
-    if (from.is_document()) {
-      const bool is_prefix = rest.empty() && first != "*" && first.ends_with('*');
-      if (first == "**" || (first == "*" && !one.is_document()) || (rest.empty() && first == one.name) ||
-          (is_prefix && one.name.starts_with(first.substr(0, first.size() - 1)))) {
-        continue;
-      }
-      if (first == "*" || first == one.name) inner = rest;
+  const bool is_any_depth = first == "**" && !rest.empty();
+  std::string dropped_here;
+  if (is_any_depth && from.is_document()) {
+    bson_builder kept;
+    add_undropped(kept, from, rest);
+    dropped_here = kept.finish();
+  }
+  for (const bson_view& one : dropped_here.empty() ? from : bson_view::of(dropped_here)) {
+    std::string_view inner = from.is_array() || is_any_depth ? path : "";
+    if (inner.empty() && is_blocked_name(first, one.name)) {
+      // A final * leaves nested documents, as in the Java connector.
+      if (rest.empty() && (first != "*" || !one.is_document())) continue;
+      inner = rest;
     }
     if (inner.empty() || !one.has_fields()) {
       to.add(one);
@@ -64,27 +73,40 @@ void add_non_null(bson_builder& to, const bson_view& from) {
   }
 }
 
+result<std::string> new_name_of(const std::string& parent, std::string_view name, const connect::properties& renames,
+                                std::span<const regex_rename> rules) {
+  const std::string path = parent + "." + std::string(name);
+  const auto found = renames.find(path);
+  result<std::string> out = found == renames.end() ? std::string(name) : found->second;
+  for (const regex_rename& rule : rules) {
+    const result<bool> applies = rule.paths.matches(path);
+    if (applies && *applies) out = rule.pattern.replace_all(*out, rule.replacement);
+    if (!applies || !out) return bad_data("field.renamer.regexp: " + (applies ? out.error() : applies.error()).message);
+  }
+  if (out->contains('\0')) return bad_data("The new name of the field " + path + " has a zero byte");
+  return out;
+}
+
 result<void> add_renamed(bson_builder& to, const bson_view& from, const std::string& path,
-                         const connect::properties& renames) {
-  std::vector<std::string_view> new_names;
+                         const connect::properties& renames, std::span<const regex_rename> rules) {
+  std::vector<std::string> names;
+  for (const bson_view& one : from) {
+    MOLDAU_TRY_ASSIGN(names.emplace_back(), new_name_of(path, one.name, renames, rules));
+  }
   // Renamed fields move to the end, as in the Java connector.
   for (const bool adds_renamed : {false, true}) {
+    std::size_t index = 0;
     for (const bson_view& one : from) {
-      const auto found = renames.find(path + "." + std::string(one.name));
-      const std::string_view name = found == renames.end() ? one.name : found->second;
+      const std::string& name = names[index++];
       if ((name != one.name) != adds_renamed) continue;
-      if (adds_renamed) {
-        const bool stays = from[name] && !renames.contains(path + "." + std::string(name));
-        if (stays || std::ranges::count(new_names, name) > 0) {
-          return bad_data("field.renamer.mapping: the document already has a field " + std::string(name));
-        }
-        new_names.push_back(name);
+      if (adds_renamed && std::ranges::count(names, name) > 1) {
+        return bad_data("The field " + std::string(one.name) + " can't be renamed: another one gets the name " + name);
       }
       if (!one.is_document()) {
         to.add(name, one);
         continue;
       }
-      MOLDAU_TRY(add_renamed(to.open(name), one, path + "." + std::string(name), renames));
+      MOLDAU_TRY(add_renamed(to.open(name), one, path + "." + name, renames, rules));
       to.close();
     }
   }
@@ -126,9 +148,9 @@ std::string without_nulls(const bson_view& document) {
 }
 
 result<std::string> rename_fields(const bson_view& document, const std::string& root,
-                                  const connect::properties& renames) {
+                                  const connect::properties& renames, std::span<const regex_rename> rules) {
   bson_builder out;
-  MOLDAU_TRY(add_renamed(out, document, root, renames));
+  MOLDAU_TRY(add_renamed(out, document, root, renames, rules));
   return out.finish();
 }
 
