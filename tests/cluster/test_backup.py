@@ -9,12 +9,14 @@ from testbed.cases import FaultTest
 from testbed.ports import free_port
 from testbed.tool import run
 
-AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+              "super.users": "User:ANONYMOUS"}
 CLEANER = {"log.cleaner.backoff.ms": "100"}
 COMPACTED = ["-c", "cleanup.policy=compact", "-c", "segment.ms=1", "-c", "min.cleanable.dirty.ratio=0"]
 TRANSACTIONS = """
 import sys, confluent_kafka
-producer = confluent_kafka.Producer({"bootstrap.servers": sys.argv[1], "transactional.id": "payer", "compression.type": "lz4"})
+producer = confluent_kafka.Producer({"bootstrap.servers": sys.argv[1], "transactional.id": "payer",
+                                     "compression.type": "lz4"})
 producer.init_transactions(60)
 for number in range(6):
     producer.begin_transaction()
@@ -46,7 +48,8 @@ class Backups(FaultTest):
     def test_a_restored_cluster_has_everything(self):
         install.ensure("python")
         ports = [free_port(), free_port()]
-        old, new = (self.started(name, {**AUTHORIZER, **CLEANER, "moldau.schema.registry.listener": f"http://127.0.0.1:{port}", **more})
+        old, new = (self.started(name, {**AUTHORIZER, **CLEANER,
+                                        "moldau.schema.registry.listener": f"http://127.0.0.1:{port}", **more})
                     for name, port, more in [("old", ports[0], {}), ("new", ports[1], {"log.retention.ms": "3600000"})])
         self.tool(old, "topic", "create", "orders", "-p", 3, "-c", "max.message.bytes=2000000")
         self.tool(old, "topic", "create", "payments", "empty", "emptied")
@@ -77,7 +80,8 @@ class Backups(FaultTest):
         self.assertEqual(len(self.records(new, "payments")), 3)
         for words in (["acl", "list"], ["group", "describe", "billing"], ["group", "describe", "audit"]):
             self.assertEqual(self.tool(new, *words).out, self.tool(old, *words).out)
-        self.assertEqual(self.tool(new, "consume", "orders", "--share", "-g", "queue", "-c", 1, "-f", "%o\\n").lines, ["200"])
+        self.assertEqual(self.tool(new, "consume", "orders", "--share", "-g", "queue", "-c", 1, "-f", "%o\\n").lines,
+                         ["200"])
         self.assertEqual(*(self.tool(old, "schema", "get", "orders-value", *registry).out for registry in registries))
         settings = self.tool(new, "config", "describe", "topic", "orders").out
         self.assertRegex(settings, r"max.message.bytes +2000000")
@@ -144,13 +148,16 @@ class Backups(FaultTest):
         old = self.started("old")
         self.tool(old, "produce", "orders", stdin="saved\n")
         self.back_up(old)
-        self.assertIn("store.ulr isn't a setting", self.refusal(old, "backup", "list", "s3://bucket", "--store", "store.ulr=x",
-                                                                "--store", f"store.url=http://127.0.0.1:{free_port()}"))
+        self.assertIn("store.ulr isn't a setting",
+                      self.refusal(old, "backup", "list", "s3://bucket", "--store", "store.ulr=x",
+                                   "--store", f"store.url=http://127.0.0.1:{free_port()}"))
         used = self.started("used")
         self.tool(used, "produce", "orders", stdin="other\n")
         self.assertIn("has records that aren't the backup's", self.refusal(used, "restore", self.url))
-        guarded = self.started("guarded", {**AUTHORIZER, "super.users": "User:admin", "allow.everyone.if.no.acl.found": "true"})
-        self.tool(guarded, "acl", "add", "User:ANONYMOUS", "--cluster", "--operation", "ClusterAction", "--operation", "Create")
+        guarded = self.started("guarded", {**AUTHORIZER, "super.users": "User:admin",
+                                           "allow.everyone.if.no.acl.found": "true"})
+        self.tool(guarded, "acl", "add", "User:ANONYMOUS", "--cluster",
+                  "--operation", "ClusterAction", "--operation", "Create")
         self.assertRegex(self.refusal(guarded, "restore", self.url), "(?i)authoriz|permi|allowed")
         self.assertEqual(self.records(guarded, "orders"), [])
         piece, = self.url.rglob("*.log")

@@ -25,7 +25,8 @@ EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -2, -3,
 
 
 def tiered(segment_bytes=MIB):
-    return ["-c", "remote.storage.enable=true", "-c", f"segment.bytes={segment_bytes}", "-c", f"local.retention.bytes={MIB}"]
+    return ["-c", "remote.storage.enable=true", "-c", f"segment.bytes={segment_bytes}",
+            "-c", f"local.retention.bytes={MIB}"]
 
 
 def lines(first, end):
@@ -60,12 +61,14 @@ class InAFolder(FaultTest):
         self.until_local_start(topic, count - 2 * segment_bytes // 1000)
 
     def until_local_start(self, topic, least):
-        self.until("the local segments are deleted", lambda: list_offset(self.broker, topic, EARLIEST_LOCAL) > max(least, 0),
+        self.until("the local segments are deleted",
+                   lambda: list_offset(self.broker, topic, EARLIEST_LOCAL) > max(least, 0),
                    details=self.broker.log_tail)
 
     def objects(self, suffix=".log"):
         """Folders may vanish meanwhile, which `os.walk` allows."""
-        return sorted(Path(folder, name) for folder, _, names in os.walk(self.store) for name in names if name.endswith(suffix))
+        return sorted(Path(folder, name) for folder, _, names in os.walk(self.store)
+                      for name in names if name.endswith(suffix))
 
     def test_consumers_and_share_groups_read_from_any_offset_or_time(self):
         self.tool(self.broker, "topic", "create", "orders", *tiered(10 * MIB))
@@ -144,7 +147,8 @@ class InAFolder(FaultTest):
         # The first batch's offset, which its own checksum doesn't cover.
         file.write_bytes(intact[:7] + b"\x01" + intact[8:])
         wanted = {"partition": 0, "fetch_offset": 0, "partition_max_bytes": MIB}
-        request = {"replica_id": -1, "max_wait_ms": 30000, "min_bytes": 1, "topics": [{"topic": "orders", "partitions": [wanted]}]}
+        request = {"replica_id": -1, "max_wait_ms": 30000, "min_bytes": 1,
+                   "topics": [{"topic": "orders", "partitions": [wanted]}]}
         with RawClient(self.broker.port) as client:
             found = client.call("Fetch", 12, request)["responses"][0]["partitions"][0]
         self.assertEqual((found["error_code"], found["records"]), (56, b""))
@@ -172,7 +176,8 @@ class OnThreeNodes(ClusterTest):
         self.start_all(nodes)
         self.create_topic(nodes[0], "orders", *tiered())
         self.tool(nodes[0], "produce", "orders", stdin=lines(0, 5000))
-        leader = nodes[self.tool(nodes[0], "--output", "json", "topic", "describe", "orders").json[0]["partitions"][0]["leader"] - 1]
+        described = self.tool(nodes[0], "--output", "json", "topic", "describe", "orders").json
+        leader = nodes[described[0]["partitions"][0]["leader"] - 1]
         self.until("the leader deletes its segments", lambda: list_offset(leader, "orders", EARLIEST_LOCAL) > 2000)
         others = [node for node in nodes if node is not leader]
         self.until("the others report it", lambda: all("the same object store" in node.said() for node in others))
@@ -194,7 +199,8 @@ class OnThreeNodes(ClusterTest):
         self.tool(everybody, "produce", "large", stdin=lines(0, 24000))
 
         def uploaded():
-            return sum(size for key, size in minio.sizes("history", "a b/ü/").items() if "/orders-" in key and key.endswith(".log"))
+            return sum(size for key, size in minio.sizes("history", "a b/ü/").items()
+                       if "/orders-" in key and key.endswith(".log"))
 
         load = Load.produce(self, nodes[0], {"orders": 1}, burst=100)
         for step, victim in enumerate([*nodes, minio, self.random.choice(nodes)], start=1):
@@ -207,7 +213,8 @@ class OnThreeNodes(ClusterTest):
             self.until_in_sync(everybody, "orders")
         load.finish()
         check_records(self, everybody, load)
-        self.until("each disk keeps only the tail", lambda: all(len(list(node.data.glob("orders-0/*.log"))) <= 3 for node in nodes))
+        self.until("each disk keeps only the tail",
+                   lambda: all(len(list(node.data.glob("orders-0/*.log"))) <= 3 for node in nodes))
         self.assertNotIn("00000000000000000000.log", [file.name for file in victim.data.glob("large-0/*")])
 
         def by_kcat(topic, form):
@@ -218,7 +225,8 @@ class OnThreeNodes(ClusterTest):
         self.assertTrue(by_kcat("orders", "%o %k\\n").splitlines() == expected)
         self.assertTrue(by_kcat("large", "%s\\n") == lines(0, 24000))
 
-        read = self.tool(everybody, "consume", "orders", "-g", "billing", "-o", "beginning", "-c", 1234, "-f", "%o %k\\n").lines
+        read = self.tool(everybody, "consume", "orders", "-g", "billing", "-o", "beginning",
+                         "-c", 1234, "-f", "%o %k\\n").lines
         store = [part for name, value in minio.access.items() for part in ("--store", f"{name}={value}")]
         self.tool(everybody, "backup", "create", "s3://history/backups", *store)
         for node in nodes:
