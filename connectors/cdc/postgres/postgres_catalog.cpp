@@ -180,13 +180,18 @@ result<relation> postgres_catalog::current_relation(const table_id& id, std::uin
 result<std::vector<std::string>> postgres_catalog::key_of(const relation& described, const text_rows& attributes) {
   MOLDAU_TRY_ASSIGN(
       const text_rows rows,
-      session_.query("SELECT attname, i.indisprimary FROM (SELECT indrelid, indkey, indnkeyatts, indisprimary FROM "
+      session_.query("SELECT attname, i.indimmediate FROM (SELECT indrelid, indkey, indnkeyatts, indimmediate FROM "
                      "pg_catalog.pg_index WHERE indrelid = " +
                      std::to_string(described.oid) +
                      " AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL ORDER BY indisprimary "
                      "DESC, indisreplident DESC, indexrelid::regclass::text LIMIT 1) i, unnest(i.indkey::int2[]) WITH "
                      "ORDINALITY k(number, place), pg_catalog.pg_attribute WHERE attrelid = i.indrelid AND attnum = "
                      "k.number AND k.place <= i.indnkeyatts ORDER BY k.place"));
+  if (!rows.empty() && rows[0][1] == "f") {
+    setup_.warn("The key of " + described.id.text() +
+                " is deferrable. If a transaction gives a row the key that another row still has, sinks that apply "
+                "changes by key lose a row. Make the constraint NOT DEFERRABLE");
+  }
   std::vector<std::string> key;
   key.reserve(rows.size());
   for (const auto& one : rows) key.push_back(name_in(described, attributes, one[0].value_or("")));

@@ -69,6 +69,14 @@ class PostgresCapture(unittest.TestCase):
         self.sql(f"INSERT INTO t VALUES ({marker}, 0);")
         self.pipeline.until(f"row {marker} arrives", lambda: marker in replay(topic.records()[-1:]))
 
+    def test_a_deferrable_key_is_named_in_a_warning(self) -> None:
+        topic = self.prepare("deferred")
+        self.sql("CREATE TABLE d (id int PRIMARY KEY DEFERRABLE); INSERT INTO d VALUES (1);")
+        self.pipeline.create(self.name, self.config())
+        self.await_marker(topic, 1)
+        self.assertIn("The key of public.d is deferrable", self.pipeline.worker.log_text())
+        self.assertNotIn("The key of public.t is deferrable", self.pipeline.worker.log_text())
+
     def test_the_workload_gives_debeziums_records(self) -> None:
         workload = Workload(self.pipeline, self.database)
         workload.run()
