@@ -9,6 +9,8 @@ namespace moldau::connectors::iceberg {
 
 /// The error of an update whose requirements didn't hold.
 inline constexpr errc commit_conflict = errc::locked;
+/// The error of a request that the catalog rejects with status 400.
+inline constexpr errc bad_request = errc::invalid_request;
 
 /// Iceberg's REST catalog, with requests and responses as JSON. Use it from one thread at a time.
 ///

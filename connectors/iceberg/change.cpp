@@ -16,6 +16,16 @@ result<bool> is_delete_operation(std::string_view operation) {
   return bad_data("The operation '" + std::string(operation.substr(0, 20)) + "' isn't one of c, r, i, u and d");
 }
 
+result<bool> read_deleted_marker(const value& marker) {
+  if (marker.is_null()) return false;
+  if (marker.kind() == value_kind::boolean) return marker.boolean();
+  if (marker.kind() == value_kind::string) {
+    if (is_same_name("true", marker.text(), true)) return true;
+    if (is_same_name("false", marker.text(), true)) return false;
+  }
+  return bad_data("The field " + std::string(deleted_marker) + " must be true or false");
+}
+
 bool is_change_envelope(const value& one) {
   if (one["op"].kind() != value_kind::string || one.find("source") == nullptr) return false;
   const auto is_row = [](const value* row) {
@@ -44,8 +54,7 @@ result<change> read_change(const connect::record& one, const sink_options& optio
   change out{.is_delete = one.value.is_null(), .row = &one.value, .row_type = &one.value_schema};
   if (!options.upserts || out.is_delete) return out;
   if (is_change_envelope(one.value)) return read_envelope(one.value);
-  const value& marker = one.value[deleted_marker];
-  out.is_delete = marker.boolean() || marker.text() == "true";
+  MOLDAU_TRY_ASSIGN(out.is_delete, read_deleted_marker(one.value[deleted_marker]));
   if (options.cdc_field.empty() || out.is_delete) return out;
   const value* const operation = find_member(one.value, options.cdc_field);
   if (operation == nullptr) return bad_data("The record has no field " + options.cdc_field + " with its operation");

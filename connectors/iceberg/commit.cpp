@@ -86,13 +86,14 @@ result<void> try_commit(const table_client& table, const table_state& base, cons
   }
   table_progress all = staged.to;
   all.insert(base.progress.begin(), base.progress.end());
-  const value property = properties_json({{progress_property(table.connector, table.branch), progress_text(all)}});
+  connect::properties properties = staged.properties;
+  properties[progress_property(table.connector, table.branch)] = progress_text(all);
   return table.update(
       base,
       {value::map(
           {{"type", "assert-ref-snapshot-id"}, {"ref", table.branch}, {"snapshot-id", base.branch["snapshot-id"]}})},
       {value::map({{"action", "add-snapshot"}, {"snapshot", value::map(snapshot)}}), value::map(ref),
-       value::map({{"action", "set-properties"}, {"updates", property}})});
+       value::map({{"action", "set-properties"}, {"updates", properties_json(properties)}})});
 }
 
 }  // namespace

@@ -30,6 +30,8 @@ struct staged_snapshot {
   /// Both have the same partitions.
   table_progress from = {};
   table_progress to = {};
+  /// Table properties that the commit also sets.
+  connect::properties properties = {};
 };
 
 /// Loads a table that was loaded before. Errors: `stale_progress` if it was dropped or replaced.

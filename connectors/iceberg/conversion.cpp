@@ -90,8 +90,11 @@ bool has_digits_below_microseconds(std::string_view text) {
 }
 
 std::optional<std::int64_t> time_from_text(type_kind kind, std::string_view text) {
-  if (has_digits_below_microseconds(text)) return std::nullopt;
+  // Iceberg has no leap seconds.
+  if (has_digits_below_microseconds(text) || text.contains(":60")) return std::nullopt;
   if (kind == type_kind::time) return sql::parse_time_us(text);
+  // ISO 8601 gives years above 9999 a sign.
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
   if (kind != type_kind::date) return sql::parse_timestamp_us(text);
   // Debezium's IsoDate ends with a Z.
   if (text.ends_with('Z')) text.remove_suffix(1);

@@ -25,7 +25,10 @@ result<partition_term> parse_term(std::string_view text) {
   if (text.ends_with(')') && open < text.size()) {
     std::string_view name = connect::detail::trim(text.substr(0, open));
     if (name.ends_with('s')) name.remove_suffix(1);
-    const auto arguments = connect::detail::split(text.substr(open + 1, text.size() - open - 2));
+    auto arguments = connect::detail::split(text.substr(open + 1, text.size() - open - 2));
+    // Spark has the number first.
+    if (arguments.size() == 2 && !connect::detail::parse<std::int32_t>(arguments[1]))
+      std::swap(arguments[0], arguments[1]);
     const auto transform = transform_named(name, arguments.size() == 2 ? arguments[1] : "");
     if (transform && !arguments.empty() && arguments.size() <= 2) return partition_term{arguments[0], *transform};
   }
@@ -86,8 +89,12 @@ result<partition_spec> make_spec(const std::vector<partition_term>& terms, const
     } else if (transform.kind != transform_kind::identity) {
       name.append("_").append(transform_names.at(static_cast<std::size_t>(transform.kind)));
     }
-    MOLDAU_TRY_ASSIGN(partition_field bound, bind_field(id++, name, transform, *source));
-    out.fields.push_back(std::move(bound));
+    auto bound = bind_field(id++, name, transform, *source);
+    if (!bound)
+      return fatal(bound.error().message +
+                   ". Create the table yourself, or change the field's type with a transform such as "
+                   "TimestampConverter or Cast");
+    out.fields.push_back(*std::move(bound));
   }
   return out;
 }

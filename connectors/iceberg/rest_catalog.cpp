@@ -52,6 +52,7 @@ class rest_catalog final : public catalog {
     }
     const auto made = call("create the table " + name, "POST", namespace_path(levels) + "/tables", request);
     if (made || made.error().code == commit_conflict) return {};
+    if (made.error().code == bad_request) return fail(bad_request, made.error().message + refusal);
     return made.error().retriable() ? std::unexpected(made.error()) : fatal(made.error().message + refusal);
   }
 

@@ -1,7 +1,9 @@
 #include "rest_session.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
+#include <vector>
 
 #include "catalog.hpp"
 #include "data/json.hpp"
@@ -10,6 +12,8 @@ namespace moldau::connectors::iceberg {
 namespace {
 
 constexpr std::string_view header_prefix = "header.";
+/// A shorter header value is no secret, and masking it would garble messages.
+constexpr std::size_t secret_header_bytes_min = 6;
 constexpr std::int64_t token_seconds_max = 365 * 86'400;
 
 std::string without_last_slashes(std::string_view url) {
@@ -36,17 +40,41 @@ rest_session::rest_session(connect::settings with, http_options http)
       http_(with_url(options_, uri_)),
       token_(connect::detail::trim(with_.text("token"))) {}
 
+std::string rest_session::without_secrets(std::string text) const {
+  constexpr std::string_view mask = "[hidden]";
+  const std::string_view credential = connect::detail::trim(with_.text("credential"));
+  const std::string client_secret(credential.substr(credential.find(':') + 1));
+  std::vector<std::string> secrets = {token_, client_secret, url_part(client_secret)};
+  for (const auto& [name, header] : with_.all()) {
+    if (!name.starts_with(header_prefix)) continue;
+    // The last word is the secret of "Bearer TOKEN".
+    for (const std::string& one : {header, header.substr(header.rfind(' ') + 1)}) {
+      if (one.size() >= secret_header_bytes_min) secrets.push_back(one);
+    }
+  }
+  // One secret may be a part of another.
+  std::ranges::sort(secrets, std::greater(), [](const std::string& one) { return one.size(); });
+  for (const std::string& one : secrets) {
+    if (one.empty()) continue;
+    for (std::size_t at = text.find(one); at != std::string::npos; at = text.find(one, at + mask.size())) {
+      text.replace(at, one.size(), mask);
+    }
+  }
+  return text;
+}
+
 error rest_session::explain(const std::string& action, const http_response& response) const {
   const value body = data::parse_json(response.body).value_or(value());
   std::string message =
       "The catalog " + server_of(uri_) + " couldn't " + action + ": status " + std::to_string(response.status);
   for (const value& part : {body["error"], body["error_description"], body["error"]["message"]}) {
-    if (!part.text().empty()) message.append(", ").append(part.text().substr(0, 1000));
+    if (!part.text().empty()) message.append(", ").append(without_secrets(std::string(part.text())).substr(0, 1000));
   }
   const int status = response.status;
   if (is_login_refused(response)) message += ". Check iceberg.catalog.credential or iceberg.catalog.token";
   // A proxy without its backend says 404 too. Taking that for a missing table would drop deletes.
   if (status == 404 && body["error"].kind() == value_kind::map) return {errc::not_found, message};
+  if (status == 400) return {bad_request, message};
   if (status == 409) return {commit_conflict, message};
   const bool may_pass = status == 404 || status == 408 || status == 429 || (status >= 500 && status != 501);
   return (may_pass ? connect::retriable(message) : fatal(message)).error();

@@ -23,6 +23,8 @@ class rest_session {
 
  private:
   result<void> fetch_token();
+  /// Servers may quote the request in their messages.
+  [[nodiscard]] std::string without_secrets(std::string text) const;
 
   connect::settings with_;
   std::string uri_;

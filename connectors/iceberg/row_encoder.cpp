@@ -15,8 +15,23 @@ std::unexpected<error> refuse_value(const field& column, const value& one) {
                                                  "struct",  "decimal", "date",   "time",  "timestamp", "schema"};
   const std::string kind = kinds.at(static_cast<std::size_t>(one.kind()));
   if (column.name.empty()) return bad_data("A row must be a struct or a map with text keys, and not this " + kind);
-  return bad_data("The column " + column.name + " of type " + type_name(column) + " can't hold this " + kind +
-                  " exactly");
+  const bool needs_scale =
+      column.kind == type_kind::decimal && one.kind() == value_kind::decimal && one.scale() > column.scale;
+  return bad_data(
+      "The column " + column.name + " of type " + type_name(column) + " can't hold this " + kind + " exactly" +
+      (needs_scale ? ". Iceberg can't change a scale: rename the column, and add one with its old name and the scale " +
+                         std::to_string(one.scale())
+                   : ""));
+}
+
+/// Whether it is or holds a list with items, or a map with keys that aren't names.
+bool holds_items(const value& one) {
+  const members given(no_schema(), one);
+  if (!given.is_valid()) return !one.items().empty() || one.map_size() > 0;
+  for (std::size_t i = 0; i < given.size(); ++i) {
+    if (holds_items(given.at(i))) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -111,7 +126,10 @@ result<void> row_encoder::check_unknown(const field& parent, std::string_view na
   if (rules_.ignores_unknown_fields || (one.is_null() && !rules_.evolves)) return {};
   if (rules_.has_deleted_marker && &parent == &root_ && name == deleted_marker) return {};
   MOLDAU_TRY_ASSIGN(const auto column, infer_column(type, one, rules_));
-  if (!column) return {};
+  if (!column && !holds_items(one)) return {};
+  if (!column)
+    return bad_data("There is no column for the field " + std::string(name) +
+                    ", and its items show no type. Add the column to the table");
   return bad_data("There is no column for the field " + std::string(name) +
                   ". Add it, or set iceberg.tables.evolve-schema-enabled or iceberg.tables.ignore-unknown-fields");
 }

@@ -2,9 +2,22 @@
 
 #include <utility>
 
+#include "data/json.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {
+namespace {
+
+/// The JSON object in a text key, without JsonConverter's envelope; null for any other key.
+value object_in_text(const value& key) {
+  if (key.kind() != value_kind::string || !connect::detail::trim(key.text()).starts_with('{')) return {};
+  const value parsed = data::parse_json(key.text()).value_or(value());
+  const bool has_envelope =
+      parsed.map_size() == 2 && parsed.find("schema") != nullptr && parsed["payload"].kind() == value_kind::map;
+  return has_envelope ? parsed["payload"] : parsed;
+}
+
+}  // namespace
 
 std::vector<std::string> key_member_names(const connect::record& one) {
   std::vector<std::string> out;
@@ -69,18 +82,28 @@ result<void> row_keys::encode_row(const schema& type, const value& row, std::str
   return done;
 }
 
-result<void> row_keys::encode(const connect::record& one, const change& what, std::string& out) {
-  MOLDAU_TRY(check_record_key(one, what));
-  const bool has_named_key = members(one.key_schema, one.key).is_valid();
-  // The old row of a delete event may be missing, or have filler values.
-  if (!what.row->is_null() && !(what.is_delete && what.is_envelope && has_named_key)) {
-    return encode_row(*what.row_type, *what.row, out);
-  }
-  if (has_named_key) return encode_row(one.key_schema, one.key, out);
-  if (one.key.is_null() || columns_.children.size() > 1)
-    return bad_data("A tombstone's key must hold the table's key columns");
+result<void> row_keys::encode_record_key(const connect::record& one, std::string& out) {
+  if (members(one.key_schema, one.key).is_valid()) return encode_row(one.key_schema, one.key, out);
+  if (const value object = object_in_text(one.key); !object.is_null()) return encode_row({}, object, out);
+  // StringConverter's text of a struct has no quoting, so it can't be parsed.
+  if (one.key.is_null() || columns_.children.size() > 1 || one.key.text().starts_with("Struct{"))
+    return bad_data("A tombstone's key must hold the table's key columns, as a struct, a JSON object or one value");
   const schema type = one.key_schema ? schema::map(schema::string(), one.key_schema) : schema();
   return encode_row(type, value::map({{columns_.children[0].name, one.key}}), out);
+}
+
+bool row_keys::uses_record_key(const connect::record& one, const change& what) {
+  // The old row of a delete event may be missing, or have filler values.
+  return what.row->is_null() || (what.is_delete && what.is_envelope && members(one.key_schema, one.key).is_valid());
+}
+
+result<void> row_keys::encode(const connect::record& one, const change& what, std::string& out) {
+  MOLDAU_TRY(check_record_key(one, what));
+  return uses_record_key(one, what) ? encode_record_key(one, out) : encode_row(*what.row_type, *what.row, out);
+}
+
+bool row_keys::has_unrelated_key(const connect::record& one, const std::string& row_key) {
+  return !one.key.is_null() && (!encode_record_key(one, record_key_) || record_key_ != row_key);
 }
 
 }  // namespace moldau::connectors::iceberg

@@ -31,14 +31,20 @@ class row_keys {
   [[nodiscard]] result<void> encode(const connect::record& one, const change& what, std::string& out);
   /// The same for another row.
   [[nodiscard]] result<void> encode_row(const schema& type, const value& row, std::string& out);
+  /// Whether `encode` takes the values from the record's key, and not from a row.
+  [[nodiscard]] static bool uses_record_key(const connect::record& one, const change& what);
+  /// Whether the record has a key, and a tombstone with that key wouldn't delete the row with `row_key`.
+  [[nodiscard]] bool has_unrelated_key(const connect::record& one, const std::string& row_key);
 
  private:
+  [[nodiscard]] result<void> encode_record_key(const connect::record& one, std::string& out);
   [[nodiscard]] result<void> check_record_key(const connect::record& one, const change& what) const;
 
   field columns_;
   bool is_configured_;
   bool ignores_case_;
   row_encoder encoder_;
+  std::string record_key_;
 };
 
 }  // namespace moldau::connectors::iceberg

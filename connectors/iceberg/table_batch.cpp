@@ -23,6 +23,25 @@ std::vector<std::int32_t> partition_source_ids(const partition_spec& spec) {
   return out;
 }
 
+/// Searches at any depth. With a `column`, it skips the fields that the column lacks.
+bool holds_placeholder(const value& one, const field* column, const sink_options& options) {
+  if (options.placeholder.matches(one)) return true;
+  if (one.kind() < value_kind::array || one.kind() > value_kind::structure) return false;
+  const members given(no_schema(), one);
+  if (column != nullptr && column->kind == type_kind::structure && given.is_valid()) {
+    for (std::size_t i = 0; i < given.size(); ++i) {
+      const field* const child = find_child(*column, given.name(i), options.rules.ignores_case);
+      if (child != nullptr && holds_placeholder(given.at(i), child, options)) return true;
+    }
+    return false;
+  }
+  const field* const item = column == nullptr || column->children.empty() ? nullptr : &column->children.back();
+  for (std::size_t i = 0; i < one.map_size(); ++i) {
+    if (holds_placeholder(one.map_value(i), item, options)) return true;
+  }
+  return std::ranges::any_of(one.items(), [&](const value& each) { return holds_placeholder(each, item, options); });
+}
+
 }  // namespace
 
 table_batch::table_batch(const table_client& table, const sink_options& options, table_state state,
@@ -52,6 +71,11 @@ bool table_batch::holds(const connect::record& one) {
     source_ = {one.original_topic, one.original_partition};
     const auto found = staged_.to.find(source_);
     position_ = found == staged_.to.end() ? nullptr : &found->second;
+    if (keys_) {
+      unrelated_keys_property_ = "moldau.connect.unrelated-keys." + options_.connector + "." + source_.first;
+      has_unrelated_keys_ =
+          state_.properties.contains(unrelated_keys_property_) || staged_.properties.contains(unrelated_keys_property_);
+    }
   }
   return one.original_offset < (position_ != nullptr ? *position_ : position_in(state_.progress, source_)).next_offset;
 }
@@ -72,6 +96,12 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
   if (keys_) MOLDAU_TRY(keys_->encode(one, what, key_));
   if (what.is_delete) {
     MOLDAU_CONNECTOR_ASSERT(keys_.has_value());
+    if (has_unrelated_keys_ && row_keys::uses_record_key(one, what)) {
+      return bad_data(
+          "A delete by the record's key could remove the wrong row, because this topic has had records whose key "
+          "differs from their id columns. Key the records by those columns, and then remove the table property " +
+          unrelated_keys_property_);
+    }
     rows_.remove(key_);
     return {};
   }
@@ -88,15 +118,19 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
     rows_.remove(previous_key_);
   }
   rows_.upsert(key_, partition_, row_);
+  if (!has_unrelated_keys_ && keys_->has_unrelated_key(one, key_)) {
+    has_unrelated_keys_ = true;
+    staged_.properties[unrelated_keys_property_] = "true";
+  }
   return {};
 }
 
 result<void> table_batch::refuse_placeholders(const change& what) const {
   const members row(*what.row_type, *what.row);
   for (std::size_t i = 0; i < row.size(); ++i) {
-    if (!options_.placeholder.matches(row.at(i))) continue;
-    if (options_.rules.ignores_unknown_fields &&
-        !find_child(state_.columns.root, row.name(i), options_.rules.ignores_case))
+    if (!holds_placeholder(row.at(i), nullptr, options_)) continue;
+    const field* const column = find_child(state_.columns.root, row.name(i), options_.rules.ignores_case);
+    if (options_.rules.ignores_unknown_fields && (column == nullptr || !holds_placeholder(row.at(i), column, options_)))
       continue;
     return bad_data("The field " + std::string(row.name(i)) + " holds unavailable.value.placeholder, but an upsert " +
                     "replaces the whole row. In PostgreSQL, run ALTER TABLE ... REPLICA IDENTITY FULL");

@@ -66,6 +66,10 @@ class table_batch {
   /// The last record's partition, and its entry of `staged_.to` if it has one.
   source_partition source_{"", -1};
   source_position* position_ = nullptr;
+  /// The table property which says that this partition's topic has had a key that differs from its row's id columns.
+  /// It is committed with that row, so every later task knows it.
+  std::string unrelated_keys_property_;
+  bool has_unrelated_keys_ = false;
   std::string row_;
   std::string key_;
   std::string previous_key_;

@@ -1,5 +1,8 @@
 #include "table_setup.hpp"
 
+#include <algorithm>
+
+#include "conversion.hpp"
 #include "members.hpp"
 #include "row_keys.hpp"
 
@@ -7,6 +10,47 @@ namespace moldau::connectors::iceberg {
 namespace {
 
 constexpr int setup_attempts_max = 6;
+constexpr std::size_t plain_name_bytes_max = 128;
+
+/// If the catalog rejects an unusual name from a record, only that record is refused. With a name that every catalog
+/// takes, the fault is elsewhere and would refuse all records.
+std::unexpected<error> blame_route(const error& why, const table_client& table, const sink_options& options) {
+  const bool is_plain = table.name.size() <= plain_name_bytes_max &&
+                        table.name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_.") == std::string::npos;
+  return why.code == bad_request && options.is_dynamic && !is_plain ? bad_data(why.message) : std::unexpected(why);
+}
+
+/// The column type for ISO 8601 text; `string` for other text.
+type_kind kind_of_time_text(const value& text) {
+  std::string scratch;
+  if (to_scalar({.kind = type_kind::date}, {}, text, scratch)) return type_kind::date;
+  if (!to_scalar({.kind = type_kind::timestamp}, {}, text, scratch)) return type_kind::string;
+  const std::string_view time = text.text().substr(std::min(text.text().find(':'), text.text().size()));
+  return time.find_first_of("Zz+-") == std::string_view::npos ? type_kind::timestamp : type_kind::timestamptz;
+}
+
+/// JSON has no times, and its null has no type. So the partition transform decides the type of such a top-level field.
+void type_partition_columns(field& root, const std::vector<partition_term>& terms, const change& what,
+                            bool ignores_case) {
+  const members row(*what.row_type, *what.row);
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    bool is_source = false;
+    bool is_time = false;
+    for (const auto& [name, transform] : terms) {
+      if (!is_same_name(name, row.name(i), ignores_case)) continue;
+      is_source = true;
+      is_time = is_time || (transform.kind >= transform_kind::year && transform.kind <= transform_kind::hour);
+    }
+    if (!is_source) continue;
+    const auto column = std::ranges::find(root.children, row.name(i), &field::name);
+    if (column == root.children.end() && row.at(i).is_null()) {
+      root.children.push_back(
+          {.name = std::string(row.name(i)), .kind = is_time ? type_kind::timestamptz : type_kind::string});
+    } else if (column != root.children.end() && is_time && column->kind == type_kind::string) {
+      column->kind = row.at(i).is_null() ? type_kind::timestamptz : kind_of_time_text(row.at(i));
+    }
+  }
+}
 
 result<void> create_table_for(const table_client& table, const sink_options& options, const connect::record& first,
                               const change& what) {
@@ -17,6 +61,7 @@ result<void> create_table_for(const table_client& table, const sink_options& opt
   }
   table_schema columns{.root = *root};
   columns.root.is_required = true;
+  type_partition_columns(columns.root, own.partition_by, what, options.rules.ignores_case);
   std::int32_t last_id = 0;
   assign_ids(columns.root, last_id);
   if (options.upserts || !own.id_columns.empty()) {
@@ -46,15 +91,15 @@ result<std::optional<table_state>> open_table(const table_client& table, const s
       const auto added = table.add_unpartitioned_spec(*state);
       if (!added && added.error().code != commit_conflict) return std::unexpected(added.error());
     } else if (state.error().code != errc::not_found) {
-      return std::unexpected(state.error());
+      return blame_route(state.error(), table, options);
     } else if (!options.creates_tables) {
       const std::string why =
           "The table " + table.name + " doesn't exist. Create it, or set iceberg.tables.auto-create-enabled";
       return options.is_dynamic ? bad_data(why) : fatal(why);
     } else if (what.is_delete) {
       return std::nullopt;
-    } else {
-      MOLDAU_TRY(create_table_for(table, options, first, what));
+    } else if (const auto created = create_table_for(table, options, first, what); !created) {
+      return blame_route(created.error(), table, options);
     }
   }
   return connect::retriable("The catalog doesn't show the table " + table.name + ", or the spec that was added to it");

@@ -34,6 +34,10 @@ result<metrics_mode> parse_metrics_mode(std::string_view name, const std::string
   return invalid_property(name, given);
 }
 
+bool is_local(std::string_view location) {
+  return location.starts_with('/') || location.starts_with("file:");
+}
+
 std::string with_one_slash(std::string_view folder) {
   while (folder.ends_with('/')) folder.remove_suffix(1);
   return std::string(folder) + "/";
@@ -63,6 +67,10 @@ result<write_options> read_write_options(const connect::properties& given, std::
     } else if (name == file_size_property) {
       out.target_file_bytes = connect::detail::parse<std::size_t>(text).value_or(0);
       if (out.target_file_bytes == 0) return invalid_property(name, text);
+    } else if ((name == data_path_property || name == metadata_path_property) && is_local(text) && !location.empty() &&
+               !is_local(location)) {
+      return fatal("The table property " + std::string(name) + "=" + text +
+                   " names a local folder, but the table is in " + std::string(location));
     } else if (name == data_path_property) {
       out.data_folder = with_one_slash(text);
     } else if (name == metadata_path_property) {

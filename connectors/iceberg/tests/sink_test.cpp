@@ -3,6 +3,7 @@
 
 #include "common/tests/random_values.hpp"
 #include "fake_lake.hpp"
+#include "moldau/connect/decimal.hpp"
 
 namespace moldau::connectors::iceberg::test {
 namespace {
@@ -95,6 +96,109 @@ TEST_F(IcebergSink, FlattenedEventsDeleteByMarkerOperationOrTombstone) {
   EXPECT_THAT(refusals(),
               ElementsAre(HasSubstr("tombstone's key"), HasSubstr("no field __op"), HasSubstr("key is invalid")));
   EXPECT_THAT(committed(), ElementsAre("__op=I id=4"));
+}
+
+TEST_F(IcebergSink, ATombstonesKeyMayBeJsonText) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  const std::pair<const char*, const char*> keys[] = {
+      {"a", R"({"id":"a"})"}, {"b", R"( {"schema":{},"payload":{"id":"b"}})"}, {"c", "c"}};
+  for (const auto& [id, key] : keys) ASSERT_TRUE(put(value::map({{"id", id}}), key));
+  send(R"({"id":"d"})");
+  commit();
+  for (const auto& [id, key] : keys) ASSERT_TRUE(put({}, key));
+  EXPECT_THAT(refusals(), IsEmpty());
+  for (const char* const key : {"Struct{id=d}", R"({"other":"d"})"}) ASSERT_TRUE(put({}, key));
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("tombstone's key"), HasSubstr("key is invalid")));
+  EXPECT_THAT(committed(), ElementsAre("id=d"));
+}
+
+TEST_F(IcebergSink, TombstonesAreRefusedOnceARecordsKeyDiffersFromItsId) {
+  const connect::properties settings = {{"iceberg.tables.upsert-mode-enabled", "true"},
+                                        {"iceberg.tables.default-id-columns", "id"}};
+  const std::pair<const char*, const char*> keys[] = {
+      {R"("7")", R"("1")"}, {R"({"id":7})", R"({"id":1})"}, {R"("seven")", R"("1")"}};
+  for (const auto& [first, second] : keys) {
+    lake->tables.clear();
+    start(settings);
+    send(R"({"id":1})", first);
+    send(R"({"id":2})", second);
+    send("null", second);
+    EXPECT_THAT(refusals(), ElementsAre(HasSubstr("differs from their id columns"))) << first;
+    commit();
+    start(settings);
+    send("null", second);
+    send(R"({"id":3})", first);
+    send(R"({"id":2,"__deleted":true})", second);
+    EXPECT_THAT(refusals(), ElementsAre(HasSubstr("moldau.connect.unrelated-keys.sink.t"))) << first;
+    EXPECT_THAT(committed(), ElementsAre("id=1", "id=3")) << first;
+  }
+}
+
+TEST_F(IcebergSink, ANestedPlaceholderIsRefused) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  send(R"({"id":1,"s":{"t":"a"},"l":[{"t":"a"}]})");
+  send(R"({"id":1,"s":{"t":"__debezium_unavailable_value"}})");
+  send(R"({"id":1,"l":[{"t":"a"},{"t":"__debezium_unavailable_value"}]})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("field s holds unavailable"), HasSubstr("field l holds unavailable")));
+}
+
+TEST_F(IcebergSink, TheDeletedMarkerIsTrueOrFalseInAnyCase) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  send(R"({"id":1,"__deleted":"FALSE"})");
+  send(R"({"id":2,"__deleted":null})");
+  send(R"({"id":1,"__deleted":"True"})");
+  send(R"({"id":3,"__deleted":1})");
+  send(R"({"id":3,"__deleted":"yes"})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("true or false"), HasSubstr("true or false")));
+  EXPECT_THAT(committed(), ElementsAre("id=2"));
+}
+
+TEST_F(IcebergSink, AListWhoseItemsShowNoTypeIsRefused) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}});
+  send(R"({"id":1,"a":[],"b":{},"c":{"d":null}})");
+  for (const std::string list : {"[null,null]", "[{}]", "[[]]", R"({"a":[null]})"}) {
+    send(R"({"id":2,"z":)" + list + "}");
+    EXPECT_THAT(refusals(), ElementsAre(HasSubstr("show no type"))) << list;
+  }
+  EXPECT_THAT(committed(), ElementsAre("id=1"));
+}
+
+TEST_F(IcebergSink, ARouteThatTheCatalogRejectsRefusesOnlyItsRecord) {
+  start({{"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"}});
+  lake->before_call = []() -> result<void> { return fail(bad_request, "status 400"); };
+  send(R"({"to":"db.a%b"})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("status 400")));
+  EXPECT_FALSE(put(json(R"({"to":"db.plain_1"})")));
+}
+
+TEST_F(IcebergSink, PartitionColumnsOfANewTableMayBeNullOrIsoText) {
+  start({{"iceberg.tables.default-partition-by", "r, day(a), month(b), hour(c), year(d), bucket(16, id)"}});
+  send(R"({"id":1,"r":null,"a":"2024-01-02T03:04:05Z","b":"2024-01-02","c":"2024-01-02T03:04:05","d":null})");
+  send(R"({"id":2,"r":"eu"})");
+  ASSERT_THAT(refusals(), IsEmpty());
+  EXPECT_EQ(lake->columns("db.t"), "id long, a timestamptz, b date, c timestamp, r string, d timestamptz");
+  EXPECT_EQ(lake->tables["db.t"].specs[0]["fields"].items()[5]["transform"].text(), "bucket[16]");
+  EXPECT_EQ(committed().size(), 2U);
+  lake->tables.clear();
+  start({{"iceberg.tables.default-partition-by", "day(a)"}});
+  EXPECT_THAT(put(json(R"({"a":1704164645})")).error().message, HasSubstr("TimestampConverter"));
+}
+
+TEST_F(IcebergSink, ALargerScaleIsRefusedWithARemedy) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}});
+  for (const auto& [text, scale] : {std::pair("1.25", 2), std::pair("1.2345", 4)})
+    ASSERT_TRUE(put(value::map({{"m", connect::parse_decimal(text, scale).value()}})));
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("rename the column")));
+}
+
+TEST(IcebergSettings, ATableInS3HasNoLocalFolders) {
+  for (const char* const name : {"write.data.path", "write.metadata.path"}) {
+    for (const char* const folder : {"/tmp/x", "file:/tmp/x"}) {
+      EXPECT_FALSE(read_write_options({{name, folder}}, "s3://bucket/t", {})) << name << folder;
+      EXPECT_TRUE(read_write_options({{name, folder}}, "file:///lake/t", {})) << name << folder;
+    }
+    EXPECT_TRUE(read_write_options({{name, "s3://other/t"}}, "s3://bucket/t", {}));
+  }
 }
 
 TEST_F(IcebergSink, TheSchemaEvolvesOnlyForRecordsThatThenFit) {

@@ -31,37 +31,43 @@ std::string converted(const std::string& type, const value& one, const schema& o
 }
 
 TEST(IcebergValues, ArriveExactlyOrAreRefused) {
-  const std::array<const char*, 3> cases[] = {{"int", "2147483647", "2147483647"},
-                                              {"int", "2147483648", "refused"},
-                                              {"int", "2.0", "2"},
-                                              {"int", "2.5", "refused"},
-                                              {"int", "true", "refused"},
-                                              {"long", R"("-7")", "-7"},
-                                              {"long", "9223372036854775808", "refused"},
-                                              {"double", "9007199254740993", "refused"},
-                                              {"double", "0.12345678901234567890123", "refused"},
-                                              {"double", R"("1.5")", "1.5"},
-                                              {"float", "0.1", "0.1"},
-                                              {"float", "16777217", "refused"},
-                                              {"float", "1e39", "refused"},
-                                              {"decimal(4, 2)", "-99.99", "-9999"},
-                                              {"decimal(4, 2)", "100", "refused"},
-                                              {"decimal(4, 2)", "0.001", "refused"},
-                                              {"decimal(38, 0)", "1e60", "refused"},
-                                              {"boolean", "1", "refused"},
-                                              {"date", R"("1969-12-31")", "-1"},
-                                              {"date", R"("2023-02-29")", "refused"},
-                                              {"date", "2147483647", "refused"},
-                                              {"time", R"("24:00:00")", "refused"},
-                                              {"timestamp", "1500", "1500000"},
-                                              {"timestamp", "1700000000000000", "refused"},
-                                              {"timestamptz", R"("1970-01-01T01:00:00.000001000+01:00")", "1"},
-                                              {"timestamptz", R"("1970-01-01T00:00:00.0000001Z")", "refused"},
-                                              {"string", R"({"a":[1]})", R"({"a":[1]})"},
-                                              {"binary", R"("YWJj")", "abc"},
-                                              {"fixed[2]", R"("YWJj")", "refused"},
-                                              {"uuid", R"("61616161-6161-6161-6161-616161616161")", "aaaaaaaaaaaaaaaa"},
-                                              {"uuid", R"("61616161-6161-6161-6161-61616161616x")", "refused"}};
+  const std::array<const char*, 3> cases[] = {
+      {"int", "2147483647", "2147483647"},
+      {"int", "2147483648", "refused"},
+      {"int", "2.0", "2"},
+      {"int", "2.5", "refused"},
+      {"int", "true", "refused"},
+      {"long", R"("-7")", "-7"},
+      {"long", "9223372036854775808", "refused"},
+      {"double", "9007199254740993", "refused"},
+      {"double", "0.12345678901234567890123", "refused"},
+      {"double", R"("1.5")", "1.5"},
+      {"float", "0.1", "0.1"},
+      {"float", "16777217", "refused"},
+      {"float", "1e39", "refused"},
+      {"decimal(4, 2)", "-99.99", "-9999"},
+      {"decimal(4, 2)", "100", "refused"},
+      {"decimal(4, 2)", "0.001", "refused"},
+      {"decimal(38, 0)", "1e60", "refused"},
+      {"boolean", "1", "refused"},
+      {"date", R"("1969-12-31")", "-1"},
+      {"date", R"("2023-02-29")", "refused"},
+      {"date", "2147483647", "refused"},
+      {"time", R"("24:00:00")", "refused"},
+      {"timestamp", "1500", "1500000"},
+      {"timestamptz", R"("2016-12-31T23:59:60Z")", "refused"},
+      {"time", R"("10:00:60")", "refused"},
+      {"timestamptz", R"("+12000-01-01T00:00:00.000000Z")", "316516204800000000"},
+      {"date", R"("+12000-01-01")", "3663382"},
+      {"date", R"("+-2000-01-01")", "refused"},
+      {"timestamp", "1700000000000000", "refused"},
+      {"timestamptz", R"("1970-01-01T01:00:00.000001000+01:00")", "1"},
+      {"timestamptz", R"("1970-01-01T00:00:00.0000001Z")", "refused"},
+      {"string", R"({"a":[1]})", R"({"a":[1]})"},
+      {"binary", R"("YWJj")", "abc"},
+      {"fixed[2]", R"("YWJj")", "refused"},
+      {"uuid", R"("61616161-6161-6161-6161-616161616161")", "aaaaaaaaaaaaaaaa"},
+      {"uuid", R"("61616161-6161-6161-6161-61616161616x")", "refused"}};
   for (const auto& [type, text, expected] : cases)
     EXPECT_EQ(converted(type, json(text)), expected) << type << " " << text;
   EXPECT_EQ(converted("string", "\xff"), "refused");
@@ -126,6 +132,21 @@ TEST(IcebergManifests, ADamagedListIsNeverReadAsAShorterOne) {
   for (std::size_t cut = 1; cut < 30; ++cut) EXPECT_FALSE(decode_manifest_list(list.substr(0, list.size() - cut)));
 }
 
+TEST(IcebergCatalog, SecretsThatTheServerEchoesAreMasked) {
+  using test_support::scripted_server;
+  const scripted_server server([](const scripted_server::request& one) -> scripted_server::response {
+    return {400, data::to_json(value::map({{"error", value::map({{"message", one.headers + one.body}})}}))};
+  });
+  const connect::properties cases[] = {
+      {{"token", "SECRET"}}, {{"credential", "id:SECRET &1"}}, {{"header.X-Api-Key", "SECRET-KEY"}}};
+  for (connect::properties given : cases) {
+    given["uri"] = server.url();
+    const std::string message = make_rest_catalog(given, {})->properties().error().message;
+    EXPECT_THAT(message, testing::HasSubstr("[hidden]"));
+    EXPECT_THAT(message, testing::Not(testing::HasSubstr("SECRET")));
+  }
+}
+
 TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
   using test_support::scripted_server;
   const scripted_server store([](const scripted_server::request& one) -> scripted_server::response {
@@ -144,6 +165,7 @@ TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
          "metadata":{"format-version":2,"schemas":[{"type":"struct"}],"partition-specs":[{}]}})"}};
   const scripted_server server([&](const scripted_server::request& one) -> scripted_server::response {
     if (!one.has("Authorization: Bearer abc") || !one.has("X-Realm: r")) return {401};
+    if (one.target().contains("%25")) return {400};
     if (one.target().ends_with("/gone") || one.target().contains("parent=")) return {404, R"({"error":{"code":404}})"};
     return responses.contains(one.target()) ? scripted_server::response(200, responses.at(one.target())) : 404;
   });
@@ -153,6 +175,7 @@ TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
       .files = make_file_store(nullptr)};
   EXPECT_THAT(with.tables->list_tables().value(), testing::ElementsAre("a.b c.t?"));
   EXPECT_EQ(with.tables->load_table("a.gone").error().code, errc::not_found);
+  EXPECT_EQ(with.tables->load_table("a.b%c").error().code, bad_request);
   EXPECT_TRUE(with.tables->load_table("a.behind_a_proxy").error().retriable());
   const table_state state = table_client{with, "sink", "a.b c.t?", "main"}.load().value();
   EXPECT_TRUE(with.files->write(state.storage, "s3://bucket/t/a b", "x"));
