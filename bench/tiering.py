@@ -28,7 +28,8 @@ class TieredCluster:
         self.segment_bytes = SEGMENT_BYTES // divisor
 
     def segments(self, topic: str) -> dict[str, int]:
-        return {key: size for key, size in self.minio.sizes(BUCKET, "").items() if f"/{topic}-" in key and key.endswith(".log")}
+        return {key: size for key, size in self.minio.sizes(BUCKET, "").items()
+                if f"/{topic}-" in key and key.endswith(".log")}
 
     def fill(self) -> None:
         """A topic of one partition whose records are in the store alone."""
@@ -37,7 +38,8 @@ class TieredCluster:
         machine.loop("alone", self.cluster, "history", 1, RECORD_BYTES, READ_RECORDS // self.divisor)
         last_segment = [f"{READ_RECORDS // self.divisor:020}.log"]
         machine.until("no record is local", lambda: all(
-            [file.name for file in node.data.glob("history-0/*.log")] == last_segment for node in self.cluster.nodes), interval=0.5)
+            [file.name for file in node.data.glob("history-0/*.log")] == last_segment
+            for node in self.cluster.nodes), interval=0.5)
 
     def read(self, who: str) -> dict[str, float]:
         """Megabytes of segments a second. They are eight times the brokers' cache."""

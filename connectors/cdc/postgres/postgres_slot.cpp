@@ -54,7 +54,8 @@ void warn_of_missing_identities(const std::vector<Table>& published, const captu
   }
   if (names.empty()) return;
   setup.warn(
-      "Once they are published, PostgreSQL refuses UPDATE and DELETE on these tables, which have no primary key: " +
+      "Once they are published, PostgreSQL refuses UPDATE and DELETE on these tables, which have no primary key "
+      "that isn't deferrable: " +
       join(names) +
       ". Give them a key or REPLICA IDENTITY FULL, or leave them out with table.include.list and "
       "publication.autocreate.mode=filtered");

@@ -50,7 +50,8 @@ result<std::vector<catalog_table>> list_postgres_tables(postgres_session& sessio
       const text_rows rows,
       session.query("SELECT nspname, relname, c.oid, relkind = 'p', relispartition, relreplident = 'f' OR EXISTS "
                     "(SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND CASE relreplident WHEN 'd' THEN "
-                    "indisprimary WHEN 'i' THEN indisreplident END), relpersistence = 'p', age(t.xmin) BETWEEN 0 AND "
+                    "indisprimary AND indimmediate WHEN 'i' THEN indisreplident END), relpersistence = 'p', "
+                    "age(t.xmin) BETWEEN 0 AND "
                     "(SELECT age(catalog_xmin) FROM pg_catalog.pg_replication_slots WHERE slot_name = " +
                     postgres_literal(trim(options.all.text("slot.name"))) +
                     ") FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace JOIN "

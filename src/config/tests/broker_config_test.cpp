@@ -354,12 +354,12 @@ TEST(BrokerConfig, CordonsOnlyLogDirectoriesOfItsOwn) {
 TEST(BrokerConfig, KnowsWhatIsSetAtRunTimeWithoutEffect) {
   broker_config config = good(combined);
   EXPECT_TRUE(config
-                  .apply_dynamic({{"log.local.retention.bytes", "1000"}, {"log.retention.ms", "5000"}},
+                  .apply_dynamic({{"group.streams.assignment.interval.ms", "2000"}, {"log.retention.ms", "5000"}},
                                  {{"metric.reporters", "a.b.C"}, {"log.local.retention.ms", "-2"}})
                   .empty());
   const auto idle = config.dynamic_without_effect();
   ASSERT_EQ(idle.size(), 2U);
-  EXPECT_EQ(idle[0].message, "log.local.retention.bytes has no effect yet.");
+  EXPECT_EQ(idle[0].message, "group.streams.assignment.interval.ms has no effect yet.");
   EXPECT_EQ(idle[1].name, "metric.reporters");
 }
 

@@ -75,6 +75,7 @@ class PostgresCapture(unittest.TestCase):
         self.pipeline.create(self.name, self.config())
         self.await_marker(topic, 1)
         self.assertIn("The key of public.d is deferrable", self.pipeline.worker.log_text())
+        self.assertIn("which have no primary key that isn't deferrable: public.d.", self.pipeline.worker.log_text())
         self.assertNotIn("The key of public.t is deferrable", self.pipeline.worker.log_text())
 
     def test_the_workload_gives_debeziums_records(self) -> None:
