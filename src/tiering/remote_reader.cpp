@@ -13,7 +13,7 @@
 namespace moldau::tiering {
 namespace {
 
-constexpr int chunks_read_ahead = 6;
+constexpr int chunks_read_ahead = 12;
 constexpr std::int64_t any_timestamp = std::numeric_limits<std::int64_t>::min();
 /// Room in the cache and the retry of a failed download come with time alone, which wakes nobody.
 constexpr auto cache_poll_time = std::chrono::milliseconds(250);

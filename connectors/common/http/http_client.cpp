@@ -103,6 +103,7 @@ void set_connection(CURL* on, const http_options& options) {
   set(on, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
   set(on, CURLOPT_TCP_KEEPALIVE, 1L);
   set(on, CURLOPT_UPLOAD_BUFFERSIZE, 512L << 10U);
+  set(on, CURLOPT_BUFFERSIZE, 256L << 10U);
   set(on, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(options.connect_timeout_ms));
   set(on, CURLOPT_TIMEOUT_MS, static_cast<long>(options.request_timeout_ms));
   if (options.compresses || options.accepts_gzip) curl_easy_setopt(on, CURLOPT_ACCEPT_ENCODING, "gzip");

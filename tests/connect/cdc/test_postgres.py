@@ -255,7 +255,7 @@ class PostgresCapture(unittest.TestCase):
         done = run("connect", "check", file, "--worker-config", worker.folder / f"worker-{worker.port}.properties")
         self.assertEqual(done.code, 0, done.err)
         self.assertIn('"topic":"preview.public.keyless"', done.out)
-        self.assertIn("which have no primary key: public.keyless", done.out + done.err)
+        self.assertIn("no primary key that isn't deferrable: public.keyless", done.out + done.err)
         self.assertEqual(self.sql("SELECT slot_name FROM pg_replication_slots WHERE database = 'preview' "
                                   "UNION SELECT pubname FROM pg_publication"), "")
 
