@@ -84,8 +84,9 @@ class quick_json_reader {
       if (!take_digits()) return false;
     }
     std::optional<value> number = read_number_(start.substr(0, start.size() - rest_.size()));
-    if (number) to = *std::move(number);
-    return number.has_value();
+    if (!number) return false;
+    to = *std::move(number);
+    return true;
   }
 
   /// Starts after the opening quote.
