@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import unittest
@@ -92,6 +93,10 @@ class InAFolder(FaultTest):
             self.assertEqual(run("log", "dump", file).code, 0, file)
         self.assertEqual(metric(self.broker, "kafka_server_brokertopicmetrics_remotelogsizebytes"),
                          sum(file.stat().st_size for file in self.objects()))
+        page = (Path(__file__).parents[2] / "docs/reference/metrics.md").read_text()
+        name = r"(moldau_tiering_\w+|\w+brokertopicmetrics_remote\w+)"
+        self.assertCountEqual(re.findall(rf"# TYPE {name} (\w+)", self.broker.http_get("/metrics")[1]),
+                              re.findall(rf"\| `{name}` \| (\w+) \|", page))
         self.tool(self.broker, "topic", "delete-records", "orders", "0:7001")
         self.assertEqual(list_offset(self.broker, "orders", MAX_TIMESTAMP), 15000)
 

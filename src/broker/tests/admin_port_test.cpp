@@ -122,6 +122,10 @@ TEST_F(AdminPortTest, ServesWhatTheGuideLists) {
   auto listed = names_in(guide, std::regex(R"(\n\| `(\w+)` \| (\w+) \|)"));
   // The program adds these to its node; `cluster.memory` checks them.
   std::erase_if(listed, [](const auto& one) { return one.first.starts_with("moldau_memory_"); });
+  // Only a broker with tiered storage has these; `cluster.tiering` checks them.
+  std::erase_if(listed, [](const auto& one) {
+    return one.first.starts_with("moldau_tiering_") || one.first.contains("brokertopicmetrics_remote");
+  });
   EXPECT_EQ(names_in(get("/metrics"), std::regex(R"(# TYPE (\w+) (\w+))")), listed);
 }
 
