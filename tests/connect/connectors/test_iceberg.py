@@ -10,6 +10,7 @@ import unittest
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 from examples import ExampleTest
 from testbed.guide import example
@@ -253,9 +254,16 @@ class InFolder(IcebergTest):
     def test_memory_stays_far_below_the_size_of_the_data(self) -> None:
         count, noise = 30_000, base64.b64encode(os.urandom(40_000)).decode()
         self.produce("wide", [{"id": one, "text": noise[one:one + 10_000]} for one in range(count)])
-        self.start(self.sink("wide", "memory.wide", **{
+        # The address sanitizer would keep freed memory.
+        options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1"
+        self.enterContext(mock.patch.dict(os.environ, ASAN_OPTIONS=options))
+        self.start()
+        self.worker.wait_until_ready()
+        idle_mb = self.worker.memory_mb("VmHWM")
+        sink = self.sink("wide", "memory.wide", **{
             "iceberg.buffer.bytes": 8 << 20, "iceberg.control.commit.interval-ms": 3000,
-            "iceberg.tables.default-partition-by": "bucket(id, 4)", "consumer.override.max.poll.records": 200}))
+            "iceberg.tables.default-partition-by": "bucket(id, 4)", "consumer.override.max.poll.records": 200})
+        self.worker.create(sink["name"], {key: str(text) for key, text in sink.items()})
 
         def stored() -> int:
             if not self.catalog.rows("memory.wide", filter=json.dumps({"type": "eq", "term": "id", "value": count - 1})):
@@ -264,7 +272,7 @@ class InFolder(IcebergTest):
             return max(int(one["summary"]["total-records"]) for one in snapshots)
 
         self.until_there("300 MB are written", lambda: stored() == count)
-        self.assertLess(self.worker.memory_mb("VmHWM"), 150)
+        self.assertLess(self.worker.memory_mb("VmHWM") - idle_mb, 130)
 
     def test_check_names_a_wrong_credential_and_accepts_a_token(self) -> None:
         def check(**more: str) -> Any:
