@@ -135,7 +135,7 @@ rt::task<result<void>> core_context::commit(const metadata::remote_change& chang
   co_return result<void>();
 }
 
-rt::task<result<void>> core_context::wait_for(const topic_id_partition& id, rt::time_point deadline) {
+rt::task<result<void>> core_context::wait_for(topic_id_partition id, rt::time_point deadline) {
   if (!is_stopping_ && deadline > world().now()) {
     const auto poll = std::make_shared<broker::long_poll>();
     const auto wake = [&home = world(), poll] { home.post([poll] { poll->wake(); }); };

@@ -65,7 +65,7 @@ class core_context {
   /// Asks the controller. Errors: its refusal; `timed_out`, after which the change may have been made.
   [[nodiscard]] rt::task<result<void>> commit(const metadata::remote_change& change, std::int64_t timeout_ms = 30'000);
   /// Returns at `deadline`, or earlier if the partition's readers are woken. Errors: `closed`.
-  [[nodiscard]] rt::task<result<void>> wait_for(const topic_id_partition& id, rt::time_point deadline);
+  [[nodiscard]] rt::task<result<void>> wait_for(topic_id_partition id, rt::time_point deadline);
   /// Errors: `closed`.
   [[nodiscard]] rt::task<result<void>> sleep_until(rt::time_point at) { return wait_for({}, at); }
 
