@@ -79,10 +79,13 @@ result<void> controller::change_remote_log(broker_id sender, bytes_view asked, r
   }
   if (change.what != remote_change::kind::extend || change.segments.size() > 1) return fail(errc::invalid_request);
   const config_map& settings = latest_.config_of(config_resource_type::topic, found->name);
-  if (!config::effective_topic_config(*options_.config, settings).remote_storage_enable) {
+  const auto log = latest_.find_remote_log(change.id);
+  // An upload may begin just as tiering is switched off. Its objects become garbage when its number is skipped.
+  const bool only_skips = log != nullptr && change.segments.empty() && change.epochs.empty() &&
+                          change.start <= log->start && change.next_number > log->next_number;
+  if (!only_skips && !config::effective_topic_config(*options_.config, settings).remote_storage_enable) {
     return fail(errc::invalid_config);
   }
-  const auto log = latest_.find_remote_log(change.id);
   // Apache Kafka may have tiered the topic. A node without the feature couldn't read the record.
   if (latest_.remote_topics->empty()) MOLDAU_TRY(check_nodes_have_tiering());
   if (!change.segments.empty()) {

@@ -204,7 +204,7 @@ rt::task<result<bool>> partition_jobs::confirm_uploads() {
 }
 
 rt::task<result<bool>> partition_jobs::upload() {
-  if (!find()->leads() || !find()->log().options().is_tiered) co_return false;
+  if (!find()->leads() || (!find()->log().options().is_tiered && abandoned_number_ < 0)) co_return false;
   const auto threads = static_cast<unsigned>(core_.config().int32("remote.log.manager.copier.thread.pool.size"));
   co_await slots_.acquire(std::max(threads / core_.world().core_count(), 1U));
   bool has_garbage = false;

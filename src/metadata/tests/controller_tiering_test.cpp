@@ -109,6 +109,11 @@ TEST_F(ControllerTiering, SwitchingOffNeedsConsentAndFencesTheUploadUnderWay) {
   ASSERT_EQ(set("remote.log.delete.on.disable", "true"), errc::none);
   ASSERT_EQ(set("remote.storage.enable", "false"), errc::none);
   EXPECT_TRUE(remote().segments.empty());
+  // An upload that began after the switch is refused, and its number can be skipped.
+  EXPECT_EQ(change(upload(2)), errc::invalid_config);
+  EXPECT_EQ(change({.start = offset(99), .next_number = 3}), errc::invalid_config);
+  EXPECT_EQ(change({.next_number = 3}), errc::none);
+  EXPECT_EQ(remote().next_number, 3);
   ASSERT_EQ(set("remote.storage.enable", "true"), errc::none);
   EXPECT_EQ(change(upload(1)), errc::invalid_update_version);
 }
