@@ -8,6 +8,7 @@
 
 #include "broker/node.hpp"
 #include "broker/topic_view.hpp"
+#include "storage/file_names.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/object_keys.hpp"
 #include "tiering/retention.hpp"

@@ -9,6 +9,7 @@
 #include "broker/node.hpp"
 #include "broker/topic_view.hpp"
 #include "bytes/crc32c.hpp"
+#include "storage/file_names.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/object_keys.hpp"
 #include "tiering/segment_scan.hpp"
