@@ -1,0 +1,10 @@
+# Upgrades from each released commit to the installed product. A first run builds that commit; releases.py lists them.
+if(NOT TARGET moldau OR MOLDAU_SANITIZE)
+  return()
+endif()
+set(common KIND install SLOW PROGRAM NEEDS product parquet READS . PACKAGES test_databases test_java test_mqtt TIMEOUT 5400
+           ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR})
+foreach(commit 052bb61 e22d06f 4323cc81 793025f8)
+  moldau_test(upgrade.from_${commit} PYTHON run.py Upgrade ${common} MOLDAU_RELEASE=${commit})
+endforeach()
+moldau_test(upgrade.linked_programs PYTHON run.py LinkedPrograms ${common} MOLDAU_RELEASE=793025f8)

@@ -1,0 +1,186 @@
+"""Upgrades from the released commit MOLDAU_RELEASE to the installed build MOLDAU_BUILD. Needs confluent-kafka."""
+
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from testbed.cluster import ClusterTest
+from testbed.ports import free_port
+from testbed.tool import run
+from testbed.worker import Worker
+
+from tests.upgrade import cluster_states, connect_states, releases
+from tests.upgrade.releases import WORD_COUNT, run_step
+from tests.upgrade.streams_state import WordCounts
+
+RELEASE = releases.find(os.environ["MOLDAU_RELEASE"])
+OLD = RELEASE.product
+
+
+class Upgrade(ClusterTest):
+    @classmethod
+    def setUpClass(cls):
+        RELEASE.ensure()
+        cls.new = releases.install_current(Path(cls.enterClassContext(tempfile.TemporaryDirectory())))
+
+    def use(self, product):
+        """Nodes, workers and the tool come from this product from now on."""
+        self.enterContext(mock.patch.dict(os.environ, MOLDAU_BIN=str(product.program)))
+
+    def configure_cluster(self):
+        properties = {"log.cleaner.backoff.ms": "200"}
+        if RELEASE.version == (0, 1):
+            # Release 0.1 has single nodes only.
+            self.cluster = [self.broker_on(self.folder / "node", properties)]
+        else:
+            self.cluster = self.nodes(properties=properties | {"min.insync.replicas": "2"})
+        self.bootstrap = ",".join(node.bootstrap for node in self.cluster)
+        self.registries = []
+        (self.folder / "store").mkdir()
+        for node in self.cluster:
+            if RELEASE.version >= (0, 3):
+                self.secure_bootstrap = f"127.0.0.1:{free_port()}"
+                self.registries.append(f"http://127.0.0.1:{free_port()}")
+                listeners = f"PLAINTEXT://{node.bootstrap},SASL_PLAINTEXT://{self.secure_bootstrap}"
+                node.properties |= {
+                    "listeners": f"{listeners},CONTROLLER://127.0.0.1:{node.controller_port}",
+                    "advertised.listeners": listeners, "sasl.enabled.mechanisms": "SCRAM-SHA-512",
+                    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                    "super.users": "User:ANONYMOUS", "transaction.state.log.replication.factor": "3",
+                    "moldau.schema.registry.listener": self.registries[-1]}
+            if RELEASE.version >= (0, 4):
+                node.properties |= {"share.coordinator.state.topic.replication.factor": "3",
+                                    "remote.log.storage.system.enable": "true", "moldau.tiering.url": self.folder / "store",
+                                    "remote.log.manager.task.interval.ms": "100"}
+            node.write_config()
+
+    def create_states(self, kinds):
+        states = [kind(self) for kind in kinds if kind.since <= RELEASE.version]
+        for state in states:
+            state.create()
+        return states
+
+    def exercise(self, states):
+        for state in states:
+            state.advance()
+            state.check()
+
+    def wait_until_healthy(self):
+        """The guide's check before each step, with the new version's tool."""
+        with mock.patch.dict(os.environ, MOLDAU_BIN=str(self.new.program)):
+            def check_health():
+                return run("cluster", "health", bootstrap=self.bootstrap)
+
+            self.until("the cluster is healthy", lambda: check_health().code == 0, details=lambda: check_health().out)
+
+    def run_connectors(self, pipelines, product, plugins):
+        """Sends more through every pipeline, with `product`'s worker and the connectors of `plugins`."""
+        for pipeline in pipelines:
+            pipeline.advance()
+        self.worker.properties["plugin.path"] = plugins.connectors
+        with mock.patch.dict(os.environ, MOLDAU_BIN=str(product.program)):
+            self.worker.start()
+        for pipeline in pipelines:
+            pipeline.check()
+        self.assertIn(f"{plugins.connectors}/sql.so", Path(f"/proc/{self.worker.pid}/maps").read_text())
+        self.assertEqual(self.worker.stop(), 0, self.worker.log_tail())
+
+    def start_programs(self):
+        """Creates the state of Connect and Streams with the released version."""
+        self.worker = Worker("moldau", self.folder / "worker", self.bootstrap, free_port(), "connect", {
+            "plugin.path": OLD.connectors, **{f"{topic}.storage.replication.factor": 3
+                                              for topic in ("config", "offset", "status")}})
+        self.addCleanup(self.worker.kill)
+        self.worker.start()
+        self.pipelines = self.create_states(connect_states.KINDS)
+        self.assertEqual(self.worker.stop(), 0, self.worker.log_tail())
+        self.word_counts, = self.create_states([WordCounts])
+        self.run_programs(OLD, OLD, RELEASE.linked(WORD_COUNT))
+
+    def run_programs(self, product, plugins, word_count):
+        self.run_connectors(self.pipelines, product, plugins)
+        self.word_counts.advance()
+        self.word_counts.check_with(word_count, product)
+
+    def upgrade_programs(self):
+        """First the released programs on the new cluster; then the new worker and libraries; then the new connectors."""
+        word_count = RELEASE.linked(WORD_COUNT)
+        self.run_programs(OLD, OLD, word_count)
+        if not OLD.sonames() <= self.new.sonames():
+            word_count = self.new.link(RELEASE.source / WORD_COUNT, self.folder / "word_count", "-I", RELEASE.source)
+        self.run_programs(self.new, OLD, word_count)
+        self.run_programs(self.new, self.new, word_count)
+
+    def test_all_state_survives_an_upgrade_node_by_node(self):
+        self.use(OLD)
+        self.configure_cluster()
+        self.start_all(self.cluster)
+        states = self.create_states(cluster_states.KINDS)
+        self.exercise(states)
+        if RELEASE.programs:
+            self.start_programs()
+        for node in self.cluster:
+            self.wait_until_healthy()
+            # The new version also has to recover from a crash of the old one.
+            if node is self.cluster[0]:
+                node.kill()
+            else:
+                self.assertEqual(node.stop(), 0, node.log_tail())
+                # Topics with three replicas take writes while a node is away.
+                states[0].advance()
+            with mock.patch.dict(os.environ, MOLDAU_BIN=str(self.new.program)):
+                node.start()
+            self.wait_until_healthy()
+            # With the released tool, as scripts would.
+            self.exercise(states)
+        self.use(self.new)
+        self.exercise(states)
+        if RELEASE.programs:
+            self.upgrade_programs()
+        for node in self.cluster:
+            self.assertEqual(node.stop(), 0, node.log_tail())
+            self.tool(node, "log", "verify", node.data)
+        self.start_all(self.cluster)
+        self.wait_until_healthy()
+        self.exercise(states)
+
+
+class LinkedPrograms(ClusterTest):
+    """Programs that were linked against the release run on the new libraries, without being built again."""
+
+    def setUp(self):
+        super().setUp()
+        RELEASE.ensure()
+        self.new = releases.install_current(self.folder / "prefix")
+
+    def test_the_libraries_keep_their_names_and_symbols(self):
+        def symbols(library):
+            """Without the weak copies of inline functions, which every program has itself."""
+            rows = [line.split() for line in run_step("llvm-nm-19", "-D", "--defined-only", library).splitlines()]
+            return {row[2] for row in rows if row[1] != "W"}
+
+        self.assertTrue(OLD.sonames())
+        self.assertLessEqual(OLD.sonames(), self.new.sonames())
+        for name in OLD.sonames():
+            self.assertEqual(symbols(OLD.libraries / name) - symbols(self.new.libraries / name), set(), name)
+
+    def output_of(self, program, product, name):
+        with mock.patch.dict(os.environ, MOLDAU_BIN=str(product.program)), self.broker_on(self.folder / name) as node:
+            return subprocess.run([program, node.bootstrap], env=product.environment(), stdout=subprocess.PIPE, text=True,
+                                  timeout=120, check=True).stdout
+
+    def test_the_guides_examples_print_the_same(self):
+        for program in (RELEASE.linked(source) for source in RELEASE.programs if source != WORD_COUNT):
+            with self.subTest(program.name):
+                self.assertIn(f"{self.new.libraries}/libmoldau_client", run_step("ldd", program, env=self.new.environment()))
+                before = self.output_of(program, OLD, f"{program.name}-old")
+                self.assertTrue(before)
+                self.assertEqual(self.output_of(program, self.new, f"{program.name}-new"), before)
+
+
+if __name__ == "__main__":
+    unittest.main()
