@@ -3,6 +3,7 @@
 import functools
 import os
 import re
+import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -10,16 +11,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.fuzz import run as fuzz
-from tests.soak import sources
+from tests.soak import goals, sources
 
 ROOT = Path(__file__).resolve().parents[2]
-FUZZ_SECONDS, FUZZ_SLICE_SECONDS = 300, 60
-# Of the broker's scenarios together, of the client library's, and of those with several brokers.
-SEEDS, CLIENT_SEEDS, CLUSTER_SEEDS, SEEDS_SLICE = 5000, 5000, 1000, 25
-OWN_SEEDS = {"operations": 2000, "moves": 500, "disks": 500, "transactions": 500, "shares": 500, "tiering": 500}
-# Of whole Streams applications, which have a program of their own.
-STREAMS_SEEDS = 1000
-KILLS, KILLS_SLICE, THREADED_KILLS = 100, 10, 5
+FUZZ_SLICE_SECONDS, SEEDS_SLICE, KILLS_SLICE = 60, 25, 10
+THREADED_KILLS = 5
 PROGRAM = ["apps/moldau", "connectors"]
 FAKES = ["src/client/factory", "testing/fake_broker/factory", "testing/sim", "testing/certificates"]
 SCRIPTS = ["testing", "tests/broker/faults", "tests/cluster", "tests/cli", "tests/interop"]
@@ -44,6 +40,9 @@ THREADED = {
     "streams": ("streams_whole streams.query_service", [*PROGRAM, "src/streams", "examples/word_count_service"],
                 ["tests/streams", "tests/streams/tests", *SCRIPTS]),
 }
+# The folders that each threaded part is about, during a freeze.
+THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include/moldau_adapters", "connectors": "connectors",
+                  "broker": "src/broker src/replica src/storage", "registry": "src/registry src/schema"}
 
 
 class Failed(Exception):
@@ -56,6 +55,10 @@ class Line(NamedTuple):
     unit: str
     # The digest of its code.
     code: str
+    # The digest of the folders that it is about; see tally.py.
+    subject: str
+    # The estimated time of the whole goal.
+    seconds: float
     # Takes the count that is done and the most to add, and returns the count that it added.
     run_slice: Callable[[int, int], float]
     # The preset and the targets to build first. A line without them uses `./dev test`, and runs alone.
@@ -93,25 +96,34 @@ def run_fuzzer(name: str, _done: int, most: int) -> float:
 
 def fuzz_lines() -> list[Line]:
     shared = [str(path.relative_to(ROOT)) for path in (ROOT / "tests" / "fuzz").glob("*.hpp")]
-    return [Line(f"fuzz.{name}", FUZZ_SECONDS, "processor seconds",
-                 sources.digest(ROOT, folders, [f"tests/fuzz/{name}_fuzz.cpp", *shared]),
-                 functools.partial(run_fuzzer, name), "fuzz", (f"{name}_fuzz",))
-            for name, folders in sorted(sources.fuzz_targets(ROOT).items())]
+    lines = []
+    for name, folders in sorted(sources.fuzz_targets(ROOT).items()):
+        goal = goals.LONG_FUZZ_SECONDS if name in goals.LONG_FUZZ else goals.FUZZ_SECONDS
+        own = [f"tests/fuzz/{name}_fuzz.cpp", *shared]
+        lines.append(Line(f"fuzz.{name}", goal, "processor seconds", sources.digest(ROOT, folders, own),
+                          sources.digest(ROOT, [], folders + own), goal, functools.partial(run_fuzzer, name), "fuzz",
+                          (f"{name}_fuzz",)))
+    return lines
 
 
-def run_threaded(tests: str, _done: int, _most: int) -> float:
-    command = [str(ROOT / "dev"), "test", "--preset", "tsan", "--again", "--exact", *tests.split()]
-    settings = {"MOLDAU_KILLS": str(THREADED_KILLS), "CI": "true"}
-    status = subprocess.run(command, env=os.environ | settings, check=False).returncode
-    if status == 130:
+def run_dev(*words: str, **settings: str) -> float:
+    """Runs `./dev` with its output on the terminal. A test that skips a case fails."""
+    status = subprocess.run([ROOT / "dev", *words], env=os.environ | {"CI": "true"} | settings, check=False).returncode
+    if status in (130, -signal.SIGINT, -signal.SIGTERM):
         raise KeyboardInterrupt
     if status != 0:
-        raise Failed(f"see above, and the logs in {ROOT}/build/tsan/logs")
+        raise Failed(f"see above; the command was ./dev {' '.join(words)}")
     return 1
 
 
+def run_threaded(tests: str, _done: int, _most: int) -> float:
+    return run_dev("test", "--preset", "tsan", "--again", "--exact", *tests.split(), MOLDAU_KILLS=str(THREADED_KILLS))
+
+
 def tsan_lines() -> list[Line]:
-    return [Line(f"tsan.{name}", 1, "runs", sources.digest(ROOT, folders, others), functools.partial(run_threaded, tests))
+    return [Line(f"tsan.{name}", 1, "runs", sources.digest(ROOT, folders, others),
+                 sources.digest(ROOT, [], THREADED_ABOUT.get(name, f"src/{name}").split()), goals.THREADED_SECONDS,
+                 functools.partial(run_threaded, tests))
             for name, (tests, folders, others) in THREADED.items()]
 
 
@@ -122,28 +134,22 @@ def run_seeds(command: list[str], done: int, most: int) -> float:
     return count
 
 
-def seed_goals(names: list[str]) -> dict[str, int]:
-    goals = {name: OWN_SEEDS[name] for name in names if name in OWN_SEEDS}
-    of_clients = [name for name in names if name.startswith("client_")]
-    of_clusters = [name for name in names if name.startswith(("three_", "five_"))]
-    others = [name for name in names if name not in [*of_clients, *of_clusters, *goals]]
-    for those, count in ((others, SEEDS), (of_clients, CLIENT_SEEDS), (of_clusters, CLUSTER_SEEDS)):
-        # The remainder goes to the first ones.
-        share, rest = divmod(count, len(those))
-        goals |= {name: share + (number < rest) for number, name in enumerate(those)}
-    return goals
+def seed_line(name: str, code: str, harness: str, command: list[str], target: str) -> Line:
+    if name not in goals.SEEDS:
+        raise SystemExit(f"the scenario {name} needs a goal in tests/soak/goals.py")
+    goal = goals.SEEDS[name]
+    return Line(f"seeds.{name}", goal.count, "seeds", code, sources.digest(ROOT, [], [*goal.about.split(), harness]),
+                goal.count * goal.seconds, functools.partial(run_seeds, command), "check", (target,))
 
 
 def seed_lines() -> list[Line]:
     lists = re.findall(r"set\(\w+_scenarios ([^)]*)\)", (ROOT / "apps" / "moldau-sim" / "CMakeLists.txt").read_text())
     code = sources.digest(ROOT, ["apps/moldau-sim"])
-    lines = [Line(f"seeds.{name}", goal, "seeds", code,
-                  functools.partial(run_seeds, [binary("release", "moldau-sim"), "run", name]), "check", ("moldau-sim",))
-             for name, goal in seed_goals(" ".join(lists).split()).items()]
+    lines = [seed_line(name, code, "tests/sim", [binary("release", "moldau-sim"), "run", name], "moldau-sim")
+             for name in " ".join(lists).split()]
+    code = sources.digest(ROOT, ["tests/sim", "testing/topology_driver"], ["tests/streams/sim"])
     streams = [binary("release", "streams_sim_tests"), "--gtest_filter=StreamsUnderFaults.*"]
-    return [*lines, Line("seeds.streams", STREAMS_SEEDS, "seeds",
-                         sources.digest(ROOT, ["tests/sim", "testing/topology_driver"], ["tests/streams/sim"]),
-                         functools.partial(run_seeds, streams), "check", ("streams_sim_tests",))]
+    return [*lines, seed_line("streams", code, "tests/streams/sim", streams, "streams_sim_tests")]
 
 
 def run_kills(_done: int, most: int) -> float:
@@ -166,11 +172,15 @@ def platform_lines() -> list[Line]:
     """One line for each tests/platforms/test_*.py. These tests build what they need."""
     code = sources.digest(ROOT, PROGRAM, ["dev", "packaging", "tests/platforms", "tools/compile"])
     names = sorted(path.stem.removeprefix("test_") for path in (ROOT / "tests" / "platforms").glob("test_*.py"))
-    return [Line(f"platforms.{name}", 1, "runs", code, functools.partial(run_platform, name)) for name in names]
+    subject = sources.digest_files(ROOT, goals.PLATFORMS_ABOUT.split())
+    # The digest of the code leaves out scripts and manifests, which these tests are about.
+    return [Line(f"platforms.{name}", 1, "runs", code + subject, subject, goals.PLATFORM_SECONDS[name],
+                 functools.partial(run_platform, name)) for name in names]
 
 
 def all_lines() -> list[Line]:
-    sources.digest_path.cache_clear()
-    kills = Line("kills", KILLS, "kills", sources.digest(ROOT, ["apps/moldau"], SCRIPTS), run_kills, "check",
-                 ("program_under_test", "fault_load"))
-    return [*fuzz_lines(), *tsan_lines(), *seed_lines(), kills, *platform_lines()]
+    sources.forget_digests()
+    kills = Line("kills", goals.KILLS.count, "kills", sources.digest(ROOT, ["apps/moldau"], SCRIPTS),
+                 sources.digest(ROOT, [], goals.KILLS.about.split()), goals.KILLS.count * goals.KILLS.seconds, run_kills,
+                 "check", ("program_under_test", "fault_load"))
+    return [*seed_lines(), kills, *fuzz_lines(), *tsan_lines(), *platform_lines()]

@@ -6,17 +6,20 @@ even if the code changes, until a run with --again; the status is 1 then.
 """
 
 import argparse
-import json
+import itertools
 import os
 import subprocess
 import sys
 import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 from tests.soak.lines import ROOT, Failed, Line, all_lines
+from tests.soak.tally import Tally
+from tools.checks.folders import locked
 
 TALLY = ROOT / "tests" / "soak" / "tally.json"
+LOCK = ROOT / "build" / ".soak.lock"
 
 
 def commit() -> str:
@@ -29,74 +32,54 @@ def build(preset: str, targets: list[str]) -> None:
         raise SystemExit(f"soak: the build {preset} failed")
 
 
-def read_tally() -> dict[str, Any]:
-    return json.loads(TALLY.read_text()) if TALLY.exists() else {}
-
-
-def progress(line: Line) -> dict[str, Any]:
-    """The line's entry in the tally, as far as it counts for the present code."""
-    entry = read_tally().get(line.name, {})
-    if entry.get("code") != line.code and "failure" not in entry:
-        entry = {"done": 0, "commits": [], "code": line.code}
-    return entry | {"of": line.goal, "unit": line.unit}
-
-
 class Soak:
-    def __init__(self, up_to: int | None) -> None:
-        self.up_to = up_to
-        self.lock = threading.Lock()
+    """Runs lines. `read_lines` digests the checkout again, which reveals changes during the run."""
+
+    def __init__(self, tally: Tally, read_lines: Callable[[], list[Line]], up_to: int | None) -> None:
+        self.tally, self.read_lines, self.up_to = tally, read_lines, up_to
         self.stop = threading.Event()
 
-    def keep(self, name: str, entry: dict[str, Any] | None) -> None:
-        with self.lock:
-            entries = {key: value for key, value in (read_tally() | {name: entry}).items() if value is not None}
-            TALLY.with_suffix(".new").write_text(json.dumps(entries, indent=2, sort_keys=True) + "\n")
-            TALLY.with_suffix(".new").replace(TALLY)
-
     def left(self, line: Line) -> int:
-        entry = progress(line)
-        return 0 if "failure" in entry else max(min(line.goal, self.up_to or line.goal) - entry["done"], 0)
+        entry = self.tally.progress(line)
+        return 0 if "failure" in entry else max(min(entry["of"], self.up_to or entry["of"]) - entry["done"], 0)
 
     def run_line(self, line: Line, at: str) -> None:
         while (left := self.left(line)) and not self.stop.is_set():
-            entry = progress(line)
+            entry = self.tally.progress(line)
             entry["commits"] = list(dict.fromkeys([*entry["commits"], at]))
             try:
-                entry["done"] = min(line.goal, int(entry["done"] + line.run_slice(entry["done"], left)))
+                entry["done"] = min(entry["of"], int(entry["done"] + line.run_slice(entry["done"], left)))
             except Failed as failure:
                 # Ctrl-C also ends the slice's process, which is no failure of the product.
                 if self.stop.wait(0.2):
                     return
                 entry["failure"] = f"on {at}"
                 print(f"{line.name}: {failure}", flush=True)
-            self.keep(line.name, entry)
-            print(f"{line.name}: {entry['done']} of {line.goal} {line.unit}", flush=True)
+            # A line without a preset builds its own programs, perhaps from changed sources.
+            if not line.preset:
+                self.require_unchanged([line])
+            self.tally.keep(line.name, entry)
+            print(f"{line.name}: {entry['done']} of {entry['of']} {line.unit}", flush=True)
+
+    def require_unchanged(self, lines: list[Line]) -> None:
+        present = {line.name: line.code for line in self.read_lines()}
+        if changed := [line.name for line in lines if present.get(line.name) != line.code]:
+            raise SystemExit(f"soak: the code of {' '.join(changed)} has changed during this run; start it again")
 
     def run(self, lines: list[Line]) -> None:
-        lines = [line for line in lines if self.left(line)]
-        for preset in dict.fromkeys(line.preset for line in lines):
-            group, at = [line for line in lines if line.preset == preset], commit()
-            if preset:
-                build(preset, sorted({target for line in group for target in line.targets}))
-            cores = int(os.environ.get("MOLDAU_JOBS") or os.cpu_count() or 1)
-            present = {line.name: line.code for line in all_lines()}
-            if changed := [line.name for line in group if present.get(line.name) != line.code]:
-                raise SystemExit(f"soak: the code of {' '.join(changed)} has changed during this run; start it again")
-            with ThreadPoolExecutor(cores if preset else 1) as pool:
+        """Neighbouring lines of one preset share a build and the cores. Any other line runs alone."""
+        cores = int(os.environ.get("MOLDAU_JOBS") or os.cpu_count() or 1)
+        for _, neighbours in itertools.groupby(filter(self.left, lines), lambda line: line.preset or line.name):
+            group, at = list(neighbours), commit()
+            if group[0].preset:
+                build(group[0].preset, sorted({target for line in group for target in line.targets}))
+            self.require_unchanged(group)
+            with ThreadPoolExecutor(cores) as pool:
                 try:
-                    list(pool.map(lambda line: self.run_line(line, at), group))
+                    list(pool.map(lambda line: self.run_line(line, at), sorted(group, key=lambda line: -line.seconds)))
                 except BaseException:
                     self.stop.set()
                     raise
-
-
-def state_of(line: Line) -> str:
-    entry, kept = progress(line), read_tally().get(line.name)
-    if "failure" in entry:
-        return f"FAILED {entry['failure']}"
-    if kept and kept.get("code") != line.code:
-        return "expired"
-    return "current" if entry["done"] >= line.goal else "incomplete" if kept else "never run"
 
 
 def belongs(line: Line, name: str) -> bool:
@@ -104,32 +87,50 @@ def belongs(line: Line, name: str) -> bool:
     return line.name == name or line.name.startswith(name + ".")
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(prog="./dev soak", description=__doc__)
+def parse_arguments(program: str, description: str | None, lines: list[Line],
+                    more_modes: dict[str, str]) -> tuple[argparse.Namespace, list[Line]]:
+    """The options, and the lines that they choose."""
+    parser = argparse.ArgumentParser(prog=program, description=description, allow_abbrev=False)
     mode = parser.add_mutually_exclusive_group()
-    mode.add_argument("--again", action="store_true", help="start the named lines from nothing")
-    mode.add_argument("--status", action="store_true", help="only show the lines; the status is 0 if all are current")
+    for flag, text in {"--again": "start the named lines from nothing",
+                       "--status": "only show the lines; the status is 0 if all are current", **more_modes}.items():
+        mode.add_argument(flag, action="store_true", help=text)
     parser.add_argument("--up-to", type=int, metavar="N", help="stop each line once it has N seconds, seeds or kills")
-    parser.add_argument("parts", nargs="*", metavar="PART",
-                        help="fuzz, tsan, seeds, kills, platforms, or a line such as fuzz.frame")
+    parts = ", ".join(dict.fromkeys(line.name.partition(".")[0] for line in lines))
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{parts}, or a line such as fuzz.frame")
     options = parser.parse_intermixed_args()
     if options.up_to is not None and options.up_to < 1:
         parser.error("--up-to must be at least 1")
-    lines = all_lines()
     for name in options.parts:
         if not any(belongs(line, name) for line in lines):
             parser.error(f"there is no part or line {name}; the lines are {' '.join(line.name for line in lines)}")
-    lines = [line for line in lines if not options.parts or any(belongs(line, name) for name in options.parts)]
-    if not options.status:
-        soak = Soak(options.up_to)
+    return options, [line for line in lines if not options.parts or any(belongs(line, name) for name in options.parts)]
+
+
+def run_lines(lines: list[Line], read_lines: Callable[[], list[Line]], options: argparse.Namespace) -> None:
+    tally = Tally(TALLY)
+    # Two runs would overwrite each other's counts.
+    with locked(LOCK, "another soak or release run", threading.Event()):
         for line in lines if options.again else []:
-            soak.keep(line.name, None)
-        soak.run(lines)
+            tally.keep(line.name, None)
+        Soak(tally, read_lines, options.up_to).run(lines)
+
+
+def show(lines: list[Line]) -> list[str]:
+    """Prints a row for each line, and returns their states."""
+    tally = Tally(TALLY)
     for line in lines:
-        print(f"{line.name:<24}{progress(line)['done']:>6} of {line.goal:>5} {line.unit:<19}{state_of(line)}")
+        entry = tally.progress(line)
+        print(f"{line.name:<26}{entry['done']:>6} of {entry['of']:>5} {line.unit:<19}{tally.state_of(line)}")
+    return [tally.state_of(line) for line in lines]
+
+
+def main() -> int:
+    options, lines = parse_arguments("./dev soak", __doc__, all_lines(), {})
     if options.status:
-        return int(any(state_of(line) != "current" for line in lines))
-    return int(any("failure" in progress(line) for line in lines))
+        return int(any(state != "current" for state in show(lines)))
+    run_lines(lines, all_lines, options)
+    return int(any(state.startswith("FAILED") for state in show(lines)))
 
 
 if __name__ == "__main__":

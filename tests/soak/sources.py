@@ -2,9 +2,12 @@
 
 import functools
 import hashlib
+import os
 import re
 from collections.abc import Iterable
 from pathlib import Path
+
+from tools.checks.inputs import RECORDS, list_checkout
 
 CODE = (".cpp", ".hpp", ".h", ".inc", ".py", ".schema")
 # Code that a folder is linked with or generated from, although it doesn't include it.
@@ -49,6 +52,30 @@ def digest(root: Path, folders: Iterable[str], others: Iterable[str] = ()) -> st
     """Digests `folders` with all that they may use, and the files or folders `others` alone."""
     names = sorted(used_folders(root, folders) | set(others))
     return hashlib.sha256("".join(digest_path(root, name) for name in names).encode()).hexdigest()[:16]
+
+
+@functools.cache
+def digest_checkout(root: Path) -> dict[str, str]:
+    """The digest of each file, apart from the records that the checks write."""
+    names = sorted(name for name in list_checkout(root) if name not in RECORDS and (root / name).is_file())
+    return {name: hashlib.sha256((root / name).read_bytes()).hexdigest() for name in names}
+
+
+def digest_files(root: Path, paths: Iterable[str]) -> str:
+    """Digests every file in these files or folders, also tests, scripts and pages. "." is the whole checkout."""
+    total = hashlib.sha256()
+    for path in sorted(paths):
+        found = [f"{name} {digest}\n" for name, digest in digest_checkout(root).items()
+                 if path in (".", name) or name.startswith(f"{path}/")]
+        if not found:
+            raise FileNotFoundError(f"the soak depends on {path}, which doesn't exist")
+        total.update(os.fsencode("".join(found)))
+    return total.hexdigest()[:16]
+
+
+def forget_digests() -> None:
+    digest_path.cache_clear()
+    digest_checkout.cache_clear()
 
 
 def fuzz_targets(root: Path) -> dict[str, list[str]]:

@@ -8,7 +8,7 @@ import threading
 import time
 from pathlib import Path
 
-from . import costs, folders, report
+from . import costs, folders, report, stages
 from .manifest import OPTIMISED, SANITIZED, Test, read_tests
 from .pipeline import Pipeline
 from .schedule import Schedule, State
@@ -23,10 +23,12 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--again", action="store_true", help="also repeat the tests that have passed and are unchanged")
     parser.add_argument("--exact", action="store_true", help="take every word as a test's name")
     parser.add_argument("--preset", help="use this build alone, such as asan, tsan or debug")
+    parser.add_argument("--ci", action="store_true", help="also run the slow and interop tests of tests/ci.list")
     parser.add_argument("--lint", action="store_true", help="also run the C++ linters")
     parser.add_argument("--root", type=Path, default=Path(__file__).resolve().parents[2], help=argparse.SUPPRESS)
     instead = parser.add_mutually_exclusive_group()
     instead.add_argument("--list", action="store_true", help="only list the chosen tests")
+    instead.add_argument("--stages", action="store_true", help="only list every test with the first stage that runs it")
     instead.add_argument("--packages", action="store_true", help="only name the lists of tools/packages that they need")
     instead.add_argument("--costs", action="store_true", help="only show declared costs that are far from measured ones")
     instead.add_argument("--write-costs", action="store_true", help="only correct these costs in tests/costs.table")
@@ -67,14 +69,18 @@ def main() -> int:
     began = time.monotonic()
     arguments = parse_arguments()
     root, never = arguments.root, threading.Event()
-    presets = [OPTIMISED, SANITIZED] if "all" in arguments.words else [OPTIMISED]
+    presets = [OPTIMISED, SANITIZED] if "all" in arguments.words or arguments.stages else [OPTIMISED]
     if arguments.preset:
         presets = [arguments.preset]
     tests = [test for preset in presets for test in read_tests(folders.configure(root, preset, never))]
     if arguments.configure:
         return 0
     try:
-        tests = select(tests, arguments.words, os.environ, arguments.exact)
+        if arguments.stages:
+            stages.show(tests, stages.read_ci_list(root, tests))
+            return 0
+        additions = stages.read_ci_list(root, tests) if arguments.ci else []
+        tests = select(tests, arguments.words, os.environ, arguments.exact, additions)
     except Refused as refusal:
         print(f"dev: {refusal}", file=sys.stderr)
         return 2

@@ -1,7 +1,7 @@
 """Turns the words after `./dev test` into tests."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
@@ -23,13 +23,14 @@ def is_quick(test: Test) -> bool:
     return not test.slow and test.kind != "interop"
 
 
-def belongs_to_all(test: Test) -> bool:
-    """Slow and interop tests run in the sanitized build, except for the kinds that only the optimised build has."""
-    return test.preset != OPTIMISED or is_quick(test) or test.kind in ("install", "demo")
+def belongs_to_all(test: Test, sanitized: Collection[str]) -> bool:
+    """A slow or interop test runs in the optimised build only if it isn't among the `sanitized` names."""
+    return test.preset != OPTIMISED or is_quick(test) or test.name not in sanitized
 
 
-def match_words(tests: list[Test], words: list[str], everything: bool) -> list[Test]:
-    """Tests of any named part and any named kind, and the named tests."""
+def match_words(tests: list[Test], words: list[str], everything: bool, additions: Collection[str]) -> list[Test]:
+    """Tests of any named part and any named kind, and the named tests. The `additions` count as quick tests."""
+    sanitized = {test.name for test in tests if test.preset != OPTIMISED}
     all_parts, all_kinds = {test.part for test in tests}, {test.kind for test in tests} | {"slow"}
     parts, kinds = all_parts.intersection(words), all_kinds.intersection(words)
     names = [word for word in words if word not in parts | kinds]
@@ -49,7 +50,9 @@ def match_words(tests: list[Test], words: list[str], everything: bool) -> list[T
         of_kind = not kinds or test.kind in kinds or (test.slow and "slow" in kinds)
         if (names and not parts and not kinds) or not (of_part or of_kind if either else of_part and of_kind):
             return False
-        return belongs_to_all(test) if everything else is_quick(test) or (bool(kinds) and of_kind)
+        if everything:
+            return belongs_to_all(test, sanitized)
+        return is_quick(test) or test.name in additions or (bool(kinds) and of_kind)
 
     return [test for test in tests if matches(test)]
 
@@ -78,12 +81,13 @@ def seeds_of(test: Test, many_seeds: bool, environment: Mapping[str, str]) -> st
     return environment.get("MOLDAU_SIM_SEEDS") or str(default)
 
 
-def select(tests: list[Test], words: list[str], environment: Mapping[str, str], exact: bool = False) -> list[Test]:
+def select(tests: list[Test], words: list[str], environment: Mapping[str, str], exact: bool = False,
+           additions: Collection[str] = ()) -> list[Test]:
     """The chosen tests with their fixtures and seeds. A test that is the same in two builds is chosen once."""
     check_environment(environment)
     everything = "all" in words
     filters = [word for word in words if word != "all"]
-    chosen = match_names(tests, filters) if exact else match_words(tests, filters, everything)
+    chosen = match_names(tests, filters) if exact else match_words(tests, filters, everything, additions)
     if not chosen:
         raise Refused(f"no test matches all of: {' '.join(words)}")
     for test in chosen:

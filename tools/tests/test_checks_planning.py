@@ -5,7 +5,7 @@ import unittest
 from dataclasses import replace
 from pathlib import Path
 
-from tools.checks import manifest
+from tools.checks import manifest, stages
 from tools.checks.graph import Graph
 from tools.checks.schedule import Job, State, choose
 from tools.checks.selection import Refused, select
@@ -35,6 +35,9 @@ class Selection(unittest.TestCase):
         self.assertLessEqual({"joins", "joins (asan)", "image", "torn (asan)", "readers (asan)"}, labels)
         self.assertFalse({"torn", "readers"} & labels)
 
+    def test_all_runs_a_slow_test_that_the_sanitized_build_lacks(self) -> None:
+        self.assertIn("cuts", [test.label for test in select([*BOTH, fake("cuts", kind="faults", slow=True)], ["all"], {})])
+
     def test_seeds_depend_on_the_command_and_the_build(self) -> None:
         def seeds(tests: list[manifest.Test], words: list[str], **settings: str) -> list[str]:
             return [test.environment["MOLDAU_SIM_SEEDS"] for test in select(tests, words, settings) if test.kind == "sim"]
@@ -59,6 +62,26 @@ class Selection(unittest.TestCase):
             select(OPTIMISED, ["stream"], {})
         with self.assertRaisesRegex(Refused, "no test matches"):
             select(OPTIMISED, ["streams", "sim"], {})
+
+
+class Stages(unittest.TestCase):
+    def read_list(self, text: str) -> list[str]:
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / "tests").mkdir()
+        (root / stages.CI_LIST).write_text(text)
+        return stages.read_ci_list(root, BOTH)
+
+    def test_each_run_has_the_first_stage_that_chooses_it(self) -> None:
+        first = {test.label: stage for test, stage in stages.assign(BOTH, ["readers"])}
+        self.assertEqual([first[label] for label in ("joins", "readers", "peers", "image", "joins (asan)", "torn (asan)")],
+                         [stages.TEST, stages.CI, stages.CI, stages.RELEASE, stages.RELEASE, stages.RELEASE])
+
+    def test_the_ci_list_names_existing_tests_of_every_part(self) -> None:
+        self.assertEqual(["torn", "image", "readers"], self.read_list("# A comment\r\ntorn image # more\r\nreaders"))
+        with self.assertRaisesRegex(Refused, "doesn't have: raeders"):
+            self.read_list("torn image raeders")
+        with self.assertRaisesRegex(Refused, "these parts: streams"):
+            self.read_list("torn image joins")
 
 
 def job(name: str, **fields: object) -> Job:

@@ -45,3 +45,39 @@ class Arguments(unittest.TestCase):
 
     def test_an_unknown_preset_is_named(self):
         self.assert_refused("there is no preset relase", "build", "relase")
+
+
+class OutdatedProgram(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.now = 1_000_000_000
+        shutil.copy(DEV, self.root)
+        for name in ("CMakeLists.txt", *(f"{folder}/code.cpp" for folder in
+                                         ("apps/moldau", "cmake", "connectors", "include", "schemas", "src"))):
+            self.write(name)
+        self.write("build/release/bin/moldau", "#!/bin/sh\necho ran $1\n").chmod(0o755)
+
+    def write(self, name, text=""):
+        path = self.root / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text)
+        self.now += 1
+        os.utime(path, (self.now, self.now))
+        return path
+
+    def warning(self):
+        done = subprocess.run([self.root / "dev", "moldau", "it"], capture_output=True, text=True, timeout=60, check=True)
+        self.assertEqual("ran it\n", done.stdout)
+        return done.stderr
+
+    def test_a_newer_source_is_named_until_the_next_build(self):
+        self.assertEqual("", self.warning())
+        self.write("connectors/sql/sink.cpp")
+        self.assertIn("built before connectors/sql/sink.cpp changed", self.warning())
+        self.write("build/release/program.stamp")
+        self.assertEqual("", self.warning())
+
+    def test_tests_pages_and_editor_files_are_no_sources(self):
+        for name in ("src/storage/tests/log_test.cpp", "src/README.md", "src/.code.cpp.swp", "src/code.cpp~"):
+            self.write(name)
+        self.assertEqual("", self.warning())

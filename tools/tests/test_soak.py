@@ -3,23 +3,31 @@
 import contextlib
 import io
 import json
+import re
 import sys
 import tempfile
 import unittest
 from pathlib import Path
 from unittest import mock
 
-from tests.soak import lines, soak, sources
+from tests.soak import goals, lines, release, soak, sources
 
 
-class Soak(unittest.TestCase):
+class WithLines(unittest.TestCase):
+    goal = 10
+
     def setUp(self) -> None:
         self.tally = Path(self.enterContext(tempfile.TemporaryDirectory())) / "tally.json"
         self.runs, self.builds, self.is_broken, self.code, self.names = [], [], False, "first", ["some.thing"]
+        self.subject = "first"
         self.enterContext(mock.patch.multiple(
-            soak, TALLY=self.tally, commit=lambda: "abc", build=lambda _, targets: self.builds.append(targets),
-            all_lines=lambda: [lines.Line(name, 10, "runs", self.code, self.run_slice, "fake", (name,))
-                               for name in self.names]))
+            soak, TALLY=self.tally, LOCK=self.tally.with_suffix(".lock"), commit=lambda: "abc", all_lines=self.lines,
+            build=lambda _, targets: self.builds.append(targets)))
+        self.enterContext(mock.patch.multiple(release, release_lines=self.lines, check_machine=lambda _: None))
+
+    def lines(self) -> list[lines.Line]:
+        return [lines.Line(name, self.goal, "runs", self.code, self.subject, 1, self.run_slice, "fake", (name,))
+                for name in self.names]
 
     def run_slice(self, done: int, most: int) -> int:
         if self.is_broken:
@@ -31,6 +39,12 @@ class Soak(unittest.TestCase):
         with mock.patch.object(sys, "argv", ["soak", *arguments]), contextlib.redirect_stdout(io.StringIO()):
             return soak.main()
 
+    def release(self, *arguments: str) -> int:
+        with mock.patch.object(sys, "argv", ["release", *arguments]), contextlib.redirect_stdout(io.StringIO()):
+            return release.main()
+
+
+class Soak(WithLines):
     def test_goes_on_where_a_bounded_run_stopped(self) -> None:
         self.assertEqual(0, self.soak("--up-to", "5"))
         self.assertEqual(1, self.soak("--status"))
@@ -65,11 +79,96 @@ class Soak(unittest.TestCase):
             self.soak("some.less")
 
 
+class Freeze(WithLines):
+    goal = 20
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.assertEqual(0, self.release("--freeze"))
+
+    def test_a_full_pass_outlasts_a_fix_in_another_folder(self) -> None:
+        self.assertEqual(0, self.release())
+        self.code, self.runs = "second", []
+        self.assertEqual(0, self.release("--status"))
+        self.assertEqual((0, []), (self.release(), self.runs))
+
+    def test_each_fix_in_its_folder_repeats_a_tenth(self) -> None:
+        self.release()
+        for change in ("second", "third"):
+            self.code, self.subject, self.runs = change, change, []
+            self.assertEqual(1, self.release("--status"))
+            self.assertEqual((0, [0]), (self.release(), self.runs))
+            self.assertEqual(2, json.loads(self.tally.read_text())["some.thing"]["done"])
+
+    def test_an_unfinished_line_starts_again_in_full_after_any_fix(self) -> None:
+        self.assertEqual(1, self.release("--up-to", "19"))
+        self.code, self.runs = "second", []
+        self.assertEqual((0, [0, 4, 8, 12, 16]), (self.release(), self.runs))
+
+    def test_a_failed_recheck_stays_and_then_needs_a_full_pass(self) -> None:
+        self.release()
+        self.code, self.subject, self.is_broken = "second", "second", True
+        self.assertEqual(1, self.release())
+        self.is_broken, self.runs = False, []
+        self.release("--freeze")
+        self.assertEqual(1, self.release())
+        self.assertEqual((0, [0, 4, 8, 12, 16]), (self.release("--again"), self.runs))
+
+    def test_a_new_freeze_or_its_end_keeps_only_full_passes_of_the_present_code(self) -> None:
+        for number, mode in enumerate(("--freeze", "--unfreeze")):
+            for is_subject_changed in (False, True):
+                self.release("--freeze")
+                self.release()
+                self.release(mode)
+                self.assertEqual(0, self.release("--status"))
+                self.release("--freeze")
+                self.code = f"{number} {is_subject_changed}"
+                self.subject = self.code if is_subject_changed else self.subject
+                self.assertEqual(0, self.release())
+                self.release(mode)
+                self.assertEqual(1, self.release("--status"))
+
+    def test_a_pass_is_not_recorded_if_the_sources_changed_while_the_line_built_them(self) -> None:
+        def change_sources(_done: int, most: int) -> int:
+            self.code = "second"
+            return most
+
+        with mock.patch.object(release, "release_lines", lambda: [self.lines()[0]._replace(
+                preset="", run_slice=change_sources)]), self.assertRaisesRegex(SystemExit, "has changed during this run"):
+            self.release()
+        self.assertEqual(["freeze"], list(json.loads(self.tally.read_text())))
+
+
 class Lines(unittest.TestCase):
-    def test_seeds_are_spread_over_all_scenarios(self) -> None:
-        goals = {"storm": 1667, "calm": 1667, "kills": 1666, "client_calm": 5000, "three_calm": 1000, "operations": 2000,
-                 "moves": 500, "disks": 500, "transactions": 500}
-        self.assertEqual(goals, lines.seed_goals(list(goals)))
+    def test_the_release_has_a_line_for_every_part_and_a_test_for_every_released_commit(self) -> None:
+        parts = re.search(r"set\(MOLDAU_TEST_PARTS ([^)]*)", (lines.ROOT / "cmake/tests.cmake").read_text())[1].split()
+        self.assertCountEqual([f"tests.{part}" for part in parts],
+                              [line.name for line in release.release_lines() if line.name.startswith("tests.")])
+        registered = re.search(r"foreach\(commit ([^)]*)", (lines.ROOT / "tests/upgrade/CMakeLists.txt").read_text())[1]
+        self.assertEqual(registered.split(), [one.commit for one in release.RELEASES])
+
+    def test_the_goals_fit_six_hours_and_favour_the_data_path(self) -> None:
+        self.assertLessEqual(sum(release.estimate_seconds(release.release_lines()).values()), 6 * 3600)
+        favoured = {"src/storage", "src/replica", "src/broker/transactions", "src/tiering"}
+        seconds = {True: 0.0, False: 0.0}
+        for goal in goals.SEEDS.values():
+            seconds[bool(favoured.intersection(goal.about.split()))] += goal.count * goal.seconds
+        self.assertGreater(seconds[True], 2 * seconds[False])
+
+    def test_a_digest_of_files_covers_tests_and_pages_but_not_the_tally(self) -> None:
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+        def digests_after_writing(name: str) -> list[str]:
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text("text")
+            sources.forget_digests()
+            return [sources.digest_files(root, [path]) for path in (".", "src/a")]
+
+        first = digests_after_writing("src/a/code.cpp")
+        self.assertEqual(first, digests_after_writing("tests/soak/tally.json"))
+        second = digests_after_writing("src/ab/code.cpp")
+        self.assertEqual([False, True], [old == new for old, new in zip(first, second)])
+        self.assertNotEqual(first[1], digests_after_writing("src/a/tests/page.js")[1])
 
     def test_a_slice_starts_after_the_seeds_that_are_done_and_shows_a_failure(self) -> None:
         with self.assertRaisesRegex(lines.Failed, "from 26 for 7"):

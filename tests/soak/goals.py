@@ -1,0 +1,82 @@
+"""The size of each long check, and the folders that it is about.
+
+The goals keep `./dev release` within six hours on two cores, and favour storage, replication, transactions and tiering.
+Seconds are estimates for such a machine; `./dev release --list` adds them up.
+"""
+
+from typing import NamedTuple
+
+
+class Goal(NamedTuple):
+    # For one seed or run.
+    seconds: float
+    # During a freeze, only a change to these folders repeats the check.
+    about: str = ""
+    count: int = 1
+
+
+STORAGE = "src/storage src/replica"
+REPLICATION = "src/replica src/broker/replication src/raft src/metadata src/broker/quorum"
+TRANSACTIONS = "src/storage src/coord src/broker/transactions src/client/transactions"
+TIERING = "src/tiering src/object_store src/storage"
+
+SEEDS = {
+    "storm": Goal(0.2, f"{STORAGE} src/broker", 3000),
+    "power_cuts": Goal(0.1, STORAGE, 3000),
+    "kills": Goal(0.2, STORAGE, 2000),
+    "failing_disk": Goal(0.1, STORAGE, 3000),
+    "unflushed": Goal(0.2, STORAGE, 1500),
+    "trims": Goal(0.03, STORAGE, 2000),
+    "compaction": Goal(0.03, STORAGE, 3000),
+    "disks": Goal(1.8, f"src/storage src/balance {REPLICATION}", 500),
+    "three_brokers": Goal(0.2, REPLICATION, 2000),
+    "five_brokers": Goal(0.2, REPLICATION, 1500),
+    "absences": Goal(0.15, f"src/storage {REPLICATION}", 1500),
+    "operations": Goal(0.4, REPLICATION, 1000),
+    "rollbacks": Goal(0.2, f"src/storage src/tiering {REPLICATION}", 1500),
+    "moves": Goal(0.4, f"src/balance {REPLICATION}", 750),
+    "transactions": Goal(0.15, TRANSACTIONS, 3000),
+    "tiering": Goal(0.3, TIERING, 2000),
+    "shares": Goal(0.15, "src/coord/share src/broker/share src/client/share", 1000),
+    "calm": Goal(0.07, "src/broker", 200),
+    "three_calm": Goal(0.07, REPLICATION, 200),
+    "network": Goal(0.25, "src/broker src/peer", 400),
+    "groups": Goal(0.04, "src/coord", 1000),
+    "client_calm": Goal(0.03, "src/client", 200),
+    "client_changes": Goal(0.06, "src/client", 500),
+    "client_kills": Goal(0.1, "src/client", 500),
+    "client_network": Goal(0.1, "src/client", 500),
+    "client_storm": Goal(0.15, "src/client", 1000),
+    "streams": Goal(2.4, "src/streams include/moldau/streams", 200),
+}
+KILLS = Goal(2, STORAGE, 100)
+
+# Processor seconds for each fuzz target. The long ones read logs, metadata and replicated requests.
+FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
+LONG_FUZZ = ("checkpoints", "frame", "groups", "indexes", "metadata", "quorum", "records", "segments")
+
+THREADED_SECONDS = 80
+PLATFORMS_ABOUT = "cmake dev packaging tests/platforms tools/compile tools/packages"
+PLATFORM_SECONDS = {"arm64": 1100, "debian13": 400, "image_runc": 900, "kubernetes": 300, "portable": 300, "wheel": 120}
+
+CI_SECONDS = 1500
+# `./dev test all PART`. A part is also about its own folders in cmake/tests.cmake.
+PARTS = {
+    "common": Goal(60, "include/moldau/core schemas"),
+    "broker": Goal(600),
+    "cluster": Goal(360),
+    "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples"),
+    "streams": Goal(200, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples"),
+    "connect": Goal(600, "include/moldau/connect"),
+    "registry": Goal(60, "include/moldau/schema"),
+    "console": Goal(150),
+    "cli": Goal(100, "apps/moldau"),
+    "tools": Goal(30, "dev"),
+    "packaging": Goal(600, "cmake examples include packaging"),
+    # With the builds of the released commits.
+    "upgrade": Goal(1500, "connectors include schemas src/backup src/connect src/coord src/metadata src/raft src/registry "
+                          "src/storage src/streams src/tiering"),
+}
+
+# The first build of each part's preset.
+BUILD_SECONDS = {"tests": 900, "fuzz": 600, "tsan": 800}

@@ -1,0 +1,75 @@
+"""Records how far each long check has come, and decides whether that result still counts."""
+
+import json
+import math
+import threading
+from collections.abc import Iterable
+from pathlib import Path
+from typing import Any
+
+from tests.soak.lines import Line
+
+FREEZE = "freeze"
+# During a freeze, a line that has passed in full repeats this share of its goal after a change to its subject.
+RECHECK_SHARE = 0.1
+
+Entry = dict[str, Any]
+
+
+class Tally:
+    """A JSON file with an entry for each line, and one for the freeze.
+
+    Outside a freeze, a result counts only for the code that produced it. During a freeze, a line that has passed in full
+    stays current until its subject changes, and is then checked again in short form.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.lock = threading.Lock()
+
+    def read(self) -> dict[str, Entry]:
+        try:
+            return json.loads(self.path.read_text()) if self.path.exists() else {}
+        except ValueError as error:
+            raise SystemExit(f"{self.path} isn't valid JSON: {error}. After a merge conflict, keep one side.") from None
+
+    def write(self, entries: dict[str, Entry]) -> None:
+        self.path.with_suffix(".new").write_text(json.dumps(entries, indent=2, sort_keys=True) + "\n")
+        self.path.with_suffix(".new").replace(self.path)
+
+    def keep(self, name: str, entry: Entry | None) -> None:
+        with self.lock:
+            self.write({key: value for key, value in {**self.read(), name: entry}.items() if value is not None})
+
+    def frozen_at(self) -> str | None:
+        return self.read().get(FREEZE, {}).get("commit")
+
+    def set_freeze(self, commit: str | None, lines: Iterable[Line]) -> None:
+        """Begins a freeze at `commit`, or ends it. Only failures, and full-length results of the present code, carry over."""
+        codes = {line.name: line.code for line in lines}
+        kept = {name: entry for name, entry in self.read().items()
+                if name in codes and ("failure" in entry or (entry["code"] == codes[name] and not entry.get("recheck")))}
+        self.write(kept | ({FREEZE: {"commit": commit}} if commit else {}))
+
+    def progress(self, line: Line) -> Entry:
+        """The line's entry as far as it counts for the present code. `of` is the goal that applies now."""
+        entry = self.read().get(line.name, {})
+        fresh = {"done": 0, "commits": [], "code": line.code, "subject": line.subject}
+        has_passed_in_full = self.frozen_at() and (entry.get("recheck") or entry.get("done", 0) >= line.goal)
+        if "failure" in entry:
+            pass
+        elif not has_passed_in_full:
+            entry = entry if entry.get("code") == line.code and not entry.get("recheck") else fresh
+        elif entry.get("subject") != line.subject:
+            entry = fresh | {"recheck": True}
+        return entry | {"of": math.ceil(line.goal * RECHECK_SHARE) if entry.get("recheck") else line.goal, "unit": line.unit}
+
+    def state_of(self, line: Line) -> str:
+        entry = self.progress(line)
+        if "failure" in entry:
+            return f"FAILED {entry['failure']}"
+        if entry["done"] >= entry["of"]:
+            return "current"
+        if entry.get("recheck"):
+            return "changed since its full pass"
+        return "incomplete" if entry["done"] else "expired" if line.name in self.read() else "never run"
