@@ -9,6 +9,10 @@ moldau_test(tools.tidy KIND tools TEXT PYTHON tidy/tidy.py --compile-commands ${
             ${left_out} TIMEOUT 60)
 moldau_test(tools.lint KIND tools TEXT PYTHON -m tools.lint.python_lint TIMEOUT 1200)
 moldau_test(tools.tests KIND tools PYTHON -m unittest discover -s tests -p test_*.py READS . TIMEOUT 300)
+if(NOT MOLDAU_SANITIZE)
+  # Slow, because it downloads actionlint.
+  moldau_test(tools.workflows KIND tools SLOW PYTHON -m tools.lint.workflows)
+endif()
 
 # The reference and the site. They are the same in every build, so only the optimised one checks them.
 if(NOT TARGET moldau OR MOLDAU_SANITIZE)

@@ -128,6 +128,14 @@ def make_environment(home: Path, requirements: Path) -> None:
     run(home / "bin" / "python3", "-m", "pip", "install", "-q", "--no-deps", "-r", requirements)
 
 
+def make_conda_environment(home: Path, *packages: str) -> None:
+    """Replaces `home` by an environment with these packages of conda-forge."""
+    if not shutil.which("micromamba"):
+        raise SystemExit(f"micromamba must be on the PATH: it installs {' '.join(packages)} from conda-forge")
+    shutil.rmtree(home, ignore_errors=True)
+    run("micromamba", "create", "-q", "-y", "-p", home, "--override-channels", "-c", "conda-forge", *packages)
+
+
 def install_kafka() -> None:
     copy_dependencies(PINS / "pom.xml", PEERS / "kafka")
 

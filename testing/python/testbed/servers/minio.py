@@ -6,7 +6,6 @@ import hmac
 import http.client
 import json
 import os
-import shutil
 import subprocess
 import urllib.parse
 from pathlib import Path
@@ -23,11 +22,7 @@ KMS_KEY = "test-key"
 
 
 def install_minio() -> None:
-    if not shutil.which("micromamba"):
-        raise SystemExit("micromamba is missing: MinIO is installed with it, from conda-forge")
-    shutil.rmtree(install.PEERS / "minio", ignore_errors=True)
-    install.run("micromamba", "create", "-q", "-y", "-p", install.PEERS / "minio", "--override-channels", "-c",
-                "conda-forge", (PINS / "conda.txt").read_text().strip())
+    install.make_conda_environment(install.PEERS / "minio", (PINS / "conda.txt").read_text().strip())
 
 
 def duckdb(query: str) -> Any:

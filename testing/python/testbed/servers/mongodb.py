@@ -3,7 +3,6 @@
 import functools
 import importlib.machinery
 import importlib.util
-import shutil
 import socket
 import sys
 from pathlib import Path
@@ -20,11 +19,7 @@ REPLICA_SET = "rs0"
 
 
 def install_server() -> None:
-    if not shutil.which("micromamba"):
-        raise SystemExit("micromamba is missing: MongoDB is installed with it, from conda-forge")
-    shutil.rmtree(HOME, ignore_errors=True)
-    install.run("micromamba", "create", "-q", "-y", "-p", HOME, "--override-channels", "-c", "conda-forge",
-                (PINS / "conda.txt").read_text().strip())
+    install.make_conda_environment(HOME, (PINS / "conda.txt").read_text().strip())
 
 
 @functools.cache
