@@ -41,8 +41,9 @@ THREADED = {
                 ["tests/streams", "tests/streams/tests", *SCRIPTS]),
 }
 # The folders that each threaded part is about, during a freeze.
-THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include/moldau_adapters", "connectors": "connectors",
-                  "broker": "src/broker src/replica src/storage", "registry": "src/registry src/schema"}
+THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include/moldau_adapters",
+                  "broker": "src/broker src/replica src/storage", "registry": "src/registry src/schema",
+                  "connectors": "connectors"}
 
 
 class Failed(Exception):

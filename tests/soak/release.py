@@ -84,7 +84,7 @@ def main() -> int:
         seconds = estimate_seconds(lines)
         print("\nEstimated minutes on two cores:", ", ".join(f"{part} {time / 60:.0f}" for part, time in seconds.items()),
               f"- {sum(seconds.values()) / 3600:.1f} hours in all")
-    freeze = f"frozen at {tally.frozen_at()}" if tally.frozen_at() else "not frozen, so any change to its code expires a line"
+    freeze = f"frozen at {tally.frozen_at()}" if tally.frozen_at() else "there is no freeze"
     print(f"{current} of {len(lines)} lines are current; {freeze}")
     return int(current != len(lines) and not (options.freeze or options.unfreeze or options.list))
 

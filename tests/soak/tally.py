@@ -45,7 +45,7 @@ class Tally:
         return self.read().get(FREEZE, {}).get("commit")
 
     def set_freeze(self, commit: str | None, lines: Iterable[Line]) -> None:
-        """Begins a freeze at `commit`, or ends it. Only failures, and full-length results of the present code, carry over."""
+        """Begins a freeze at `commit`, or ends it. Only failures and full-length results of the present code remain."""
         codes = {line.name: line.code for line in lines}
         kept = {name: entry for name, entry in self.read().items()
                 if name in codes and ("failure" in entry or (entry["code"] == codes[name] and not entry.get("recheck")))}
@@ -62,7 +62,8 @@ class Tally:
             entry = entry if entry.get("code") == line.code and not entry.get("recheck") else fresh
         elif entry.get("subject") != line.subject:
             entry = fresh | {"recheck": True}
-        return entry | {"of": math.ceil(line.goal * RECHECK_SHARE) if entry.get("recheck") else line.goal, "unit": line.unit}
+        goal = math.ceil(line.goal * RECHECK_SHARE) if entry.get("recheck") else line.goal
+        return entry | {"of": goal, "unit": line.unit}
 
     def state_of(self, line: Line) -> str:
         entry = self.progress(line)

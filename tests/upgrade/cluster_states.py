@@ -70,7 +70,8 @@ class ClassicGroup(State):
         with contextlib.closing(Consumer(settings)) as consumer:
             consumer.subscribe([self.protocol])
             records = consumer.consume(self.count - self.committed, TIMEOUT_SECONDS)
-            self.test.assertEqual(sorted(int(record.value()) for record in records), list(range(self.committed, self.count)))
+            self.test.assertEqual(sorted(int(record.value()) for record in records),
+                                  list(range(self.committed, self.count)))
             consumer.commit(asynchronous=False)
         self.committed = self.count
 
@@ -218,7 +219,8 @@ class Backups(State):
             self.tool("backup", "verify", self.store)
             with self.test.broker_on(self.folder / f"restored-{self.count}") as node:
                 self.test.tool(node, "restore", self.store, "-t", "saved", "--replication-factor", 1)
-                self.test.assertEqual(self.test.tool(node, "consume", "saved", "-e").lines, list(map(str, range(self.saved))))
+                self.test.assertEqual(self.test.tool(node, "consume", "saved", "-e").lines,
+                                      list(map(str, range(self.saved))))
         self.tool("backup", "create", self.store, "-t", "saved")
         self.saved = self.count
 

@@ -116,8 +116,8 @@ class S3Objects(Pipeline):
         self.create_topic("exports")
         self.connect("s3-source", self.minio.access | PLAIN_JSON | {
             "connector.class": "io.confluent.connect.s3.source.S3SourceConnector", "mode": "GENERIC",
-            "s3.bucket.name": "shop", "topics.dir": "exports", "topic.regex.list": "exports:.*", "format.class": "CsvFormat",
-            "s3.poll.interval.ms": 1000})
+            "s3.bucket.name": "shop", "topics.dir": "exports", "topic.regex.list": "exports:.*",
+            "format.class": "CsvFormat", "s3.poll.interval.ms": 1000})
 
     def send(self, numbers):
         text = "".join(f"{line}\n" for line in ("number", *numbers))

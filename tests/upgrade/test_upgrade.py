@@ -48,7 +48,8 @@ class Upgrade(ClusterTest):
                 node.properties |= {
                     "listeners": f"{listeners},CONTROLLER://127.0.0.1:{node.controller_port}",
                     "advertised.listeners": listeners, "sasl.enabled.mechanisms": "SCRAM-SHA-512",
-                    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                    "listener.security.protocol.map":
+                        "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
                     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                     "super.users": "User:ANONYMOUS", "transaction.state.log.replication.factor": "3",
                     "moldau.schema.registry.listener": self.registries[-1]}
@@ -176,7 +177,8 @@ class LinkedPrograms(ClusterTest):
     def test_the_guides_examples_print_the_same(self):
         for program in (RELEASE.linked(source) for source in RELEASE.programs if source != WORD_COUNT):
             with self.subTest(program.name):
-                self.assertIn(f"{self.new.libraries}/libmoldau_client", run_step("ldd", program, env=self.new.environment()))
+                self.assertIn(f"{self.new.libraries}/libmoldau_client",
+                              run_step("ldd", program, env=self.new.environment()))
                 before = self.output_of(program, OLD, f"{program.name}-old")
                 self.assertTrue(before)
                 self.assertEqual(self.output_of(program, self.new, f"{program.name}-new"), before)
