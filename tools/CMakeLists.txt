@@ -10,6 +10,7 @@ moldau_test(tools.tidy KIND tools TEXT PYTHON tidy/tidy.py --compile-commands ${
 moldau_test(tools.lint KIND tools TEXT PYTHON -m tools.lint.python_lint TIMEOUT 1200)
 moldau_test(tools.tests KIND tools PYTHON -m unittest discover -s tests -p test_*.py READS . TIMEOUT 300)
 if(NOT MOLDAU_SANITIZE)
+  moldau_test(tools.release_parts KIND tools UNITTEST tests.soak.test_parts ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR})
   # Slow, because it downloads actionlint.
   moldau_test(tools.workflows KIND tools SLOW PYTHON -m tools.lint.workflows)
 endif()

@@ -49,7 +49,7 @@ SEEDS = {
     "client_storm": Goal(0.15, "src/client", 1000),
     "streams": Goal(2.4, "src/streams include/moldau/streams", 200),
 }
-KILLS = Goal(2, STORAGE, 100)
+KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 
 # Processor seconds for each fuzz target. The long ones read logs, metadata and replicated requests.
 FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
@@ -61,18 +61,20 @@ PLATFORM_SECONDS = {"arm64": 1100, "debian13": 400, "image_runc": 900, "kubernet
 
 CI_SECONDS = 1500
 # `./dev test all PART`. A part is also about its own folders in cmake/tests.cmake.
+EVERY_PART_ABOUT = "CMakeLists.txt CMakePresets.json testing/python tests/fuzz"
 PARTS = {
     "common": Goal(60, "include/moldau/core schemas"),
     "broker": Goal(600),
-    "cluster": Goal(360),
-    "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples"),
-    "streams": Goal(200, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples"),
+    "cluster": Goal(360, "apps/moldau-sim"),
+    "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples "
+                        "apps/moldau-sim examples tests/interop"),
+    "streams": Goal(200, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples examples"),
     "connect": Goal(600, "include/moldau/connect"),
     "registry": Goal(60, "include/moldau/schema"),
     "console": Goal(150),
-    "cli": Goal(100, "apps/moldau"),
-    "tools": Goal(30, "dev"),
-    "packaging": Goal(600, "cmake examples include packaging"),
+    "cli": Goal(100, "apps/common apps/moldau"),
+    "tools": Goal(30, "dev tests/client/guide"),
+    "packaging": Goal(600, "apps cmake examples include packaging tools"),
     # With the builds of the released commits.
     "upgrade": Goal(1500, "connectors include schemas src/backup src/connect src/coord src/metadata src/raft src/registry "
                           "src/storage src/streams src/tiering"),

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from tests.fuzz import run as fuzz
 from tests.soak import goals, sources
+from tools.checks.pipeline import SKIPPED
 
 ROOT = Path(__file__).resolve().parents[2]
 FUZZ_SLICE_SECONDS, SEEDS_SLICE, KILLS_SLICE = 60, 25, 10
@@ -73,12 +74,12 @@ def binary(preset: str, name: str) -> str:
 
 def run_or_fail(command: list[str], again: str, folder: Path = ROOT, **settings: str) -> None:
     """Runs a check; `again` says how to see a failure again, beside what the check has printed."""
-    # MOLDAU_SIM_SEED would replace the range of seeds.
-    environment = {name: value for name, value in os.environ.items() if name != "MOLDAU_SIM_SEED"} | settings
     done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          errors="replace", env=environment, check=False)
+                          errors="replace", env=os.environ | settings, check=False)
     if done.returncode != 0:
         raise Failed(f"{done.stdout[-6000:]}\nended with {done.returncode}\n{again}")
+    if SKIPPED.search(done.stdout):
+        raise Failed(f"{done.stdout[-6000:]}\nit skipped a case, or ran none\n{again}")
 
 
 def run_fuzzer(name: str, _done: int, most: int) -> float:
@@ -110,7 +111,7 @@ def fuzz_lines() -> list[Line]:
 def run_dev(*words: str, **settings: str) -> float:
     """Runs `./dev` with its output on the terminal. A test that skips a case fails."""
     status = subprocess.run([ROOT / "dev", *words], env=os.environ | {"CI": "true"} | settings, check=False).returncode
-    if status in (130, -signal.SIGINT, -signal.SIGTERM):
+    if status in (130, -signal.SIGINT, -signal.SIGTERM, -signal.SIGHUP):
         raise KeyboardInterrupt
     if status != 0:
         raise Failed(f"see above; the command was ./dev {' '.join(words)}")
@@ -123,8 +124,8 @@ def run_threaded(tests: str, _done: int, _most: int) -> float:
 
 def tsan_lines() -> list[Line]:
     return [Line(f"tsan.{name}", 1, "runs", sources.digest(ROOT, folders, others),
-                 sources.digest(ROOT, [], THREADED_ABOUT.get(name, f"src/{name}").split()), goals.THREADED_SECONDS,
-                 functools.partial(run_threaded, tests))
+                 sources.digest(ROOT, [], [*THREADED_ABOUT.get(name, f"src/{name}").split(), "tests/soak/tsan.supp"]),
+                 goals.THREADED_SECONDS, functools.partial(run_threaded, tests))
             for name, (tests, folders, others) in THREADED.items()]
 
 

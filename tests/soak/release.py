@@ -8,7 +8,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import threading
 
 from tests.soak import goals, soak, sources
@@ -26,8 +25,8 @@ def part_folders() -> dict[str, list[str]]:
     """The folders of each part, by MOLDAU_FOLDER_PARTS in cmake/tests.cmake."""
     rows = re.findall(r'^ +"(.+)=(\w+)"\)?$', (ROOT / "cmake" / "tests.cmake").read_text(), re.MULTILINE)
     folders = [str(path.relative_to(ROOT)) for pattern in ("*/", "*/*/") for path in sorted(ROOT.glob(pattern))]
-    return {part: [folder for folder in folders if re.fullmatch(pattern, folder)] + goals.PARTS[part].about.split()
-            for pattern, part in rows}
+    return {part: [folder for folder in folders if re.fullmatch(pattern, folder)]
+            + f"{goals.PARTS[part].about} {goals.EVERY_PART_ABOUT}".split() for pattern, part in rows}
 
 
 def release_lines() -> list[Line]:
@@ -59,14 +58,18 @@ def check_machine(lines: list[Line]) -> None:
     if any(line.name == "tests.upgrade" for line in lines):
         for release in RELEASES:
             release.require_commit()
-    for name in ("GTEST_FILTER", "MOLDAU_SIM_SEED", "MOLDAU_SIM_SEEDS", "MOLDAU_SIM_FIRST", "MOLDAU_ARCHIVE"):
-        if name in os.environ:
-            raise SystemExit(f"release: {name} would change what is checked; unset it")
+    if "MOLDAU_SIM_SEEDS" in os.environ:
+        raise SystemExit("release: MOLDAU_SIM_SEEDS would change what is checked; unset it")
 
 
 def main() -> int:
     options, lines = soak.parse_arguments("./dev release", __doc__, release_lines(), MODES)
     tally = Tally(soak.TALLY)
+    if options.again and not options.parts:
+        raise SystemExit("release: --again discards results, so it needs the names of parts or lines")
+    if options.freeze and tally.frozen_at():
+        raise SystemExit(f"release: the features are frozen already, at {tally.frozen_at()}. --unfreeze ends that freeze, "
+                         "and discards the results of earlier code")
     if options.freeze or options.unfreeze:
         if options.parts:
             raise SystemExit("release: a freeze applies to all lines; name none")
@@ -78,7 +81,7 @@ def main() -> int:
         print()
     elif not options.status:
         check_machine([line for line in lines if options.again or tally.state_of(line) != "current"])
-        soak.run_lines(lines, release_lines, options)
+        lines = soak.run_lines(lines, release_lines, options)
     current = soak.show(lines).count("current")
     if options.list:
         seconds = estimate_seconds(lines)
@@ -90,7 +93,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
+    soak.exit_with(main)

@@ -6,8 +6,10 @@ even if the code changes, until a run with --again; the status is 1 then.
 """
 
 import argparse
+import contextlib
 import itertools
 import os
+import signal
 import subprocess
 import sys
 import threading
@@ -17,9 +19,13 @@ from concurrent.futures import ThreadPoolExecutor
 from tests.soak.lines import ROOT, Failed, Line, all_lines
 from tests.soak.tally import Tally
 from tools.checks.folders import locked
+from tools.checks.processes import descendants
 
 TALLY = ROOT / "tests" / "soak" / "tally.json"
 LOCK = ROOT / "build" / ".soak.lock"
+# These would leave cases out, or replace the product under test.
+REFUSED_VARIABLES = ("GTEST_FILTER", "MOLDAU_ARCHIVE", "MOLDAU_FAULT_SEED", "MOLDAU_IMAGE", "MOLDAU_SIM_FIRST",
+                     "MOLDAU_SIM_SEED")
 
 
 def commit() -> str:
@@ -53,10 +59,10 @@ class Soak:
                 # Ctrl-C also ends the slice's process, which is no failure of the product.
                 if self.stop.wait(0.2):
                     return
-                entry["failure"] = f"on {at}"
+                entry["failure"] = f"on {at}; {str(failure).splitlines()[-1].replace(f'{ROOT}/', '')}"
                 print(f"{line.name}: {failure}", flush=True)
             # A line without a preset builds its own programs, perhaps from changed sources.
-            if not line.preset:
+            if not line.preset and "failure" not in entry:
                 self.require_unchanged([line])
             self.tally.keep(line.name, entry)
             print(f"{line.name}: {entry['done']} of {entry['of']} {line.unit}", flush=True)
@@ -107,13 +113,36 @@ def parse_arguments(program: str, description: str | None, lines: list[Line],
     return options, [line for line in lines if not options.parts or any(belongs(line, name) for name in options.parts)]
 
 
-def run_lines(lines: list[Line], read_lines: Callable[[], list[Line]], options: argparse.Namespace) -> None:
+def stop_children(_number: int, _frame: object) -> None:
+    """Ends the run as Ctrl-C does, which reaches the children by itself."""
+    for child in descendants(os.getpid()):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(child, signal.SIGTERM)
+    raise KeyboardInterrupt
+
+
+def run_lines(lines: list[Line], read_lines: Callable[[], list[Line]], options: argparse.Namespace) -> list[Line]:
+    """Returns the same lines with their present digests, since the checkout may have changed meanwhile."""
+    for name in REFUSED_VARIABLES:
+        if name in os.environ:
+            raise SystemExit(f"soak: {name} would change what is checked; unset it")
     tally = Tally(TALLY)
     # Two runs would overwrite each other's counts.
     with locked(LOCK, "another soak or release run", threading.Event()):
         for line in lines if options.again else []:
             tally.keep(line.name, None)
         Soak(tally, read_lines, options.up_to).run(lines)
+    return [line for line in read_lines() if line.name in {chosen.name for chosen in lines}]
+
+
+def exit_with(main: Callable[[], int]) -> None:
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        if signal.getsignal(number) != signal.SIG_IGN:
+            signal.signal(number, stop_children)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
 
 
 def show(lines: list[Line]) -> list[str]:
@@ -122,6 +151,8 @@ def show(lines: list[Line]) -> list[str]:
     for line in lines:
         entry = tally.progress(line)
         print(f"{line.name:<26}{entry['done']:>6} of {entry['of']:>5} {line.unit:<19}{tally.state_of(line)}")
+    if failed := [line.name for line in lines if "failure" in tally.progress(line)]:
+        print(f"After the fix, start the failed lines again with: --again {' '.join(failed)}")
     return [tally.state_of(line) for line in lines]
 
 
@@ -129,12 +160,8 @@ def main() -> int:
     options, lines = parse_arguments("./dev soak", __doc__, all_lines(), {})
     if options.status:
         return int(any(state != "current" for state in show(lines)))
-    run_lines(lines, all_lines, options)
-    return int(any(state.startswith("FAILED") for state in show(lines)))
+    return int(any(state.startswith("FAILED") for state in show(run_lines(lines, all_lines, options))))
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
+    exit_with(main)

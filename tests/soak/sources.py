@@ -4,6 +4,7 @@ import functools
 import hashlib
 import os
 import re
+import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -56,8 +57,11 @@ def digest(root: Path, folders: Iterable[str], others: Iterable[str] = ()) -> st
 
 @functools.cache
 def digest_checkout(root: Path) -> dict[str, str]:
-    """The digest of each file, apart from the records that the checks write."""
-    names = sorted(name for name in list_checkout(root) if name not in RECORDS and (root / name).is_file())
+    """Digests each file, apart from the checks' records and untracked files at the top, such as nohup.out."""
+    listed = subprocess.run(["git", "ls-files", "-z", "--others", "--", ":(glob)*"], cwd=root, capture_output=True,
+                            check=False)
+    ignored = {*RECORDS, *os.fsdecode(listed.stdout).split("\0")}
+    names = sorted(name for name in list_checkout(root) if name not in ignored and (root / name).is_file())
     return {name: hashlib.sha256((root / name).read_bytes()).hexdigest() for name in names}
 
 

@@ -9,10 +9,13 @@ import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from tools.compile import compilers
+
+PROGRAM_STAMPS = {"moldau-first": "first.stamp",
+                  **dict.fromkeys(("all", "demo", "moldau", "product", "program_under_test"), "bin.stamp")}
 
 
 @contextlib.contextmanager
@@ -32,6 +35,18 @@ def locked(path: Path, holder: str, stop: threading.Event) -> Iterator[None]:
                 if stop.wait(0.2):
                     raise InterruptedError from None
         yield
+
+
+def prepare_stamps(build: Path) -> Callable[[Iterable[str]], None]:
+    """Call this before a build, and the result with the targets that it has built. The stamps tell `./dev moldau` when
+    the last build of its program began: a source may change during the build."""
+    (build / "began.stamp").touch()
+
+    def stamp(targets: Iterable[str]) -> None:
+        for name in {PROGRAM_STAMPS[target] for target in targets if target in PROGRAM_STAMPS}:
+            shutil.copy2(build / "began.stamp", build / name)
+
+    return stamp
 
 
 def cached_value(build: Path, name: str) -> str | None:

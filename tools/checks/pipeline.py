@@ -97,9 +97,11 @@ class Pipeline:
         command = ["ninja", "-C", str(build), "-j", str(self.schedule.cores), "-k", "0"]
         try:
             with folders.locked(build / ".lock", "another build", self.schedule.stop):
+                stamp_programs = folders.prepare_stamps(build)
                 ended = processes.run([*processes.LOW_PRIORITY, *command, *(f"ready.{target}" for target in targets)],
                                       self.root, self.environment | {"NINJA_STATUS": "[%f/%t] "}, log,
                                       self.schedule.stop, on_line=on_line)
+                stamp_programs(target for target in targets if self.targets[preset, target].state is State.PASSED)
             self.measure(job, ended)
         finally:
             missing = [target for target in targets if self.targets[preset, target].state is not State.PASSED]

@@ -12,15 +12,13 @@ import threading
 import time
 from pathlib import Path
 
-from tools.checks.folders import configure_command, locked, run_configure
+from tools.checks.folders import configure_command, locked, prepare_stamps, run_configure
 from tools.compile.progress import Progress, cost, describe_seconds
 
 ROOT = Path(__file__).resolve().parents[2]
 STEP = re.compile(r"^\[\d+/\d+\] (.*)$")
 # Steps of a build in which nothing has changed take less than this.
 QUIET_SECONDS = 3
-# These targets bring the program of `./dev moldau` up to date.
-PROGRAM_TARGETS = {"all", "demo", "moldau", "product"}
 
 
 def write(text: str) -> None:
@@ -99,12 +97,10 @@ def main() -> int:
         with locked(build / ".lock", "another build", stop):
             run_configure(ROOT, arguments.preset, configure_command(ROOT, arguments.preset, with_tests=False))
             label = arguments.label or " ".join(arguments.targets) or f"build/{arguments.preset}"
-            # The stamp has the time at which the build began, since a source may change meanwhile.
-            stamp = build / "program.stamp.new"
-            stamp.touch()
+            stamp_programs = prepare_stamps(build)
             status = run_ninja(build, arguments.targets, label, 60 if arguments.behind else 15, stop)
-            if status == 0 and PROGRAM_TARGETS.intersection(arguments.targets or ["all"]):
-                stamp.replace(build / "program.stamp")
+            if status == 0:
+                stamp_programs(arguments.targets or ["all"])
     except InterruptedError:
         return 130
     if stop.is_set():

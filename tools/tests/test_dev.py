@@ -5,8 +5,11 @@ import re
 import shutil
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
+
+from tools.checks.folders import prepare_stamps
 
 DEV = Path(__file__).resolve().parents[2] / "dev"
 
@@ -53,7 +56,8 @@ class OutdatedProgram(unittest.TestCase):
         self.now = 1_000_000_000
         shutil.copy(DEV, self.root)
         for name in ("CMakeLists.txt", *(f"{folder}/code.cpp" for folder in
-                                         ("apps/moldau", "cmake", "connectors", "include", "schemas", "src"))):
+                                         "apps/common apps/moldau cmake connectors include schemas src tools/generate"
+                                         .split())):
             self.write(name)
         self.write("build/release/bin/moldau", "#!/bin/sh\necho ran $1\n").chmod(0o755)
 
@@ -74,8 +78,16 @@ class OutdatedProgram(unittest.TestCase):
         self.assertEqual("", self.warning())
         self.write("connectors/sql/sink.cpp")
         self.assertIn("built before connectors/sql/sink.cpp changed", self.warning())
-        self.write("build/release/program.stamp")
+        self.write("build/release/bin.stamp")
         self.assertEqual("", self.warning())
+
+    def test_a_source_that_changed_during_the_build_is_named(self):
+        stamp_programs = prepare_stamps(self.root / "build/release")
+        self.now = time.time()
+        self.write("apps/common/code.cpp")
+        self.write("build/release/bin/moldau", "#!/bin/sh\necho ran $1\n")
+        stamp_programs(["product"])
+        self.assertIn("apps/common/code.cpp", self.warning())
 
     def test_tests_pages_and_editor_files_are_no_sources(self):
         for name in ("src/storage/tests/log_test.cpp", "src/README.md", "src/.code.cpp.swp", "src/code.cpp~"):

@@ -4,6 +4,7 @@ import contextlib
 import io
 import json
 import re
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -20,6 +21,7 @@ class WithLines(unittest.TestCase):
         self.tally = Path(self.enterContext(tempfile.TemporaryDirectory())) / "tally.json"
         self.runs, self.builds, self.is_broken, self.code, self.names = [], [], False, "first", ["some.thing"]
         self.subject = "first"
+        self.enterContext(mock.patch.object(soak, "REFUSED_VARIABLES", ()))
         self.enterContext(mock.patch.multiple(
             soak, TALLY=self.tally, LOCK=self.tally.with_suffix(".lock"), commit=lambda: "abc", all_lines=self.lines,
             build=lambda _, targets: self.builds.append(targets)))
@@ -110,23 +112,32 @@ class Freeze(WithLines):
         self.code, self.subject, self.is_broken = "second", "second", True
         self.assertEqual(1, self.release())
         self.is_broken, self.runs = False, []
-        self.release("--freeze")
+        self.release("--unfreeze")
         self.assertEqual(1, self.release())
-        self.assertEqual((0, [0, 4, 8, 12, 16]), (self.release("--again"), self.runs))
+        self.assertEqual((0, [0, 4, 8, 12, 16]), (self.release("--again", "some"), self.runs))
 
-    def test_a_new_freeze_or_its_end_keeps_only_full_passes_of_the_present_code(self) -> None:
-        for number, mode in enumerate(("--freeze", "--unfreeze")):
-            for is_subject_changed in (False, True):
-                self.release("--freeze")
-                self.release()
-                self.release(mode)
-                self.assertEqual(0, self.release("--status"))
-                self.release("--freeze")
-                self.code = f"{number} {is_subject_changed}"
-                self.subject = self.code if is_subject_changed else self.subject
-                self.assertEqual(0, self.release())
-                self.release(mode)
-                self.assertEqual(1, self.release("--status"))
+    def test_its_end_keeps_only_full_passes_of_the_present_code(self) -> None:
+        for code, subject, status in (("first", "first", 0), ("second", "first", 1), ("third", "third", 1)):
+            self.release()
+            self.code, self.subject = code, subject
+            self.assertEqual(0, self.release())
+            self.release("--unfreeze")
+            self.assertEqual(status, self.release("--status"), code)
+            self.release("--freeze")
+            self.assertEqual(status, self.release("--status"), code)
+
+    def test_commands_that_would_discard_every_result_are_refused(self) -> None:
+        for flag, text in (("--freeze", "frozen already"), ("--again", "needs the names")):
+            with self.assertRaisesRegex(SystemExit, text):
+                self.release(flag)
+
+    def test_the_status_reflects_a_change_during_the_run(self) -> None:
+        def change_subject(_done: int, most: int) -> int:
+            self.code = self.subject = "second"
+            return most
+
+        self.run_slice = change_subject
+        self.assertEqual(1, self.release())
 
     def test_a_pass_is_not_recorded_if_the_sources_changed_while_the_line_built_them(self) -> None:
         def change_sources(_done: int, most: int) -> int:
@@ -166,6 +177,8 @@ class Lines(unittest.TestCase):
 
         first = digests_after_writing("src/a/code.cpp")
         self.assertEqual(first, digests_after_writing("tests/soak/tally.json"))
+        subprocess.run(["git", "init", "-q", root], check=True)
+        self.assertEqual(first, digests_after_writing("nohup.out"))
         second = digests_after_writing("src/ab/code.cpp")
         self.assertEqual([False, True], [old == new for old, new in zip(first, second)])
         self.assertNotEqual(first[1], digests_after_writing("src/a/tests/page.js")[1])
@@ -173,6 +186,10 @@ class Lines(unittest.TestCase):
     def test_a_slice_starts_after_the_seeds_that_are_done_and_shows_a_failure(self) -> None:
         with self.assertRaisesRegex(lines.Failed, "from 26 for 7"):
             lines.run_seeds(["sh", "-c", "echo from $MOLDAU_SIM_FIRST for $MOLDAU_SIM_SEEDS; false"], 25, 7)
+
+    def test_a_slice_without_cases_fails(self) -> None:
+        with self.assertRaisesRegex(lines.Failed, "ran none"):
+            lines.run_seeds(["echo", "[==========] 0 tests from 0 test suites ran."], 0, 7)
 
     def test_every_fuzz_target_has_a_line(self) -> None:
         targets = {"fuzz." + path.name.removesuffix("_fuzz.cpp") for path in lines.ROOT.glob("tests/fuzz/*_fuzz.cpp")}
