@@ -24,11 +24,11 @@ void broker_config_builder::derive() {
   out.controller_role_ = contains(roles, "controller");
   out.log_dirs_ = out.is_null("log.dirs") ? out.list("log.dir") : out.list("log.dirs");
   derive_protocols();
+  derive_quorum();
   if (!broken.contains("listener.security.protocol.map")) {
     derive_listeners();
     derive_inter_broker_listener();
   }
-  derive_quorum();
 }
 
 void broker_config_builder::derive_protocols() {
@@ -82,10 +82,19 @@ void broker_config_builder::derive_listeners() {
   }
   for (const std::string& name : controllers) {
     const auto named = [&](const endpoint& e) { return equal_ignoring_case(e.listener, name); };
-    if (const auto at = std::ranges::find_if(*advertised, named); at != advertised->end()) {
+    const auto at = std::ranges::find_if(*advertised, named);
+    if (at != advertised->end() && !out.is_null("advertised.listeners")) {
       out.advertised_controller_listeners_.push_back(*at);
     } else if (const auto own = std::ranges::find_if(*listeners, named); own != listeners->end()) {
-      out.advertised_controller_listeners_.push_back(*own);
+      endpoint& inherited = out.advertised_controller_listeners_.emplace_back(*own);
+      if (inherited.host != "0.0.0.0") continue;
+      // As in Kafka, the voters' entry gives the address. An empty host stands for this machine's name.
+      inherited.host.clear();
+      for (const auto& voter : out.voters_) {
+        if (voter.id != out.node_id()) continue;
+        inherited.host = voter.address.host;
+        if (name == controllers.front()) inherited.port = voter.address.port;
+      }
     }
   }
 }

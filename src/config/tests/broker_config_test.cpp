@@ -45,6 +45,23 @@ std::string warnings(std::string_view text) {
   return to_text(broker_config::load(text).warnings, "f");
 }
 
+TEST(BrokerConfig, AControllerOnEveryAddressAdvertisesItsVotersAddressOrItsHostName) {
+  const std::string node =
+      "process.roles=broker,controller\nnode.id=2\ncontroller.listener.names=CONTROLLER\n"
+      "listeners=PLAINTEXT://0.0.0.0:9092,CONTROLLER://0.0.0.0:9093\nadvertised.listeners=PLAINTEXT://kafka:9092\n";
+  const auto advertised = [](const std::string& text) { return good(text).advertised_controller_listeners(); };
+  const auto at = [](const std::string& host, std::uint16_t port) {
+    return std::vector<endpoint>{{"CONTROLLER", security_protocol::plaintext, host, port}};
+  };
+  EXPECT_EQ(advertised(node + "controller.quorum.voters=1@one:1,2@two:2\n"), at("two", 2));
+  EXPECT_EQ(advertised(node + "controller.quorum.bootstrap.servers=one:1\n"), at("", 9093));
+  EXPECT_EQ(advertised("process.roles=controller\nnode.id=2\ncontroller.listener.names=CONTROLLER\n"
+                       "listeners=CONTROLLER://0.0.0.0:9093\ncontroller.quorum.voters=2@two:9093\n"),
+            at("two", 9093));
+  EXPECT_THAT(errors(with("advertised.listeners=PLAINTEXT://kafka:9092,CONTROLLER://0.0.0.0:9093\n")),
+              HasSubstr("0.0.0.0"));
+}
+
 TEST(BrokerConfig, TakesKafkasOwnFileForACombinedNode) {
   const broker_config config = good(combined);
   EXPECT_EQ(config.node_id(), broker_id(1));
