@@ -5,6 +5,7 @@ import time
 import unittest
 
 from testbed.cluster import ClusterTest
+from testbed.raw_client import crc32c
 
 
 class Nodes(ClusterTest):
@@ -75,6 +76,22 @@ class Nodes(ClusterTest):
         self.assertEqual(stranger.wait_for_exit(), 1)
         self.assertIn("belongs to another cluster than AAAAAAAAAAAAAAAAAAAAAA", stranger.said())
         self.assertEqual(set(nodes[0].metadata()), {1, 2, 3})
+
+    def test_a_directory_of_a_newer_kafka_is_refused_before_metadata_is_written(self):
+        node = self.broker_on(self.folder / "node").start()
+        node.stop()
+        log, = (node.data / "__cluster_metadata-0").glob("*.log")
+        content, start = bytearray(log.read_bytes()), 0
+        level_at = content.index(b"metadata.version") + len(b"metadata.version")
+        content[level_at:level_at + 2] = (99).to_bytes(2)
+        while (end := start + 12 + int.from_bytes(content[start + 8:start + 12])) < level_at:
+            start = end
+        content[start + 17:start + 21] = crc32c(content[start + 21:end]).to_bytes(4)
+        log.write_bytes(content)
+        node.launch()
+        self.assertEqual(node.wait_for_exit(), 1)
+        self.assertIn("the cluster has metadata.version 99", node.said())
+        self.assertEqual(log.read_bytes(), content)
 
     def test_a_node_with_a_used_id_says_so_and_the_other_goes_on(self):
         nodes = self.nodes()

@@ -11,6 +11,7 @@
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/random_uuid.hpp"
 #include "broker/wiring/read_log.hpp"
+#include "metadata/stored_features.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::broker {
@@ -87,8 +88,10 @@ rt::task<result<void>> metadata_log::open() {
   log_ = *std::move(opened);
   log_->set_listener(this);
 
-  const auto note_record = [this](bytes_view value) {
+  metadata::stored_features features;
+  const auto note_record = [this, &features](bytes_view value) {
     incarnations_.observe(value);
+    features.observe(value);
     return result<void>{};
   };
   if (!files_.snapshots().empty()) {
@@ -118,11 +121,22 @@ rt::task<result<void>> metadata_log::open() {
       if (!batch) break;
       if (batch->last_offset() < at) continue;
       MOLDAU_CO_TRY(control_.observe_batch(batch->bytes()));
-      if (is_controller()) for_each_value(batch->bytes(), [this](bytes_view value) { incarnations_.observe(value); });
+      for_each_value(batch->bytes(), [&](bytes_view value) {
+        if (is_controller()) incarnations_.observe(value);
+        features.observe(value);
+      });
       at = batch->next_offset();
     }
     if (at == before)
       co_return fail(errc::malformed, fmt::format("the metadata log ends too early, at offset {}", at.value()));
+  }
+  if (features.empty() && is_alone()) {
+    MOLDAU_CO_TRY_ASSIGN(const auto bootstrap, co_await files_.read_bootstrap());
+    for (const shared_bytes& record : bootstrap) features.observe(record);
+  }
+  if (const auto supported = features.check_supported(); !supported) {
+    co_return fail(supported.error().code,
+                   fmt::format("{} can't be used: {}", files_.partition_directory(), supported.error().message));
   }
   MOLDAU_CO_TRY(co_await load_committed_batch());
   co_return co_await load_markers();
