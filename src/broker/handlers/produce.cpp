@@ -390,8 +390,11 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
     // With acks=0 nobody is told, but the request holds its memory until its bytes have left it: a producer that is
     // faster than the disk has to wait.
     for (appended& a : waiting) {
-      auto done = message_.acks == acks_all ? co_await a.partition->await_committed(a.end, a.epoch, deadline)
-                                            : co_await a.partition->await_written(a.end);
+      // With a single replica, Kafka's end offset includes every acknowledged record, and programs rely on that.
+      const bool awaits_commit =
+          message_.acks == acks_all || (message_.acks == 1 && a.partition->state().replicas.size() == 1);
+      auto done = awaits_commit ? co_await a.partition->await_committed(a.end, a.epoch, deadline)
+                                : co_await a.partition->await_written(a.end);
       storage::log& log = a.partition->log();
       if (done && a.end > log.synced_end() && is_flush_due(there.find_topic(a.of->id.topic), log, a.end)) {
         done = co_await log.await_synced(a.end);

@@ -4,6 +4,8 @@
 #include <string_view>
 
 #include "broker/tests/broker_fixture.hpp"
+#include "wire/protocol/list_offsets_request.hpp"
+#include "wire/protocol/list_offsets_response.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -46,6 +48,20 @@ TEST_F(FlushTest, FlushMessagesBoundsTheAcknowledgedRecordsThatAreNotSynced) {
   EXPECT_FALSE(waits_for_sync("orders", 1));
   EXPECT_FALSE(waits_for_sync("orders", 1));
   EXPECT_TRUE(waits_for_sync("orders", 1));
+}
+
+TEST_F(FlushTest, TheEndOffsetOfASingleReplicaIncludesEveryAcknowledgedRecord) {
+  start();
+  create_used_topic("orders", {{"min.insync.replicas", "2"}});
+  slow_down_syncs();
+  const produced written = produce_values("orders", {"value"}, 1);
+  ASSERT_EQ(written.error, errc::none);
+  protocol::list_offsets_request request;
+  request.replica_id = no_broker;
+  auto& topic = request.topics.emplace_back();
+  topic.name = "orders";
+  topic.partitions.emplace_back().timestamp = -1;
+  EXPECT_EQ(ask<protocol::list_offsets_response>(request, 7)->topics.at(0).partitions.at(0).offset, written.base + 1);
 }
 
 using PreallocateTest = testing::broker_fixture;
