@@ -8,10 +8,14 @@ bitnami_init_folder=/docker-entrypoint-initdb.d
 
 has_bitnami_settings() {
   local variable
+  [ -z "$(find_bitnami_file server.properties)" ] || return 0
+  # Every KRaft node needs this property, and Bitnami's image reads it only with CFG. Other CFG variables are leftovers.
+  [[ -z ${variables[KAFKA_CONTROLLER_LISTENER_NAMES]:-} || -n ${variables[KAFKA_CFG_CONTROLLER_LISTENER_NAMES]:-} ]] ||
+    return 1
   for variable in "${!variables[@]}"; do
     if [[ $variable == KAFKA_CFG_* ]]; then return 0; fi
   done
-  [ -n "$(find_bitnami_file server.properties)" ]
+  return 1
 }
 
 # find_bitnami_file NAME: prints its path, or nothing.
@@ -84,10 +88,8 @@ map_bitnami_variable() {
     *)
       if is_bitnami_alias "$name"; then
         map_bitnami_property KAFKA_ "$1"
-      elif ! is_jvm_variable "$1" && [[ -n $value && $value != "${variables[KAFKA_CFG_$name]:-}" ]]; then
-        # Honouring a retention that had no effect so far would delete records. Ignoring a security setting is as bad.
-        refuse "$1 can't be combined with Bitnami's variables." \
-          "Remove it, or rename it to KAFKA_CFG_$name if it is a property."
+      elif ! is_jvm_variable "$1"; then
+        ignore_stray_variable "$1" "KAFKA_CFG_$name" "Bitnami's"
       fi
       ;;
   esac

@@ -20,6 +20,17 @@ has_broker_settings() {
   [[ -n ${variables[KAFKA_PROCESS_ROLES]:-} || -e $broker_file ]] || has_bitnami_settings
 }
 
+# ignore_stray_variable NAME COUNTERPART IMAGES: NAME has the other image's form, and the chosen image ignores it.
+ignore_stray_variable() {
+  [[ -n ${variables[$1]} && ${variables[$1]} != "${variables[$2]:-}" ]] || return 0
+  local advice="Remove it, or rename it to $2 if it is a property."
+  # Honouring a retention that had no effect so far would delete records. Ignoring a security setting is as bad.
+  if [[ ${1^^} =~ SSL|TLS|SASL|SECUR|AUTH|ACL|USER|PASSWORD|PRINCIPAL|RETENTION|CLEAN|DIR|INSYNC|ZOOKEEPER ]]; then
+    refuse "$1 can't be combined with $3 variables. $advice"
+  fi
+  warn "$1 has no effect beside $3 variables. $advice"
+}
+
 map_broker_variable() {
   case $1 in
     KAFKA_SSL_KEYSTORE_FILENAME | KAFKA_SSL_TRUSTSTORE_FILENAME | KAFKA_SSL_KEY_CREDENTIALS | \
@@ -34,6 +45,7 @@ map_broker_variable() {
       # Empty means unset to the usual images.
       if [ -n "${variables[$1]}" ]; then map_variable KAFKA_ "$1"; fi
       ;;
+    KAFKA_CFG_*) ignore_stray_variable "$1" "KAFKA_${1#KAFKA_CFG_}" "Apache's and Confluent's" ;;
     KAFKA_*) is_jvm_variable "$1" || map_variable KAFKA_ "$1" ;;
   esac
 }
@@ -230,5 +242,5 @@ run_broker() {
   load_effective "$file"
   check_listener_names "${effective[listener.security.protocol.map]}"
   prepare_data_folders "$file"
-  exec moldau start "$file"
+  MOLDAU_KAFKA_READY_LINES=1 exec moldau start "$file"
 }

@@ -194,6 +194,14 @@ class Bitnami(Scripts):
                             "KAFKA_INITIAL_CONTROLLERS": "1@a:9093:x", "KAFKA_MOUNTED_CONF_DIR": "/other"}.items():
             self.assert_refused({**BITNAMI, name: value}, name)
 
+    def test_leftovers_for_the_other_image_are_ignored_with_a_warning_unless_they_guard_data_or_access(self):
+        for base, prefix in ((BITNAMI, "KAFKA_"), (NODE, "KAFKA_CFG_")):
+            expected = self.properties(base)
+            self.assertEqual(self.properties({**base, f"{prefix}COMPRESSION_TYPE": "lz4"}), expected)
+            self.assertIn(f"{prefix}COMPRESSION_TYPE has no effect", self.output)
+            for name in ("AUTHORIZER_CLASS_NAME", "SSL_CLIENT_AUTH", "LOG_RETENTION_MS", "MIN_INSYNC_REPLICAS"):
+                self.assert_refused({**base, prefix + name: "hunter2"}, prefix + name)
+
     def test_files_that_would_be_ignored_are_refused(self):
         self.write("init/acls.sh", "")
         self.assert_refused(BITNAMI, "can't be run")
