@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -100,7 +101,7 @@ std::optional<config::broker_config> load(const cli::start_arguments& options, s
   if (!loaded.config) {
     print("warning", loaded.warnings, shown);
     print("error", loaded.errors, shown);
-    cli::io::tell("moldau: the broker was not started: mend the errors above first\n");
+    cli::io::tell("moldau: the broker was not started: fix the errors above\n");
   }
   for (const config::mistake& one : loaded.warnings) {
     std::string line = config::to_text({&one, 1}, shown);
@@ -211,6 +212,11 @@ class run {
     told += fmt::format("moldau: data in {}{}\n", fmt::join(directories, ", "),
                         node_->is_new_cluster() ? ", formatted just now: this is a new, empty cluster" : "");
     told += fmt::format("moldau: memory budget {} MiB, {}\n", memory.budget_bytes >> 20U, describe(budget_source_));
+    told += "moldau: ready\n";
+    // The image sets this variable, because Testcontainers and many scripts wait for these lines of Kafka's log.
+    if (std::getenv("MOLDAU_KAFKA_READY_LINES") != nullptr) {
+      told += "moldau: Transitioning from RECOVERY to RUNNING.\nmoldau: Kafka Server started\n";
+    }
     // The terminal may have been closed while the logs were opened: no reason not to serve, nor to fail at the end.
     if (!cli::io::write_out(told) || !cli::io::flush_out()) std::clearerr(stdout);
     if (wanted_) end(*wanted_);

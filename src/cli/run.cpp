@@ -103,6 +103,12 @@ bool refuses_command(tree& commands) {
 int wrong(CLI::App& root, const CLI::ParseError& why) {
   const std::string nearer = suggestion(root);
   CLI::App& at = deepest(root);
+  // A bare `moldau` or `moldau topic` asks which commands there are.
+  if (nearer.empty() && at.get_require_subcommand_min() > 0 &&
+      dynamic_cast<const CLI::RequiredError*>(&why) != nullptr) {
+    io::tell(root.help());
+    return exit_usage;
+  }
   std::string path = at.get_name();
   for (const CLI::App* up = at.get_parent(); up != nullptr; up = up->get_parent()) path = up->get_name() + " " + path;
   io::tell(fmt::format("moldau: {}\n  '{} --help' shows what there is\n", nearer.empty() ? why.what() : nearer, path));

@@ -8,6 +8,7 @@ import subprocess
 import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 from testbed.cases import WithFolder
 from testbed.node import Node
@@ -42,6 +43,11 @@ class Usage(unittest.TestCase):
         done = run("topic", "create", "--help")
         self.assertEqual(done.code, 0)
         self.assertIn("--bootstrap-server", done.out)
+
+    def test_a_missing_command_shows_the_help(self):
+        for words in ([], ["topic"]):
+            done = run(*words)
+            self.assertEqual((done.code, done.err), (2, run(*words, "--help").out))
 
     def test_version_names_the_commit(self):
         self.assertRegex(run("--version").out, r"^moldau \d+\.\d+\.\d+ \(commit ([0-9a-f]{10,}(-dirty)?|unknown)\)\n$")
@@ -197,6 +203,8 @@ class Start(WithFolder):
         self.assertEqual(broker.stdout.readline(), f"moldau: CONTROLLER on 127.0.0.1:{controller}\n")
         self.assertEqual(broker.stdout.readline(), f"moldau: data in {self.folder.resolve() / 'moldau-data'}, "
                                                    "formatted just now: this is a new, empty cluster\n")
+        self.assertIn("memory budget", broker.stdout.readline())
+        self.assertEqual(broker.stdout.readline(), "moldau: ready\n")
         at = f"127.0.0.1:{port}"
         self.assertEqual(run("topic", "create", "first", "-p", 1, bootstrap=at).code, 0)
         self.assertEqual(run("produce", "first", stdin="a\nb\n", bootstrap=at).code, 0)
@@ -226,6 +234,11 @@ class Start(WithFolder):
         broker.stop()
         self.assertIn(f"moldau: PLAINTEXT on every address, port {port}; clients are sent to localhost:{port}\n",
                       broker.log.read_text())
+
+    def test_prints_the_lines_that_testcontainers_waits_for_if_the_image_asks(self):
+        with mock.patch.dict(os.environ, MOLDAU_KAFKA_READY_LINES="1"), Node("moldau", self.folder) as broker:
+            broker.stop()
+        self.assertRegex(broker.log_text(), r"ready\n.*Transitioning from RECOVERY to RUNNING.*\n.*Kafka Server started\n")
 
     def test_tells_errors_from_warnings(self):
         path = self.folder / "server.properties"

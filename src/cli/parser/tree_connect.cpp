@@ -98,15 +98,15 @@ void tree::add_connect() {
   add_names(add_call("status", "How connectors and their tasks are doing",
                      [this, told] { return connect_status(context_, *told); }),
             false);
-  CLI::App& create = add_call("create", "Make a connector, or give it another configuration",
+  CLI::App& create = add_call("create", "Create a connector, or update its configuration",
                               [this, told] { return connect_create(context_, *told); });
   create.add_option("file", told->file, "Its configuration, as properties or JSON; - is standard input")->required();
   create.add_option("--name", told->name, "Its name, if the file's isn't right");
   for (const char* what : {"pause", "resume", "stop"}) {
-    const std::string text = std::string(what) == "pause" ? "Let connectors rest; their tasks stay where they are"
+    const std::string text = std::string(what) == "pause" ? "Pause connectors; their tasks stay assigned"
                              : std::string(what) == "resume"
-                                 ? "Let them go on"
-                                 : "Stop them and end their tasks; offsets can be changed then";
+                                 ? "Resume paused or stopped connectors"
+                                 : "Stop connectors and shut down their tasks, so that their offsets can be changed";
     add_names(add_call(what, text, [this, told, what] { return connect_steer(context_, *told, what); }), true);
   }
   CLI::App& restart =

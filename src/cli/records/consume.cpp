@@ -188,9 +188,17 @@ result<std::vector<topic_partition>> chosen_partitions(client::consumer& consume
 }
 
 /// A member waits for its topics and its coordinator for ever: here they must answer once.
-result<void> join(client::consumer& consumer, const consume_arguments& told) {
-  MOLDAU_TRY(chosen_partitions(consumer, told));
-  MOLDAU_TRY(consumer.committed({}).get());
+result<void> join(client::consumer& consumer, const consume_arguments& told, bool starts_at_end_by_default) {
+  MOLDAU_TRY_ASSIGN(const auto partitions, chosen_partitions(consumer, told));
+  // Only a person needs the note, and scripts may check that standard error is empty.
+  const bool may_note = starts_at_end_by_default && io::is_terminal();
+  MOLDAU_TRY_ASSIGN(const auto committed, consumer.committed(may_note ? partitions : decltype(partitions){}).get());
+  if (may_note && committed.size() < partitions.size()) {
+    io::note(
+        fmt::format("group {} has no offset in {} of {} partitions, and waits there for new records. To read "
+                    "the earlier ones, use a new group with -o beginning",
+                    *told.group, partitions.size() - committed.size(), partitions.size()));
+  }
   return consumer.subscribe(told.topics).get();
 }
 
@@ -415,6 +423,7 @@ int consume(const context& in, const consume_arguments& told) {
   }
   // Without a group it counts only where retention has overtaken a slow reader, who goes on with what is left.
   const bool from_end = told.group && (from == "end" || from == "latest");
+  const bool starts_at_end_by_default = !told.from && !properties->contains("auto.offset.reset");
   properties->try_emplace("auto.offset.reset", from_end ? "latest" : "earliest");
   auto options = client::consumer_options::from_properties(*properties);
   if (!options) return report(options.error());
@@ -438,7 +447,7 @@ int consume(const context& in, const consume_arguments& told) {
   const waker::scope woken(wake, *consumer);
   leader_watch leaders(from, in.timeout_ms);
   if (told.group) {
-    if (auto joined = join(*consumer, told); !joined) return report(in, joined.error());
+    if (auto joined = join(*consumer, told, starts_at_end_by_default); !joined) return report(in, joined.error());
   } else {
     const auto partitions = chosen_partitions(*consumer, told);
     if (!partitions) return report(in, partitions.error());
