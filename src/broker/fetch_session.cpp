@@ -119,6 +119,8 @@ bool fetch_session::must_answer(fetch_target& target, const fetch_outcome& outco
     // Its end is news too, even if nothing else has changed by then.
     target.sent_high_watermark = no_offset;
   }
+  // A follower that must truncate ignores the rest of the response, so the offsets are sent again.
+  if (outcome.diverging) target.sent_high_watermark = no_offset;
   return news;
 }
 

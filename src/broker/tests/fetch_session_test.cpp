@@ -269,6 +269,16 @@ TEST_F(FetchSessionTest, AnswersThatAnErrorIsOver) {
   EXPECT_TRUE(context->session->must_answer(target, good));
 }
 
+TEST_F(FetchSessionTest, RepeatsTheOffsetsAfterADivergingEpoch) {
+  auto context = begin(request_of(0, 0, {{"a", 0}}));
+  fetch_target& target = context->session->targets().front();
+  fetch_outcome outcome{.high_watermark = offset(5), .log_start_offset = offset(3), .diverging = true};
+  EXPECT_TRUE(context->session->must_answer(target, outcome));
+  outcome.diverging = false;
+  EXPECT_TRUE(context->session->must_answer(target, outcome));
+  EXPECT_FALSE(context->session->must_answer(target, outcome));
+}
+
 TEST_F(FetchSessionTest, CountsThePartitionsOfAll) {
   open({{"a", 0}, {"a", 1}});
   open({{"b", 0}});
