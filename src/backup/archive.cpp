@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "bytes/crc32c.hpp"
+#include "data/backoff.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::backup {
@@ -17,9 +18,15 @@ using object_store::operation;
 constexpr std::string_view catalogs_folder = "backups/";
 constexpr std::string_view catalog_suffix = ".json";
 constexpr std::string_view pieces_folder = "records/";
+constexpr std::string_view checkpoints_folder = "unfinished/";
 
-std::string catalog_key(std::string_view id) {
-  return fmt::format("{}{}{}", catalogs_folder, id, catalog_suffix);
+constexpr std::int64_t outage_timeout_ms = 300'000;
+constexpr std::int64_t first_response_timeout_ms = 15'000;
+constexpr std::int64_t first_retry_delay_ms = 500;
+constexpr std::int64_t retry_delay_max_ms = 10'000;
+
+std::string catalog_key(std::string_view id, std::string_view folder = catalogs_folder) {
+  return fmt::format("{}{}{}", folder, id, catalog_suffix);
 }
 
 /// Files of other programs may lie under the same URL.
@@ -36,25 +43,67 @@ std::string backup_id_at(std::int64_t wall_ms) {
                      wall_ms % ms_per_s);
 }
 
+std::string backup_id_of(const std::string& piece_key) {
+  if (!piece_key.starts_with(pieces_folder)) return {};
+  return piece_key.substr(pieces_folder.size(), piece_key.find('/', pieces_folder.size()) - pieces_folder.size());
+}
+
+result<object_store::response> archive::send(const object_store::request& what) {
+  const std::int64_t timeout_ms = has_responded_ ? outage_timeout_ms : first_response_timeout_ms;
+  const std::int64_t began_ms = time_.wall_ms();
+  for (std::int64_t retries = 0;; ++retries) {
+    auto out = store_->send(what);
+    has_responded_ = has_responded_ || out.has_value();
+    if (out || !out.error().retriable() || time_.wall_ms() - began_ms >= timeout_ms) return out;
+    if (retries == 0) note_(fmt::format("{}; retrying for {} s", out.error().message, timeout_ms / 1000));
+    time_.sleep_ms(data::backoff_ms(first_retry_delay_ms, retries, retry_delay_max_ms));
+  }
+}
+
 result<std::set<std::string>> archive::list(const std::string& folder) {
   std::set<std::string> out;
   std::string token;
   for (bool has_more = true; has_more; has_more = !token.empty()) {
-    MOLDAU_TRY_ASSIGN(auto page, store_->send({.what = operation::list, .key = folder, .token = token}));
+    MOLDAU_TRY_ASSIGN(auto page, send({.what = operation::list, .key = folder, .token = token}));
     for (object_store::entry& one : page.entries) out.insert(std::move(one.key));
     token = std::move(page.token);
   }
   return out;
 }
 
-result<std::vector<std::string>> archive::list_backups() {
-  MOLDAU_TRY_ASSIGN(const auto keys, list(std::string(catalogs_folder)));
+result<std::vector<std::string>> archive::list_ids(std::string_view folder) {
+  MOLDAU_TRY_ASSIGN(const auto keys, list(std::string(folder)));
   std::vector<std::string> out;
   for (const std::string& key : keys) {
-    std::string id = key.substr(catalogs_folder.size(), key.size() - catalogs_folder.size() - catalog_suffix.size());
-    if (key == catalog_key(id) && is_backup_id(id)) out.push_back(std::move(id));
+    std::string id = key.substr(folder.size(), key.size() - folder.size() - catalog_suffix.size());
+    if (key == catalog_key(id, folder) && is_backup_id(id)) out.push_back(std::move(id));
   }
   return out;
+}
+
+result<std::vector<std::string>> archive::list_backups() {
+  return list_ids(catalogs_folder);
+}
+
+result<std::vector<std::string>> archive::list_checkpoints() {
+  return list_ids(checkpoints_folder);
+}
+
+result<catalog> archive::read_checkpoint(const std::string& id) {
+  MOLDAU_TRY_ASSIGN(const auto got, send({.key = catalog_key(id, checkpoints_folder)}));
+  return catalog::decode(as_text(got.body));
+}
+
+result<void> archive::write_checkpoint(const catalog& progress) {
+  MOLDAU_TRY(store_->send({.what = operation::put,
+                           .key = catalog_key(progress.id, checkpoints_folder),
+                           .body = shared_bytes::copy_of(as_bytes(progress.encode()))}));
+  return {};
+}
+
+result<void> archive::remove_checkpoint(const std::string& id) {
+  MOLDAU_TRY(store_->send({.what = operation::remove, .key = catalog_key(id, checkpoints_folder)}));
+  return {};
 }
 
 result<std::set<std::string>> archive::list_pieces() {
@@ -68,17 +117,17 @@ result<catalog> archive::read_catalog(std::string id) {
   if (std::ranges::count(all, id) == 0) {
     return fail(errc::not_found, fmt::format("there is no backup {}; 'moldau backup list' shows them", id));
   }
-  MOLDAU_TRY_ASSIGN(const auto got, store_->send({.key = catalog_key(id)}));
+  MOLDAU_TRY_ASSIGN(const auto got, send({.key = catalog_key(id)}));
   auto out = catalog::decode(as_text(got.body));
   if (!out) return fail(out.error().code, fmt::format("{} can't be used: {}", catalog_key(id), out.error().message));
   return out;
 }
 
 result<void> archive::write_verified(const std::string& key, const shared_bytes& content) {
-  MOLDAU_TRY(store_->send({.what = operation::put, .key = key, .body = content}));
-  MOLDAU_TRY_ASSIGN(const auto got, store_->send({.key = key, .size_bytes = content.size()}));
+  MOLDAU_TRY(send({.what = operation::put, .key = key, .body = content}));
+  MOLDAU_TRY_ASSIGN(const auto got, send({.key = key, .size_bytes = content.size()}));
   if (as_text(got.body) == as_text(content)) return {};
-  MOLDAU_TRY(store_->send({.what = operation::remove, .key = key}));
+  MOLDAU_TRY(send({.what = operation::remove, .key = key}));
   return fail(errc::corrupt_message, fmt::format("the store has returned {} with other bytes than were written", key));
 }
 
@@ -86,10 +135,11 @@ result<void> archive::write_catalog(const catalog& backup) {
   return write_verified(catalog_key(backup.id), shared_bytes::copy_of(as_bytes(backup.encode())));
 }
 
-result<piece> archive::write_piece(const std::string& backup_id, const topic_partition& of, shared_bytes batches) {
+result<piece> archive::write_piece(const std::string& backup_id, const topic_partition& of, unsigned generation,
+                                   shared_bytes batches) {
   MOLDAU_TRY_ASSIGN(const wire::batch_view first, wire::first_batch(batches));
-  piece out{.key = fmt::format("{}{}/{}/{}/{:020}.log", pieces_folder, backup_id, of.topic, of.partition.value(),
-                               first.base_offset().value()),
+  piece out{.key = fmt::format("{}{}/{}/{}/{}{:020}.log", pieces_folder, backup_id, of.topic, of.partition.value(),
+                               generation == 0 ? "" : fmt::format("{}/", generation), first.base_offset().value()),
             .base = first.base_offset(),
             .size_bytes = batches.size(),
             .crc = bytes::crc32c(batches)};
@@ -107,7 +157,7 @@ result<shared_bytes> archive::read_piece(const piece& which) {
   if (!which.key.starts_with(pieces_folder) || which.key.contains("/../")) {
     return fail(errc::corrupt_message, fmt::format("the catalog names {}, which isn't a part of a backup", which.key));
   }
-  MOLDAU_TRY_ASSIGN(auto got, store_->send({.key = which.key, .size_bytes = which.size_bytes}));
+  MOLDAU_TRY_ASSIGN(auto got, send({.key = which.key, .size_bytes = which.size_bytes}));
   if (got.body.size() == which.size_bytes && bytes::crc32c(got.body) == which.crc) return std::move(got.body);
   return fail(errc::corrupt_message, fmt::format("{} is damaged: its checksum is wrong", which.key));
 }
@@ -118,25 +168,28 @@ result<archive::pruned> archive::prune(std::size_t keep) {
   MOLDAU_TRY_ASSIGN(auto unneeded, list_pieces());
   pruned out;
   // A backup of some topics must not replace those of the others.
-  std::map<std::set<std::string>, std::size_t> counts;
+  std::map<decltype(catalog().choice()), std::size_t> counts;
   for (auto id = all.rbegin(); id != all.rend(); ++id) {
     const auto found = read_catalog(*id);
     const bool is_old_and_damaged = !found && found.error().code == errc::corrupt_message && counts[{}] >= keep;
     if (!is_old_and_damaged) MOLDAU_TRY(found);
-    if (is_old_and_damaged || ++counts[found->selection] > std::max<std::size_t>(keep, 1)) {
+    if (is_old_and_damaged || ++counts[found->choice()] > std::max<std::size_t>(keep, 1)) {
       out.backups.insert(out.backups.begin(), *id);
       continue;
     }
     for (const piece& one : found->pieces()) unneeded.erase(one.key);
   }
   // The catalogs go first, so that an interruption leaves none without its pieces.
-  for (const std::string& id : out.backups)
-    MOLDAU_TRY(store_->send({.what = operation::remove, .key = catalog_key(id)}));
+  for (const std::string& id : out.backups) MOLDAU_TRY(send({.what = operation::remove, .key = catalog_key(id)}));
+  MOLDAU_TRY_ASSIGN(const auto checkpoints, list_checkpoints());
+  for (const std::string& id : checkpoints) {
+    if (id <= all.back()) MOLDAU_TRY(send({.what = operation::remove, .key = catalog_key(id, checkpoints_folder)}));
+  }
   for (const std::string& key : unneeded) {
-    const std::string id = key.substr(pieces_folder.size(), key.find('/', pieces_folder.size()) - pieces_folder.size());
+    const std::string id = backup_id_of(key);
     // A newer backup may be under way.
     if (!is_backup_id(id) || id > all.back()) continue;
-    MOLDAU_TRY(store_->send({.what = operation::remove, .key = key}));
+    MOLDAU_TRY(send({.what = operation::remove, .key = key}));
     ++out.pieces;
   }
   return out;

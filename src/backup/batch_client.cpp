@@ -10,6 +10,8 @@
 #include "client/runtime.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
+#include "wire/protocol/metadata_request.hpp"
+#include "wire/protocol/metadata_response.hpp"
 #include "wire/protocol/produce_request.hpp"
 #include "wire/protocol/produce_response.hpp"
 #include "wire/restored_batches.hpp"
@@ -34,6 +36,7 @@ call_outcomes failed_call(const topic_partition& of, error why) {
 }
 
 rt::task<result<call_outcomes>> send_fetch(peer::connection& to, topic_partition from, batch_call call) {
+  std::string leader = to.remote().to_string();
   wire::protocol::fetch_request request;
   request.isolation_level = 1;
   request.max_wait_ms = fetch_wait_ms;
@@ -56,7 +59,7 @@ rt::task<result<call_outcomes>> send_fetch(peer::connection& to, topic_partition
         from, {errc::leader_not_available, fmt::format("partition {} of '{}' returns no records at offset {}",
                                                        from.partition.value(), from.topic, call.at.value())});
   }
-  fetched_batches out{.bytes = answer.bytes.slice(data.records.bytes())};
+  fetched_batches out{.bytes = answer.bytes.slice(data.records.bytes()), .leader = std::move(leader)};
   if (data.aborted_transactions) {
     for (const auto& one : *data.aborted_transactions) out.aborted.emplace(one.first_offset, one.producer_id);
   }
@@ -91,8 +94,11 @@ rt::task<result<call_outcomes>> send_append(peer::connection& to, topic_partitio
 }  // namespace
 
 struct batch_client::state {
-  explicit state(client::client_options chosen)
-      : options(std::move(chosen)), home(options), cluster(std::make_shared<client::cluster>(home.world(), options)) {}
+  state(client::client_options chosen, timing waits)
+      : time(std::move(waits)),
+        options(std::move(chosen)),
+        home(options),
+        cluster(std::make_shared<client::cluster>(home.world(), options)) {}
 
   rt::task<result<fetched_batches>> ask(topic_partition of, batch_call call, call_token token) {
     const auto timeout_ms = static_cast<std::int32_t>(std::min<std::int64_t>(options.request_timeout_ms, INT32_MAX));
@@ -102,28 +108,53 @@ struct batch_client::state {
     auto all = co_await client::ask_leaders<fetched_batches, batch_call>(cluster, {{of, call}}, send, std::move(token));
     co_return std::move(all.at(of));
   }
+  rt::task<result<std::map<std::string, broker_id>>> list_topics() {
+    std::map<std::string, broker_id> out;
+    if (!co_await cluster->refresh({})) co_return out;
+    const auto nodes = cluster->view().nodes();
+    co_await client::for_each_concurrently(nodes, [&](const auto& node) -> rt::task<void> {
+      const auto to = co_await cluster->broker(node.first);
+      if (!to) co_return;
+      wire::protocol::metadata_request request{.allow_auto_topic_creation = false};
+      request.topics.reset();
+      const auto response =
+          co_await (*to)->template call<wire::protocol::metadata_response>(request, {.version_min = 4});
+      if (!response) co_return;
+      for (const auto& topic : (*response)->topics) {
+        if (topic.name && !topic.is_internal) out.emplace(*topic.name, node.first);
+      }
+    });
+    co_return out;
+  }
   result<fetched_batches> run(const topic_partition& of, const batch_call& call) {
-    return home.start<fetched_batches>([&](call_token token) { return ask(of, call, std::move(token)); }).get();
+    return time.wait(home.start<fetched_batches>([&](call_token token) { return ask(of, call, std::move(token)); }));
   }
 
+  timing time;
   client::client_options options;
   client::runtime home;
   std::shared_ptr<client::cluster> cluster;
 };
 
-batch_client::batch_client(client::client_options options) : state_(std::make_unique<state>(std::move(options))) {}
+batch_client::batch_client(client::client_options options, timing time)
+    : state_(std::make_unique<state>(std::move(options), std::move(time))) {}
 
 batch_client::~batch_client() {
   const auto close = [this](const call_token&) -> rt::task<result<void>> {
     state_->cluster->close();
     co_return result<void>();
   };
-  static_cast<void>(state_->home.start<void>([&](const call_token& token) { return close(token); }).get());
+  static_cast<void>(state_->time.wait(state_->home.start<void>([&](const call_token& token) { return close(token); })));
   state_->home.stop();
 }
 
 result<fetched_batches> batch_client::fetch(const topic_partition& from, offset at, std::int32_t max_bytes) {
   return state_->run(from, {.at = at, .max_bytes = max_bytes});
+}
+
+result<std::map<std::string, broker_id>> batch_client::list_topics_of_all_brokers() {
+  return state_->time.wait(
+      state_->home.start<std::map<std::string, broker_id>>([this] { return state_->list_topics(); }));
 }
 
 result<void> batch_client::append(const topic_partition& to, offset expected_end, bytes_view batches) {

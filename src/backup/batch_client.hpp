@@ -1,8 +1,11 @@
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
 
 #include "backup/batches.hpp"
+#include "backup/timing.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/topic_partition.hpp"
 
@@ -11,7 +14,7 @@ namespace moldau::backup {
 /// Reads and writes whole batches, unchanged. Calls block, follow the leader, and retry within `api_timeout_ms`.
 class batch_client {
  public:
-  explicit batch_client(client::client_options options);
+  batch_client(client::client_options options, timing time);
   batch_client(const batch_client&) = delete;
   batch_client& operator=(const batch_client&) = delete;
   ~batch_client();
@@ -20,6 +23,8 @@ class batch_client {
   [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes);
   /// As wire/restored_batches.hpp says. Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
   [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
+  /// Asks every broker. Returns each topic that any of them knows, with such a broker. Silent ones are passed over.
+  [[nodiscard]] result<std::map<std::string, broker_id>> list_topics_of_all_brokers();
 
  private:
   struct state;

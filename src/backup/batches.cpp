@@ -4,9 +4,31 @@
 
 #include <set>
 
-#include "wire/record_batch.hpp"
+#include "wire/record_reader.hpp"
 
 namespace moldau::backup {
+
+batch_mark mark_of(const wire::batch_view& batch) {
+  return {.base = batch.base_offset(), .end = batch.next_offset(), .crc = batch.crc()};
+}
+
+bool has_lost_records(const wire::batch_view& batch) {
+  return !batch.is_legacy() && batch.record_count() <= batch.last_offset_delta();
+}
+
+result<void> for_each_record(bytes_view batches, wire::codec_context& codecs,
+                             const std::function<void(const record_view&)>& visit) {
+  for (wire::batch_iterator walk(batches);;) {
+    MOLDAU_TRY_ASSIGN(const auto batch, walk.next());
+    if (!batch) return {};
+    MOLDAU_TRY_ASSIGN(wire::record_reader reader, wire::record_reader::open(*batch, codecs));
+    for (record_view record;;) {
+      MOLDAU_TRY_ASSIGN(const bool has_record, reader.next(record));
+      if (!has_record) break;
+      visit(record);
+    }
+  }
+}
 
 result<void> take_committed(const fetched_batches& from, read_position& at, offset end, std::vector<std::byte>& into) {
   auto next_aborted = from.aborted.begin();
@@ -19,6 +41,7 @@ result<void> take_committed(const fetched_batches& from, read_position& at, offs
       return fail(errc::corrupt_message,
                   fmt::format("the checksum of the batch at offset {} is wrong", batch->base_offset().value()));
     }
+    at.has_gap = at.has_gap || batch->base_offset() > at.next || has_lost_records(*batch);
     if (batch->base_offset() >= end) {
       at.next = end;
       break;
@@ -29,7 +52,9 @@ result<void> take_committed(const fetched_batches& from, read_position& at, offs
     const bool is_aborted = batch->is_transactional() && aborting.contains(batch->producer_id());
     if (batch->is_control()) aborting.erase(batch->producer_id());
     if (batch->next_offset() <= at.next) continue;
-    at = {.next = batch->next_offset(), .last_epoch = batch->leader_epoch()};
+    at.next = batch->next_offset();
+    at.last_epoch = batch->leader_epoch();
+    at.last_batch = mark_of(*batch);
     if (is_aborted || batch->is_control() || batch->record_count() == 0) continue;
     into.insert(into.end(), batch->bytes().begin(), batch->bytes().end());
     if (batch->has_producer_id()) {

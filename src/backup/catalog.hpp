@@ -2,9 +2,11 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "moldau/client/admin.hpp"
@@ -25,12 +27,22 @@ struct piece {
   friend bool operator==(const piece&, const piece&) = default;
 };
 
+/// Identifies a batch as the cluster holds it. The checksum covers its producer, its times and its records.
+struct batch_mark {
+  offset base{0};
+  offset end{0};
+  std::uint32_t crc = 0;
+
+  friend bool operator==(const batch_mark&, const batch_mark&) = default;
+};
+
 struct saved_partition {
   offset start{0};
   /// The last stable offset.
   offset end{0};
-  /// Of the last batch that was read. The next backup checks by it that the log wasn't truncated.
+  /// Both are of the last batch that was read. The next backup shares the pieces only if the log still has that batch.
   leader_epoch last_epoch = no_leader_epoch;
+  std::optional<batch_mark> last_batch;
   std::vector<piece> pieces;
 
   friend bool operator==(const saved_partition&, const saved_partition&) = default;
@@ -45,13 +57,18 @@ struct saved_topic {
   std::map<std::string, std::string> retention;
   std::vector<saved_partition> partitions;
 
+  /// Whether `cleanup.policy` has this word.
+  [[nodiscard]] bool has_policy(std::string_view policy) const;
   friend bool operator==(const saved_topic&, const saved_topic&) = default;
 };
 
 struct saved_group {
   bool is_share_group = false;
+  /// The topics that the group reads, also those in which it has no offset yet.
+  std::set<std::string> topics;
   std::map<topic_partition, client::committed_offset> offsets;
 
+  void remove_topic(const std::string& name);
   friend bool operator==(const saved_group&, const saved_group&) = default;
 };
 
@@ -62,16 +79,33 @@ struct catalog {
   std::string cluster_id;
   /// The topics that were named; empty for a backup of all.
   std::set<std::string> selection;
+  /// The patterns of the topics that were left out.
+  std::set<std::string> excluded;
   std::map<std::string, saved_topic> topics;
   std::map<std::string, saved_group> groups;
   std::vector<client::acl_binding> acls;
+  std::map<std::string, std::map<std::string, std::string>> group_settings;
+  std::map<client::quota_entity, client::quota_values> quotas;
+  /// The SCRAM users with their mechanisms. No cluster gives out their keys.
+  std::map<std::string, std::string> users;
+  /// The things that the cluster had and the backup lacks, in words.
+  std::vector<std::string> left_out;
 
   /// A line of JSON, and a line with its checksum.
   [[nodiscard]] std::string encode() const;
+  /// The result's ranges ascend, and its groups name only its own partitions.
   /// Errors: `corrupt_message`, `unsupported_version`.
   [[nodiscard]] static result<catalog> decode(std::string_view content);
   [[nodiscard]] std::vector<piece> pieces() const;
+  /// Backups with the same choice of topics replace each other.
+  [[nodiscard]] std::pair<std::set<std::string>, std::set<std::string>> choice() const { return {selection, excluded}; }
+  [[nodiscard]] bool has_partition(const topic_partition& of) const;
+  /// The catalog must have it.
+  [[nodiscard]] saved_partition& partition(const topic_partition& of);
+  [[nodiscard]] const saved_partition& partition(const topic_partition& of) const;
   friend bool operator==(const catalog&, const catalog&) = default;
 };
+
+[[nodiscard]] std::vector<topic_partition> partitions_of(const std::map<std::string, saved_topic>& topics);
 
 }  // namespace moldau::backup

@@ -1,296 +1,268 @@
+// A backup runs in rounds. Each reads the cluster's state, and extends every partition's copy to the end in that state.
+// If the cluster has changed so that the state can no longer be copied, another round follows, with little to do.
 #include "backup/create.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
+#include <mutex>
 #include <utility>
+
+#include "backup/checkpoint.hpp"
+#include "backup/cluster_settings.hpp"
+#include "backup/cluster_state.hpp"
+#include "backup/earlier_copies.hpp"
+#include "base/assert.hpp"
 
 namespace moldau::backup {
 namespace {
 
-constexpr std::size_t piece_bytes = 16U << 20U;
-constexpr std::int32_t fetch_bytes = 4 << 20;
-
-bool is_retention_setting(std::string_view name) {
-  return name == "cleanup.policy" || name == "retention.ms" || name == "retention.bytes" ||
-         name == "delete.retention.ms";
-}
+/// A busy cluster always has a partition that changes. From this round on, such a one is saved in a later state of its
+/// own, and a deleted topic is left out.
+constexpr int first_lenient_round = 3;
+constexpr int rounds_max = 10;
+/// For all brokers to learn of a deleted topic. All rounds together outlast a broker's session.
+constexpr std::int64_t metadata_delay_ms = 1500;
 
 class backup_run {
  public:
-  backup_run(const surroundings& with, const create_options& options) : with_(with), options_(options) {}
+  backup_run(const surroundings& with, const create_options& options, topic_choice chosen)
+      : with_(with), options_(options), chosen_(std::move(chosen)) {}
 
   result<catalog> run() {
     MOLDAU_TRY(begin());
-    MOLDAU_TRY(describe_topics());
-    if (options_.has_acls) MOLDAU_TRY(describe_acls());
-    // The offsets come before the ends, so that no group is ahead of the records in the backup.
-    MOLDAU_TRY(describe_groups());
-    MOLDAU_TRY(find_ranges());
-    MOLDAU_TRY(reuse_pieces());
-    MOLDAU_TRY(with_.run_each(partitions_.size(), [&](worker& by, std::size_t i) { return copy(by, partitions_[i]); }));
-    MOLDAU_TRY(check_unchanged());
-    MOLDAU_TRY(with_.store.write_catalog(out_));
+    MOLDAU_TRY(describe_acls());
+    MOLDAU_TRY(save_settings(with_, out_));
+    if (auto done = copy_and_commit(); !done) {
+      checkpoint_.flush(with_.store);
+      return std::unexpected(std::move(done).error());
+    }
+    print_notes();
+    earlier_.checkpoints.push_back(out_.id);
+    // One that stays is ignored, because it is older than this backup. `prune` deletes it.
+    for (const std::string& id : earlier_.checkpoints) static_cast<void>(with_.store.remove_checkpoint(id));
     return std::move(out_);
   }
 
  private:
-  saved_partition& saved(const topic_partition& of) {
-    return out_.topics.at(of.topic).partitions.at(static_cast<std::size_t>(of.partition.value()));
-  }
-
   result<void> begin() {
-    MOLDAU_TRY_ASSIGN(const auto earlier, with_.store.list_backups());
-    MOLDAU_TRY_ASSIGN(const auto cluster, with_.admin.describe_cluster().get());
-    out_.began_ms = with_.wall_ms();
+    MOLDAU_TRY_ASSIGN(const auto cluster, with_.time.wait(with_.admin.describe_cluster()));
+    out_.began_ms = with_.time.wall_ms();
     out_.id = backup_id_at(out_.began_ms);
     out_.cluster_id = cluster.id;
     out_.selection = {options_.topics.begin(), options_.topics.end()};
-    if (earlier.empty()) return {};
-    if (out_.id <= earlier.back()) {
-      return fail(errc::invalid_argument, fmt::format("this machine's clock is behind the backup {}", earlier.back()));
-    }
-    if (options_.is_full) return {};
-    MOLDAU_TRY_ASSIGN(previous_, with_.store.read_catalog(earlier.back()));
-    if (previous_.cluster_id == cluster.id) {
-      prefer_same_selection(earlier);
-      return {};
-    }
-    return fail(
-        errc::inconsistent_cluster_id,
-        fmt::format("the newest backup there is of the cluster {}, and this one is {}. Give each cluster a URL of "
-                    "its own, or add --full if this cluster replaces the other",
-                    previous_.cluster_id, cluster.id));
-  }
-
-  /// An earlier backup of the same topics has more to share than the newest. Unreadable ones are passed over.
-  void prefer_same_selection(const std::vector<std::string>& earlier) {
-    for (auto id = earlier.rbegin() + 1; id != earlier.rend() && previous_.selection != out_.selection; ++id) {
-      auto found = with_.store.read_catalog(*id);
-      if (found && found->selection == out_.selection && found->cluster_id == out_.cluster_id)
-        previous_ = *std::move(found);
-    }
-  }
-
-  result<void> describe_topics() {
-    MOLDAU_TRY_ASSIGN(const auto listed, with_.admin.list_topics().get());
-    std::vector<client::config_resource> resources;
-    for (const client::listed_topic& one : listed) {
-      if (one.is_internal || (!options_.topics.empty() && std::ranges::count(options_.topics, one.name) == 0)) continue;
-      out_.topics[one.name] = {.id = one.id,
-                               .replication_factor = static_cast<std::int16_t>(one.replication_factor),
-                               .partitions = std::vector<saved_partition>(one.partitions)};
-      for (std::int32_t i = 0; std::cmp_less(i, one.partitions); ++i)
-        partitions_.push_back({one.name, partition_id(i)});
-      resources.push_back({.name = one.name});
-    }
-    for (const std::string& name : options_.topics) {
-      if (out_.topics.contains(name)) continue;
-      return fail(errc::unknown_topic_or_partition, fmt::format("there is no topic '{}', or it is internal", name));
-    }
-    if (resources.empty()) {
-      if (previous_.topics.empty()) return {};
-      return fail(errc::invalid_argument,
-                  "the cluster shows no topics, and an empty backup would become the newest. Add --full to write it");
-    }
-    MOLDAU_TRY_ASSIGN(const auto described, all_outcomes(with_.admin.describe_configs(std::move(resources)).get()));
-    for (const auto& [resource, entries] : described) {
-      saved_topic& topic = out_.topics.at(resource.name);
-      for (const client::config_entry& one : *entries) {
-        // A throttle names the brokers of this cluster.
-        if (!one.value || one.name.ends_with(".throttled.replicas")) continue;
-        if (one.source == client::config_source::topic) topic.settings[one.name] = *one.value;
-        if (is_retention_setting(one.name)) topic.retention[one.name] = *one.value;
-      }
-    }
+    out_.excluded = {options_.excluded.begin(), options_.excluded.end()};
+    MOLDAU_TRY_ASSIGN(earlier_, find_earlier_copies(with_, out_, options_.is_full));
+    copies_ = std::move(earlier_.partitions);
     return {};
   }
 
   result<void> describe_acls() {
-    auto acls = with_.admin.describe_acls().get();
+    if (!options_.has_acls) {
+      out_.left_out.emplace_back("the ACLs (--no-acls)");
+      return {};
+    }
+    auto acls = with_.time.wait(with_.admin.describe_acls());
     if (!acls && acls.error().code == errc::security_disabled) return {};
     if (!acls) return fail(acls.error().code, acls.error().message + "; --no-acls leaves the ACLs out");
     out_.acls = *std::move(acls);
     return {};
   }
 
-  result<void> describe_groups() {
-    MOLDAU_TRY_ASSIGN(const auto groups, with_.admin.list_groups().get());
-    for (const client::listed_group& one : groups) {
-      saved_group group{.is_share_group = one.protocol_type == "share"};
-      const auto described = describe_offsets(one.id, group);
-      if (!described && described.error().code != errc::group_id_not_found) return described;
-      std::erase_if(group.offsets, [&](const auto& position) {
-        const auto topic = out_.topics.find(position.first.topic);
-        return position.second.offset < offset(0) || topic == out_.topics.end() ||
-               std::cmp_greater_equal(position.first.partition.value(), topic->second.partitions.size());
-      });
-      if (!group.offsets.empty()) out_.groups[one.id] = std::move(group);
-    }
-    return {};
-  }
-
-  result<void> describe_offsets(const std::string& id, saved_group& into) {
-    if (!into.is_share_group) {
-      MOLDAU_TRY_ASSIGN(into.offsets, with_.admin.group_offsets(id).get());
-      // The restored log has other epochs.
-      for (auto& [at, position] : into.offsets) position.leader_epoch = no_leader_epoch;
-      return {};
-    }
-    MOLDAU_TRY_ASSIGN(const auto starts, all_outcomes(with_.admin.share_group_offsets(id).get()));
-    for (const auto& [at, position] : starts) into.offsets[at] = {.offset = position->start.value_or(no_offset)};
-    return {};
-  }
-
-  result<void> find_ranges() {
-    using client::isolation;
-    using client::offset_spec;
-    MOLDAU_TRY_ASSIGN(const auto starts,
-                      list_offsets(with_.admin, partitions_, offset_spec::earliest(), isolation::read_committed));
-    MOLDAU_TRY_ASSIGN(const auto written,
-                      list_offsets(with_.admin, partitions_, offset_spec::latest(), isolation::read_uncommitted));
-    MOLDAU_TRY_ASSIGN(const auto ends,
-                      list_offsets(with_.admin, partitions_, offset_spec::latest(), isolation::read_committed));
-    const auto is_cut = [&](const topic_partition& one) { return ends.at(one)->offset < written.at(one)->offset; };
-    if (const auto cut = std::ranges::find_if(partitions_, is_cut); cut != partitions_.end()) {
-      with_.note(
-          fmt::format("the backup of {} partition(s) ends before an open transaction, such as {}-{} at offset {} of {}",
-                      std::ranges::count_if(partitions_, is_cut), cut->topic, cut->partition.value(),
-                      ends.at(*cut)->offset.value(), written.at(*cut)->offset.value()));
-    }
-    for (const topic_partition& one : partitions_) {
-      saved(one) = {.start = starts.at(one)->offset, .end = std::max(starts.at(one)->offset, ends.at(one)->offset)};
-      resume_at_[one] = saved(one).start;
-    }
-    for (auto& [name, group] : out_.groups) {
-      // A `read_uncommitted` consumer can be inside an open transaction.
-      for (auto& [at, position] : group.offsets) position.offset = std::min(position.offset, saved(at).end);
-    }
-    return {};
-  }
-
-  /// Whether compaction may have removed a tombstone that was written since the previous backup began. The key's old
-  /// value would come back with a restore.
-  [[nodiscard]] bool may_miss_tombstones(const std::string& topic) const {
-    return std::ranges::any_of(std::array{&previous_, &out_}, [&](const catalog* in) {
-      auto retention = in->topics.at(topic).retention;
-      return retention["cleanup.policy"].contains("compact") &&
-             with_.wall_ms() - previous_.began_ms >=
-                 std::strtoll(retention["delete.retention.ms"].c_str(), nullptr, 10);
-    });
-  }
-
-  result<void> reuse_pieces() {
-    if (previous_.topics.empty()) return {};
-    MOLDAU_TRY_ASSIGN(const auto stored, with_.store.list_pieces());
-    std::map<topic_partition, const saved_partition*> candidates;
-    std::map<topic_partition, leader_epoch> epochs;
-    for (const topic_partition& one : partitions_) {
-      const auto topic = previous_.topics.find(one.topic);
-      if (topic == previous_.topics.end() || topic->second.id != out_.topics.at(one.topic).id ||
-          topic->second.id.is_zero() ||
-          std::cmp_greater_equal(one.partition.value(), topic->second.partitions.size())) {
-        continue;
+  result<void> copy_and_commit() {
+    for (int round = 1;; ++round) {
+      const auto done = run_round(round >= first_lenient_round);
+      if (done && changes_.empty()) break;
+      if (!done && (done.error().code != errc::unknown_topic_or_partition || round == rounds_max)) return done;
+      if (round == rounds_max) {
+        return fail(errc::invalid_update_version,
+                    fmt::format("{} changed during each of {} attempts", join_some(changes_), rounds_max));
       }
-      const saved_partition& before = topic->second.partitions[static_cast<std::size_t>(one.partition.value())];
-      const bool is_whole = std::ranges::all_of(before.pieces, [&](const piece& p) { return stored.contains(p.key); });
-      if (!is_whole)
-        with_.note(fmt::format("objects of {}-{} are missing, so it is copied anew", one.topic, one.partition.value()));
-      if (!is_whole || before.last_epoch == no_leader_epoch || before.end > saved(one).end ||
-          before.end <= saved(one).start || before.start > saved(one).start) {
-        continue;
-      }
-      if (before.end < saved(one).end && may_miss_tombstones(one.topic)) continue;
-      candidates[one] = &before;
-      epochs[one] = before.last_epoch;
+      if (!done) with_.time.sleep_ms(metadata_delay_ms);
     }
-    MOLDAU_TRY_ASSIGN(const auto epoch_ends, all_outcomes(with_.admin.epoch_ends(std::move(epochs)).get()));
-    for (const auto& [one, before] : candidates) {
-      // An unclean election has replaced records that the previous backup holds.
-      if (epoch_ends.at(one)->leader_epoch != before->last_epoch || epoch_ends.at(one)->end_offset < before->end)
-        continue;
-      saved_partition& now = saved(one);
-      now.last_epoch = before->last_epoch;
-      std::ranges::copy_if(before->pieces, std::back_inserter(now.pieces),
-                           [&](const piece& p) { return p.end > now.start; });
-      resume_at_[one] = before->end;
-    }
-    return {};
-  }
-
-  result<void> copy(worker& by, const topic_partition& of) {
-    saved_partition& into = saved(of);
-    const bool extends = resume_at_.at(of) > into.start && resume_at_.at(of) < into.end;
-    MOLDAU_TRY(copy_from(by, of, resume_at_.at(of)));
-    // The backup itself may have taken that long.
-    if (!extends || !may_miss_tombstones(of.topic)) return {};
-    into.pieces.clear();
-    return copy_from(by, of, into.start);
-  }
-
-  result<void> copy_from(worker& by, const topic_partition& of, offset from) {
-    saved_partition& into = saved(of);
-    read_position at{.next = from, .last_epoch = into.last_epoch};
-    std::vector<std::byte> batches;
-    while (at.next < into.end) {
-      const auto got = by.cluster.fetch(of, at.next, fetch_bytes);
-      if (!got && got.error().code == errc::offset_out_of_range) {
-        MOLDAU_TRY_ASSIGN(const auto start, list_offsets(with_.admin, {of}, client::offset_spec::earliest(),
-                                                         client::isolation::read_committed));
-        if (start.at(of)->offset <= at.next) return std::unexpected(got.error());
-        // Retention has overtaken the backup, which starts where the partition now does.
-        at.next = into.start = start.at(of)->offset;
-        into.end = std::max(into.end, into.start);
-        into.pieces.clear();
-        batches.clear();
-        continue;
-      }
-      MOLDAU_TRY(got);
-      const offset before = at.next;
-      auto taken = take_committed(*got, at, into.end, batches);
-      if (taken && at.next == before) taken = fail(errc::corrupt_message, "a fetch has returned no whole batch");
-      if (!taken)
-        return fail(taken.error().code,
-                    fmt::format("{}-{}: {}", of.topic, of.partition.value(), taken.error().message));
-      if (batches.empty() || (batches.size() < piece_bytes && at.next < into.end)) continue;
-      MOLDAU_TRY_ASSIGN(piece written, by.store.write_piece(out_.id, of, shared_bytes::copy_of(batches)));
-      into.pieces.push_back(std::move(written));
-      with_.count_copied(batches.size());
-      batches.clear();
-    }
-    into.last_epoch = at.last_epoch;
-    return {};
-  }
-
-  result<void> check_unchanged() {
-    MOLDAU_TRY_ASSIGN(const auto listed, with_.admin.list_topics().get());
-    for (const client::listed_topic& one : listed) {
-      const auto copied = out_.topics.find(one.name);
-      if (copied == out_.topics.end() || copied->second.id == one.id) continue;
-      return fail(errc::inconsistent_topic_id,
-                  fmt::format("'{}' was re-created during the backup: run it again", one.name));
+    MOLDAU_TRY(check_topics());
+    out_.topics = copied_topics();
+    out_.groups = std::move(state_.groups);
+    for (const auto& [name, group] : out_.groups) {
+      for (const auto& [at, position] : group.offsets) MOLDAU_ASSERT(position.offset <= out_.partition(at).end);
     }
     MOLDAU_TRY_ASSIGN(const auto stored, with_.store.list_pieces());
     for (const piece& one : out_.pieces()) {
       if (!stored.contains(one.key))
         return fail(errc::not_found, fmt::format("{} was deleted during the backup", one.key));
     }
+    return with_.store.write_catalog(out_);
+  }
+
+  /// Leaves in `changes_` the reasons for another round.
+  result<void> run_round(bool is_lenient) {
+    changes_.clear();
+    MOLDAU_TRY_ASSIGN(state_, read_cluster_state(with_, chosen_));
+    MOLDAU_TRY(check_topics());
+    const std::vector<topic_partition> partitions = partitions_of(state_.topics);
+    prepare_copies(partitions);
+    std::vector<copy_outcome> outcomes(partitions.size());
+    MOLDAU_TRY(with_.run_each(partitions.size(), [&](worker& by, std::size_t i) -> result<void> {
+      MOLDAU_TRY_ASSIGN(outcomes[i], copy(by, partitions[i], is_lenient));
+      return {};
+    }));
+    MOLDAU_TRY(find_deleted_topics());
+    for (const std::string& name : std::exchange(deleted_, {})) leave_out(name, is_lenient);
+    std::vector<std::string> later;
+    for (std::size_t i = 0; i < partitions.size(); ++i) {
+      if (outcomes[i] == copy_outcome::exact || !state_.topics.contains(partitions[i].topic)) continue;
+      (is_lenient && outcomes[i] == copy_outcome::later_state ? later : changes_).push_back(name_of(partitions[i]));
+    }
+    if (!later.empty()) {
+      state_.notes.push_back(
+          fmt::format("records of {} were deleted or compacted during the backup, so it has a later state of them",
+                      join_some(later)));
+    }
+    return find_truncations();
+  }
+
+  result<void> check_topics() const {
+    for (const std::string& name : options_.topics) {
+      if (state_.topics.contains(name)) continue;
+      return fail(errc::not_found, fmt::format("there is no topic '{}', or it is internal", name));
+    }
+    if (!state_.topics.empty() || earlier_.topics.empty()) return {};
+    return fail(errc::invalid_argument,
+                "the cluster shows no topics, and an empty backup would become the newest. Add --full to write it");
+  }
+
+  void prepare_copies(const std::vector<topic_partition>& partitions) {
+    for (const topic_partition& at : partitions) {
+      const saved_topic& topic = state_.topics.at(at.topic);
+      partition_copy& one = copies_[at];
+      if (std::exchange(one.topic, topic.id) != topic.id) one.restart_at(offset(0));
+      one.tombstone_retention_ms = shortest_tombstone_retention(topic, one.tombstone_retention_ms);
+    }
+    checkpoint_.reset({.id = out_.id,
+                       .began_ms = out_.began_ms,
+                       .cluster_id = out_.cluster_id,
+                       .selection = out_.selection,
+                       .excluded = out_.excluded,
+                       .topics = copied_topics()});
+  }
+
+  [[nodiscard]] std::map<std::string, saved_topic> copied_topics() const {
+    std::map<std::string, saved_topic> out = state_.topics;
+    for (const topic_partition& at : partitions_of(out))
+      out.at(at.topic).partitions.at(static_cast<std::size_t>(at.partition.value())) = copies_.at(at).saved;
+    return out;
+  }
+
+  [[nodiscard]] const saved_partition& range_of(const topic_partition& of) const {
+    return state_.topics.at(of.topic).partitions.at(static_cast<std::size_t>(of.partition.value()));
+  }
+
+  result<copy_outcome> copy(worker& by, const topic_partition& of, bool is_lenient) {
+    if (is_deleted(of.topic)) return copy_outcome::other_history;
+    partition_copy& into = copies_.at(of);
+    const auto on_piece = [&](std::size_t bytes) {
+      with_.count_copied(bytes);
+      checkpoint_.add_piece(by.store, of, into.saved, bytes);
+    };
+    auto done = copy_partition(with_, by,
+                               {.backup_id = out_.id,
+                                .of = of,
+                                .start = range_of(of).start,
+                                .end = range_of(of).end,
+                                .follows_compaction = is_lenient,
+                                .piece_bytes = options_.piece_bytes,
+                                .fetch_bytes = options_.fetch_bytes,
+                                .on_piece = on_piece},
+                               into);
+    if (done) {
+      // Later tombstones were beyond the last stable offset then, where nothing is compacted.
+      into.since_ms = state_.read_ms;
+      return done;
+    }
+    // A later round must not build on records whose checks were cut short.
+    into.restart_at(offset(0));
+    if (find_deleted_topics() && is_deleted(of.topic)) return copy_outcome::other_history;
+    return done;
+  }
+
+  bool is_deleted(const std::string& topic) {
+    const std::lock_guard held(mutex_);
+    return deleted_.contains(topic);
+  }
+
+  /// A topic that was created again under the same name counts too.
+  result<void> find_deleted_topics() {
+    MOLDAU_TRY_ASSIGN(const auto listed, with_.time.wait(with_.admin.list_topics()));
+    const std::lock_guard held(mutex_);
+    for (const auto& [name, topic] : state_.topics) {
+      const auto found = std::ranges::lower_bound(listed, name, {}, &client::listed_topic::name);
+      if (found == listed.end() || found->name != name || found->id != topic.id) deleted_.insert(name);
+    }
     return {};
+  }
+
+  void leave_out(const std::string& topic, bool is_lenient) {
+    state_.topics.erase(topic);
+    for (auto& [name, group] : state_.groups) group.remove_topic(topic);
+    std::erase_if(state_.groups, [](const auto& one) { return one.second.topics.empty(); });
+    // The copies may have records of the topic's successor.
+    for (auto at = copies_.lower_bound({topic, partition_id(0)}); at != copies_.end() && at->first.topic == topic; ++at)
+      at->second.restart_at(offset(0));
+    left_topics_.insert(topic);
+    if (!is_lenient || out_.selection.contains(topic)) changes_.push_back(fmt::format("'{}'", topic));
+  }
+
+  /// A log that was truncated before its first fetch gives a whole copy, but the groups' offsets don't fit it.
+  result<void> find_truncations() {
+    std::map<topic_partition, leader_epoch> epochs;
+    for (const auto& [at, epoch] : state_.epochs) {
+      if (!state_.topics.contains(at.topic)) continue;
+      if (copies_.at(at).saved.end < range_of(at).end) changes_.push_back(name_of(at));
+      if (epoch != no_leader_epoch && range_of(at).end > range_of(at).start) epochs[at] = epoch;
+    }
+    MOLDAU_TRY_ASSIGN(const auto ends, with_.wait_for_all(with_.admin.epoch_ends(std::move(epochs))));
+    for (const auto& [at, end] : ends) {
+      if (end->end_offset >= offset(0) && end->end_offset < range_of(at).end) changes_.push_back(name_of(at));
+    }
+    return {};
+  }
+
+  void print_notes() {
+    for (const std::string& line : state_.notes) with_.note(line);
+    if (earlier_.has_same_choice) left_topics_.insert(earlier_.topics.begin(), earlier_.topics.end());
+    std::vector<std::string> gone;
+    for (const std::string& name : left_topics_) {
+      if (!out_.topics.contains(name)) gone.push_back(fmt::format("'{}'", name));
+    }
+    if (!gone.empty()) {
+      with_.note(fmt::format("not in this backup, because they were deleted or this user may no longer see them: {}",
+                             join_some(gone)));
+    }
+    for (const std::string& part : out_.left_out) with_.note("not in this backup: " + part);
   }
 
   const surroundings& with_;
   const create_options& options_;
-  catalog previous_;
+  const topic_choice chosen_;
+  earlier_copies earlier_;
   catalog out_;
-  std::vector<topic_partition> partitions_;
-  std::map<topic_partition, offset> resume_at_;
+  cluster_state state_;
+  /// During a round, each belongs to the thread that copies its partition.
+  std::map<topic_partition, partition_copy> copies_;
+  checkpoint_writer checkpoint_;
+  std::vector<std::string> changes_;
+  /// The topics that were deleted in any round.
+  std::set<std::string> left_topics_;
+  /// Guards `deleted_`, which has those of this round.
+  std::mutex mutex_;
+  std::set<std::string> deleted_;
 };
 
 }  // namespace
 
 result<catalog> create_backup(const surroundings& with, const create_options& options) {
-  return backup_run(with, options).run();
+  MOLDAU_TRY_ASSIGN(topic_choice chosen, topic_choice::make(options.topics, options.excluded));
+  return backup_run(with, options, std::move(chosen)).run();
 }
 
 }  // namespace moldau::backup

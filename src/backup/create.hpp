@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,12 +12,17 @@ namespace moldau::backup {
 struct create_options {
   /// Empty: all topics but those of the coordinators.
   std::vector<std::string> topics;
+  /// Regular expressions of topics to leave out.
+  std::vector<std::string> excluded;
   /// Shares no piece with the previous backup.
   bool is_full = false;
   bool has_acls = true;
+  std::size_t piece_bytes = 16U << 20U;
+  std::int32_t fetch_bytes = 4 << 20;
 };
 
-/// Copies the committed records that the previous backup lacks, and writes a catalog of everything.
+/// Copies the committed records that the previous or an interrupted backup lacks, and writes a catalog of everything.
+/// Each partition is saved in a state that it had during the call. After an error there is no new backup.
 [[nodiscard]] result<catalog> create_backup(const surroundings& with, const create_options& options);
 
 }  // namespace moldau::backup

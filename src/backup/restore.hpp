@@ -12,8 +12,10 @@ namespace moldau::backup {
 struct restore_options {
   /// Empty: the newest backup.
   std::string id;
-  /// Empty: all. Otherwise only these and the groups' offsets in them, without ACLs.
+  /// Empty: all. Otherwise only these and the groups' offsets in them, without ACLs and quotas.
   std::vector<std::string> topics;
+  /// Regular expressions of topics to leave out.
+  std::vector<std::string> excluded;
   /// 0: each topic's own.
   std::int16_t replication_factor = 0;
   /// They replace the saved settings of every topic.
@@ -21,8 +23,8 @@ struct restore_options {
   bool has_acls = true;
 };
 
-/// Restores topics that are missing or empty, and continues those that an interrupted restore has begun. It refuses
-/// others before it changes anything, and keeps the offsets that a group already has. Returns the restored part.
+/// Restores topics that are missing or empty, and continues those that an earlier restore has written. It refuses
+/// others before it changes anything, and keeps the offsets that a group has moved itself. Returns the restored part.
 [[nodiscard]] result<catalog> restore_backup(const surroundings& with, const restore_options& options);
 
 }  // namespace moldau::backup

@@ -8,6 +8,7 @@
 
 #include "backup/archive.hpp"
 #include "backup/batch_client.hpp"
+#include "backup/timing.hpp"
 #include "moldau/client/admin.hpp"
 
 namespace moldau::backup {
@@ -24,28 +25,38 @@ struct surroundings {
   archive& store;
   /// Calls `job` for each index below `count`, on several threads, and stops at the first error.
   std::function<result<void>(std::size_t count, const std::function<result<void>(worker&, std::size_t)>& job)> run_each;
-  /// Any thread may call these three.
-  std::function<std::int64_t()> wall_ms;
+  timing time;
+  /// Any thread may call these two.
   std::function<void(const std::string&)> note;
   std::function<void(std::uint64_t bytes)> count_copied;
+
+  /// Waits for a call with several outcomes. If any has failed, the error names them and has the first one's code.
+  template <typename Outcomes>
+  [[nodiscard]] result<Outcomes> wait_for_all(async<Outcomes> call) const;
 };
 
-/// The first error of a call with several outcomes.
-template <typename Outcomes>
-[[nodiscard]] result<Outcomes> all_outcomes(result<Outcomes> call) {
-  if (!call) return call;
-  for (const auto& [key, outcome] : *call) {
-    if (!outcome) return std::unexpected(outcome.error());
-  }
-  return call;
-}
+/// "a, b and 3 more", for messages.
+[[nodiscard]] std::string join_some(const std::vector<std::string>& items, std::string_view separator = ", ");
+/// "orders-3"
+[[nodiscard]] std::string name_of(const topic_partition& of);
 
 /// The first or the last offsets of partitions.
-[[nodiscard]] inline result<client::outcomes<topic_partition, client::listed_offset>> list_offsets(
-    client::admin& admin, const std::vector<topic_partition>& of, client::offset_spec which, client::isolation level) {
-  std::map<topic_partition, client::offset_spec> asked;
-  for (const topic_partition& one : of) asked.emplace(one, which);
-  return all_outcomes(admin.list_offsets(std::move(asked), level).get());
+[[nodiscard]] result<client::outcomes<topic_partition, client::listed_offset>> list_offsets(
+    const surroundings& with, const std::vector<topic_partition>& of, client::offset_spec which,
+    client::isolation level = client::isolation::read_uncommitted);
+
+template <typename Outcomes>
+result<Outcomes> surroundings::wait_for_all(async<Outcomes> call) const {
+  MOLDAU_TRY_ASSIGN(Outcomes all, time.wait(std::move(call)));
+  errc code = errc::none;
+  std::vector<std::string> messages;
+  for (const auto& [key, outcome] : all) {
+    if (outcome) continue;
+    if (messages.empty()) code = outcome.error().code;
+    if (messages.empty() || messages.back() != outcome.error().message) messages.push_back(outcome.error().message);
+  }
+  if (messages.empty()) return all;
+  return fail(code, join_some(messages, "; "));
 }
 
 }  // namespace moldau::backup

@@ -10,3 +10,9 @@ foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks ba
 endforeach()
 # It downloads MinIO.
 moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})
+
+# Backups and restores of simulated clusters. MOLDAU_SIM_SEEDS sets the seeds of the model test.
+if(TARGET moldau_scenarios)
+  file(GLOB backup_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/backup/*.cpp)
+  moldau_test_program(backup_model SOURCES ${backup_tests} DEPS moldau_backup moldau_scenarios moldau_client_factory)
+endif()

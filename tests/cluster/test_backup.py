@@ -1,8 +1,10 @@
 """Backups in a folder: a restored cluster has the same records, offsets, settings, groups, schemas and ACLs."""
 
 import json
+import shutil
 import subprocess
 import unittest
+from pathlib import Path
 
 from testbed import install
 from testbed.cases import FaultTest
@@ -143,6 +145,42 @@ class Backups(FaultTest):
         self.assertEqual(run("--output", "json", "backup", "prune", self.url, "--keep", 1).json,
                          {"deleted_backups": [first["id"]], "deleted_objects": 0})
         self.assertEqual(self.back_up(old)["copied_bytes"], 0)
+
+    def test_a_disk_that_was_put_back_to_a_snapshot_is_copied_anew(self):
+        old, new, snapshot = self.started("old"), self.started("new"), self.folder / "snapshot"
+        self.tool(old, "produce", "orders", stdin="early\n")
+        old.stop()
+        shutil.copytree(old.data, snapshot)
+        old.start()
+        self.tool(old, "produce", "orders", stdin="discarded\n")
+        self.back_up(old)
+        old.stop()
+        shutil.rmtree(old.data)
+        shutil.copytree(snapshot, old.data)
+        old.start()
+        for value in ("second", "third"):
+            self.tool(old, "produce", "orders", stdin=f"{value}\n")
+        self.back_up(old)
+        self.tool(new, "restore", self.url)
+        self.assertEqual(self.records(new, "orders"), self.records(old, "orders"))
+
+    def test_excluded_topics_are_left_out_and_such_backups_do_not_replace_whole_ones(self):
+        old, new = self.started("old"), self.started("new")
+        for topic in ("orders", "payments", "tmp-1"):
+            self.tool(old, "produce", topic, stdin="saved\n")
+        self.back_up(old)
+        self.assertEqual(self.back_up(old, "--exclude", "tmp-.*")["topics"], 2)
+        self.assertEqual(run("--output", "json", "backup", "prune", self.url, "--keep", 1).json["deleted_backups"], [])
+        restored = self.tool(new, "--output", "json", "restore", self.url, "--exclude", "pay.*").json
+        self.assertEqual((restored["topics"], restored["left_out"]), (1, ["the topics that match tmp-.*"]))
+        self.assertEqual(self.records(new, "orders"), self.records(old, "orders"))
+
+    def test_a_backup_in_the_first_format_verifies_and_is_restored(self):
+        shutil.copytree(Path(__file__).parent / "backup" / "first_format", self.url)
+        new = self.started("new")
+        self.assertEqual(run("backup", "verify", self.url).code, 0)
+        self.tool(new, "restore", self.url, "-c", "retention.ms=-1")
+        self.assertEqual(self.tool(new, "consume", "orders", "-g", "billing", "-e").lines, ["second", "third"])
 
     def test_damage_other_records_and_missing_rights_are_refused(self):
         old = self.started("old")

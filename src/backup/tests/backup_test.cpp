@@ -16,12 +16,32 @@ TEST(BackupCatalog, KeepsAnyBytesAndRefusesDamage) {
                                               .pieces = {{.key = "records/a", .records = 1, .crc = UINT32_MAX}}}}};
   written.groups["gr\xff\n\"oup%41"].offsets[{"orders", partition_id(0)}] = {.offset = offset(7),
                                                                              .metadata = std::string("\0\xc3", 2)};
+  written.groups.begin()->second.topics = {"orders"};
+  written.topics["orders"].partitions[0].last_batch = {.base = offset(3), .end = offset(5), .crc = UINT32_MAX};
+  written.excluded = {"tmp-.*"};
+  written.group_settings["qu\xffue"] = {{"share.isolation.level", "read_committed"}};
+  written.quotas[{{"user", "zoë"}, {"client-id", std::nullopt}}] = {{"producer_byte_rate", 0x1p63}, {"other", 0.1}};
+  written.users = {{"zoë", "SCRAM-SHA-512"}};
+  written.left_out = {"100%"};
   written.acls.push_back({.name = "*", .principal = "User:Zoë"});
   std::string content = written.encode();
   EXPECT_EQ(catalog::decode(content), written);
   EXPECT_FALSE(catalog::decode(content.substr(0, content.size() / 2)));
   content[content.find("compact")] = 'C';
   EXPECT_EQ(catalog::decode(content).error().code, errc::corrupt_message);
+}
+
+TEST(BackupCatalog, RefusesImpossibleContentDespiteARightChecksum) {
+  catalog valid;
+  valid.topics["orders"].partitions = {{.end = offset(9), .pieces = {{.base = offset(0), .end = offset(9)}}}};
+  const topic_partition first{"orders", partition_id(0)};
+  ASSERT_TRUE(catalog::decode(valid.encode()));
+  std::vector<catalog> broken(4, valid);
+  broken[0].partition(first).start = offset(10);
+  broken[1].partition(first).pieces[0].size_bytes = UINT64_MAX;
+  broken[2].partition(first).pieces.push_back({.base = offset(3), .end = offset(9)});
+  broken[3].groups["billing"].offsets[{"orders", partition_id(1)}] = {.offset = offset(0)};
+  for (const catalog& one : broken) EXPECT_FALSE(catalog::decode(one.encode())) << one.encode();
 }
 
 /// Only the headers matter: one record at each offset.
@@ -50,6 +70,7 @@ TEST(BackupBatches, KeepOnlyCommittedRecordsWithoutTheirProducers) {
   ASSERT_TRUE(take_committed(got, at, offset(16), kept));
   EXPECT_EQ(at.next, offset(16));
   EXPECT_EQ(at.last_epoch, leader_epoch(3));
+  EXPECT_FALSE(at.has_gap);
   std::vector<std::int64_t> offsets;
   wire::batch_iterator walk(kept);
   while (const auto batch = walk.next().value()) {

@@ -12,6 +12,7 @@
 #include "backup/restore.hpp"
 #include "balance/plan.hpp"
 #include "cli/io/io.hpp"
+#include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/io/io_thread.hpp"
 #include "cli/text/json_text.hpp"
@@ -37,10 +38,22 @@ result<object_store::options> store_options_of(const backup_arguments& told, boo
       .url = told.url, .settings = {given.begin(), given.end()}, .creates_folder = creates_folder};
 }
 
-result<backup::archive> open_archive(object_store::options chosen, bool warns = true) {
-  if (warns) chosen.warn = [](const std::string& line) { io::note(line); };
+backup::timing real_timing() {
+  return {.wall_ms = io::wall_ms,
+          .sleep_ms = [](std::int64_t ms) { io::sleep_until_ns(io::steady_ns() + (ms * 1'000'000)); }};
+}
+
+void print_backup_note(const std::string& line) {
+  io::note(printable(line));
+}
+
+/// The command's first archive has checked the settings and the connection by the time that the threads open theirs.
+result<backup::archive> open_archive(object_store::options chosen,
+                                     const std::function<void(const std::string&)>& note = print_backup_note,
+                                     bool is_first = true) {
+  if (is_first) chosen.warn = note;
   MOLDAU_TRY_ASSIGN(auto store, object_store::open(chosen));
-  return backup::archive(std::move(store));
+  return backup::archive(std::move(store), real_timing(), note, !is_first);
 }
 
 result<backup::archive> open_archive(const backup_arguments& told) {
@@ -57,18 +70,14 @@ class backup_session {
     if (!in.is_timeout_given) in.timeout_ms = backup_timeout_ms;
     MOLDAU_TRY_ASSIGN(cluster_, in.client_options());
     MOLDAU_TRY_ASSIGN(store_, store_options_of(told, creates_folder));
-    MOLDAU_TRY_ASSIGN(backup::archive store, open_archive(store_));
+    MOLDAU_TRY_ASSIGN(backup::archive store, open_archive(store_, note_));
     MOLDAU_TRY_ASSIGN(client::admin admin, client::admin::make(cluster_));
     io::progress bar("copying");
     return act({.admin = admin,
                 .store = store,
                 .run_each = [this](std::size_t count, const auto& job) { return run_each(count, job); },
-                .wall_ms = io::wall_ms,
-                .note =
-                    [this](const std::string& line) {
-                      const std::lock_guard held(mutex_);
-                      io::note(printable(line));
-                    },
+                .time = real_timing(),
+                .note = note_,
                 .count_copied =
                     [&](std::uint64_t bytes) {
                       const std::lock_guard held(mutex_);
@@ -82,8 +91,8 @@ class backup_session {
   result<void> run_each(std::size_t count, const std::function<result<void>(backup::worker&, std::size_t)>& job) {
     std::atomic<std::size_t> next = 0;
     const auto work = [&]() -> result<void> {
-      MOLDAU_TRY_ASSIGN(backup::archive store, open_archive(store_, false));
-      backup::batch_client cluster(cluster_);
+      MOLDAU_TRY_ASSIGN(backup::archive store, open_archive(store_, note_, false));
+      backup::batch_client cluster(cluster_, real_timing());
       backup::worker self{store, cluster};
       for (std::size_t i = next++; i < count; i = next++) MOLDAU_TRY(job(self, i));
       return {};
@@ -105,6 +114,10 @@ class backup_session {
   client::client_options cluster_;
   object_store::options store_;
   std::mutex mutex_;
+  const std::function<void(const std::string&)> note_ = [this](const std::string& line) {
+    const std::lock_guard held(mutex_);
+    print_backup_note(line);
+  };
   std::uint64_t copied_bytes_ = 0;
 };
 
@@ -126,9 +139,17 @@ std::string backup_size(std::uint64_t bytes) {
 
 json backup_summary(const backup::catalog& of) {
   const backup_totals totals(of);
-  return {
-      {"id", of.id},           {"cluster_id", of.cluster_id}, {"topics", of.topics.size()}, {"records", totals.records},
-      {"bytes", totals.bytes}, {"groups", of.groups.size()},  {"acls", of.acls.size()}};
+  return {{"id", of.id},
+          {"cluster_id", of.cluster_id},
+          {"topics", of.topics.size()},
+          {"records", totals.records},
+          {"bytes", totals.bytes},
+          {"groups", of.groups.size()},
+          {"acls", of.acls.size()},
+          {"group_settings", of.group_settings.size()},
+          {"quotas", of.quotas.size()},
+          {"scram_users", of.users},
+          {"left_out", of.left_out}};
 }
 
 int print_backup(const context& in, std::string_view verb, const backup::catalog& of,
@@ -152,8 +173,9 @@ int print_backup(const context& in, std::string_view verb, const backup::catalog
 int backup_create(const context& in, const backup_arguments& told) {
   backup_session session;
   const auto made = session.run(in, told, true, [&](const backup::surroundings& with) {
-    return backup::create_backup(with,
-                                 {.topics = told.topics, .is_full = told.is_full, .has_acls = !told.leaves_acls_out});
+    return backup::create_backup(
+        with,
+        {.topics = told.topics, .excluded = told.excluded, .is_full = told.is_full, .has_acls = !told.leaves_acls_out});
   });
   return made ? print_backup(in, "created", *made, session.copied_bytes()) : report(made.error(), "no backup was made");
 }
@@ -165,6 +187,7 @@ int backup_restore(const context& in, const backup_arguments& told) {
   const auto done = session.run(in, told, false, [&](const backup::surroundings& with) {
     return backup::restore_backup(with, {.id = told.id,
                                          .topics = told.topics,
+                                         .excluded = told.excluded,
                                          .replication_factor = told.replication_factor,
                                          .settings = *settings,
                                          .has_acls = !told.leaves_acls_out});

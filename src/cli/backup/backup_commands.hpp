@@ -17,6 +17,7 @@ struct backup_arguments {
   /// Empty: the newest backup.
   std::string id;
   std::vector<std::string> topics;
+  std::vector<std::string> excluded;
   std::vector<std::string> topic_settings;
   std::int16_t replication_factor = 0;
   std::size_t keep = 0;

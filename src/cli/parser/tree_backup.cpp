@@ -17,10 +17,11 @@ void tree::add_backup() {
     command.add_option("--store-config", told->store_file, "A properties file with settings of the S3 connection");
     return command;
   };
-  CLI::App& folder = add_folder("backup", "Back up topics, group offsets, schemas and ACLs to S3 or a folder");
+  CLI::App& folder = add_folder("backup", "Back up topics, groups, schemas, ACLs and quotas to S3 or a folder");
   CLI::App& create =
       add_command(folder, "create", "Make a backup; it copies only the records that the last one lacks", backup_create);
   repeated(create.add_option("-t,--topic", told->topics, "A topic to back up; by default all"));
+  repeated(create.add_option("--exclude", told->excluded, "Leave out topics that match this regular expression"));
   create.add_flag("--full", told->is_full, "Copy all records again");
   create.add_flag("--no-acls", told->leaves_acls_out, "Leave the ACLs out");
   add_command(folder, "list", "List the backups", backup_list);
@@ -35,7 +36,8 @@ void tree::add_backup() {
       app_, "restore", "Restore a backup, with its offsets, into a cluster that lacks its topics", backup_restore);
   restore.add_option("--id", told->id, "The backup; by default the newest");
   repeated(restore.add_option("-t,--topic", told->topics,
-                              "Restore only this topic and the groups' offsets in it, without ACLs"));
+                              "Restore only this topic and the groups' offsets in it, without ACLs and quotas"));
+  repeated(restore.add_option("--exclude", told->excluded, "Leave out topics that match this regular expression"));
   restore
       .add_option("--replication-factor", told->replication_factor, "Replicas of each partition; by default as saved")
       ->check(positive_count());

@@ -1,0 +1,17 @@
+#pragma once
+
+#include "backup/workers.hpp"
+
+/// The parts of a backup beside topics and offsets: the groups' settings, quotas, and the names of SCRAM users.
+namespace moldau::backup {
+
+/// Fills them in. Parts that the cluster refuses, or never gives out, are named in `into.left_out`.
+[[nodiscard]] result<void> save_settings(const surroundings& with, catalog& into);
+
+/// Tries all groups, and then fails if any setting was refused. With `keeps_present`, a value that is set stays.
+[[nodiscard]] result<void> restore_group_settings(const surroundings& with, const catalog& from, bool keeps_present);
+
+/// A quota of a kind that the cluster doesn't enforce is named in a note.
+[[nodiscard]] result<void> restore_quotas(const surroundings& with, const catalog& from);
+
+}  // namespace moldau::backup

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "backup/topic_choice.hpp"
+#include "backup/workers.hpp"
+
+namespace moldau::backup {
+
+/// A cluster's topics and groups at one time. The partitions have their ranges, and no pieces.
+struct cluster_state {
+  std::map<std::string, saved_topic> topics;
+  std::map<std::string, saved_group> groups;
+  /// The leader epoch in which each partition's end was read.
+  std::map<topic_partition, leader_epoch> epochs;
+  /// From before the ends were read.
+  std::int64_t read_ms = 0;
+  /// For the user, if this state becomes the backup.
+  std::vector<std::string> notes;
+};
+
+/// Reads the groups' offsets before the partitions' ends, so that no group is ahead of the records.
+/// Errors: `unknown_topic_or_partition` if a topic is deleted meanwhile, or the brokers disagree about one; a partition
+/// or a coordinator is offline.
+[[nodiscard]] result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen);
+
+}  // namespace moldau::backup
