@@ -37,6 +37,7 @@ SEEDS = {
     "moves": Goal(0.4, f"src/balance {REPLICATION}", 750),
     "transactions": Goal(0.15, TRANSACTIONS, 3000),
     "tiering": Goal(0.3, TIERING, 2000),
+    "backups": Goal(0.7, "src/backup src/object_store", 500),
     "shares": Goal(0.15, "src/coord/share src/broker/share src/client/share", 1000),
     "calm": Goal(0.07, "src/broker", 200),
     "three_calm": Goal(0.07, REPLICATION, 200),

@@ -151,7 +151,10 @@ def seed_lines() -> list[Line]:
              for name in " ".join(lists).split()]
     code = sources.digest(ROOT, ["tests/sim", "testing/topology_driver"], ["tests/streams/sim"])
     streams = [binary("release", "streams_sim_tests"), "--gtest_filter=StreamsUnderFaults.*"]
-    return [*lines, seed_line("streams", code, "tests/streams/sim", streams, "streams_sim_tests")]
+    lines.append(seed_line("streams", code, "tests/streams/sim", streams, "streams_sim_tests"))
+    code = sources.digest(ROOT, ["tests/sim", "src/backup"], ["tests/cluster/backup"])
+    backups = [binary("release", "backup_model_tests"), "--gtest_filter=BackupModel.*"]
+    return [*lines, seed_line("backups", code, "tests/cluster/backup", backups, "backup_model_tests")]
 
 
 def run_kills(_done: int, most: int) -> float:
