@@ -205,7 +205,7 @@ struct host {
   /// Connectors only.
   void (*request_reconfiguration)(void* self);
   void (*fail)(void* self, std::int32_t code, text message);
-  /// Sources only: null if nothing is stored; a reference goes to the caller.
+  /// Null if nothing is stored; a reference goes to the caller. For sinks it answers queries about their partitions.
   value (*stored_offset)(void* self, const value* partition);
   /// Sinks only.
   void (*pause)(void* self, text topic, std::int32_t partition);

@@ -51,7 +51,10 @@ sink_runner::sink_runner(environment in) : env_(std::move(in)), status_(env_), e
            },
            .request_reconfiguration = [](void*) {},
            .fail = [](void*, std::int32_t, abi::text) {},
-           .stored_offset = [](void*, const abi::value*) { return abi::value{}; },
+           .stored_offset =
+               [](void* self, const abi::value* query) {
+                 return of(self).describe_partition(value::borrowed(*query)).share();
+               },
            .pause =
                [](void* self, abi::text topic, std::int32_t partition) {
                  of(self).paused_by_task_.insert(to_partition(topic, partition));
@@ -103,6 +106,7 @@ result<void> sink_runner::open() {
     remove_former_member(options.client, *options.group_id, env_.log);
   }
   MOLDAU_TRY_ASSIGN(admin_, client::admin::make(options.client));
+  group_id_ = options.group_id.value_or("");
   const settings with({}, env_.config);
   pattern_ = detail::trim(with.text("topics.regex"));
   refresh_interval_ = std::chrono::milliseconds(
@@ -227,12 +231,27 @@ bool sink_runner::needs_topic_check(const std::vector<prepared_batch>& batches) 
 
 result<std::vector<topic_partition>> sink_runner::restart_recreated() {
   const std::vector<topic_partition> all(assigned_.begin(), assigned_.end());
-  MOLDAU_TRY_ASSIGN(auto recreated, check_topic_ids(env_, status_, *admin_, all, false));
+  MOLDAU_TRY_ASSIGN(auto recreated, check_topic_ids(env_, status_, *admin_, all, false, topic_ids_));
   topics_checked_at_ = env_.now();
   if (recreated.empty()) return recreated;
   revoked(recreated);
   MOLDAU_TRY(open_partitions(recreated, recreated));
   return recreated;
+}
+
+value sink_runner::describe_partition(const value& query) {
+  const topic_partition partition{std::string(query["topic"].text()),
+                                  partition_id(static_cast<std::int32_t>(query["partition"].integer()))};
+  if (!assigned_.contains(partition)) return {};
+  if (query["query"].text() == "topic_id" && topic_ids_.contains(partition)) return topic_ids_.at(partition);
+  if (query["query"].text() == "group_offset") {
+    const auto found =
+        status_.wait(admin_->group_offsets(group_id_, std::vector{partition}), stall::brokers, "the brokers");
+    return found && found->contains(partition) ? value(found->at(partition).offset.value()) : value();
+  }
+  if (query["query"].text() != "end_offset") return {};
+  const std::optional<std::int64_t> end = read_end_offset(env_, status_, *admin_, partition);
+  return end ? value(*end) : value();
 }
 
 result<void> sink_runner::open_partitions(const std::vector<topic_partition>& partitions,
@@ -449,7 +468,7 @@ result<void> sink_runner::recover_from_flush_failure() {
 void sink_runner::assigned(const std::vector<topic_partition>& partitions) {
   if (failure_) return;
   // Before `open`, where a task seeks to the offsets that it has stored.
-  const auto recreated = check_topic_ids(env_, status_, *admin_, partitions, true);
+  const auto recreated = check_topic_ids(env_, status_, *admin_, partitions, true, topic_ids_);
   const result<void> done = recreated ? open_partitions(partitions, *recreated) : std::unexpected(recreated.error());
   if (!done) failure_ = done.error();
 }

@@ -67,6 +67,8 @@ class sink_runner {
   [[nodiscard]] result<std::vector<topic_partition>> restart_recreated();
   /// Whether it is time for that before these records are used.
   [[nodiscard]] bool needs_topic_check(const std::vector<prepared_batch>& batches) const;
+  /// A sink's `abi::host::stored_offset`: the topic id, end offset or group offset of an assigned partition, or null.
+  [[nodiscard]] value describe_partition(const value& query);
   /// `recreated`, some of `partitions`, start at offset 0.
   [[nodiscard]] result<void> open_partitions(const std::vector<topic_partition>& partitions,
                                              const std::vector<topic_partition>& recreated);
@@ -95,6 +97,7 @@ class sink_runner {
   std::optional<client::consumer> consumer_;
   /// With the consumer's own rights and cluster.
   std::optional<client::admin> admin_;
+  std::string group_id_;
   /// `topics.regex`, the topics that matched it last, and when to look again.
   std::string pattern_;
   std::vector<std::string> matched_;
@@ -105,6 +108,8 @@ class sink_runner {
   std::set<std::string, std::less<>> topics_;
 
   std::set<topic_partition> assigned_;
+  /// As of the last check. A change closes the partition and opens it again.
+  std::map<topic_partition, std::string> topic_ids_;
   std::set<topic_partition> paused_by_task_;
   bool is_paused_ = false;
   /// Polled and not yet taken by the task, with the fetched bytes for dead letters.

@@ -75,11 +75,15 @@ value topic_id_key(const topic_partition& partition) {
 
 result<std::vector<topic_partition>> check_topic_ids(const environment& env, task_status& status, client::admin& admin,
                                                      const std::vector<topic_partition>& partitions,
-                                                     bool is_new_assignment) {
+                                                     bool is_new_assignment,
+                                                     std::map<topic_partition, std::string>& current_ids) {
   std::set<std::string> topics;
   for (const topic_partition& one : partitions) topics.insert(one.topic);
   const int attempts = is_new_assignment ? unknown_topic_attempts : 1;
   MOLDAU_TRY_ASSIGN(const auto ids, current_topic_ids(env, status, admin, std::move(topics), attempts));
+  for (const topic_partition& one : partitions) {
+    if (const auto id = ids.find(one.topic); id != ids.end()) current_ids[one] = id->second;
+  }
 
   std::vector<topic_partition> recreated;
   std::vector<std::pair<value, value>> changed;
@@ -114,6 +118,22 @@ result<std::vector<topic_partition>> check_topic_ids(const environment& env, tas
   env.say(severity::warning,
           "can't store the ids of its topics, so a re-created topic may go unnoticed: " + stored.error().message);
   return recreated;
+}
+
+std::optional<std::int64_t> read_end_offset(const environment& env, task_status& status, client::admin& admin,
+                                            const topic_partition& partition) {
+  while (true) {
+    const auto listed =
+        status.wait(admin.list_offsets({{partition, client::offset_spec::latest()}}), stall::brokers, "the brokers");
+    if (listed && listed->at(partition)) return listed->at(partition)->offset.value();
+    const error& why = listed ? listed->at(partition).error() : listed.error();
+    if (why.retriable() && why.code != errc::unknown_topic_or_partition && env.wishes->wait_ms(topic_ids_retry_ms)) {
+      continue;
+    }
+    env.say(severity::warning, fmt::format("can't read the end offset of {}-{}: {}", partition.topic,
+                                           partition.partition.value(), why.message));
+    return std::nullopt;
+  }
 }
 
 }  // namespace moldau::connect

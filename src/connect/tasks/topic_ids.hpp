@@ -1,5 +1,8 @@
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,10 +26,16 @@ inline constexpr std::string_view topic_recreated_property = "moldau.topic.recre
 
 /// Compares the ids and stores the current ones. Returns the partitions of re-created topics, after the connector has
 /// forgotten their offsets. Retries passing faults. A topic that was just
-/// assigned is waited for if the broker doesn't know it yet. Errors: the connector's refusal; `errc::cancelled`.
+/// assigned is waited for if the broker doesn't know it yet. `current_ids` gets the id of each partition's topic.
+/// Errors: the connector's refusal; `errc::cancelled`.
 [[nodiscard]] result<std::vector<topic_partition>> check_topic_ids(const environment& env, task_status& status,
                                                                    client::admin& admin,
                                                                    const std::vector<topic_partition>& partitions,
-                                                                   bool is_new_assignment);
+                                                                   bool is_new_assignment,
+                                                                   std::map<topic_partition, std::string>& current_ids);
+
+/// The offset after the partition's last record. Retries passing faults; nothing after any other, or at a stop.
+[[nodiscard]] std::optional<std::int64_t> read_end_offset(const environment& env, task_status& status,
+                                                          client::admin& admin, const topic_partition& partition);
 
 }  // namespace moldau::connect
