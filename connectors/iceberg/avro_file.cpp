@@ -57,7 +57,46 @@ result<void> decode_avro_block(const avro::type& record, std::int64_t count, con
   return {};
 }
 
-result<std::vector<avro_record>> read_avro_records(bytes_view rest) {
+/// Knows the kinds that manifests have.
+result<void> skip_avro_value(const avro::type& type, bytes_view& from) {
+  using moldau::schema::detail::take_zigzag;
+  const auto skip = [&](std::int64_t size) -> result<void> {
+    MOLDAU_TRY(take_avro_bytes(from, size));
+    return {};
+  };
+  switch (type.kind) {
+    case avro::kind::null:
+      return {};
+    case avro::kind::boolean:
+      return skip(1);
+    case avro::kind::float32:
+      return skip(4);
+    case avro::kind::float64:
+      return skip(8);
+    case avro::kind::fixed:
+      return skip(static_cast<std::int64_t>(type.size_bytes));
+    case avro::kind::record:
+      for (const avro::field& one : type.fields) MOLDAU_TRY(skip_avro_value(*one.type, from));
+      return {};
+    default:
+      break;
+  }
+  MOLDAU_TRY_ASSIGN(std::int64_t number, take_zigzag(from));
+  if (type.kind == avro::kind::int32 || type.kind == avro::kind::int64) return {};
+  if (type.kind == avro::kind::bytes || type.kind == avro::kind::string) return skip(number);
+  if (type.kind == avro::kind::union_of && number >= 0 && number < std::ssize(type.branches)) {
+    return skip_avro_value(*type.branches[static_cast<std::size_t>(number)], from);
+  }
+  while (type.kind == avro::kind::array && number >= 0 && number <= std::ssize(from)) {
+    if (number == 0) return {};
+    while (number-- > 0) MOLDAU_TRY(skip_avro_value(*type.items, from));
+    MOLDAU_TRY_ASSIGN(number, take_zigzag(from));
+  }
+  return fatal("a record has an unexpected type or length");
+}
+
+/// Calls `read_block` with the records' type, and each block's count and body. Returns the file's metadata.
+result<connect::properties> read_avro_blocks(bytes_view rest, const auto& read_block) {
   MOLDAU_TRY_ASSIGN(const std::string_view magic, take_avro_bytes(rest, std::ssize(avro_magic)));
   if (magic != avro_magic) return fatal("it isn't an Avro file");
   MOLDAU_TRY_ASSIGN(connect::properties metadata, take_avro_metadata(rest));
@@ -65,16 +104,15 @@ result<std::vector<avro_record>> read_avro_records(bytes_view rest) {
   const auto codec = avro_codec_named(metadata.try_emplace("avro.codec", "null").first->second);
   if (!codec) return fatal(std::string("its codec isn't ") + avro_codec_names);
   MOLDAU_TRY_ASSIGN(const auto types, avro::type_tree::parse(metadata["avro.schema"]));
-  std::vector<avro_record> out;
   while (!rest.empty()) {
     MOLDAU_TRY_ASSIGN(const std::int64_t count, moldau::schema::detail::take_zigzag(rest));
     MOLDAU_TRY_ASSIGN(const std::string_view compressed, take_sized_bytes(rest));
     MOLDAU_TRY_ASSIGN(const std::string_view end, take_avro_bytes(rest, avro_sync_bytes));
     if (end != marker) return fatal("a block doesn't end with the file's sync marker");
     MOLDAU_TRY_ASSIGN(const std::string body, decompress_avro_block(*codec, compressed, avro_block_bytes_max));
-    MOLDAU_TRY(decode_avro_block(types->root(), count, body, out));
+    MOLDAU_TRY(read_block(types->root(), count, body));
   }
-  return out;
+  return metadata;
 }
 
 }  // namespace
@@ -106,9 +144,37 @@ result<std::string> write_avro_file(connect::properties metadata, std::int64_t c
   return out + marker;
 }
 
+result<std::int64_t> take_avro_long(std::string_view& from) {
+  bytes_view rest = as_bytes(from);
+  MOLDAU_TRY_ASSIGN(const std::int64_t out, moldau::schema::detail::take_zigzag(rest));
+  from = as_text(rest);
+  return out;
+}
+
+result<avro_contents> split_avro_file(std::string_view bytes) {
+  std::vector<std::string> records;
+  const auto split = [&](const avro::type& record, std::int64_t count, const std::string& body) -> result<void> {
+    bytes_view rest = as_bytes(body);
+    for (; count > 0 && !rest.empty(); --count) {
+      const bytes_view before = rest;
+      MOLDAU_TRY(skip_avro_value(record, rest));
+      if (rest.size() == before.size()) break;
+      records.emplace_back(as_text(before.first(before.size() - rest.size())));
+    }
+    if (count != 0 || !rest.empty()) return fatal("a block has a wrong count");
+    return {};
+  };
+  auto metadata = read_avro_blocks(as_bytes(bytes), split);
+  if (!metadata) return fatal(metadata.error().message);
+  return avro_contents{*std::move(metadata), std::move(records)};
+}
+
 result<std::vector<avro_record>> read_avro_file(std::string_view bytes) {
-  auto out = read_avro_records(as_bytes(bytes));
-  if (!out) return fatal(out.error().message);
+  std::vector<avro_record> out;
+  const auto decode = [&](const avro::type& record, std::int64_t count, const std::string& body) {
+    return decode_avro_block(record, count, body, out);
+  };
+  if (const auto read = read_avro_blocks(as_bytes(bytes), decode); !read) return fatal(read.error().message);
   return out;
 }
 

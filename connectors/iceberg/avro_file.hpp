@@ -19,6 +19,16 @@ void append_avro_bytes(std::string& to, std::string_view bytes);
 [[nodiscard]] result<std::string> write_avro_file(connect::properties metadata, std::int64_t count,
                                                   std::string_view body);
 
+/// A file whose records stay encoded.
+struct avro_contents {
+  connect::properties metadata;
+  std::vector<std::string> records;
+};
+/// Errors are fatal.
+[[nodiscard]] result<avro_contents> split_avro_file(std::string_view bytes);
+/// Removes a number from the front of an encoded record.
+[[nodiscard]] result<std::int64_t> take_avro_long(std::string_view& from);
+
 /// A record's fields by their field ids. Nested records are maps by name.
 using avro_record = std::map<std::int64_t, value>;
 /// Errors are fatal.

@@ -44,6 +44,24 @@ result<change> read_envelope(const value& envelope) {
 
 }  // namespace
 
+bool is_rewritten_delete(const value& row) {
+  return is_same_name("true", row[deleted_marker].text(), true);
+}
+
+bool looks_like_filler(const value& row, std::string_view name) {
+  const value& one = row[name];
+  if (const auto index = row.type() ? row.type().index_of(name) : std::nullopt) {
+    if (row.type().field_type(*index).default_value() == one) return true;
+  }
+  if (one.kind() == value_kind::string) {
+    const std::string_view text = one.text();
+    return text.find_first_not_of("0-.:Z") == std::string_view::npos || text == "1970-01-01Z" ||
+           text.starts_with("1970-01-01T00:00:00");
+  }
+  if (one.kind() == value_kind::structure) return looks_like_filler(one, "value");
+  return one.number() == 0 && std::ranges::all_of(one.bytes(), [](std::byte each) { return each == std::byte{0}; });
+}
+
 const value* find_member(const value& in, std::string_view path) {
   if (const value* const found = in.find(path)) return found;
   const std::size_t dot = path.find('.');

@@ -21,6 +21,13 @@ struct change {
 /// Without upserts, every value is a row. Errors: `bad_data`.
 [[nodiscard]] result<change> read_change(const connect::record& one, const sink_options& options);
 
+/// Whether it is a delete as `ExtractNewRecordState` rewrites it: the old row, with `__deleted` as text.
+[[nodiscard]] bool is_rewritten_delete(const value& row);
+
+/// Whether a field of an old row has a value that Debezium makes up for a column outside the replica identity: its
+/// default, or else its type's zero.
+[[nodiscard]] bool looks_like_filler(const value& row, std::string_view name);
+
 /// The field at a path such as "source.table"; null if there is none.
 [[nodiscard]] const value* find_member(const value& in, std::string_view path);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "data/backoff.hpp"
+#include "manifest_merge.hpp"
 #include "write_options.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -24,9 +25,8 @@ connect::properties summary_of(const table_client& table, const staged_snapshot&
     rows[one.content] += one.added_rows;
   }
   const char* const with_deletes = files[0] > 0 ? "overwrite" : "delete";
-  connect::properties out = {{"operation", files[1] > 0 ? with_deletes : "append"},
-                             {"engine-name", "moldau"},
-                             {progress_summary_key(table.connector), progress_text(staged.to)}};
+  connect::properties out = {{"operation", files[1] > 0 ? with_deletes : "append"}, {"engine-name", "moldau"}};
+  store_progress(out, progress_summary_key(table.connector), staged.to);
   const std::pair<std::string, std::int64_t> counts[] = {{"data-files", files[0]},   {"records", rows[0]},
                                                          {"delete-files", files[1]}, {"equality-deletes", rows[1]},
                                                          {"position-deletes", 0},    {"files-size", staged.file_bytes}};
@@ -53,11 +53,11 @@ result<std::string> write_manifest_list(const table_client& table, const table_s
     if (!bytes)
       return bytes.error().code == errc::not_found ? connect::retriable(bytes.error().message)
                                                    : std::unexpected(bytes.error());
-    const auto inherited = decode_manifest_list(*bytes);
+    auto inherited = decode_manifest_list(*bytes);
     if (!inherited) return fatal("The manifest list " + location + " can't be read: " + inherited.error().message);
-    for (const manifest_file& one : *inherited) {
-      if (one.added_files > 0 || one.existing_files > 0) manifests.push_back(one);
-    }
+    std::erase_if(*inherited, [](const manifest_file& one) { return one.added_files + one.existing_files == 0; });
+    MOLDAU_TRY(merge_manifests(*table.with.files, base, staged, *inherited));
+    manifests.insert(manifests.end(), inherited->begin(), inherited->end());
   }
   const std::string parent_id = base.parent.is_null() ? "null" : std::to_string(base.parent["snapshot-id"].integer());
   MOLDAU_TRY_ASSIGN(const std::string list,
@@ -85,9 +85,10 @@ result<void> try_commit(const table_client& table, const table_state& base, cons
     if (!base.branch[retention].is_null()) ref.emplace_back(retention, base.branch[retention]);
   }
   table_progress all = staged.to;
+  for (auto& [partition, position] : all) position.sequence_number = base.last_sequence_number + 1;
   all.insert(base.progress.begin(), base.progress.end());
   connect::properties properties = staged.properties;
-  properties[progress_property(table.connector, table.branch)] = progress_text(all);
+  store_progress(properties, progress_property(table.connector, table.branch), all);
   return table.update(
       base,
       {value::map(
@@ -98,8 +99,8 @@ result<void> try_commit(const table_client& table, const table_state& base, cons
 
 }  // namespace
 
-result<table_state> reload(const table_client& table, const std::string& uuid) {
-  auto out = table.load();
+result<table_state> reload(const table_client& table, const std::string& uuid, snapshot_scope scope) {
+  auto out = table.load(scope);
   if (out ? out->uuid == uuid : out.error().code != errc::not_found) return out;
   return fail(stale_progress, "The table " + table.name + " was dropped or replaced");
 }
@@ -107,8 +108,8 @@ result<table_state> reload(const table_client& table, const std::string& uuid) {
 result<void> check_progress(const table_client& table, const table_state& state, const table_progress& expected) {
   for (const auto& [partition, position] : expected) {
     const source_position stored = position_in(state.progress, partition);
-    if (stored == position) continue;
-    return fail(stale_progress, "Another commit has moved " + partition.first + "-" + std::to_string(partition.second) +
+    if (stored == position && stored.missing_until == position.missing_until) continue;
+    return fail(stale_progress, "Another commit or a rollback has moved " + partition_text(partition) +
                                     " in the table " + table.name + " to offset " + std::to_string(stored.next_offset));
   }
   return {};
@@ -118,7 +119,8 @@ result<void> commit_snapshot(const table_client& table, const staged_snapshot& s
   std::optional<error> failure;
   std::int64_t tried_sequence_number = 0;
   for (int attempt = 0, unknown_outcomes = 0;; ++attempt) {
-    MOLDAU_TRY_ASSIGN(const table_state base, reload(table, staged.table_uuid));
+    const snapshot_scope scope = attempt > 0 || staged.is_repeated ? snapshot_scope::all : snapshot_scope::refs;
+    MOLDAU_TRY_ASSIGN(const table_state base, reload(table, staged.table_uuid, scope));
     // Even a conflict may be the response to a repeated request whose first copy succeeded.
     if (base.snapshot_ids.contains(staged.id)) return {};
     MOLDAU_TRY(check_progress(table, base, staged.from));

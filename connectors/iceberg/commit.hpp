@@ -32,10 +32,13 @@ struct staged_snapshot {
   table_progress to = {};
   /// Table properties that the commit also sets.
   connect::properties properties = {};
+  /// An earlier call of `commit_snapshot` may have succeeded.
+  bool is_repeated = false;
 };
 
 /// Loads a table that was loaded before. Errors: `stale_progress` if it was dropped or replaced.
-[[nodiscard]] result<table_state> reload(const table_client& table, const std::string& uuid);
+[[nodiscard]] result<table_state> reload(const table_client& table, const std::string& uuid,
+                                         snapshot_scope scope = snapshot_scope::refs);
 /// Errors: `stale_progress` unless the table has these positions.
 [[nodiscard]] result<void> check_progress(const table_client& table, const table_state& state,
                                           const table_progress& expected);

@@ -181,6 +181,8 @@ sink_options read_options(const connect::settings& with, mistakes& out) {
                    .forces_optional = flag("schema-force-optional"),
                    .ignores_case = flag("schema-case-insensitive"),
                    .ignores_unknown_fields = flag("ignore-unknown-fields"),
+                   .rounds_nanoseconds = flag("round-nanoseconds"),
+                   .defers_null_columns = flag("defer-null-columns"),
                    .has_deleted_marker = options.upserts};
   if (options.rules.evolves && options.rules.ignores_unknown_fields) {
     refuse(out, "iceberg.tables.ignore-unknown-fields", "can't be combined with iceberg.tables.evolve-schema-enabled");

@@ -19,12 +19,18 @@ std::int64_t clock_ms() {
 }
 
 /// With dynamic routing, only the tables themselves say which ones the connector has written.
-result<std::vector<std::string>> written_tables(const services& with, const sink_options& options) {
+result<std::vector<std::string>> written_tables(const services& with, const sink_options& options, bool is_recreated) {
   if (!options.is_dynamic) return options.tables;
-  MOLDAU_TRY_ASSIGN(const std::vector<std::string> all, with.tables->list_tables());
+  MOLDAU_TRY_ASSIGN(const table_listing all, with.tables->list_tables());
+  // Tasks notice a re-created topic by themselves, but nothing else tells a table that its records are wanted again.
+  if (all.refusal && !is_recreated) {
+    return fatal(
+        "The offsets can't be reset in all tables. Grant the right to list them, or give the connector a new name. " +
+        all.refusal->message);
+  }
   std::vector<std::string> out;
-  for (const std::string& name : all) {
-    const auto loaded = with.tables->load_table(name);
+  for (const std::string& name : all.names) {
+    const auto loaded = with.tables->load_table(name, snapshot_scope::refs);
     // The connector can't write a table that it may not load.
     if (!loaded && loaded.error().retriable()) return std::unexpected(loaded.error());
     const std::string property = progress_property(options.connector, options.of_table(name).branch);
@@ -51,9 +57,9 @@ result<parquet_format::column_file_factory> load_parquet_writer() {
 }
 
 result<void> reset_tables(const services& with, const sink_options& options,
-                          std::span<const connect::topic_offset> partitions) {
+                          std::span<const connect::topic_offset> partitions, bool is_recreated) {
   if (partitions.empty()) return {};
-  MOLDAU_TRY_ASSIGN(const std::vector<std::string> names, written_tables(with, options));
+  MOLDAU_TRY_ASSIGN(const std::vector<std::string> names, written_tables(with, options, is_recreated));
   for (const std::string& name : names) {
     MOLDAU_TRY(reset_progress({with, options.connector, name, options.of_table(name).branch}, partitions));
   }
@@ -79,7 +85,7 @@ result<void> sink_connector::start(const connect::settings& with, connect::conne
 result<bool> sink_connector::alter_offsets(const connect::settings& with,
                                            std::span<const connect::topic_offset> offsets) {
   MOLDAU_TRY_ASSIGN(const sink_options options, read_options(with));
-  MOLDAU_TRY(reset_tables(make_services(options, nullptr), options, offsets));
+  MOLDAU_TRY(reset_tables(make_services(options, nullptr), options, offsets, with.flag("moldau.topic.recreated")));
   return true;
 }
 

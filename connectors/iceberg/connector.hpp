@@ -13,9 +13,10 @@ namespace moldau::connectors::iceberg {
 /// Errors: the plug-in is missing.
 [[nodiscard]] result<parquet_format::column_file_factory> load_parquet_writer();
 
-/// Makes the group's offsets count instead of the positions in the connector's tables.
+/// Makes the group's offsets count instead of the positions in the connector's tables. `is_recreated`: the cause is
+/// a re-created topic, and not a user's request.
 [[nodiscard]] result<void> reset_tables(const services& with, const sink_options& options,
-                                        std::span<const connect::topic_offset> partitions);
+                                        std::span<const connect::topic_offset> partitions, bool is_recreated = false);
 
 class sink_connector final : public connect::identical_tasks {
  public:

@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "common/padded_number.hpp"
 #include "common/sql/times.hpp"
 #include "data/base64.hpp"
 #include "data/java_text.hpp"
@@ -56,6 +57,10 @@ std::optional<int128> scaled_number(const value& one, std::int32_t scale) {
   if (is_whole_number(one) && scale == 0) return one.integer();
   if (one.kind() == value_kind::decimal && one.scale() == scale) return unscaled_of(one);
   const bool is_text = one.kind() == value_kind::string;
+  // "7.0", "7e0" and "-0" would become the same integer as another text.
+  if (is_text && scale == 0 && (one.text().find_first_of(".eE") != std::string_view::npos || one.text() == "-0")) {
+    return std::nullopt;
+  }
   if (!is_text && !is_whole_number(one) && !is_float(one) && one.kind() != value_kind::decimal) return std::nullopt;
   const auto parsed = connect::parse_decimal(is_text ? std::string(one.text()) : data::java_text(one), scale);
   return parsed ? unscaled_of(*parsed) : std::nullopt;
@@ -176,7 +181,46 @@ std::optional<int128> integer_of(const field& column, const schema& type, const 
   return *out >= -limit && *out < limit ? out : std::nullopt;
 }
 
+bool is_time_column(const field& column) {
+  return column.kind >= type_kind::date && column.kind <= type_kind::timestamptz;
+}
+
+/// Whether the column would take the value's digits or letters, but give them another meaning.
+bool changes_meaning(const field& column, const schema& type, const value& one) {
+  if (one.kind() == value_kind::string) {
+    const bool is_number_column = column.kind == type_kind::decimal || column.is_floating() ||
+                                  column.kind == type_kind::int32 || column.kind == type_kind::int64;
+    // Only JSON without a schema has its bytes as base64.
+    const bool is_bytes_column = column.kind == type_kind::binary || column.kind == type_kind::fixed;
+    return is_number_column ? is_padded_number(one.text()) : is_bytes_column && type && type.name().empty();
+  }
+  if (!type || !is_whole_number(one) || is_time_column(column) || !type.name().starts_with(debezium_time_package)) {
+    return false;
+  }
+  // No time column holds nanoseconds, so a long may.
+  if (type.name().contains("Nano") && column.kind == type_kind::int64) return false;
+  return debezium_kind(type).has_value() || (column.kind == type_kind::string && type.name().ends_with("Duration"));
+}
+
 }  // namespace
+
+bool is_number_without_unit(const field& column, const schema& type, const value& one) {
+  return is_time_column(column) && is_whole_number(one) && !debezium_kind(type);
+}
+
+value without_nanoseconds(const field& column, const schema& type, const value& one) {
+  if (!is_time_column(column)) return one;
+  if (one.kind() == value_kind::int64 && debezium_kind(type) && type.name().contains("Nano")) {
+    const std::int64_t number = one.integer();
+    // The extremes stand for infinities.
+    if (number < -INT64_MAX + 1000 || number == INT64_MAX) return one;
+    return number - (number % 1000 + 1000) % 1000;
+  }
+  if (!has_digits_below_microseconds(one.text())) return one;
+  std::string text(one.text());
+  const std::size_t first = text.find('.') + 7;
+  return text.erase(first, text.find_first_not_of("0123456789", first) - first);
+}
 
 std::optional<type_kind> debezium_kind(const schema& type) {
   if (!type) return std::nullopt;
@@ -195,6 +239,7 @@ std::optional<scalar> to_scalar(const field& column, const schema& type, const v
     if (scale < -connect::decimal_digits_max || scale > connect::decimal_digits_max) return std::nullopt;
     return to_scalar(column, {}, value::decimal(one["value"].bytes(), static_cast<std::int32_t>(scale)), scratch);
   }
+  if (changes_meaning(column, type, one)) return std::nullopt;
   if (has_bytes(column.kind)) {
     const auto bytes = bytes_of(column, one, scratch);
     return bytes ? std::optional(scalar{.bytes = *bytes}) : std::nullopt;
@@ -202,6 +247,9 @@ std::optional<scalar> to_scalar(const field& column, const schema& type, const v
   if (column.is_floating()) {
     const auto real = exact_double(one);
     if (!real || (column.kind == type_kind::float32 && !fits_float(*real))) return std::nullopt;
+    // A declared double is no float that JSON has widened, so its shortest text doesn't count.
+    const bool is_double = type && one.kind() == value_kind::float64 && std::isfinite(*real);
+    if (is_double && column.kind == type_kind::float32 && static_cast<float>(*real) != *real) return std::nullopt;
     return scalar{.real = *real};
   }
   const auto integer = integer_of(column, type, one);

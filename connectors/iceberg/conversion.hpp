@@ -12,6 +12,12 @@ namespace moldau::connectors::iceberg {
 /// The column type that a name of one of Debezium's schemas asks for.
 [[nodiscard]] std::optional<type_kind> debezium_kind(const schema& type);
 
+/// Whether the value is a bare number, which a column of dates or times would take as days or milliseconds.
+[[nodiscard]] bool is_number_without_unit(const field& column, const schema& type, const value& one);
+
+/// Rounds a time or timestamp for such a column down to microseconds. Returns any other value as it is.
+[[nodiscard]] value without_nanoseconds(const field& column, const schema& type, const value& one);
+
 /// Returns nothing if the column can't hold the value exactly. `one` isn't null, and `type` may be none. The result
 /// may point into `one` or `scratch`.
 [[nodiscard]] std::optional<scalar> to_scalar(const field& column, const schema& type, const value& one,

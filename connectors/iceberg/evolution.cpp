@@ -61,7 +61,7 @@ class column_deriver {
   result<maybe_field> infer(const schema& given, const value& one, int depth) {
     if (depth > column_depth_max) return bad_data("The record is nested too deeply for a table");
     const schema& type = given ? given : one.type();
-    if (!type && one.is_null()) return std::nullopt;
+    if ((!type || rules_.defers_null_columns) && one.is_null()) return std::nullopt;
     if (const auto named = debezium_kind(type)) return field{.kind = *named};
     const value_kind kind = type ? kind_of_schema(type) : one.kind();
     if (kind < value_kind::array || kind > value_kind::structure) {
@@ -130,7 +130,7 @@ class column_deriver {
     if (find_child(parent, name, rules_.ignores_case) != nullptr) {
       return bad_data("Two fields have the name " + std::string(name));
     }
-    if (!type) {
+    if (!type || rules_.defers_null_columns) {
       for (const value& one : samples) MOLDAU_TRY(merge(*part, type, one, depth + 1));
     }
     part->name = name;

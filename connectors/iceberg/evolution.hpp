@@ -16,6 +16,9 @@ struct schema_rules {
   bool forces_optional = false;
   bool ignores_case = false;
   bool ignores_unknown_fields = false;
+  bool rounds_nanoseconds = false;
+  /// A null makes no column even if it has a schema, which may be a guess.
+  bool defers_null_columns = false;
   /// `deleted_marker` gets no column of its own.
   bool has_deleted_marker = false;
 };

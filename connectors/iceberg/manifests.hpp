@@ -40,6 +40,9 @@ struct manifest_file {
   std::optional<std::string> key_metadata = {};
 };
 
+/// Ends the names of the sink's manifests. Other writers number theirs.
+inline constexpr std::string_view manifest_suffix = "-m.avro";
+
 struct encoded_manifest {
   std::string bytes;
   /// Without a location or sequence numbers.

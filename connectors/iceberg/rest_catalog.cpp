@@ -32,9 +32,10 @@ class rest_catalog final : public catalog {
     return merged_;
   }
 
-  result<value> load_table(const std::string& name) override {
+  result<value> load_table(const std::string& name, snapshot_scope scope) override {
     MOLDAU_TRY(configure());
-    return call("load the table " + name, "GET", table_path(name));
+    return call("load the table " + name, "GET",
+                table_path(name) + (scope == snapshot_scope::refs ? "?snapshots=refs" : ""));
   }
 
   result<void> create_table(const std::string& name, const value& request) override {
@@ -62,15 +63,16 @@ class rest_catalog final : public catalog {
     return {};
   }
 
-  result<std::vector<std::string>> list_tables() override {
+  result<table_listing> list_tables() override {
     MOLDAU_TRY(configure());
-    std::vector<std::string> out;
+    table_listing out;
     std::set<namespace_levels> seen;
     for (std::vector<namespace_levels> pending(1); !pending.empty();) {
       const namespace_levels parent = std::move(pending.back());
       pending.pop_back();
       const std::string query = parent.empty() ? "" : "?parent=" + joined(parent);
-      MOLDAU_TRY_ASSIGN(const auto children, list(root_ + "/namespaces" + query, "namespaces", !parent.empty()));
+      MOLDAU_TRY_ASSIGN(const auto children,
+                        list(root_ + "/namespaces" + query, "namespaces", !parent.empty(), out.refusal));
       for (const value& child : children) {
         namespace_levels levels;
         for (const value& level : child.items()) levels.emplace_back(level.text());
@@ -79,8 +81,8 @@ class rest_catalog final : public catalog {
       if (parent.empty()) continue;
       std::string prefix;
       for (const std::string& level : parent) prefix.append(level).append(".");
-      MOLDAU_TRY_ASSIGN(const auto tables, list(namespace_path(parent) + "/tables", "identifiers", true));
-      for (const value& table : tables) out.push_back(prefix + std::string(table["name"].text()));
+      MOLDAU_TRY_ASSIGN(const auto tables, list(namespace_path(parent) + "/tables", "identifiers", true, out.refusal));
+      for (const value& table : tables) out.names.push_back(prefix + std::string(table["name"].text()));
     }
     return out;
   }
@@ -126,8 +128,9 @@ class rest_catalog final : public catalog {
     return fatal("The catalog's response isn't a JSON object. Check iceberg.catalog.uri");
   }
 
-  /// The items of all pages. With `may_be_hidden`, a namespace that is gone or forbidden has none.
-  result<std::vector<value>> list(const std::string& path, std::string_view member, bool may_be_hidden) {
+  /// The items of all pages. With `may_be_gone`, a missing namespace has none. A forbidden one sets `refusal`.
+  result<std::vector<value>> list(const std::string& path, std::string_view member, bool may_be_gone,
+                                  std::optional<error>& refusal) {
     std::vector<value> out;
     for (std::string token;;) {
       const std::string page_path =
@@ -135,7 +138,8 @@ class rest_catalog final : public catalog {
       MOLDAU_TRY_ASSIGN(const http_response response, session_.send("GET", page_path));
       if (!response.is_success()) {
         const error why = session_.explain("list its tables", response);
-        if (may_be_hidden && (response.status == 403 || why.code == errc::not_found)) return out;
+        if (response.status == 403) refusal = why;
+        if (response.status == 403 || (may_be_gone && why.code == errc::not_found)) return out;
         return std::unexpected(why);
       }
       MOLDAU_TRY_ASSIGN(const value page, parse_response(response));

@@ -74,7 +74,8 @@ error rest_session::explain(const std::string& action, const http_response& resp
   if (is_login_refused(response)) message += ". Check iceberg.catalog.credential or iceberg.catalog.token";
   // A proxy without its backend says 404 too. Taking that for a missing table would drop deletes.
   if (status == 404 && body["error"].kind() == value_kind::map) return {errc::not_found, message};
-  if (status == 400) return {bad_request, message};
+  if (status == 400 || status == 422) return {bad_request, message};
+  if (status == 500) return {internal_error, message};
   if (status == 409) return {commit_conflict, message};
   const bool may_pass = status == 404 || status == 408 || status == 429 || (status >= 500 && status != 501);
   return (may_pass ? connect::retriable(message) : fatal(message)).error();

@@ -1,12 +1,51 @@
 #include "router.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "change.hpp"
 #include "common/s3/config_keys.hpp"
+#include "common/topic_lookup.hpp"
 #include "data/java_text.hpp"
 
 namespace moldau::connectors::iceberg {
+namespace {
+
+bool has_filler_route(const connect::record& one, const change& what, std::string_view path) {
+  constexpr std::string_view old_row = "before.";
+  if (what.is_envelope && !path.starts_with(old_row)) return false;
+  if (what.is_envelope) path.remove_prefix(old_row.size());
+  return (what.is_envelope || is_rewritten_delete(*what.row)) && !one.key.is_null() && one.key.find(path) == nullptr &&
+         looks_like_filler(*what.row, path);
+}
+
+}  // namespace
+
+bool table_router::follows_its_delete(const connect::record& one, bool is_delete_event) {
+  if (last_deletes_.empty() && !is_delete_event) return false;
+  const source_partition partition(one.original_topic, one.original_partition);
+  const auto before = last_deletes_.extract(partition);
+  if (is_delete_event) last_deletes_[partition] = {one.original_offset, one.key};
+  return before && before.mapped().offset < one.original_offset && before.mapped().key == one.key;
+}
+
+std::int64_t table_router::restart_offset(const source_partition& partition, std::int64_t offset) const {
+  const auto found = last_deletes_.find(partition);
+  return found == last_deletes_.end() ? offset : std::min(offset, found->second.offset);
+}
+
+std::int64_t table_router::safe_offset(const source_partition& partition, std::int64_t offset) {
+  const auto found = last_deletes_.find(partition);
+  if (found == last_deletes_.end()) return offset;
+  delete_event& last = found->second;
+  // Some streams have no tombstones, and would otherwise show a lag until their next record.
+  if (!last.was_last) {
+    const auto end = topic_lookup(context_).end_offset(partition.first, partition.second);
+    last.was_last = end && *end <= offset;
+  }
+  // A later offset follows a transaction's marker or a filtered record, and no tombstone is that far from its event.
+  return *last.was_last || offset > last.offset + 1 ? offset : std::min(offset, last.offset);
+}
 
 result<std::span<const std::string>> table_router::tables_of(const connect::record& one) {
   const std::span<const std::string> none;
@@ -15,13 +54,21 @@ result<std::span<const std::string>> table_router::tables_of(const connect::reco
   if (options_.routes_by_topic) return tables_for(one.topic);
   if (options_.route_field.empty()) return options_.tables;
   const value* const route = find_member(is_tombstone ? one.key : one.value, options_.route_field);
+  const auto what = options_.upserts ? read_change(one, options_) : change();
+  const bool is_delete_event = !is_tombstone && what && what->is_delete;
+  const bool is_repeated_delete = options_.upserts && follows_its_delete(one, is_delete_event);
   if (route != nullptr && !route->is_null()) {
+    if (is_delete_event && has_filler_route(one, *what, options_.route_field)) {
+      return bad_data("A delete can't be routed, because its field " + options_.route_field +
+                      " is empty or has its default, as if the source hadn't logged it. Put the field into the "
+                      "record's key, or use iceberg.tables.route-by-topic");
+    }
     return route->kind() == value_kind::string ? tables_for(route->text()) : tables_for(data::java_text(*route));
   }
-  // In these streams a tombstone only repeats the delete event before it.
-  if (is_tombstone && (options_.route_field.starts_with("source.") || !options_.cdc_field.empty())) return none;
+  if (is_tombstone && is_repeated_delete) return none;
   return bad_data(is_tombstone ? "A tombstone can't be routed, because its key has no field " + options_.route_field +
-                                     ". Use iceberg.tables.route-by-topic"
+                                     " and no delete event precedes it. Use iceberg.tables.route-by-topic, or with "
+                                     "ExtractNewRecordState delete.tombstone.handling.mode=rewrite"
                                : "The record has no value in the route field " + options_.route_field);
 }
 

@@ -9,12 +9,16 @@
 namespace moldau::connectors::iceberg {
 namespace {
 
-std::unexpected<error> refuse_value(const field& column, const value& one) {
+std::unexpected<error> refuse_value(const field& column, const value& one, const schema& type = {}) {
   constexpr std::array<const char*, 18> kinds = {"null",    "boolean", "int8",   "int16", "int32",     "int64",
                                                  "float32", "float64", "string", "bytes", "array",     "map",
                                                  "struct",  "decimal", "date",   "time",  "timestamp", "schema"};
-  const std::string kind = kinds.at(static_cast<std::size_t>(one.kind()));
+  const std::string kind(debezium_kind(type) ? type.name() : kinds.at(static_cast<std::size_t>(one.kind())));
   if (column.name.empty()) return bad_data("A row must be a struct or a map with text keys, and not this " + kind);
+  const value rounded = without_nanoseconds(column, type, one);
+  if (rounded.integer() != one.integer() || rounded.text() != one.text()) {
+    return bad_data("The column " + column.name + " can't hold nanoseconds. Set iceberg.tables.round-nanoseconds=true");
+  }
   const bool needs_scale =
       column.kind == type_kind::decimal && one.kind() == value_kind::decimal && one.scale() > column.scale;
   return bad_data(
@@ -47,6 +51,7 @@ row_encoder::row_encoder(const field& root, const schema_rules& rules, std::span
 result<void> row_encoder::encode(const schema& type, const value& row, std::string& out) {
   out.clear();
   slots_.clear();
+  is_captured_ = row.type() && (row.type().name().ends_with(".Value") || row.type().name().ends_with(".Key"));
   for (watched_column& one : watched_) one.position.reset();
   return encode_structure(root_, type, row, out);
 }
@@ -67,8 +72,12 @@ result<void> row_encoder::encode_column(const field& column, const schema& type,
   }
   if (column.kind == type_kind::structure) return encode_structure(column, type, one, out);
   if (column.is_nested()) return encode_collection(column, type, one, out);
-  const auto converted = to_scalar(column, type, one, scratch_);
-  if (!converted) return refuse_value(column, one);
+  if (is_captured_ && is_number_without_unit(column, type, one)) return refuse_value(column, one, type);
+  auto converted = to_scalar(column, type, one, scratch_);
+  if (!converted && rules_.rounds_nanoseconds) {
+    converted = to_scalar(column, type, without_nanoseconds(column, type, one), scratch_);
+  }
+  if (!converted) return refuse_value(column, one, type);
   for (watched_column& each : watched_) {
     if (each.id == column.id) each.position = out.size();
   }

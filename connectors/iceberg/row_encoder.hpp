@@ -45,6 +45,8 @@ class row_encoder {
   /// A stack with the members of the structures that are being encoded, in the order of their columns.
   std::vector<std::pair<const schema*, const value*>> slots_;
   std::string scratch_;
+  /// The row is from change data capture, whose schemas name every date and time.
+  bool is_captured_ = false;
 };
 
 }  // namespace moldau::connectors::iceberg

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "data/java_text.hpp"
 #include "data/json.hpp"
 #include "members.hpp"
 
@@ -15,6 +16,19 @@ value object_in_text(const value& key) {
   const bool has_envelope =
       parsed.map_size() == 2 && parsed.find("schema") != nullptr && parsed["payload"].kind() == value_kind::map;
   return has_envelope ? parsed["payload"] : parsed;
+}
+
+/// Whether the record's key has this column, which is then in the source's replica identity.
+bool key_has_column(const connect::record& one, std::string_view name, const value& content, bool ignores_case) {
+  const value parsed = object_in_text(one.key);
+  const members key(no_schema(), parsed.is_null() ? one.key : parsed);
+  for (std::size_t i = 0; i < key.size(); ++i) {
+    if (is_same_name(key.name(i), name, ignores_case)) return true;
+  }
+  if (key.is_valid()) return false;
+  const std::string_view text = one.key.text();
+  if (!text.starts_with("Struct{")) return data::java_text(one.key) == data::java_text(content);
+  return text.starts_with("Struct{" + std::string(name) + "=") || text.contains("," + std::string(name) + "=");
 }
 
 }  // namespace
@@ -76,6 +90,23 @@ result<void> row_keys::check_record_key(const connect::record& one, const change
                         "fields, or set id-columns");
 }
 
+result<void> row_keys::check_old_row(const connect::record& one, const change& what, const value& row) const {
+  // A table without a key has its changes logged with whole rows.
+  if (one.key.is_null() || (!what.is_envelope && !is_rewritten_delete(row))) return {};
+  const members given(no_schema(), row);
+  for (std::size_t i = 0; i < given.size(); ++i) {
+    const std::string_view name = given.name(i);
+    if (find_child(columns_, name, ignores_case_) == nullptr || key_has_column(one, name, given.at(i), ignores_case_))
+      continue;
+    // Without a schema, a column's default can't be recognised.
+    if (row.type() && !looks_like_filler(row, name)) continue;
+    return bad_data("The id column " + std::string(name) +
+                    " isn't in the record's key, so its old value may be made up and delete the wrong row. Add it to "
+                    "the source's message.key.columns");
+  }
+  return {};
+}
+
 result<void> row_keys::encode_row(const schema& type, const value& row, std::string& out) {
   auto done = encoder_.encode(type, row, out);
   if (!done) done.error().message.insert(0, "The row's key is invalid: ");
@@ -99,7 +130,9 @@ bool row_keys::uses_record_key(const connect::record& one, const change& what) {
 
 result<void> row_keys::encode(const connect::record& one, const change& what, std::string& out) {
   MOLDAU_TRY(check_record_key(one, what));
-  return uses_record_key(one, what) ? encode_record_key(one, out) : encode_row(*what.row_type, *what.row, out);
+  if (uses_record_key(one, what)) return encode_record_key(one, out);
+  if (what.is_delete) MOLDAU_TRY(check_old_row(one, what, *what.row));
+  return encode_row(*what.row_type, *what.row, out);
 }
 
 bool row_keys::has_unrelated_key(const connect::record& one, const std::string& row_key) {

@@ -31,6 +31,8 @@ class row_keys {
   [[nodiscard]] result<void> encode(const connect::record& one, const change& what, std::string& out);
   /// The same for another row.
   [[nodiscard]] result<void> encode_row(const schema& type, const value& row, std::string& out);
+  /// Errors: `bad_data` if the id columns of a change event's old row may hold made-up values.
+  [[nodiscard]] result<void> check_old_row(const connect::record& one, const change& what, const value& row) const;
   /// Whether `encode` takes the values from the record's key, and not from a row.
   [[nodiscard]] static bool uses_record_key(const connect::record& one, const change& what);
   /// Whether the record has a key, and a tombstone with that key wouldn't delete the row with `row_key`.

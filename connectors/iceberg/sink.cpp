@@ -20,6 +20,7 @@ void sink_task::start_with(sink_options options, connect::sink_context& context,
   context_ = &context;
   services_ = std::move(with);
   router_.emplace(options_, context);
+  replays_.emplace(context);
 }
 
 std::size_t sink_task::held_bytes() const {
@@ -32,8 +33,15 @@ bool sink_task::has_uncommitted() const {
   return std::ranges::any_of(writers_, [](const auto& one) { return one.second.has_uncommitted(); });
 }
 
-void sink_task::seek_to_unsafe() const {
-  for (const auto& [partition, offset] : unsafe_from_) context_->seek({partition.first, partition.second, offset});
+void sink_task::seek_to_unsafe() {
+  for (const auto& [partition, offset] : replays_->take_rewinds()) {
+    std::int64_t& unsafe = unsafe_from_.try_emplace(partition, offset).first->second;
+    unsafe = std::min(unsafe, offset);
+  }
+  for (const auto& [partition, offset] : unsafe_from_) {
+    context_->seek({partition.first, partition.second, offset});
+    replays_->note_seek(partition, offset);
+  }
 }
 
 void sink_task::discard() {
@@ -50,7 +58,11 @@ result<void> sink_task::open(std::span<const connect::topic_offset> partitions) 
 
 void sink_task::close(std::span<const connect::topic_offset> partitions) {
   if (partitions.empty()) return;
-  for (const connect::topic_offset& one : partitions) unsafe_from_.erase({one.topic, one.partition});
+  for (const connect::topic_offset& one : partitions) {
+    unsafe_from_.erase({one.topic, one.partition});
+    replays_->forget({one.topic, one.partition});
+    router_->forget({one.topic, one.partition});
+  }
   discard();
 }
 
@@ -59,9 +71,10 @@ void sink_task::note_offsets(std::span<const connect::record> records) {
   for (const connect::record& one : records) {
     if (last == nullptr || last->original_partition != one.original_partition ||
         last->original_topic != one.original_topic) {
-      auto& offset =
-          unsafe_from_.try_emplace({one.original_topic, one.original_partition}, one.original_offset).first->second;
-      offset = std::min(offset, one.original_offset);
+      const source_partition partition(one.original_topic, one.original_partition);
+      const std::int64_t first = router_->restart_offset(partition, one.original_offset);
+      auto& offset = unsafe_from_.try_emplace(partition, first).first->second;
+      offset = std::min(offset, first);
     }
     last = &one;
   }
@@ -69,10 +82,19 @@ void sink_task::note_offsets(std::span<const connect::record> records) {
 
 result<void> sink_task::put(std::span<const connect::record> records) {
   note_offsets(records);
-  if (!must_seek_) {
+  // These offsets may now hold other records than those in the batches.
+  if (!must_seek_ && replays_->has_moved_back(records)) {
+    writers_.clear();
+  } else if (!must_seek_) {
+    const table_router::delete_events deletes_before = router_->last_deletes();
     auto written = write(records);
-    if (written || written.error().code != stale_progress) {
-      if (!written) context_->retry_after_ms(options_.retry_ms);
+    if (written) {
+      replays_->note_taken(records);
+      return written;
+    }
+    router_->restore_last_deletes(deletes_before);
+    if (written.error().code != stale_progress) {
+      context_->retry_after_ms(options_.retry_ms);
       return written;
     }
     context_->log(connect::severity::warning, written.error().message + "; reading the uncommitted records again");
@@ -90,6 +112,7 @@ result<void> sink_task::write(std::span<const connect::record> records) {
   for (const connect::record& one : records) {
     if (held_bytes_ > options_.buffer_bytes) MOLDAU_TRY(free_memory());
     MOLDAU_TRY(write(one));
+    MOLDAU_TRY(replays_->confirm(one));
   }
   return commit_if_due();
 }
@@ -101,16 +124,27 @@ result<void> sink_task::write(const connect::record& one) {
   const auto what = read_change(one, options_);
   if (!what) return context_->report(one, what.error());
   for (const std::string& name : *tables) {
-    table_writer& writer = writers_.try_emplace(name, services_, options_, name).first->second;
+    table_writer& writer = writers_.try_emplace(name, services_, options_, *replays_, name).first->second;
+    const bool is_new_batch = writer.held_bytes() == 0;
     held_bytes_ -= writer.held_bytes();
     auto added = writer.add(one, *what);
     held_bytes_ += writer.held_bytes();
+    if (is_new_batch && writer.has_global_deletes()) warn_of_global_deletes(name);
     if (writer.held_bytes() == 0) writers_.erase(name);
     if (added) continue;
     if (added.error().code != errc::invalid_record) return added;
     MOLDAU_TRY(context_->report(one, added.error()));
   }
   return {};
+}
+
+void sink_task::warn_of_global_deletes(const std::string& table) {
+  if (!warned_tables_.insert(table).second) return;
+  context_->log(
+      connect::severity::warning,
+      "The table " + table +
+          " is partitioned, and its deletes apply to all partitions. Don't compact it with "
+          "remove-dangling-deletes before Iceberg 1.12, which drops such deletes and so brings old rows back");
 }
 
 result<void> sink_task::free_memory() {
@@ -152,8 +186,11 @@ result<std::vector<connect::topic_offset>> sink_task::pre_commit(std::vector<con
     context_->log(connect::severity::warning, committed.error().message + "; reading the uncommitted records again");
   }
   for (connect::topic_offset& one : handed_over) {
-    const auto found = unsafe_from_.find({one.topic, one.partition});
-    if (found != unsafe_from_.end()) one.offset = std::min(one.offset, found->second);
+    const source_partition partition(one.topic, one.partition);
+    const auto found = unsafe_from_.find(partition);
+    one.offset =
+        found != unsafe_from_.end() ? std::min(one.offset, found->second) : router_->safe_offset(partition, one.offset);
+    one.offset = replays_->safe_offset(partition, one.offset);
   }
   return handed_over;
 }

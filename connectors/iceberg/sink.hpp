@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -39,13 +40,16 @@ class sink_task final : public connect::sink_task {
   [[nodiscard]] bool has_uncommitted() const;
   /// Drops the writers, and goes back to the records that they held.
   void discard();
-  void seek_to_unsafe() const;
+  void seek_to_unsafe();
+  void warn_of_global_deletes(const std::string& table);
 
   sink_options options_;
   connect::sink_context* context_ = nullptr;
   services services_;
   std::optional<table_router> router_;
+  std::optional<replay_guard> replays_;
   std::map<std::string, table_writer> writers_;
+  std::set<std::string> warned_tables_;
   std::size_t held_bytes_ = 0;
   /// The first offset of each partition that some table may lack.
   std::map<source_partition, std::int64_t> unsafe_from_;

@@ -44,10 +44,11 @@ bool holds_placeholder(const value& one, const field* column, const sink_options
 
 }  // namespace
 
-table_batch::table_batch(const table_client& table, const sink_options& options, table_state state,
-                         write_options writing, std::optional<field> key_columns)
+table_batch::table_batch(const table_client& table, const sink_options& options, replay_guard& replays,
+                         table_state state, write_options writing, std::optional<field> key_columns)
     : table_(table),
       options_(options),
+      replays_(replays),
       state_(std::move(state)),
       writing_(std::move(writing)),
       encoder_(state_.columns.root, options.rules, partition_source_ids(state_.spec)),
@@ -66,7 +67,7 @@ std::size_t table_batch::held_bytes() const {
   return rows_.held_bytes() + (data_files_.size() + delete_files_.size() + 2) * description_bytes_;
 }
 
-bool table_batch::holds(const connect::record& one) {
+void table_batch::select_partition(const connect::record& one) {
   if (source_.second != one.original_partition || source_.first != one.original_topic) {
     source_ = {one.original_topic, one.original_partition};
     const auto found = staged_.to.find(source_);
@@ -77,18 +78,27 @@ bool table_batch::holds(const connect::record& one) {
           state_.properties.contains(unrelated_keys_property_) || staged_.properties.contains(unrelated_keys_property_);
     }
   }
-  return one.original_offset < (position_ != nullptr ? *position_ : position_in(state_.progress, source_)).next_offset;
 }
 
 result<void> table_batch::add(const connect::record& one, const change& what) {
   MOLDAU_CONNECTOR_ASSERT(!is_sealed_ && one.original_offset >= 0);
-  if (holds(one)) return {};
-  MOLDAU_TRY(buffer(one, what));
+  select_partition(one);
   if (position_ == nullptr) {
-    position_ = &staged_.to[source_];
-    *position_ = staged_.from[source_] = position_in(state_.progress, source_);
+    const source_position stored = position_in(state_.progress, source_);
+    MOLDAU_TRY_ASSIGN(std::optional<source_position> next, replays_.admit(table_.name, stored, one));
+    if (!next) return {};
+    MOLDAU_TRY(buffer(one, what));
+    staged_.from[source_] = stored;
+    position_ = &(staged_.to[source_] = *std::move(next));
+  } else if (one.original_offset < position_->next_offset) {
+    // The worker repeats a `put` that has failed.
+    return {};
+  } else {
+    MOLDAU_TRY(buffer(one, what));
   }
   position_->next_offset = one.original_offset + 1;
+  position_->last_timestamp_ms = one.timestamp_ms;
+  if (position_->missing_until <= position_->next_offset) position_->missing_until = 0;
   return {};
 }
 
@@ -101,6 +111,9 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
           "A delete by the record's key could remove the wrong row, because this topic has had records whose key "
           "differs from their id columns. Key the records by those columns, and then remove the table property " +
           unrelated_keys_property_);
+    }
+    if (holds_placeholder(row_keys::uses_record_key(one, what) ? one.key : *what.row, &keys_->columns(), options_)) {
+      return bad_data("The key of the deleted row holds unavailable.value.placeholder");
     }
     rows_.remove(key_);
     return {};
@@ -115,6 +128,7 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
   // Events with a key report its change as a delete and a create; those without one as an update.
   if (what.previous != nullptr && !members(one.key_schema, one.key).is_valid()) {
     MOLDAU_TRY(keys_->encode_row(what.previous->type(), *what.previous, previous_key_));
+    if (previous_key_ != key_) MOLDAU_TRY(keys_->check_old_row(one, what, *what.previous));
     rows_.remove(previous_key_);
   }
   rows_.upsert(key_, partition_, row_);
@@ -185,7 +199,7 @@ result<void> table_batch::write_files() {
 result<manifest_file> table_batch::write_manifest(const partition_spec& spec, std::span<const data_file> files,
                                                   std::span<const std::int32_t> equality_ids) {
   MOLDAU_TRY_ASSIGN(encoded_manifest out, encode_manifest(state_.columns, spec, staged_.id, files, equality_ids));
-  out.description.location = writing_.metadata_folder + unique_name() + "-m.avro";
+  out.description.location = writing_.metadata_folder + unique_name() + std::string(manifest_suffix);
   MOLDAU_TRY(table_.with.files->write(state_.storage, out.description.location, out.bytes));
   return std::move(out.description);
 }
@@ -219,7 +233,10 @@ result<void> table_batch::commit() {
     MOLDAU_TRY(write_files());
     MOLDAU_TRY(write_manifests());
   }
-  return commit_snapshot(table_, staged_);
+  result<void> done = commit_snapshot(table_, staged_);
+  staged_.is_repeated = true;
+  if (done) replays_.note_commit(table_.name, staged_.to);
+  return done;
 }
 
 }  // namespace moldau::connectors::iceberg

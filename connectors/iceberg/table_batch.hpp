@@ -7,6 +7,7 @@
 
 #include "change.hpp"
 #include "commit.hpp"
+#include "replay_guard.hpp"
 #include "row_buffer.hpp"
 #include "row_keys.hpp"
 #include "write_options.hpp"
@@ -20,12 +21,13 @@ namespace moldau::connectors::iceberg {
 class table_batch {
  public:
   /// The references must outlive this object. `key_columns` is set for upserts.
-  table_batch(const table_client& table, const sink_options& options, table_state state, write_options writing,
-              std::optional<field> key_columns);
+  table_batch(const table_client& table, const sink_options& options, replay_guard& replays, table_state state,
+              write_options writing, std::optional<field> key_columns);
   table_batch(const table_batch&) = delete;
   table_batch& operator=(const table_batch&) = delete;
 
-  /// Ignores a record that the table or the batch already holds. Errors: `bad_data`, which changes nothing.
+  /// Ignores a record that the table or the batch already holds. Errors: `bad_data`, which changes nothing, and
+  /// those of `replay_guard::admit`.
   [[nodiscard]] result<void> add(const connect::record& one, const change& what);
   /// Moves the rows into files. With upserts, that seals the batch.
   [[nodiscard]] result<void> write_files();
@@ -40,7 +42,7 @@ class table_batch {
   [[nodiscard]] std::size_t held_bytes() const;
 
  private:
-  [[nodiscard]] bool holds(const connect::record& one);
+  void select_partition(const connect::record& one);
   result<void> buffer(const connect::record& one, const change& what);
   result<void> encode_partition();
   [[nodiscard]] result<void> refuse_placeholders(const change& what) const;
@@ -51,6 +53,7 @@ class table_batch {
 
   const table_client& table_;
   const sink_options& options_;
+  replay_guard& replays_;
   table_state state_;
   write_options writing_;
   row_encoder encoder_;

@@ -9,11 +9,12 @@ value properties_json(const connect::properties& of) {
   return value::map(entries);
 }
 
-result<table_state> table_client::load() const {
+result<table_state> table_client::load(snapshot_scope scope) const {
   MOLDAU_TRY_ASSIGN(connect::properties common, with.tables->properties());
-  MOLDAU_TRY_ASSIGN(const value loaded, with.tables->load_table(name));
+  MOLDAU_TRY_ASSIGN(const value loaded, with.tables->load_table(name, scope));
   auto out = parse_table_state(loaded, std::move(common), connector, branch);
   if (!out) return fatal("Can't write to the table " + name + ": " + out.error().message);
+  if (scope == snapshot_scope::refs && out->needs_history) return load(snapshot_scope::all);
   return out;
 }
 
@@ -46,6 +47,12 @@ result<void> table_client::change_schema(const table_state& base, table_schema c
        value::map({{"type", "assert-last-assigned-field-id"}, {"last-assigned-field-id", base.last_column_id}})},
       {value::map({{"action", "add-schema"}, {"schema", schema_json(columns)}, {"last-column-id", last_id}}),
        value::map({{"action", "set-current-schema"}, {"schema-id", -1}})});
+}
+
+result<void> table_client::probe(const table_state& base) const {
+  // A new value each time, because a catalog may skip an update that changes nothing.
+  const value updates = properties_json({{"moldau.connect.probe", unique_name()}});
+  return update(base, {}, {value::map({{"action", "set-properties"}, {"updates", updates}})});
 }
 
 result<void> table_client::add_unpartitioned_spec(const table_state& base) const {

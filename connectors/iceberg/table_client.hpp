@@ -33,14 +33,17 @@ struct table_client {
   std::string name;
   std::string branch;
 
-  [[nodiscard]] result<table_state> load() const;
+  /// Loads all snapshots also if the progress depends on them.
+  [[nodiscard]] result<table_state> load(snapshot_scope scope = snapshot_scope::refs) const;
   [[nodiscard]] result<void> create(const table_schema& columns, const partition_spec& spec,
                                     const connect::properties& properties) const;
-  /// These three apply only to the table with `base`'s UUID.
+  /// These four apply only to the table with `base`'s UUID.
   [[nodiscard]] result<void> update(const table_state& base, std::vector<value> requirements,
                                     const std::vector<value>& updates) const;
   /// Gives the new columns their ids.
   [[nodiscard]] result<void> change_schema(const table_state& base, table_schema columns) const;
+  /// Sets a property without a meaning, to learn whether the catalog accepts updates of this table at all.
+  [[nodiscard]] result<void> probe(const table_state& base) const;
   /// The default spec stays as it is.
   [[nodiscard]] result<void> add_unpartitioned_spec(const table_state& base) const;
 };

@@ -1,6 +1,7 @@
 #include "table_setup.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "conversion.hpp"
 #include "members.hpp"
@@ -52,6 +53,23 @@ void type_partition_columns(field& root, const std::vector<partition_term>& term
   }
 }
 
+/// Iceberg finds columns by their paths, so "a.b" can't exist beside b in a. Adds the paths to `paths`.
+result<void> check_column_paths(const field& parent, const std::string& prefix, std::set<std::string>& paths) {
+  for (const field& one : parent.children) {
+    const std::string path = prefix + one.name;
+    if (!paths.insert(path).second) {
+      return bad_data("Iceberg can't tell a field with a dot in its name from a nested one, and both would be " + path +
+                      ". Rename the field");
+    }
+    MOLDAU_TRY(check_column_paths(one, path + ".", paths));
+  }
+  return {};
+}
+
+std::unexpected<error> refuse_partition_name(const std::string& name) {
+  return bad_data("The field " + name + " has the name of one of the table's partition fields. Rename the field");
+}
+
 result<void> create_table_for(const table_client& table, const sink_options& options, const connect::record& first,
                               const change& what) {
   const table_options& own = options.of_table(table.name);
@@ -74,6 +92,13 @@ result<void> create_table_for(const table_client& table, const sink_options& opt
     }
   }
   MOLDAU_TRY_ASSIGN(const partition_spec spec, make_spec(own.partition_by, columns.root, options.rules.ignores_case));
+  std::set<std::string> paths;
+  MOLDAU_TRY(check_column_paths(columns.root, "", paths));
+  for (const partition_field& one : spec.fields) {
+    if (one.transform.kind != transform_kind::identity && paths.contains(one.output.name)) {
+      return refuse_partition_name(one.output.name);
+    }
+  }
   // A record that is refused must not decide the schema.
   std::string row;
   MOLDAU_TRY(row_encoder(columns.root, options.rules).encode(*what.row_type, *what.row, row));
@@ -105,12 +130,18 @@ result<std::optional<table_state>> open_table(const table_client& table, const s
   return connect::retriable("The catalog doesn't show the table " + table.name + ", or the spec that was added to it");
 }
 
-result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what,
+result<std::optional<table_schema>> schema_for(const table_state& table, const change& what,
                                                const schema_rules& rules) {
   if (!rules.evolves || what.is_delete) return std::nullopt;
-  table_schema out = current;
+  table_schema out = table.columns;
   MOLDAU_TRY(evolve_schema(out, *what.row_type, *what.row, rules));
-  if (out.root == current.root) return std::nullopt;
+  if (out.root == table.columns.root) return std::nullopt;
+  std::set<std::string> paths;
+  MOLDAU_TRY(check_column_paths(out.root, "", paths));
+  for (const std::string& name : table.partition_field_names) {
+    if (paths.contains(name) && find_by_path(table.columns.root, name, false) == nullptr)
+      return refuse_partition_name(name);
+  }
   std::string row;
   MOLDAU_TRY(row_encoder(out.root, rules).encode(*what.row_type, *what.row, row));
   return out;

@@ -14,8 +14,8 @@ namespace moldau::connectors::iceberg {
                                                             const connect::record& first, const change& what);
 
 /// The schema that makes room for the row; nothing if no change is needed or allowed.
-/// Errors: `bad_data` if the row wouldn't fit even then.
-[[nodiscard]] result<std::optional<table_schema>> schema_for(const table_schema& current, const change& what,
+/// Errors: `bad_data` if the row wouldn't fit even then, or if Iceberg doesn't allow a new column's name.
+[[nodiscard]] result<std::optional<table_schema>> schema_for(const table_state& table, const change& what,
                                                              const schema_rules& rules);
 
 }  // namespace moldau::connectors::iceberg

@@ -18,6 +18,7 @@ result<void> read_layout(const value& metadata, table_state& to) {
   value spec;
   for (const value& one : metadata["partition-specs"].items()) {
     to.spec_ids.insert(one["spec-id"].integer());
+    for (const value& each : one["fields"].items()) to.partition_field_names.emplace(each["name"].text());
     if (one["fields"].items().empty()) to.unpartitioned_spec_id = json_int(one["spec-id"]);
     if (one["spec-id"] == metadata["default-spec-id"]) spec = one;
   }
@@ -46,14 +47,38 @@ result<void> read_history(const value& metadata, std::string_view connector, std
   }
   // Other writers' snapshots lack the key, and the oldest ones may have expired.
   const std::string key = progress_summary_key(connector);
-  while (!id.is_null()) {
-    const value snapshot = std::exchange(snapshots[id.integer()], {});
-    if (const value* const stored = snapshot["summary"].find(key))
-      MOLDAU_TRY(add_older_progress(to.progress, stored->text()));
-    id = snapshot["parent-snapshot-id"];
+  value oldest;
+  while (!id.is_null() && !snapshots[id.integer()].is_null()) {
+    oldest = std::exchange(snapshots[id.integer()], {});
+    MOLDAU_TRY_ASSIGN(table_progress own, read_progress(oldest["summary"], key));
+    for (auto& [partition, position] : own) {
+      position.sequence_number = oldest["sequence-number"].integer();
+      position.commit_time_ms = oldest["timestamp-ms"].integer();
+    }
+    to.progress.merge(own);
+    id = oldest["parent-snapshot-id"];
   }
-  const auto property = to.properties.find(progress_property(connector, branch));
-  return property == to.properties.end() ? result<void>() : add_older_progress(to.progress, property->second);
+  MOLDAU_TRY_ASSIGN(table_progress property,
+                    read_progress(metadata["properties"], progress_property(connector, branch)));
+  bool is_head_recorded = false;
+  for (auto& [partition, position] : property) {
+    position.commit_time_ms = oldest["timestamp-ms"].integer();
+    is_head_recorded = is_head_recorded || position.sequence_number == to.parent["sequence-number"].integer();
+  }
+  const auto is_newer_than_head = [&](const auto& one) {
+    return one.second.sequence_number > to.parent["sequence-number"].integer();
+  };
+  const bool is_head_latest = is_head_recorded && std::ranges::none_of(property, is_newer_than_head) &&
+                              to.parent["summary"].find(progress_details_key(key)) != nullptr;
+  to.needs_history = !is_head_latest && !to.parent.is_null();
+  if (to.branch.is_null()) {
+    // The branch may have been merged into main in a way that drops summaries, so a missing position proves nothing.
+    for (auto& [partition, position] : property) position.sequence_number = 0;
+    to.progress.merge(property);
+  } else {
+    add_property_progress(to.progress, property, oldest["sequence-number"].integer());
+  }
+  return {};
 }
 
 }  // namespace

@@ -26,6 +26,8 @@ struct table_state {
   /// The default one.
   partition_spec spec;
   std::set<std::int64_t> spec_ids;
+  /// Of all specs. A new column can't have one of these names.
+  std::set<std::string> partition_field_names;
   std::optional<std::int32_t> unpartitioned_spec_id;
   std::int32_t last_partition_id = 0;
 
@@ -36,6 +38,8 @@ struct table_state {
   /// The next snapshot's parent: the head of the branch, or else of main. Null in an empty table.
   value parent;
   table_progress progress;
+  /// `progress` is right only if all snapshots were loaded, because the head isn't this connector's latest commit.
+  bool needs_history = false;
 };
 
 /// Reads the catalog's response to loading a table. Errors are fatal.

@@ -14,8 +14,8 @@ namespace moldau::connectors::iceberg {
 class table_writer {
  public:
   /// The references must outlive this object.
-  table_writer(const services& with, const sink_options& options, const std::string& name)
-      : options_(options), table_{with, options.connector, name, options.of_table(name).branch} {}
+  table_writer(const services& with, const sink_options& options, replay_guard& replays, const std::string& name)
+      : options_(options), replays_(replays), table_{with, options.connector, name, options.of_table(name).branch} {}
   table_writer(const table_writer&) = delete;
   table_writer& operator=(const table_writer&) = delete;
 
@@ -28,14 +28,21 @@ class table_writer {
   /// Lets the next refused record check whether someone has changed the table's schema.
   void allow_schema_check() { has_checked_schema_ = false; }
   [[nodiscard]] bool has_uncommitted() const { return batch_ && !batch_->is_empty(); }
+  /// Whether the open batch deletes across the partitions of a partitioned table.
+  [[nodiscard]] bool has_global_deletes() const {
+    return options_.upserts && batch_ && !batch_->state().spec.fields.empty();
+  }
   [[nodiscard]] std::size_t held_bytes() const { return batch_ ? batch_->held_bytes() : 0; }
 
  private:
   result<void> begin_batch(const connect::record& first, const change& what);
   /// Returns whether the table has a new schema, which the next batch will use.
   result<bool> adapt_schema(const table_state& known, std::optional<table_schema> wanted);
+  /// Errors: `bad_data` if the catalog refuses this schema, although it accepts other updates.
+  result<void> change_schema(const table_state& current, const table_schema& wanted);
 
   const sink_options& options_;
+  replay_guard& replays_;
   table_client table_;
   std::optional<table_batch> batch_;
   bool has_checked_schema_ = false;

@@ -83,13 +83,22 @@ class fake_lake final : public catalog, public file_store {
   std::map<std::string, table> tables;
   std::map<std::string, std::string> files;
   std::int64_t now_ms = 0;
+  std::optional<error> listing_refusal;
+  /// The snapshots in all loaded tables, and the bytes of all files that were read or written.
+  std::size_t loaded_snapshots = 0;
+  std::size_t moved_bytes = 0;
 
   result<connect::properties> properties() override { return {}; }
 
-  result<value> load_table(const std::string& name) override {
+  result<value> load_table(const std::string& name, snapshot_scope scope) override {
     MOLDAU_TRY(before_call());
     if (!tables.contains(name)) return fail(errc::not_found, name);
     const table& of = tables[name];
+    // Tests have one branch, whose head is the last snapshot.
+    const auto snapshots =
+        std::span(of.snapshots)
+            .last(scope == snapshot_scope::all ? of.snapshots.size() : std::min<std::size_t>(of.snapshots.size(), 1));
+    loaded_snapshots += snapshots.size();
     const value metadata = value::map({{"format-version", 2},
                                        {"table-uuid", of.uuid},
                                        {"location", "/lake/" + name},
@@ -99,7 +108,7 @@ class fake_lake final : public catalog, public file_store {
                                        {"current-schema-id", of.schemas.back()["schema-id"]},
                                        {"partition-specs", value::array(of.specs)},
                                        {"default-spec-id", of.specs.front()["spec-id"]},
-                                       {"snapshots", value::array(of.snapshots)},
+                                       {"snapshots", value::array(snapshots)},
                                        {"refs", of.refs},
                                        {"properties", properties_json(of.properties)}});
     return value::map({{"metadata", metadata}});
@@ -118,20 +127,24 @@ class fake_lake final : public catalog, public file_store {
     return deliver([this, name, request] { return apply(name, request); });
   }
 
-  result<std::vector<std::string>> list_tables() override {
-    std::vector<std::string> out;
-    for (const auto& [name, one] : tables) out.push_back(name);
+  result<table_listing> list_tables() override {
+    table_listing out{.names = {}, .refusal = listing_refusal};
+    for (const auto& [name, one] : tables) {
+      if (!listing_refusal) out.names.push_back(name);
+    }
     return out;
   }
 
   result<void> write(const storage_access& /*access*/, const std::string& location, std::string_view bytes) override {
     MOLDAU_TRY(before_call());
+    moved_bytes += bytes.size();
     EXPECT_TRUE(files.emplace(location, bytes).second);
     return {};
   }
 
   result<std::string> read(const storage_access& /*access*/, const std::string& location) override {
     MOLDAU_TRY(before_call());
+    moved_bytes += files.at(location).size();
     return files.at(location);
   }
 
@@ -144,9 +157,24 @@ class fake_lake final : public catalog, public file_store {
     if (expires) of.snapshots.clear();
     of.snapshots.push_back(value::map({{"snapshot-id", id},
                                        {"parent-snapshot-id", parent["snapshot-id"]},
+                                       {"sequence-number", of.last_sequence_number + 1},
+                                       {"timestamp-ms", now_ms},
                                        {"manifest-list", parent["manifest-list"]}}));
     of.refs = with_member(of.refs, "main", with_member(of.refs["main"], "snapshot-id", id));
     ++of.last_sequence_number;
+  }
+
+  /// Makes the snapshot with this index the head. The properties stay, as they do in Iceberg.
+  void roll_back(const std::string& name, std::size_t index) {
+    table& of = tables.at(name);
+    of.snapshots.resize(index + 1);
+    of.refs =
+        with_member(of.refs, "main", with_member(of.refs["main"], "snapshot-id", of.snapshots.back()["snapshot-id"]));
+  }
+
+  std::vector<manifest_file> manifests(const std::string& name) {
+    return decode_manifest_list(files.at(std::string(tables.at(name).snapshots.back()["manifest-list"].text())))
+        .value();
   }
 
   /// The newest snapshot's rows after its equality deletes, each as "a=1 b=x".
@@ -155,12 +183,10 @@ class fake_lake final : public catalog, public file_store {
     if (!tables.contains(name) || tables[name].snapshots.empty()) return out;
     std::vector<std::pair<std::int64_t, value>> added;
     std::vector<std::pair<std::int64_t, value>> deleted;
-    const std::string list(tables[name].snapshots.back()["manifest-list"].text());
-    for (const manifest_file& manifest : decode_manifest_list(files.at(list)).value()) {
+    for (const manifest_file& manifest : manifests(name)) {
       if (manifest.content == 1)
         EXPECT_TRUE(tables[name].specs.at(static_cast<std::size_t>(manifest.spec_id))["fields"].items().empty());
-      for (const value& row : rows_of(manifest.location))
-        (manifest.content == 0 ? added : deleted).emplace_back(manifest.sequence_number, row);
+      for (const auto& row : rows_of(manifest)) (manifest.content == 0 ? added : deleted).push_back(row);
     }
     for (const auto& [sequence_number, row] : added) {
       const auto hides = [&](const auto& key) {
@@ -185,13 +211,16 @@ class fake_lake final : public catalog, public file_store {
   }
 
  private:
-  const std::vector<value>& rows_of(const std::string& manifest) {
-    const auto [entry, is_new] = manifest_rows_.try_emplace(manifest);
+  /// Each with its file's sequence number.
+  const std::vector<std::pair<std::int64_t, value>>& rows_of(const manifest_file& manifest) {
+    const auto [entry, is_new] = manifest_rows_.try_emplace(manifest.location);
     if (!is_new) return entry->second;
-    for (const avro_record& one : read_avro_file(files.at(manifest)).value()) {
+    for (const avro_record& one : read_avro_file(files.at(manifest.location)).value()) {
       const value content = json(files.at(std::string(one.at(2)["file_path"].text())));
       EXPECT_EQ(std::ssize(content.items()), one.at(2)["record_count"].integer());
-      entry->second.insert(entry->second.end(), content.items().begin(), content.items().end());
+      const std::int64_t sequence_number = one.at(3).is_null() ? manifest.sequence_number : one.at(3).integer();
+      EXPECT_GE(sequence_number, manifest.min_sequence_number);
+      for (const value& row : content.items()) entry->second.emplace_back(sequence_number, row);
     }
     return entry->second;
   }
@@ -243,7 +272,7 @@ class fake_lake final : public catalog, public file_store {
     return {};
   }
 
-  std::map<std::string, std::vector<value>> manifest_rows_;
+  std::map<std::string, std::vector<std::pair<std::int64_t, value>>> manifest_rows_;
 };
 
 inline connect::settings sink_settings(connect::properties given) {

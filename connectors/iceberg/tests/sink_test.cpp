@@ -1,6 +1,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+#include <ranges>
+
 #include "common/tests/random_values.hpp"
 #include "fake_lake.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -132,6 +135,181 @@ TEST_F(IcebergSink, TombstonesAreRefusedOnceARecordsKeyDiffersFromItsId) {
     EXPECT_THAT(refusals(), ElementsAre(HasSubstr("moldau.connect.unrelated-keys.sink.t"))) << first;
     EXPECT_THAT(committed(), ElementsAre("id=1", "id=3")) << first;
   }
+}
+
+TEST_F(IcebergSink, ADeleteIsNeverAimedAtMadeUpValues) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "mail"}});
+  const schema row = schema::structure("t.Value")
+                         .field("id", schema::int32())
+                         .field("mail", schema::string().with_default("none"))
+                         .field("__deleted", schema::string());
+  const auto change = [&](int id, const char* mail, const char* deleted, const value& key) {
+    ASSERT_TRUE(put(value::structure(row, {id, mail, deleted}), key));
+  };
+  int id = 0;
+  for (const char* const mail : {"", "none", "a", "b"}) change(++id, mail, "false", {});
+  for (const value& key : {json(R"({"id":3})"), value(R"({"id":3})"), value("Struct{id=3}"), value(3)}) {
+    change(3, "", "true", key);
+    change(3, "none", "true", key);
+    ASSERT_TRUE(put(json(R"({"id":3,"mail":"none","__deleted":"true"})"), key));
+    EXPECT_THAT(refusals(), testing::AllOf(testing::SizeIs(3), testing::Each(HasSubstr("may be made up"))));
+  }
+  send(R"({"source":{},"op":"d","before":{"id":3,"mail":""}})", R"("Struct{id=3}")");
+  send(R"({"source":{},"op":"u","before":{"id":3,"mail":""},"after":{"id":3,"mail":"c"}})", R"("Struct{id=3}")");
+  change(3, "__debezium_unavailable_value", "true", {});
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("made up"), HasSubstr("made up"), HasSubstr("placeholder")));
+  // The whole old row, as with REPLICA IDENTITY FULL.
+  change(4, "b", "true", json(R"({"id":4})"));
+  EXPECT_THAT(committed(), ElementsAre("id=1 mail=", "id=2 mail=none", "id=3 mail=a"));
+}
+
+TEST_F(IcebergSink, ADeleteIsNotRoutedByAMadeUpValue) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"},
+         {"iceberg.tables.route-field", "region"},
+         {"iceberg.table.db.t.route-regex", "eu"}});
+  send(R"({"id":1,"region":"eu"})", R"({"id":1})");
+  send(R"({"id":1,"region":"","__deleted":"true"})", R"({"id":1})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("delete can't be routed")));
+}
+
+TEST_F(IcebergSink, ATombstoneWithoutARouteIsDroppedOnlyAfterItsDeleteEvent) {
+  start({{"iceberg.tables.cdc-field", "__op"},
+         {"iceberg.tables.route-field", "__table"},
+         {"iceberg.table.db.t.route-regex", "t"}});
+  for (const std::string id : {"1", "2"}) send(R"({"__op":"c","__table":"t","id":)" + id + "}", R"({"id":)" + id + "}");
+  send("null", R"({"id":1})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("no delete event precedes it")));
+  send(R"({"__op":"d","__table":"t","id":2})", R"({"id":2})");
+  // Another task would have to see the event again.
+  EXPECT_EQ(commit(), next_offset - 1);
+  send("null", R"({"id":2})");
+  EXPECT_THAT(refusals(), IsEmpty());
+  EXPECT_THAT(committed(), ElementsAre("__op=c __table=t id=1"));
+
+  send(R"({"__op":"d","__table":"t","id":1})", R"({"id":1})");
+  running->worker.store(topic_lookup::query("end_offset", "t", 0), next_offset);
+  EXPECT_THAT(committed(), IsEmpty());
+  send("null", R"({"id":2})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("no delete event precedes it")));
+}
+
+TEST_F(IcebergSink, AFieldWhoseNameIcebergForbidsRefusesOnlyItsRecord) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}, {"iceberg.tables.default-partition-by", "day(ts)"}});
+  const std::string start = R"({"ts":"2024-01-05","log":{"level":"info"},)";
+  for (int round = 0; round < 2; ++round) {
+    send(start + R"("log.level":"warn"})");
+    send(start + R"("ts_day":"Friday"})");
+    send(start + R"("log.other":"fine"})");
+    EXPECT_THAT(refusals(), ElementsAre(HasSubstr("both would be log.level"), HasSubstr("partition fields")));
+  }
+  EXPECT_EQ(committed().size(), 2U);
+}
+
+TEST_F(IcebergSink, ARefusedSchemaIsTheRecordsFaultOnlyIfTheCatalogTakesOtherUpdates) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}});
+  send(R"({"id":1})");
+  commit();
+  lake->deliver = [](const auto&) -> result<void> { return fail(internal_error, "status 500"); };
+  EXPECT_TRUE(put(json(R"({"id":2,"odd":1})")).error().retriable());
+  EXPECT_THAT(refusals(), IsEmpty());
+  int update_count = 0;
+  lake->deliver = [&](const auto& apply) -> result<void> {
+    // Probes come between the changes of the schema.
+    return update_count < 5 && update_count++ % 2 == 0 ? fail(internal_error, "status 500") : apply();
+  };
+  send(R"({"id":2,"odd":1})");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("refuses the columns")));
+  send(R"({"id":3})");
+  EXPECT_THAT(committed(), ElementsAre("id=1", "id=3"));
+}
+
+TEST_F(IcebergSink, ANumberThatReplacesACapturedDateIsRefused) {
+  start({});
+  for (const schema& day : {schema::int32().named("io.debezium.time.Date"), schema::int32()}) {
+    ASSERT_TRUE(put(value::structure(schema::structure("t.Value").field("day", day), {2024})));
+  }
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("day of type date can't hold this int32")));
+}
+
+TEST_F(IcebergSink, NanosecondsAreRoundedDownOnlyOnRequest) {
+  const schema row = schema::structure()
+                         .field("n", schema::int64().named("io.debezium.time.NanoTimestamp"))
+                         .field("z", schema::string().named("io.debezium.time.ZonedTimestamp"));
+  const value precise = value::structure(row, {std::int64_t{-1}, "1970-01-01T01:00:00.000002999+01:00"});
+  start({});
+  ASSERT_TRUE(put(precise));
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("round-nanoseconds")));
+  start({{"iceberg.tables.round-nanoseconds", "true"}});
+  ASSERT_TRUE(put(precise));
+  EXPECT_THAT(committed(), ElementsAre("n=-1 z=2"));
+}
+
+TEST_F(IcebergSink, ADeferredColumnGetsTheTypeOfItsFirstValue) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}, {"iceberg.tables.defer-null-columns", "true"}});
+  const auto row = [](const schema& paid) {
+    return schema::structure().field("id", schema::int32()).field("paid", paid.optional());
+  };
+  ASSERT_TRUE(put(value::structure(row(schema::string()), {1, nullptr})));
+  ASSERT_TRUE(put(value::structure(row(schema::timestamp()), {2, value::timestamp(5)})));
+  ASSERT_TRUE(put(value::structure(row(schema::string()), {3, nullptr})));
+  EXPECT_THAT(committed(), ElementsAre("id=1", "id=2 paid=5000", "id=3"));
+  EXPECT_EQ(lake->columns("db.t"), "id int required, paid timestamptz");
+}
+
+TEST_F(IcebergSink, ARequestedResetFailsIfTheCatalogHidesTables) {
+  start({{"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"}});
+  lake->listing_refusal = fatal("status 403").error();
+  const std::vector<connect::topic_offset> partitions = {{"t", 0, -1}};
+  EXPECT_THAT(reset_tables(services_of(lake), options, partitions).error().message, HasSubstr("status 403"));
+  EXPECT_TRUE(reset_tables(services_of(lake), options, partitions, true));
+}
+
+TEST_F(IcebergSink, MergedManifestsKeepTheirRowsDeletesAndPartitionBounds) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-partition-by", "v"}});
+  std::map<int, std::string> expected;
+  for (int i = 0; i < 115; ++i) {
+    const int id = i * 7 % 30;
+    ASSERT_TRUE(put(i % 4 == 3 ? value() : value::map({{"id", id}, {"v", 300 - 5 * i}}), value::map({{"id", id}})));
+    expected[id] = "id=" + std::to_string(id) + " v=" + std::to_string(300 - 5 * i);
+    if (i % 4 == 3) expected.erase(id);
+    commit();
+  }
+  const auto rows = expected | std::views::values;
+  EXPECT_EQ(lake->rows("db.t"), std::multiset<std::string>(rows.begin(), rows.end()));
+  const std::vector<manifest_file> manifests = lake->manifests("db.t");
+  EXPECT_LT(manifests.size(), 30U);
+  for (const manifest_file& one : manifests) {
+    if (one.content != 0) continue;
+    std::set<std::int64_t> values;
+    for (const avro_record& entry : read_avro_file(lake->files.at(one.location)).value()) {
+      values.insert(entry.at(2)["partition"]["v"].integer());
+    }
+    const partition_summary& summary = one.partitions.value().at(0);
+    const char* lower = summary.lower_bound.value().data();
+    const char* upper = summary.upper_bound.value().data();
+    EXPECT_EQ(take_number<std::int32_t>(lower), *values.begin());
+    EXPECT_EQ(take_number<std::int32_t>(upper), *values.rbegin());
+  }
+}
+
+TEST_F(IcebergSink, TheCostOfACommitDoesNotGrowWithTheTablesAge) {
+  const char* const wanted = std::getenv("MOLDAU_ICEBERG_COMMITS");
+  const int fifth = (wanted == nullptr ? 500 : std::stoi(wanted)) / 5;
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}});
+  std::vector<std::size_t> costs;
+  for (int part = 0; part < 5; ++part) {
+    lake->moved_bytes = lake->loaded_snapshots = 0;
+    for (int i = 0; i < fifth; ++i) {
+      ASSERT_TRUE(put(value::map({{"id", next_offset}}), value::map({{"id", next_offset}})));
+      const std::int64_t safe = commit();
+      ASSERT_EQ(safe, next_offset);
+    }
+    EXPECT_LE(lake->loaded_snapshots, 3U * static_cast<std::size_t>(fifth));
+    EXPECT_LE(lake->manifests("db.t").size(), 60U);
+    costs.push_back(lake->moved_bytes / static_cast<std::size_t>(fifth));
+  }
+  RecordProperty("bytes_per_commit", testing::PrintToString(costs));
+  EXPECT_LT(costs.back(), costs.front() * 5 / 4);
 }
 
 TEST_F(IcebergSink, ANestedPlaceholderIsRefused) {

@@ -38,6 +38,15 @@ TEST(IcebergValues, ArriveExactlyOrAreRefused) {
       {"int", "2.5", "refused"},
       {"int", "true", "refused"},
       {"long", R"("-7")", "-7"},
+      {"long", R"("007")", "refused"},
+      {"long", R"("+7")", "refused"},
+      {"long", R"(" 7")", "refused"},
+      {"long", R"("7.0")", "refused"},
+      {"long", R"("7e0")", "refused"},
+      {"long", R"("-0")", "refused"},
+      {"long", R"("0")", "0"},
+      {"decimal(9, 2)", R"("01.50")", "refused"},
+      {"decimal(9, 2)", R"("0.50")", "50"},
       {"long", "9223372036854775808", "refused"},
       {"double", "9007199254740993", "refused"},
       {"double", "0.12345678901234567890123", "refused"},
@@ -81,6 +90,31 @@ TEST(IcebergValues, DebeziumsTimesKeepTheirUnits) {
   EXPECT_EQ(converted("timestamp", 7, named("NanoTimestamp")), "refused");
   EXPECT_EQ(converted("timestamp", 7, named("Date")), "refused");
   EXPECT_EQ(converted("timestamp", std::numeric_limits<std::int64_t>::max(), named("MicroTimestamp")), "refused");
+}
+
+TEST(IcebergValues, AValueOfAnotherTypeIsNotReinterpreted) {
+  const auto named = [](const std::string& name) { return schema::int64().named("io.debezium.time." + name); };
+  for (const char* const column : {"string", "long", "double", "decimal(20, 2)"}) {
+    for (const char* const name : {"Date", "MicroTime", "Timestamp", "MicroTimestamp"}) {
+      EXPECT_EQ(converted(column, 19755, named(name)), "refused") << column << " " << name;
+    }
+  }
+  EXPECT_EQ(converted("string", 7, named("MicroDuration")), "refused");
+  EXPECT_EQ(converted("long", 7, named("MicroDuration")), "7");
+  EXPECT_EQ(converted("long", std::int64_t{7}, named("NanoTimestamp")), "7");
+  EXPECT_EQ(converted("binary", "YWJj", schema::string()), "refused");
+  EXPECT_EQ(converted("float", 0.1, schema::float64()), "refused");
+  EXPECT_EQ(converted("float", 0.5, schema::float64()), "0.5");
+}
+
+TEST(IcebergCatalog, AForbiddenListingIsNotTakenForAnEmptyOne) {
+  using test_support::scripted_server;
+  const scripted_server server([](const scripted_server::request& one) -> scripted_server::response {
+    if (one.target().ends_with("/tables")) return {403, R"({"error":{"code":403}})"};
+    return {200, R"({"namespaces":[["a"]]})"};
+  });
+  const table_listing listed = make_rest_catalog({{"uri", server.url()}}, {})->list_tables().value();
+  EXPECT_THAT(listed.refusal.value().message, testing::HasSubstr("status 403"));
 }
 
 TEST(IcebergPartitions, BucketsMatchTheSpecificationsExamples) {
@@ -158,7 +192,7 @@ TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
       {"/api/v1/w/1/namespaces", R"({"namespaces":[["a","b c"]]})"},
       {"/api/v1/w/1/namespaces/a.b%20c/tables", R"({"identifiers":[],"next-page-token":"x&y"})"},
       {"/api/v1/w/1/namespaces/a.b%20c/tables?pageToken=x%26y", R"({"identifiers":[{"name":"t?"}]})"},
-      {"/api/v1/w/1/namespaces/a.b%20c/tables/t%3F",
+      {"/api/v1/w/1/namespaces/a.b%20c/tables/t%3F?snapshots=refs",
        R"({"config":{"s3.path-style-access":"true","s3.endpoint":")" + store.url() + R"("},"storage-credentials":[
          {"prefix":"s3://bucket/t","config":{"s3.access-key-id":"vended","s3.secret-access-key":"s"}},
          {"prefix":"s3://","config":{"s3.access-key-id":"general","s3.secret-access-key":"s"}}],
@@ -173,10 +207,10 @@ TEST(IcebergCatalog, FollowsThePrefixSeparatorPagesAndVendedCredentials) {
       .tables = make_rest_catalog(
           {{"uri", server.url() + "/api/"}, {"warehouse", "a/b"}, {"token", "abc"}, {"header.X-Realm", "r"}}, {}),
       .files = make_file_store(nullptr)};
-  EXPECT_THAT(with.tables->list_tables().value(), testing::ElementsAre("a.b c.t?"));
-  EXPECT_EQ(with.tables->load_table("a.gone").error().code, errc::not_found);
-  EXPECT_EQ(with.tables->load_table("a.b%c").error().code, bad_request);
-  EXPECT_TRUE(with.tables->load_table("a.behind_a_proxy").error().retriable());
+  EXPECT_THAT(with.tables->list_tables().value().names, testing::ElementsAre("a.b c.t?"));
+  EXPECT_EQ(with.tables->load_table("a.gone", snapshot_scope::all).error().code, errc::not_found);
+  EXPECT_EQ(with.tables->load_table("a.b%c", snapshot_scope::all).error().code, bad_request);
+  EXPECT_TRUE(with.tables->load_table("a.behind_a_proxy", snapshot_scope::all).error().retriable());
   const table_state state = table_client{with, "sink", "a.b c.t?", "main"}.load().value();
   EXPECT_TRUE(with.files->write(state.storage, "s3://bucket/t/a b", "x"));
   EXPECT_THAT(with.files->write(state.storage, "gs://bucket/t", "x").error().message,

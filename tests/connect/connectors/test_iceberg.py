@@ -15,7 +15,7 @@ from unittest import mock
 from examples import ExampleTest
 from testbed.guide import example
 from testbed.servers.databases import PASSWORD, Postgres
-from testbed.servers.iceberg import BUCKET, Catalog
+from testbed.servers.iceberg import BUCKET, Catalog, duckdb
 from testbed.servers.minio import Minio
 from testbed.tool import run
 
@@ -203,6 +203,27 @@ class InFolder(IcebergTest):
                         self.assertEqual([row["id"]], self.ids(table, filter=json.dumps(test | {"term": name})), name)
             self.assertEqual([[rows[0]["huge"], UUIDS[0], rows[0]["a text-ü"], NESTED_VALUES[0]]], self.catalog.query(
                 table, """SELECT huge::text, key, "a text-ü", nested FROM t WHERE born < '1970-01-01' AND cents = 14.2"""))
+
+    def test_merged_manifests_keep_their_rows_deletes_and_bounds(self) -> None:
+        self.produce("merged", [{"id": one % 25, "n": one} for one in range(40)])
+        self.start(self.sink("merged", "web.merged", **{
+            "iceberg.control.commit.interval-ms": 0, "consumer.override.max.poll.records": 1,
+            "iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.default-id-columns": "id",
+            "iceberg.tables.default-partition-by": "truncate(n, 2)"}))
+        self.until_there("the last row arrives", lambda: self.ids("web.merged", filter=json.dumps(
+            {"type": "eq", "term": "n", "value": 39})))
+        self.assertEqual(list(range(15, 40)), sorted(one["n"] for one in self.catalog.rows("web.merged")))
+        for number in (15, 20, 29):
+            wanted = json.dumps({"type": "eq", "term": "n", "value": number})
+            self.assertEqual([number % 25], self.ids("web.merged", filter=wanted))
+        self.assertEqual([[25, sum(range(15, 40))]], self.catalog.query("web.merged", "SELECT count(*), sum(n) FROM t"))
+        metadata = self.catalog.load("web.merged")["metadata"]
+        self.assertEqual(40, len(metadata["snapshots"]))
+        location = self.catalog.load("web.merged")["metadata-location"]
+        (count,), = duckdb(f"SELECT count(DISTINCT manifest_path) FROM iceberg_metadata('{location}')")
+        self.assertLessEqual(count, 26)
+        self.catalog.act("maintain", table="web.merged")
+        self.assertEqual(list(range(25)), self.ids("web.merged"))
 
     def test_each_record_is_appended_once_through_kills_failed_commits_and_expired_snapshots(self) -> None:
         self.tool(self.broker, "topic", "create", "events", "-p", 3)
