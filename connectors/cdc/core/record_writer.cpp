@@ -170,6 +170,7 @@ void record_writer::write(const row_change& change, const change_position& at) {
   table.admit(change.before);
   table.admit(change.after);
   table.admit(change.current);
+  table.admit(change.survivor);
   // The offsets of this change's own records already have the signal.
   if (table.is_signal_table() && change.operation == 'c' && at.already_sent() == change_step::none) {
     observer_->observe_signal(change.after);
@@ -206,15 +207,19 @@ void record_writer::write_deletion(const row_change& change, const value& key, c
   const value transaction = transaction_of(table, at);
   observer_->observe_change(table, key, true);
   const change_step last = options_.has_tombstones ? change_step::tombstone : change_step::deletion;
+  const bool ends_change = new_key.is_null() && change.survivor.empty();
   for (const change_step step : {change_step::deletion, change_step::tombstone}) {
     if (step > last || step <= at.already_sent()) continue;
-    record& out =
-        append_row(table, key, at.offset_after(step == last && new_key.is_null() ? change_step::complete : step));
+    record& out = append_row(table, key, at.offset_after(step == last && ends_change ? change_step::complete : step));
     if (!new_key.is_null()) out.headers.insert(out.headers.begin(), {"__debezium.newkey", table.key_schema(), new_key});
     if (step == change_step::tombstone) continue;
     out.value_schema = table.envelope_schema();
     out.value = envelope(table, operation_value('d'), table.value_of(change.before), {}, change.source, transaction);
   }
+  if (change.survivor.empty() || at.already_sent() == change_step::complete) return;
+  // The delete has removed this row from every sink that goes by the key.
+  add_read(table, key, table.value_of(change.survivor), change.source,
+           at.offset_after(new_key.is_null() ? change_step::complete : change_step::tombstone));
 }
 
 void record_writer::add(record one, value offset, bool has_context_headers) {

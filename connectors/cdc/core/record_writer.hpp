@@ -33,6 +33,8 @@ struct row_change {
   std::span<const value> current = {};
   /// `after` has a placeholder for a large value.
   bool has_placeholder = false;
+  /// Another row that has the key which this change gives up, as a deferrable key allows. Usually empty.
+  std::span<const value> survivor = {};
 };
 
 struct snapshot_request;

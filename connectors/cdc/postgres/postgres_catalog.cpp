@@ -177,7 +177,8 @@ result<relation> postgres_catalog::current_relation(const table_id& id, std::uin
 }
 
 /// The primary key, else the replica identity's index, else the first unique index.
-result<std::vector<std::string>> postgres_catalog::key_of(const relation& described, const text_rows& attributes) {
+result<std::vector<std::string>> postgres_catalog::key_of(const relation& described, const text_rows& attributes,
+                                                          bool& is_deferrable) {
   MOLDAU_TRY_ASSIGN(
       const text_rows rows,
       session_.query("SELECT attname, i.indimmediate FROM (SELECT indrelid, indkey, indnkeyatts, indimmediate FROM "
@@ -187,10 +188,11 @@ result<std::vector<std::string>> postgres_catalog::key_of(const relation& descri
                      "DESC, indisreplident DESC, indexrelid::regclass::text LIMIT 1) i, unnest(i.indkey::int2[]) WITH "
                      "ORDINALITY k(number, place), pg_catalog.pg_attribute WHERE attrelid = i.indrelid AND attnum = "
                      "k.number AND k.place <= i.indnkeyatts ORDER BY k.place"));
-  if (!rows.empty() && rows[0][1] == "f") {
+  is_deferrable = !rows.empty() && rows[0][1] == "f";
+  if (is_deferrable) {
     setup_.warn("The key of " + described.id.text() +
-                " is deferrable. If a transaction gives a row the key that another row still has, sinks that apply "
-                "changes by key lose a row. Make the constraint NOT DEFERRABLE");
+                " is deferrable. When a row gives up a key that its transaction has also given to a row, the remaining "
+                "row is read from the table and sent again");
   }
   std::vector<std::string> key;
   key.reserve(rows.size());
@@ -217,7 +219,7 @@ result<postgres_table> postgres_catalog::describe(relation described, std::vecto
   MOLDAU_TRY_ASSIGN(const text_rows attributes, query_attributes(session_, described.oid));
   postgres_table out;
   table_description description{.id = described.id, .captured_through = std::move(captured_through)};
-  MOLDAU_TRY_ASSIGN(description.key, key_of(described, attributes));
+  MOLDAU_TRY_ASSIGN(description.key, key_of(described, attributes, out.has_deferrable_key));
   for (const relation_column& one : described.columns) {
     MOLDAU_TRY_ASSIGN(resolved_type resolved, resolve(one.type_oid, one.modifier));
     table_column column{.name = one.name, .converter = {std::move(resolved.type), setup_.options.modes}};

@@ -18,6 +18,8 @@ struct postgres_table {
   std::shared_ptr<captured_table> captured = {};
   /// Of each column.
   std::vector<text_form> forms = {};
+  /// Two rows may have the same key until a statement or a transaction ends.
+  bool has_deferrable_key = false;
 
   /// One expression for each column: NULL for those that aren't needed.
   [[nodiscard]] std::string select_list() const {
@@ -60,7 +62,8 @@ class postgres_catalog {
   };
   [[nodiscard]] result<resolved_type> resolve(std::uint32_t oid, std::int32_t modifier);
   [[nodiscard]] result<resolved_type> resolve_named(const std::string& name, std::int32_t modifier);
-  [[nodiscard]] result<std::vector<std::string>> key_of(const relation& described, const text_rows& attributes);
+  [[nodiscard]] result<std::vector<std::string>> key_of(const relation& described, const text_rows& attributes,
+                                                        bool& is_deferrable);
 
   postgres_session& session_;
   capture_setup setup_;

@@ -6,6 +6,7 @@
 #include "cdc/postgres/postgres_chunks.hpp"
 #include "cdc/postgres/postgres_large_values.hpp"
 #include "cdc/postgres/postgres_readers.hpp"
+#include "cdc/postgres/postgres_shared_keys.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
 #include "common/assert.hpp"
 
@@ -234,6 +235,7 @@ class postgres_stream final : public change_reader, private change_position {
         at_ = {.committed = at_.committed, .xid = message_.xid, .time_us = message_.time_us};
         source_.xid = std::int64_t{message_.xid};
         source_.time_us = message_.time_us;
+        shared_keys_.begin_transaction();
         to.begin_transaction();
         return {};
       case kind::commit:
@@ -344,6 +346,7 @@ class postgres_stream final : public change_reader, private change_position {
     begin_change(types[index]);
     MOLDAU_TRY_ASSIGN(postgres_table* const table, find_table(message_.relation_oid));
     if (!table->captured) return {};
+    const bool may_share_key = table->has_deferrable_key && shared_keys_.note_change(*table, message_);
     if (operation != 'u' && setup_.options.skips(operation) && !table->captured->is_signal_table()) return {};
     if (already_sent() == change_step::complete && !setup_.options.has_transaction_metadata) return {};
     const std::size_t width = table->described.columns.size();
@@ -360,10 +363,13 @@ class postgres_stream final : public change_reader, private change_position {
     after_.resize(operation == 'd' ? 0 : width);
     before_.resize(message_.has_old_row ? width : 0);
     current_.clear();
+    survivor_.clear();
     has_placeholder_ = false;
     if (!after_.empty()) MOLDAU_TRY(convert_new_row(*table));
     if (!before_.empty()) MOLDAU_TRY(convert_old_row(*table));
-    to.write({*table->captured, operation, before_, after_, source_of(*table->captured), current_, has_placeholder_},
+    if (may_share_key && !setup_.options.skips('d')) MOLDAU_TRY(read_survivor(*table));
+    to.write({*table->captured, operation, before_, after_, source_of(*table->captured), current_, has_placeholder_,
+              survivor_},
              *this);
     return {};
   }
@@ -443,6 +449,24 @@ class postgres_stream final : public change_reader, private change_position {
     if (!*read) return {};
     current_.resize(after_.size());
     for (const std::size_t i : needed) MOLDAU_TRY(table.store(current_, i, (*read)->cell(i)));
+    return {};
+  }
+
+  /// Reads the row that has the old key of the current change, if there is one.
+  result<void> read_survivor(const postgres_table& table) {
+    MOLDAU_TRY(await_visibility());
+    const auto read = read_row_with_key(*control_, table, message_.old_row);
+    if (!read && read.error().retriable()) return std::unexpected(read.error());
+    if (!read) {
+      return setup_.unprocessable(
+          "Two rows of " + table.described.id.text() +
+          " may have shared a deferrable key, and the remaining one can't be read: " + read.error().message);
+    }
+    if (!*read) return {};
+    survivor_.resize(before_.size());
+    for (std::size_t i = 0; i < survivor_.size(); ++i) {
+      if (table.captured->needs(i)) MOLDAU_TRY(table.store(survivor_, i, (*read)->cell(i)));
+    }
     return {};
   }
 
@@ -554,6 +578,8 @@ class postgres_stream final : public change_reader, private change_position {
   std::vector<value> before_;
   std::vector<value> after_;
   std::vector<value> current_;
+  std::vector<value> survivor_;
+  shared_keys shared_keys_;
   bool has_placeholder_ = false;
 };
 

@@ -176,6 +176,33 @@ TEST_F(PostgresCapture, ContinuesWithExactlyTheNextRecordFromEveryOffset) {
   }
 }
 
+TEST_F(PostgresCapture, RowsThatShareADeferrableKeyAreNotLostWhereverTheTaskRestarts) {
+  run("CREATE TABLE t (id int PRIMARY KEY DEFERRABLE INITIALLY DEFERRED, v text); ALTER TABLE t REPLICA IDENTITY FULL;"
+      "INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, 'c'), (10, 'x'), (11, 'y'), (20, 'kept')");
+  start();
+  std::vector<record> all = snapshot();
+  const auto first_change = std::ssize(all);
+  run("UPDATE t SET id = id + 1 WHERE id < 10");
+  run("UPDATE t SET id = 21 - id WHERE id IN (10, 11)");
+  run("INSERT INTO t VALUES (20, 'twin'); DELETE FROM t WHERE v = 'twin'");
+  const std::string marker = run("INSERT INTO marker DEFAULT VALUES RETURNING id");
+  std::ranges::copy(read_to_marker(marker), std::back_inserter(all));
+  const auto applied_by_key = [](const std::vector<record>& records) {
+    std::map<std::int64_t, std::string> rows;
+    for (const record& one : records) rows[one.key["id"].integer()] = one.value["after"]["v"].text();
+    std::string out;
+    for (const auto& [id, text] : rows) out += text.empty() ? "" : std::to_string(id) + text + " ";
+    return out;
+  };
+  ASSERT_EQ(applied_by_key(all), "2a 3b 4c 10y 11x 20kept ");
+  for (auto sent = all.begin() + first_change; sent != all.end(); ++sent) {
+    start({}, sent->source_offset);
+    std::vector<record> resumed(all.begin(), sent + 1);
+    std::ranges::copy(read_to_marker(marker), std::back_inserter(resumed));
+    ASSERT_EQ(applied_by_key(resumed), applied_by_key(all)) << data::to_json(sent->source_offset);
+  }
+}
+
 TEST_F(PostgresCapture, SnapshotAndStreamHaveEachRowOnceWhileAWriterIsBusy) {
   run("CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t SELECT FROM generate_series(1, 200)");
   const auto writing = connect_to(name_);

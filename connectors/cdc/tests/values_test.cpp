@@ -127,5 +127,23 @@ TEST(OutboxTransform, PlacesColumnsAndKeepsAPayloadThatNoSchemaHolds) {
   EXPECT_EQ(update_gives({{"table.op.invalid.behavior", "fatal"}}), errc::unknown_server_error);
 }
 
+TEST(CaptureTransforms, ADeleteWithoutItsOldRowBecomesATombstone) {
+  const schema row = schema::structure("t.Value").field("id", schema::int32()).optional();
+  const schema envelope =
+      schema::structure("t.Envelope").field("before", row).field("after", row).field("op", schema::string());
+  for (const char* const mode : {"tombstone", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"}) {
+    unwrap_transform unwrap;
+    ASSERT_TRUE(unwrap.configure({unwrap_transform::definition(), {{"delete.tombstone.handling.mode", mode}}}));
+    const auto apply = [&](const char* operation) {
+      return unwrap.apply({.topic = "t", .key = 1, .value = value::structure(envelope, {nullptr, nullptr, operation})})
+          .value();
+    };
+    const std::optional<record> deleted = apply("d");
+    ASSERT_TRUE(deleted) << mode;
+    EXPECT_TRUE(deleted->value.is_null() && deleted->key == value(1)) << mode;
+    EXPECT_FALSE(apply("t")) << mode;
+  }
+}
+
 }  // namespace
 }  // namespace moldau::connectors::cdc

@@ -136,8 +136,9 @@ result<std::optional<record>> unwrap_transform::apply(record in) {
   const value envelope = std::exchange(in.value, {});
   const bool is_delete = envelope["after"].is_null();
   const value& row = envelope[is_delete ? "before" : "after"];
-  // A truncation has neither row.
-  if (row.is_null() || (is_delete && deletes_ == delete_mode::drop)) return std::nullopt;
+  // A truncation has neither row, but a delete without its old row still has its key.
+  if ((row.is_null() && envelope["op"].text() != "d") || (is_delete && deletes_ == delete_mode::drop))
+    return std::nullopt;
   MOLDAU_TRY_ASSIGN(const plan* const how, plan_for(envelope.type()));
   for (const auto& [part, type] : how->headers) in.headers.push_back({part->name, type, part->value_in(envelope)});
   if (!route_field_.empty()) {
@@ -147,7 +148,7 @@ result<std::optional<record>> unwrap_transform::apply(record in) {
     }
     if (!trim(topic->text()).empty()) in.topic = topic->text();
   }
-  if (is_delete && deletes_ != delete_mode::rewrite) {
+  if (is_delete && (deletes_ != delete_mode::rewrite || row.is_null())) {
     in.value_schema = deletes_ == delete_mode::tombstone ? schema() : row.type();
     return in;
   }
