@@ -8,6 +8,7 @@
 #include <set>
 
 #include "common/assert.hpp"
+#include "common/padded_number.hpp"
 #include "data/json.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
@@ -251,9 +252,9 @@ result<void> append_value(std::string& to, const column_type& type, const value&
   switch (type.kind) {
     case type_kind::integer:
     case type_kind::decimal:
-      return checked(append_exact_number(to, type, from));
+      return checked(!is_padded_number(from.text()) && append_exact_number(to, type, from));
     case type_kind::floating:
-      return checked(append_float(to, type.size, from));
+      return checked(!is_padded_number(from.text()) && append_float(to, type.size, from));
     case type_kind::boolean:
       return checked(append_boolean(to, from));
     case type_kind::string:

@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
 
 namespace moldau::connectors::clickhouse {
@@ -18,6 +19,12 @@ std::string random_token(std::random_device& random) {
   std::string out = "moldau";
   for (int i = 0; i < 4; ++i) out += "-" + std::to_string(random());
   return out;
+}
+
+/// A token ends with "@" and the id of its batch's topic, if that is known.
+std::string_view topic_id_in(std::string_view token) {
+  const std::size_t at = token.find('@');
+  return at == std::string_view::npos ? "" : token.substr(at + 1);
 }
 
 std::size_t count_before(const std::vector<queued_record>& queue, std::int64_t offset) {
@@ -206,6 +213,11 @@ result<void> clickhouse_sink_task::write_queue(const stream_id& id, stream& from
 
 result<void> clickhouse_sink_task::drop_written(const stream_id& id, stream& from) {
   const batch_state& state = from.state.value();
+  if (count_before(from.queue, state.end) > 0 &&
+      are_different_topics(topic_id_in(state.token), topic_lookup(*context_).topic_id(id.topic, id.partition))) {
+    return connect::fatal("The stored offsets of " + stream_text(id) +
+                          " belong to another topic of this name. Stop the connector, reset its offsets and resume it");
+  }
   for (const queued_record& one : std::span(from.queue).first(count_before(from.queue, state.end))) {
     if (one->timestamp_ms.value_or(-1) <= state.timestamp_max_ms) continue;
     return connect::fatal(position_text(*one) + " is newer than the record that was written from this offset to " +
@@ -224,6 +236,9 @@ result<void> clickhouse_sink_task::begin_batch(const stream_id& id, stream& from
   next.begin = records.front()->original_offset;
   next.end = records.back()->original_offset + 1;
   next.token = random_token(random_);
+  if (const std::string topic_id = topic_lookup(*context_).topic_id(id.topic, id.partition); !topic_id.empty()) {
+    next.token += "@" + topic_id;
+  }
   for (const queued_record& one : records)
     next.timestamp_max_ms = std::max(next.timestamp_max_ms, one->timestamp_ms.value_or(-1));
   return advance(id, from, next);

@@ -20,6 +20,7 @@ std::optional<commit_record> parse_commit(std::string_view text) {
                     .first_offset = all["first_offset"].integer(),
                     .last_offset = all["last_offset"].integer(),
                     .last_timestamp_ms = all["last_timestamp_ms"].integer(),
+                    .topic_id = std::string(all["topic_id"].text()),
                     .first_time_ms = all["first_time_ms"].integer(),
                     .previous_key = std::string(all["previous_key"].text())};
   for (const connect::value& one : all["uploads"].items()) {
@@ -56,6 +57,7 @@ std::string commit_record::to_json() const {
                                    {"first_offset", first_offset},
                                    {"last_offset", last_offset},
                                    {"last_timestamp_ms", last_timestamp_ms},
+                                   {"topic_id", topic_id},
                                    {"first_time_ms", first_time_ms},
                                    {"previous_key", previous_key},
                                    {"uploads", value::array(items)}}));

@@ -28,6 +28,8 @@ struct commit_record {
   std::int64_t last_offset = -1;
   /// Of the record at `last_offset`. It tells this topic from another of the same name.
   std::int64_t last_timestamp_ms = -1;
+  /// Does the same when that record is gone. Empty if it is unknown.
+  std::string topic_id = {};
   /// The time that chose the first record's folder, or 0.
   std::int64_t first_time_ms = 0;
   /// An object of the batch before. It tells a lost upload from a folder that somebody emptied.

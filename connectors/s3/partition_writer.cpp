@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/topic_lookup.hpp"
 #include "data/calendar.hpp"
 
 namespace moldau::connectors::s3 {
@@ -108,7 +109,9 @@ bool partition_writer::verify(const connect::record& one) {
   const std::int64_t group_offset = *unwritten_from_;
   phase_ = phase::writing;
   // A later record comes first if compaction or retention has removed the last one.
-  if (one.original_offset > last.last_offset ||
+  const bool is_other_topic =
+      are_different_topics(last.topic_id, topic_lookup(with_.context).topic_id(topic_, partition_));
+  if ((one.original_offset > last.last_offset && !is_other_topic) ||
       (one.original_offset == last.last_offset && one.timestamp_ms.value_or(-1) == last.last_timestamp_ms)) {
     log(connect::severity::info, "the offsets " + std::to_string(group_offset) + " to " +
                                      std::to_string(last.last_offset) +
@@ -297,6 +300,7 @@ result<void> partition_writer::commit() {
                        .first_offset = batch_.first_offset,
                        .last_offset = batch_.last_offset,
                        .last_timestamp_ms = batch_.last_timestamp_ms,
+                       .topic_id = topic_lookup(with_.context).topic_id(topic_, partition_),
                        .first_time_ms = batch_.first_time_ms};
     if (!previous.uploads.empty()) {
       const bool is_rewritten = previous.last_offset >= batch_.first_offset;

@@ -55,19 +55,23 @@ result<std::optional<source_task_base::destination>> source_task_base::destinati
                       "behavior.on.null.values=keep avoids this");
   }
   if (!name || name->extension.starts_with(".keys") || name->extension.starts_with(".headers")) return std::nullopt;
-  // One task reads all objects of a partition, in the order of their names.
+  // One task reads all objects of a partition, in the order of their offsets.
   const std::uint64_t share = stable_hash(name->topic) + static_cast<std::uint64_t>(name->partition);
   if (share % options_.task_count != options_.task_index) return std::nullopt;
   return destination{options_.topic.empty() ? name->topic : options_.topic, name->partition};
+}
+
+object_progress source_task_base::progress_of(const std::string& key) const {
+  const auto known = unstored_.find(key);
+  return known != unstored_.end() ? known->second
+                                  : object_progress::from(context_->stored_offset(source_partition_of(key)));
 }
 
 result<void> source_task_base::open(const listed_object& object) {
   MOLDAU_TRY_ASSIGN(auto target, destination_of(object.key));
   if (!target) return {};
   connect::value partition = source_partition_of(object.key);
-  const auto known = unstored_.find(object.key);
-  object_progress from =
-      known != unstored_.end() ? known->second : object_progress::from(context_->stored_offset(partition));
+  object_progress from = progress_of(object.key);
   if (!from.etag.empty() && from.etag != object.etag) {
     context_->log(connect::severity::warning, object.key + " was replaced, and is read from its start");
     from = {};
@@ -119,6 +123,22 @@ result<void> source_task_base::read(const listed_object& object, std::vector<con
 result<void> source_task_base::list_page() {
   MOLDAU_TRY_ASSIGN(page_, listing_.next_page(*store_, options_.prefix, options_.page_keys));
   page_index_ = 0;
+  return options_.restores ? sort_by_offset() : result<void>();
+}
+
+result<void> source_task_base::sort_by_offset() {
+  for (listed_object& object : std::exchange(page_.objects, {})) {
+    MOLDAU_TRY_ASSIGN(const auto target, destination_of(object.key));
+    if (!target) continue;
+    const object_progress progress = progress_of(object.key);
+    if (progress.is_done && (progress.etag.empty() || progress.etag == object.etag)) continue;
+    const object_name name =
+        options_.names.parse(std::string_view(object.key).substr(object.key.rfind('/') + 1)).value();
+    listed_object& entry = unread_[{name.topic, name.partition, name.generation, name.offset, object.key}];
+    entry = std::move(object);
+  }
+  if (!page_.next_token.empty()) return {};
+  for (auto& [order, object] : std::exchange(unread_, {})) page_.objects.push_back(std::move(object));
   return {};
 }
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -40,7 +41,8 @@ class source_connector final : public connect::connector {
 };
 
 /// Lists the whole prefix again and again, one page at a time, and reads its share of the objects that aren't done. So
-/// a new object is found whatever its name.
+/// a new object is found whatever its name. A restore first completes the listing, to read each partition's objects in
+/// the order of their offsets.
 class source_task_base : public connect::source_task {
  public:
   result<void> start_with(source_options options, connect::source_context& context,
@@ -61,6 +63,9 @@ class source_task_base : public connect::source_task {
   /// Returns with records of one object, or at the end of a page.
   result<void> fill(std::vector<connect::record>& out);
   result<void> list_page();
+  /// Moves the page's unread objects to `unread_`, and after the last page all of them back.
+  result<void> sort_by_offset();
+  [[nodiscard]] object_progress progress_of(const std::string& key) const;
   /// Returns nothing for an object that this task doesn't read.
   result<std::optional<destination>> destination_of(const std::string& key);
   result<void> open(const listed_object& object);
@@ -74,6 +79,8 @@ class source_task_base : public connect::source_task {
   std::unique_ptr<object_store> store_;
   object_listing listing_;
   object_page page_;
+  /// By topic, partition, generation, offset and key.
+  std::map<std::tuple<std::string, std::int32_t, std::int64_t, std::int64_t, std::string>, listed_object> unread_;
   /// The object of `page_` that is being read, or is next.
   std::size_t page_index_ = 0;
   std::int64_t next_listing_ms_ = 0;

@@ -89,6 +89,11 @@ result<value> from_debezium_type(const value& one, const schema& type, const col
   if (name == "time.MicroDuration" && into.declared == "interval") {
     return value(std::to_string(one.integer()) + " microseconds");
   }
+  const bool counts_units =
+      name == "time.Date" || name == "time.MicroDuration" || is_local_timestamp(name) || is_local_time(name);
+  if (counts_units && into.type == column_type::text) {
+    return refuse_value(into, "a date or time that comes as a number; change the column's type");
+  }
   const bool is_instant_column = into.type == column_type::date || into.type == column_type::timestamp;
   if (!is_instant_column && into.type != column_type::time) return one;
   // These are local times despite their "Z".

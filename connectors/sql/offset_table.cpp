@@ -12,6 +12,14 @@ std::string partition_condition(const database& in, std::size_t first) {
          " AND topic_partition = " + in.parameter(first + 2);
 }
 
+value last_record_text(const written_position& of) {
+  constexpr std::size_t column_length = 48;
+  if (!of.last_timestamp_ms) return {};
+  const std::string plain = std::to_string(of.next) + " " + std::to_string(*of.last_timestamp_ms);
+  return of.topic_id.empty() || plain.size() + 1 + of.topic_id.size() > column_length ? plain
+                                                                                      : plain + " " + of.topic_id;
+}
+
 }  // namespace
 
 result<void> offset_table::prepare(database& in) {
@@ -40,7 +48,10 @@ result<written_position> offset_table::load(database& in, const partition_name& 
   written_position out{.next = one[0].integer()};
   if (const std::string prefix = std::to_string(out.next) + " ";
       has_last_record_ && one[1].text().starts_with(prefix)) {
-    out.last_timestamp_ms = connect::detail::parse<std::int64_t>(one[1].text().substr(prefix.size()));
+    const std::string_view rest = one[1].text().substr(prefix.size());
+    const std::size_t space = rest.find(' ');
+    out.last_timestamp_ms = connect::detail::parse<std::int64_t>(rest.substr(0, space));
+    if (space != std::string_view::npos) out.topic_id = rest.substr(space + 1);
   }
   return out;
 }
@@ -51,8 +62,7 @@ result<bool> offset_table::advance(database& in, const partition_name& of, std::
   row values = {value(to.next)};
   if (has_last_record_) {
     names.emplace_back("last_record");
-    values.push_back(to.last_timestamp_ms ? value(std::to_string(to.next) + " " + std::to_string(*to.last_timestamp_ms))
-                                          : value());
+    values.push_back(last_record_text(to));
   }
   const std::size_t changed = names.size();
   values.insert(values.end(), {value(connector_), value(of.first), value(of.second)});

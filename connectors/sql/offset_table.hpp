@@ -18,6 +18,8 @@ struct written_position {
   std::int64_t next = -1;
   /// The timestamp of the record before it, which tells a topic from an earlier one of the same name.
   std::optional<std::int64_t> last_timestamp_ms = {};
+  /// The start of the topic's id, for when that record is gone; empty if it is unknown.
+  std::string topic_id = {};
 };
 
 /// Up to where a connector has written each partition, kept in the target database. A transaction that writes rows
@@ -26,6 +28,8 @@ struct written_position {
 class offset_table {
  public:
   static constexpr const char* default_name = "moldau_connect_offsets";
+  /// The column has no room for a whole id.
+  static constexpr std::size_t topic_id_length = 12;
 
   offset_table(std::string connector, table_name name) : connector_(std::move(connector)), name_(std::move(name)) {}
 
@@ -41,7 +45,7 @@ class offset_table {
  private:
   std::string connector_;
   table_name name_;
-  /// The column holds "NEXT_OFFSET TIMESTAMP", so a value that an earlier version left stale is recognised.
+  /// The column holds "NEXT_OFFSET TIMESTAMP TOPIC_ID", so a value that an earlier version left stale is recognised.
   bool has_last_record_ = false;
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/topic_lookup.hpp"
+
 namespace moldau::connectors::sql {
 
 namespace {
@@ -29,6 +31,9 @@ constexpr int most_rounds = 10;
 constexpr std::chrono::seconds table_cache_time{10};
 /// Fewer rows don't pay for a bulk insert's further requests.
 constexpr std::size_t bulk_rows_min = 100;
+/// How many other rows are tried to learn whether an unclassified error is one record's fault.
+constexpr int probe_rows_max = 20;
+constexpr std::size_t written_rows_max = 100;
 
 }  // namespace
 
@@ -101,6 +106,7 @@ result<void> sql_sink_task::load(const partition_name& which, owned_partition& i
   MOLDAU_TRY_ASSIGN(const written_position stored, offsets_->load(*database_, which));
   const std::int64_t next = stored.next;
   into.last_timestamp_ms = stored.last_timestamp_ms;
+  into.stored_topic_id = stored.topic_id;
   if (next > into.known_next) {
     // Another task has read on from the old position, so that one needs no check.
     if (std::exchange(into.restart_offset, std::nullopt)) --into.known_next;
@@ -131,6 +137,17 @@ bool sql_sink_task::align(const partition_name& which, owned_partition& of) {
   // offsets. The last written record shows which of the two happened.
   const std::int64_t last = of.known_next - 1;
   if (of.last_timestamp_ms) of.restart_offset = group_offset == last ? 0 : std::max<std::int64_t>(group_offset, 0);
+  const topic_lookup topics(*context_);
+  if (of.restart_offset == 0 && !of.stored_topic_id.empty() &&
+      topics.topic_id(which.first, which.second).starts_with(of.stored_topic_id)) {
+    // In a restored topic, the records before the group's offset would undo the changes that the topic has lost.
+    const std::int64_t committed = topics.group_offset(which.first, which.second).value_or(0);
+    if (committed < last) of.restart_offset = committed;
+  }
+  if (!of.last_timestamp_ms) {
+    context_->log(severity::info, which.first + "-" + std::to_string(which.second) + ": continuing at offset " +
+                                      std::to_string(of.known_next) + ", which the offsets table names");
+  }
   context_->seek(
       {.topic = which.first, .partition = which.second, .offset = of.last_timestamp_ms ? last : of.known_next});
   return true;
@@ -140,7 +157,10 @@ bool sql_sink_task::align(const partition_name& which, owned_partition& of) {
 result<bool> sql_sink_task::verify_topic(const record& first, owned_partition& of) {
   const std::int64_t restart_offset = *of.restart_offset;
   const bool is_last_written = first.original_offset == of.known_next - 1;
-  const bool is_same_topic = !is_last_written || first.timestamp_ms == of.last_timestamp_ms;
+  // Compaction or retention may have removed that record, and a shorter topic is read from its start.
+  const bool is_later = first.original_offset >= of.known_next;
+  const bool is_same_topic = is_later ? !are_different_topics(of.stored_topic_id, topic_id_of(first))
+                                      : is_last_written && first.timestamp_ms == of.last_timestamp_ms;
   if (!is_same_topic) {
     context_->log(
         severity::warning,
@@ -153,11 +173,18 @@ result<bool> sql_sink_task::verify_topic(const record& first, owned_partition& o
     return false;
   }
   of.restart_offset.reset();
+  context_->log(severity::info, place_of(first) + ": skipping the records before offset " +
+                                    std::to_string(of.known_next) + ", which the database holds");
   if (is_last_written) {
     of.written_from = first.original_offset;
     of.written_until = of.known_next;
   }
   return true;
+}
+
+std::string sql_sink_task::topic_id_of(const record& one) const {
+  const std::string id = topic_lookup(*context_).topic_id(one.original_topic, one.original_partition);
+  return id.substr(0, offset_table::topic_id_length);
 }
 
 void sql_sink_task::close(std::span<const topic_offset> partitions) {
@@ -242,8 +269,12 @@ result<void> sql_sink_task::collect_rows(std::span<const record> records, std::s
     if (before != nullptr && one.topic != before->topic) how = nullptr;
     before = &one;
     if (is_rewound || (one.original_offset >= of->written_from && one.original_offset < of->written_until)) continue;
-    if (end == nullptr) end = &ends[partition_of(one)];
-    *end = {.next = one.original_offset + 1, .last_timestamp_ms = one.timestamp_ms};
+    if (end == nullptr) {
+      end = &ends[partition_of(one)];
+      end->topic_id = topic_id_of(one);
+    }
+    end->next = one.original_offset + 1;
+    end->last_timestamp_ms = one.timestamp_ms;
     auto made = make_row(one, how);
     if (!made && made.error().code == row_refused && !std::exchange(has_fresh_tables, true)) {
       // The table may have been changed to take such records.
@@ -280,7 +311,9 @@ result<void> sql_sink_task::write(std::span<const record> records) {
       for (const auto& [text, statement] : used_bulk_inserts_) bulk_inserts_[text] = false;
       done = commit(rows, ends, write_mode::together);
     }
-    if (!done && done.error().code == row_refused) done = commit(rows, ends, write_mode::one_by_one);
+    if (!done && (done.error().code == row_refused || done.error().code == not_possible)) {
+      done = commit(rows, ends, write_mode::one_by_one);
+    }
     if (!done) return std::unexpected(done.error());
     if (*done) return {};
     context_->log(severity::warning, "Another task has written records of these partitions: leaving them out");
@@ -365,6 +398,10 @@ result<void> sql_sink_task::write_each(const topic_plan& how, std::span<const ro
   copies.reserve(rows.size());
   for (const row* const one : rows) copies.push_back(*one);
   MOLDAU_TRY_ASSIGN(const std::int64_t found, database_->run_each(how.statement.text, copies));
+  if (std::cmp_greater_equal(found, rows.size())) {
+    if (written_rows_.size() >= written_rows_max) written_rows_.clear();
+    written_rows_[how.statement.text] = std::move(copies.back());
+  }
   if (how.layout.is_partial() && std::cmp_less(found, rows.size())) {
     context_->log(severity::warning,
                   "A record with an unavailable value can only update its row, and " + how.table +
@@ -383,17 +420,51 @@ result<bool> sql_sink_task::allows_bulk_insert(const row_statement& statement) {
   return bulk_inserts_[statement.text] = is_allowed;
 }
 
+result<bool> sql_sink_task::takes_other_rows(const pending_row& failed, std::span<const pending_row> rows) {
+  const std::string& statement = failed.plan->statement.text;
+  std::vector<const row*> others;
+  if (const auto known = written_rows_.find(statement); known != written_rows_.end()) others.push_back(&known->second);
+  for (const pending_row& one : rows) {
+    if (&one > &failed && one.plan->statement.text == statement && std::ssize(others) < probe_rows_max) {
+      others.push_back(&one.values);
+    }
+  }
+  for (const row* const other : others) {
+    auto count = database_->run_each(statement, {other, 1});
+    if (count) {
+      if (const auto checked = database_->check_deferred_constraints(); !checked)
+        count = std::unexpected(checked.error());
+    }
+    if (!count && count.error().code != row_refused && count.error().code != not_possible)
+      return std::unexpected(count.error());
+    MOLDAU_TRY(database_->run("ROLLBACK TO SAVEPOINT moldau_row"));
+    // A statement that finds no row runs no trigger, and so proves nothing.
+    if (count && *count > 0) return true;
+  }
+  return false;
+}
+
 result<void> sql_sink_task::write_one_by_one(std::span<const pending_row> rows) {
+  std::set<std::string_view> working_inserts;
   for (const pending_row& one : rows) {
     MOLDAU_TRY(database_->run("SAVEPOINT moldau_row"));
     result<void> written = write_together({&one, 1}, write_mode::one_by_one);
     if (written) written = database_->check_deferred_constraints();
     if (written) {
       MOLDAU_TRY(database_->run("RELEASE SAVEPOINT moldau_row"));
+      if (one.plan->statement.inserts_into) working_inserts.insert(one.plan->statement.text);
       continue;
     }
-    if (written.error().code != row_refused) return written;
-    MOLDAU_TRY(database_->run("ROLLBACK TO SAVEPOINT moldau_row"));
+    const bool is_unclassified = written.error().code == not_possible;
+    if (written.error().code != row_refused && !is_unclassified) return written;
+    if (const auto undone = database_->run("ROLLBACK TO SAVEPOINT moldau_row"); !undone) {
+      return is_unclassified ? written : undone;
+    }
+    // Triggers and policies raise any code. It is the record's fault if the same statement takes other rows.
+    if (is_unclassified && !working_inserts.contains(one.plan->statement.text)) {
+      MOLDAU_TRY_ASSIGN(const bool is_record_at_fault, takes_other_rows(one, rows));
+      if (!is_record_at_fault) return written;
+    }
     MOLDAU_TRY(context_->report(*one.from, {row_refused, place_of(*one.from) + ": " + written.error().message}));
   }
   return {};

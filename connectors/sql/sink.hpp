@@ -49,6 +49,7 @@ class sql_sink_task final : public connect::sink_task {
     std::int64_t written_until = 0;
     /// Of the record before `known_next`.
     std::optional<std::int64_t> last_timestamp_ms;
+    std::string stored_topic_id;
     /// The consumer group's offset, until the consumer has been moved to the database's.
     std::optional<std::int64_t> unaligned_offset;
     /// Set while the last written record is being read again: where to start if it turns out to be another one.
@@ -93,6 +94,9 @@ class sql_sink_task final : public connect::sink_task {
   /// Whether the table allowed a bulk insert when it was last asked.
   result<bool> allows_bulk_insert(const row_statement& statement);
   result<void> write_one_by_one(std::span<const pending_row> rows);
+  /// Whether the statement that has failed for `failed` writes another row. Call it inside the savepoint of that row.
+  result<bool> takes_other_rows(const pending_row& failed, std::span<const pending_row> rows);
+  [[nodiscard]] std::string topic_id_of(const connect::record& one) const;
   result<void> after_failure(const error& why);
 
   sink_options options_;
@@ -110,6 +114,8 @@ class sql_sink_task final : public connect::sink_task {
   std::map<std::string, bool> bulk_inserts_;
   /// The statements that the current batch has replaced by bulk inserts.
   std::map<std::string, const row_statement*> used_bulk_inserts_;
+  /// By the text of a statement: a row that it has written.
+  std::map<std::string, row> written_rows_;
   /// When `tables_` was last emptied.
   std::chrono::steady_clock::time_point tables_since_;
   std::int64_t failures_ = 0;

@@ -5,6 +5,7 @@
 
 #include "column_fit.hpp"
 #include "common/assert.hpp"
+#include "common/padded_number.hpp"
 #include "debezium_types.hpp"
 
 namespace moldau::connectors::sql {
@@ -46,6 +47,12 @@ result<value> column_parameter(const database& to, value given, const layout_fie
   }
   if (is_debezium_type(field.type)) {
     MOLDAU_TRY_ASSIGN(given, from_debezium_type(given, field.type, into, options.may_round));
+  }
+  const bool is_number_column = into.type >= column_type::int8 && into.type <= column_type::numeric;
+  if (is_number_column && !options.may_round && is_padded_number(given.text()) && number_text(given)) {
+    return refuse_value(
+        into,
+        "the leading zeros, plus sign or spaces of this text; change the column's type, or set allow.rounding=true");
   }
   return to.fit(given, into, options.may_round);
 }

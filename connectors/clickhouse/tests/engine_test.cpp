@@ -14,6 +14,7 @@
 
 #include "common/tests/random_values.hpp"
 #include "common/tests/scripted_server.hpp"
+#include "common/topic_lookup.hpp"
 #include "data/base64.hpp"
 #include "data/written_numbers.hpp"
 #include "fixture.hpp"
@@ -360,6 +361,20 @@ TEST_F(AgainstClickHouse, OffsetsAreOnlyWrittenAgainAfterAReset) {
   ASSERT_TRUE(clickhouse_sink().alter_offsets(with, std::span<const topic_offset>(forgotten)));
   ASSERT_EQ(outcome(running_task(with).task.put(replaced)), "ok");
   EXPECT_EQ(sql("SELECT count() FROM t"), "10");
+}
+
+TEST_F(AgainstClickHouse, TheOffsetsOfAnotherTopicHideNoRecord) {
+  create("id Int64");
+  const connect::settings with = settings_for(url(), {{"exactlyOnce", "true"}});
+  const auto put_from = [&](const char* topic_id) {
+    running_task running(with);
+    running.worker.store(topic_lookup::query("topic_id", "t", 0), topic_id);
+    return outcome(running.task.put(numbered(0, 4)));
+  };
+  ASSERT_EQ(put_from("first"), "ok");
+  ASSERT_EQ(put_from("first"), "ok");
+  EXPECT_THAT(put_from("second"), HasSubstr("belong to another topic"));
+  EXPECT_EQ(sql("SELECT count() FROM t"), "4");
 }
 
 TEST_F(AgainstClickHouse, ARefusedRowRepeatsNoOtherIfTheServerParsesSmallBlocks) {

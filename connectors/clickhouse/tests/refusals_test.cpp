@@ -17,7 +17,7 @@ using testing::HasSubstr;
 
 TEST(RowBinary, RefusesValuesThatWouldChange) {
   const std::vector<std::pair<const char*, std::vector<value>>> cases = {
-      {"Int8", {128, -129, 1.5, "x", "", value(), value::array({1})}},
+      {"Int8", {128, -129, 1.5, "x", "", "007", "+7", value(), value::array({1})}},
       {"UInt8", {-1, 256, std::int8_t{-1}}},
       {"Int64", {json("9223372036854775808"), 1e19, "1e999999"}},
       {"UInt64", {-1, json("18446744073709551616")}},

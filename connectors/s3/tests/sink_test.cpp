@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "../aiven_config.hpp"
+#include "common/topic_lookup.hpp"
 #include "drivers.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -31,6 +32,7 @@ class S3Sink : public ::testing::Test {
     given.insert({{"format.class", "JsonFormat"}, {"flush.size", "2"}});
     driver_ = std::make_unique<sink_driver>(bucket_, now_ms_, options_of<Keys>(given), logs_,
                                             std::vector<std::int64_t>(logs_.size(), committed));
+    driver_->worker.store(topic_lookup::query("topic_id", "t", 0), topic_id_);
     return driver_->put_all()[0];
   }
   void reset_offsets(bool is_new_topic) {
@@ -42,6 +44,7 @@ class S3Sink : public ::testing::Test {
 
   fake_bucket bucket_;
   std::int64_t now_ms_ = 0;
+  std::string topic_id_;
   sink_driver::partition_logs logs_;
   std::unique_ptr<sink_driver> driver_;
 };
@@ -185,6 +188,18 @@ TEST_F(S3Sink, ARecreatedTopicOverwritesNothingWhetherOrNotTheWorkerNoticesIt) {
     EXPECT_THAT(bucket_.data(), ::testing::IsSupersetOf(before));
   }
   EXPECT_THAT(bucket_.data(), Contains(Pair("topics/t/partition=0/t+0+r001+0000000000.json", "200\n201\n")));
+}
+
+TEST_F(S3Sink, WithoutTheLastWrittenRecordTheTopicIdDecides) {
+  topic_id_ = "first";
+  add_numbers(0, 4);
+  run({});
+  logs_.clear();
+  add_numbers(100, 104);
+  logs_[0].back().original_offset = 4;
+  topic_id_ = "second";
+  run({});
+  EXPECT_THAT(bucket_.data(), Contains(Pair("topics/t/partition=0/t+0+r001+0000000000.json", "100\n101\n")));
 }
 
 TEST_F(S3Sink, WritesAgainAfterAResetOrIfTheObjectsWereRemoved) {

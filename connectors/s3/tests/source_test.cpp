@@ -158,6 +158,21 @@ TEST(S3Source, SkipsAnArchivedObjectWithToleranceUntilItIsRestored) {
   EXPECT_THAT(source.values(), ElementsAre("2", "1"));
 }
 
+TEST(S3Source, RestoresAPartitionInTheOrderOfItsOffsetsAcrossPagesAndRestarts) {
+  fake_bucket bucket;
+  std::vector<std::string> expected;
+  for (const std::string name : {"z/t+0+9", "z/t+0+10", "a/t+0+99", "a/t+0+100", "a/t+0+r001+0", "a/t+0+r1000+0"}) {
+    expected.push_back(std::to_string(expected.size()));
+    bucket.objects["topics/t/" + name + ".json"] = expected.back();
+  }
+  source_driver source(bucket,
+                       options_of<confluent_source_keys>({{"format.class", "JsonFormat"}, {"s3.list.max.keys", "2"}}));
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(source.poll());
+  source.restart();
+  ASSERT_TRUE(source.read_all() && source.read_all());
+  EXPECT_EQ(source.values(), expected);
+}
+
 TEST(S3Source, GoesOnFromAivensOffsets) {
   using connect::value;
   fake_bucket bucket;

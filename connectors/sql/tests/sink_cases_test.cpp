@@ -1,5 +1,6 @@
 // The sink's error classes, unusual targets, and its position across versions and topics.
 
+#include "common/topic_lookup.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "pipeline.hpp"
 
@@ -308,6 +309,64 @@ TEST_P(SqlSinkCases, ARecreatedTopicIsWrittenFromItsStartAndTheSameTopicIsNot) {
     consume(topic_from(first, count));
     EXPECT_EQ(rows("SELECT count(*), min(id) FROM t"), std::to_string(count) + "|" + std::to_string(first));
   }
+}
+
+TEST_P(SqlSinkCases, WithoutTheLastWrittenRecordTheTopicIdDecides) {
+  const auto consume_with_gap = [&](const char* topic_id, std::int64_t first_id) {
+    worker_.store(topic_lookup::query("topic_id", "t", 0), topic_id);
+    std::vector<record> topic = topic_from(first_id, 3);
+    topic.back().original_offset = first_id;
+    consume({topic.begin(), topic.end()});
+  };
+  consume_with_gap("first", 2);
+  consume_with_gap("first", 10);
+  EXPECT_EQ(rows("SELECT id FROM t ORDER BY id"), "2;3;4;12");
+  run("UPDATE moldau_connect_offsets SET next_offset = 3, last_record = '3 4 first'");
+  consume_with_gap("second", 20);
+  EXPECT_EQ(rows("SELECT id FROM t ORDER BY id"), "2;3;4;12;20;21;22");
+}
+
+TEST_P(SqlSinkCases, ARestoredTopicIsWrittenFromTheGroupsOffset) {
+  worker_.store(topic_lookup::query("topic_id", "t", 0), "first");
+  consume(topic_from(10, 6));
+  worker_.store(topic_lookup::query("group_offset", "t", 0), 2);
+  run("DELETE FROM t");
+  consume(topic_from(20, 7));
+  EXPECT_EQ(rows("SELECT min(id), count(*) FROM t"), "22|5");
+  run("DELETE FROM t");
+  consume(topic_from(30, 3));
+  EXPECT_EQ(rows("SELECT id FROM t"), "32");
+}
+
+TEST_P(SqlSinkCases, AValueOfAnotherTypeIsNotReinterpreted) {
+  run("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)");
+  start_sink({{"insert.mode", "upsert"}, {"pk.mode", "record_value"}, {"pk.fields", "id"}});
+  const schema dated =
+      schema::structure().field("id", schema::int32()).field("v", schema::int32().named("io.debezium.time.Date"));
+  write("t", {with_id(7, "kept"), value::map({{"id", "007"}, {"v", "other"}}), value::structure(dated, {8, 19755}),
+              value::map({{"id", "9"}, {"v", "007"}})});
+  EXPECT_EQ(rows("SELECT id, v FROM t ORDER BY id"), "7|kept;9|007");
+  EXPECT_EQ(worker_.reported.size(), 2U) << refusals();
+}
+
+TEST_P(SqlSinkCases, AnUnclassifiedErrorIsTheRecordsFaultOnlyIfOtherRowsPass) {
+  run("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)");
+  if (is("postgres")) {
+    run("CREATE FUNCTION refuse() RETURNS trigger AS $$BEGIN RAISE SQLSTATE 'U0001'; END$$ LANGUAGE plpgsql");
+  }
+  run("CREATE TRIGGER guard BEFORE INSERT ON t FOR EACH ROW " +
+      pick("WHEN new.v = 'bad' BEGIN SELECT abs(-9223372036854775807 - 1); END",
+           "WHEN (new.v = 'bad') EXECUTE FUNCTION refuse()",
+           "IF new.v = 'bad' THEN SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 30001; END IF"));
+  const connect::properties upserts = {{"insert.mode", "upsert"}, {"pk.mode", "record_value"}, {"pk.fields", "id"}};
+  start_sink(upserts);
+  EXPECT_FALSE(sink_->put(std::vector{next_record("t", with_id(1, "bad")), next_record("t", with_id(2, "bad"))}));
+  EXPECT_EQ(refusals(), "");
+  start_sink(upserts);
+  write("t", {with_id(3, "bad"), with_id(4, "old"), with_id(4, "new")});
+  write("t", {with_id(5, "bad")});
+  EXPECT_EQ(rows("SELECT id, v FROM t"), "4|new");
+  EXPECT_EQ(worker_.reported.size(), 2U);
 }
 
 TEST_P(SqlSinkCases, AnOffsetTableOfAnEarlierVersionIsContinued) {
