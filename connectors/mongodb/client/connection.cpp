@@ -82,9 +82,9 @@ std::unexpected<error> classify_failure(const bson_error_t& failure, const bson_
   bool is_transient = false;
   if (failure.domain == MONGOC_ERROR_SERVER || failure.domain == MONGOC_ERROR_WRITE_CONCERN) {
     message += " (code " + std::to_string(failure.code) + ")";
-    if (failure.code == change_stream_history_lost ||
-        (failure.code == change_stream_fatal && message.contains("resume token was not found"))) {
-      return fail(history_lost, std::move(message));
+    if (failure.code == change_stream_history_lost) return fail(history_lost, std::move(message));
+    if (failure.code == change_stream_fatal && message.contains("resume token was not found")) {
+      return fail(token_not_found, std::move(message));
     }
     is_transient = is_transient_code(failure.code);
     for (const bson_view& label : reply["errorLabels"]) {

@@ -8,13 +8,16 @@ namespace moldau::connectors::mongodb {
 
 /// A stream's resume point is no longer in the oplog.
 inline constexpr errc history_lost = errc::offset_out_of_range;
+/// The oplog reaches back to a stream's resume token, but the stream doesn't have the token's event.
+inline constexpr errc token_not_found = errc::not_found;
 
 /// Whether a command that failed with this code of the server may succeed later.
 [[nodiscard]] bool is_transient_code(std::int64_t code);
 
 /// One libmongoc client with one session, for one thread. libmongoc finds the servers, logs in and reconnects.
 ///
-/// Errors are retriable for outages and elections, `history_lost`, or fatal. They never show the URI.
+/// Errors are retriable for outages and elections, `history_lost`, `token_not_found`, or fatal. They never show the
+/// URI.
 class connection {
  public:
   [[nodiscard]] static result<std::unique_ptr<connection>> open(const connection_options& options);

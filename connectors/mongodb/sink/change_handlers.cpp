@@ -27,15 +27,12 @@ result<void> add_partial_update(record_writes& into, const bson_view& filter, co
     return bad_data(
         "An updated field has a dot in its name; set the source's change.stream.full.document=updateLookup");
   }
-  // By itself, since one update can't both shorten an array and set one of its items.
-  if (description["truncatedArrays"].has_fields()) {
+  // Each by itself, since one update can't both shorten an array and change one of its items.
+  for (const bson_view& one : description["truncatedArrays"]) {
+    const bson_view size = one["newSize"] ? one["newSize"] : one["size"];
+    if (!size.is_integer() || one["field"].text().contains('\0')) return bad_data("truncatedArrays is malformed");
     bson_builder operators;
-    operators.open("$push");
-    for (const bson_view& one : description["truncatedArrays"]) {
-      const bson_view size = one["newSize"] ? one["newSize"] : one["size"];
-      if (!size.is_integer() || one["field"].text().contains('\0')) return bad_data("truncatedArrays is malformed");
-      operators.open(one["field"].text()).open("$each", bson_type::array).close().add("$slice", size).close();
-    }
+    operators.open("$push").open(one["field"].text()).open("$each", bson_type::array).close().add("$slice", size);
     MOLDAU_TRY(add_op(into, write_op::update(filter, bson_view::of(operators.finish()), false)));
   }
   const std::string kept = removes_nulls ? without_nulls(updated) : std::string(updated.bytes);

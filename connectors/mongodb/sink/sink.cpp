@@ -11,12 +11,19 @@ constexpr std::size_t batch_bytes_max = 4U << 20U;
 constexpr std::size_t batch_writes_max = 10'000;
 constexpr std::int64_t duplicate_key_code = 11000;
 
-/// Whether a write failed because of its document. Other errors would hit good records too, so they are never skipped.
+/// Whether this code alone shows that a write failed because of its document.
 bool is_document_error(std::int64_t code) {
   // Bad values, types, paths and names, failed validation, sizes, and keys that an index refuses or has already.
   static constexpr std::int64_t codes[] = {2,     9,     14,    15,    16,    22,    28,    40,   52,    53,
                                            54,    55,    56,    57,    61,    66,    121,   171,  10334, 11000,
                                            16746, 16755, 16766, 16837, 17280, 17419, 17420, 31025};
+  return std::ranges::find(codes, code) != std::end(codes);
+}
+
+/// Whether this code says that the server or the collection takes no writes, although it may take an empty one.
+bool is_server_error(std::int64_t code) {
+  // Internal errors, rights, missing or locked collections, memory, disks, quotas, views and blocked writes.
+  static constexpr std::int64_t codes[] = {1, 8, 13, 18, 20, 26, 38, 39, 73, 146, 166, 292, 371, 8000, 12501, 14031};
   return std::ranges::find(codes, code) != std::end(codes);
 }
 
@@ -188,13 +195,31 @@ result<void> mongo_sink_task::handle_write_error(const pending_write& failed, co
       "MongoDB: " + std::string(failure["errmsg"].text()) + " (code " + std::to_string(code) + ")";
   if (is_transient_code(code)) return connect::retriable(message);
   const record& which = records[failed.record_index];
-  if (!is_document_error(code)) return fatal("The record of " + position_text(which) + " can't be written. " + message);
+  if (!is_document_error(code)) {
+    // An error that would hit good records too is never skipped.
+    MOLDAU_TRY_ASSIGN(const bool is_record_at_fault,
+                      is_server_error(code) ? result<bool>(false) : takes_writes(failed));
+    if (!is_record_at_fault) return fatal("The record of " + position_text(which) + " can't be written. " + message);
+  }
   if (code == duplicate_key_code && failed.op.kind == write_op::command::insert) {
     // Records come again after a restart.
     MOLDAU_TRY_ASSIGN(const bool is_repeated, is_stored_already(failed));
     if (is_repeated) return {};
   }
   return reject(which, *failed.options, {errc::invalid_record, message});
+}
+
+result<bool> mongo_sink_task::takes_writes(const pending_write& failed) {
+  const bool deletes = failed.op.kind == write_op::command::remove;
+  bson_builder command;
+  command.add_text(deletes ? "delete" : "update", failed.target.collection);
+  command.open(deletes ? "deletes" : "updates", bson_type::array).open("");
+  command.open("q").open("_id").open("$in", bson_type::array).close().close().close();
+  if (deletes) command.add_int32("limit", 0);
+  if (!deletes) command.add_flag("multi", true).open("u").open("$unset").add_text("moldau_probe", "");
+  const auto reply = connection_->write(failed.target.database, command.finish());
+  if (!reply && reply.error().retriable()) return std::unexpected(reply.error());
+  return reply && !bson_view::of(*reply)["writeErrors"].has_fields();
 }
 
 result<bool> mongo_sink_task::is_stored_already(const pending_write& insert) {

@@ -39,6 +39,8 @@ class mongo_sink_task final : public connect::sink_task {
   result<void> write_batch(std::span<const record> records);
   result<void> handle_write_error(const pending_write& failed, const bson_view& failure,
                                   std::span<const record> records);
+  /// Whether the failed write's collection accepts a write that matches no document.
+  result<bool> takes_writes(const pending_write& failed);
   result<bool> is_stored_already(const pending_write& insert);
   result<void> create_time_series(const pending_write& first);
   result<void> reject(const record& which, const topic_options& options, const error& why);

@@ -6,6 +6,7 @@
 #include "data/backoff.hpp"
 #include "data/base64.hpp"
 #include "mongodb/source/dotted_names.hpp"
+#include "mongodb/source/resume_token.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
@@ -65,8 +66,15 @@ result<std::vector<record>> capture_task::poll() {
     return out;
   }
   ++failure_count_;
-  if (done.error().code != history_lost) return std::unexpected(done.error());
-  const std::string loss = "The oplog no longer reaches back to the connector's position, so changes were lost. ";
+  const bool lacks_token = done.error().code == token_not_found;
+  if (lacks_token && !std::exchange(must_find_token_, true)) return out;
+  if (!lacks_token && done.error().code != history_lost) return std::unexpected(done.error());
+  must_find_token_ = false;
+  const std::string loss =
+      lacks_token
+          ? "The change stream doesn't have the event at the connector's position, so changes may be missing. The "
+            "watched database or collection may have been changed, or the deployment replaced or restored. "
+          : "The oplog no longer reaches back to the connector's position, so changes were lost. ";
   if (!options_.copies_after_loss) {
     return fatal(loss + "To copy the documents again, " + std::string(recopy_advice()) + ". " + done.error().message);
   }
@@ -129,7 +137,7 @@ result<void> capture_task::open_stream(const capture_position& from) {
   return {};
 }
 
-result<void> capture_task::open_stream_cursor(const capture_position& from) {
+result<void> capture_task::open_stream_cursor(const capture_position& from, bool is_probe) {
   const collection_id& scope = options_.scope;
   bson_builder command;
   if (scope.collection.empty()) {
@@ -138,23 +146,30 @@ result<void> capture_task::open_stream_cursor(const capture_position& from) {
     command.add_text("aggregate", scope.collection);
   }
   command.open("pipeline", bson_type::array).open("").open("$changeStream");
-  command.add_all(bson_view::of(options_.stream_options));
-  if (hides_expansion_) command.add_flag("showExpandedEvents", true);
+  const bson_view wanted = bson_view::of(options_.stream_options);
+  if (!is_probe) command.add_all(wanted);
+  if (hides_expansion_ || (is_probe && wanted["showExpandedEvents"].integer() != 0))
+    command.add_flag("showExpandedEvents", true);
   if (scope.database.empty()) command.add_flag("allChangesForCluster", true);
   // Unlike resumeAfter, startAfter also goes on after a collection was dropped.
-  if (!from.token.empty()) command.add("startAfter", bson_view::of(from.token));
-  if (from.token.empty() && from.start_time != 0) {
-    command.add_number("startAtOperationTime", bson_type::timestamp, from.start_time);
+  const bool starts_by_time = from.token.empty() || from.token == hidden_token_;
+  if (!starts_by_time) command.add("startAfter", bson_view::of(from.token));
+  if (const std::uint64_t time = from.token.empty() ? from.start_time : token_time(from.token);
+      starts_by_time && time != 0) {
+    command.add_number("startAtOperationTime", bson_type::timestamp, time);
   }
   command.close().close();
-  if (hides_expansion_) {
+  if (is_probe) {
+    command.open("").open("$project").add_int32("_id", 1).close().close();
+  } else if (hides_expansion_) {
     command.open("").open("$match").open("operationType").open("$in", bson_type::array);
     for (const char* kind : {"insert", "update", "replace", "delete", "drop", "rename", "dropDatabase", "invalidate"}) {
       command.add_text("", kind);
     }
     command.close().close().close().close();
   }
-  command.add_all(bson_view::of(options_.pipeline)).close();
+  if (!is_probe) command.add_all(bson_view::of(options_.pipeline));
+  command.close();
   if (!options_.collation.empty()) command.add("collation", bson_view::of(options_.collation));
   // An empty first batch gives a token from before the first event.
   command.open("cursor").add_int32("batchSize", 0);
@@ -166,7 +181,23 @@ result<void> capture_task::open_stream_cursor(const capture_position& from) {
   return {};
 }
 
+result<void> capture_task::find_token_without_filter() {
+  if (token_time(position_.token) == 0) return fail(token_not_found, "The stored resume token has an unknown form");
+  if (!cursor_) MOLDAU_TRY(open_stream_cursor(position_, true));
+  if (cursor_->is_batch_read() && !cursor_->is_closed()) MOLDAU_TRY(cursor_->fetch(1, await_ms_max));
+  // The server returns no event before it has seen the token, and the filtered stream has shown that one follows.
+  if (cursor_->is_batch_read() && !cursor_->is_closed()) return {};
+  cursor_->close();
+  cursor_.reset();
+  must_find_token_ = false;
+  hidden_token_ = position_.token;
+  context_->log(connect::severity::info,
+                "The filter no longer lets the event at the stored position pass; continuing after that event");
+  return {};
+}
+
 result<void> capture_task::read_stream(std::vector<record>& into) {
+  if (must_find_token_) return find_token_without_filter();
   if (!cursor_) {
     MOLDAU_TRY(open_stream(position_));
     if (position_.token.empty()) {
@@ -179,11 +210,16 @@ result<void> capture_task::read_stream(std::vector<record>& into) {
   if (cursor_->is_batch_read() && !cursor_->is_closed()) {
     MOLDAU_TRY(cursor_->fetch(options_.batch_size, std::clamp<std::int64_t>(options_.await_ms, 1, await_ms_max)));
   }
+  // A stream that starts at a token's time repeats the earlier events of that transaction.
+  const auto was_read = [this](const bson_view& token) {
+    return position_.token == hidden_token_ && token_text(token.bytes) <= token_text(hidden_token_);
+  };
   into.reserve(cursor_->is_batch_read() ? 0 : std::min<std::size_t>(options_.poll_records_max, 1000));
   for (std::size_t bytes = 0; into.size() < options_.poll_records_max && bytes < poll_bytes_max;) {
     const bson_view event = cursor_->next();
     if (!event) break;
     if (!event["_id"].is_document()) return fatal("A change event lacks its _id; the pipeline must keep that field");
+    if (was_read(event["_id"])) continue;
     const std::size_t first = into.size();
     MOLDAU_TRY(add_event(hides_expansion_ ? bson_view::of(without_expansion(event)) : event, into));
     position_.token = event["_id"].bytes;
@@ -193,7 +229,7 @@ result<void> capture_task::read_stream(std::vector<record>& into) {
   if (!cursor_->is_batch_read()) return {};
 
   const bson_view latest = cursor_->reply()["cursor"]["postBatchResumeToken"];
-  if (latest.is_document()) position_.token = latest.bytes;
+  if (latest.is_document() && !was_read(latest)) position_.token = latest.bytes;
   if (cursor_->is_closed()) {
     // The watched collection was dropped or renamed. A new one of that name is followed.
     cursor_.reset();

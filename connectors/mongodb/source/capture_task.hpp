@@ -94,7 +94,10 @@ class capture_task : public connect::source_task {
 
   result<void> read(std::vector<record>& into);
   result<void> open_stream(const capture_position& from);
-  result<void> open_stream_cursor(const capture_position& from);
+  /// `is_probe`: the stream has every event of the scope, and only their tokens.
+  result<void> open_stream_cursor(const capture_position& from, bool is_probe = false);
+  /// Checks that the oplog has the event of the position's token. Errors: `token_not_found` if it doesn't.
+  result<void> find_token_without_filter();
   result<void> read_stream(std::vector<record>& into);
   result<void> begin_copy(std::vector<record>& into);
   result<void> list_copies();
@@ -111,6 +114,10 @@ class capture_task : public connect::source_task {
   std::int64_t failure_count_ = 0;
   /// The stream has expanded events only for their `disambiguatedPaths`, so their other additions are removed.
   bool hides_expansion_ = false;
+  /// The server hasn't found the position's token in the filtered stream.
+  bool must_find_token_ = false;
+  /// A token whose event the filter hides. A stream can't start after it, so it starts at the token's time.
+  std::string hidden_token_;
 
   /// The cluster time that the copy must see.
   bson_value copy_time_;

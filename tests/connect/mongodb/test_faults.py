@@ -259,6 +259,53 @@ class OneServer(MongoTest):
             self.assertCountEqual(texts[1:6], [one["value"] for one in self.rig.records(name)])
             self.assertEqual([1, 9, 4], [one["n"] for one in archive[name].find()])
 
+    def test_a_document_that_the_server_refuses_with_a_rare_code_is_a_dead_letter_but_a_view_is_not(self):
+        archive = self.server.client.archive
+        archive.orders.create_index([("note", "text")])
+        archive.create_collection("shown", viewOn="orders")
+        texts = ['{"_id": 1, "note": "a", "language": "klingon"}', '{"_id": 2, "note": "b"}']
+        self.rig.produce("plain", [("key", text) for text in texts])
+        self.rig.start_worker(**{name: self.plain_sink({
+            "collection": name, "errors.tolerance": "all", "errors.deadletterqueue.topic.name": name,
+            "errors.deadletterqueue.topic.replication.factor": 1}) for name in ("orders", "shown")})
+        self.rig.await_commit("orders", 2)
+        self.assertEqual(texts[:1], [one["value"] for one in self.rig.records("orders")])
+        self.assertEqual(["b"], [one["note"] for one in archive.orders.find()])
+        self.assertIn("is a view", self.rig.await_failure("shown"))
+
+    def test_one_update_may_shorten_an_array_and_an_array_inside_it(self):
+        self.server.client.archive.orders.insert_one({"_id": 1, "a": [{"b": [1, 2, 3]}, 4]})
+        shortened = [{"field": "a", "newSize": 1}, {"field": "a.0.b", "newSize": 2}]
+        self.rig.produce("mongo.shop.orders", [("{}", json.dumps({
+            "operationType": "update", "documentKey": {"_id": 1},
+            "updateDescription": {"updatedFields": {}, "removedFields": [], "truncatedArrays": shortened}}))])
+        self.rig.start_worker(sink=self.sink())
+        self.rig.await_commit("sink", 1)
+        self.assertEqual([{"b": [1, 2]}], self.server.client.archive.orders.find_one()["a"])
+
+    def test_a_narrower_filter_continues_after_the_event_that_it_hides(self):
+        everything = self.source({"collection": None, "startup.mode": "latest"})
+        self.rig.start_worker(source=everything)
+        self.await_position("source")
+        shop = self.server.client.shop
+        with shop.watch() as stream, self.server.client.start_session() as session:
+            with session.start_transaction():
+                for collection, number in ((shop.orders, 1), (shop.clicks, 2), (shop.orders, 3)):
+                    collection.insert_one({"_id": number}, session=session)
+            token = next(one["_id"] for one in stream if one["ns"]["coll"] == "clicks")
+        self.rig.until("all has arrived", lambda: self.ids() == [1, 3], "source")
+        self.rig.worker.ask("PUT", "/connectors/source/stop")
+        self.rig.until("the task has stopped", lambda: not self.rig.task("source"))
+        stored, = self.rig.worker.ask("GET", "/connectors/source/offsets").json["offsets"]
+        stored["offset"] = {"_id": json.dumps(token)}
+        self.assertEqual(200, self.rig.worker.ask("PATCH", "/connectors/source/offsets", {"offsets": [stored]}).status)
+        self.assertEqual(0, self.rig.worker.stop())
+        self.rig.start_worker(source=everything | {"pipeline": '[{"$match": {"ns.coll": "orders"}}]'})
+        self.orders.insert_one({"_id": 4})
+        self.rig.until("the stream continues", lambda: 4 in self.ids(), "source")
+        self.assertEqual([1, 3, 3, 4], self.ids())
+        self.assertIn("continuing after that event", self.rig.worker.log_text())
+
     def test_memory_is_bounded(self):
         def fill(start):
             for number in range(start, start + 1500, 100):
