@@ -305,7 +305,8 @@ TEST_F(IcebergSink, TheCostOfACommitDoesNotGrowWithTheTablesAge) {
       ASSERT_EQ(safe, next_offset);
     }
     EXPECT_LE(lake->loaded_snapshots, 3U * static_cast<std::size_t>(fifth));
-    EXPECT_LE(lake->manifests("db.t").size(), 60U);
+    // Ten of data and ten of deletes for each power of ten.
+    EXPECT_LE(lake->manifests("db.t").size(), 20 * std::to_string(next_offset).size());
     costs.push_back(lake->moved_bytes / static_cast<std::size_t>(fifth));
   }
   RecordProperty("bytes_per_commit", testing::PrintToString(costs));
