@@ -12,7 +12,7 @@
 #include "offline/segment_walk.hpp"
 #include "offline/verify_producers.hpp"
 #include "storage/file_names.hpp"
-#include "storage/journal_replay.hpp"
+#include "storage/journal/replay.hpp"
 #include "storage/segment_inventory.hpp"
 #include "wire/record_batch.hpp"
 #include "wire/record_reader.hpp"

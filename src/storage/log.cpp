@@ -27,9 +27,19 @@ log::log(log_context context, loaded_log&& loaded)
       storage_(*context.storage),
       cold_reads_(context.cold_reads),
       context_checkpoint_(std::move(context.checkpoint)),
+      segments_(world_, directory_, options_),
       tail_(*context.tail),
+      writer_({.world = world_,
+               .group = sync_,
+               .storage = storage_,
+               .directory = directory_,
+               .options = options_,
+               .segments = segments_,
+               .epochs = epochs_,
+               .tail = tail_}),
       changing_(*context.world),
-      compacting_(*context.world) {
+      compacting_(*context.world),
+      deletions_(world_, background_) {
   directory_ = loaded.directory;
   partition_ = loaded.partition;
   topic_id_ = loaded.topic_id;
@@ -41,23 +51,16 @@ log::log(log_context context, loaded_log&& loaded)
   adopt(std::move(loaded));
   high_watermark_ = log_start_;
   producers_expired_ms_ = world_.wall_ms();
-  sync_.add(*this);
+  writer_.join_group();
 }
 
 log::~log() = default;
 
 void log::adopt(loaded_log&& loaded) {
-  MOLDAU_ASSERT(!loaded.segments.empty() && loaded.segments.back()->indexes != nullptr);
-  MOLDAU_ASSERT(loaded.segments.front()->base <= loaded.log_start && loaded.log_start <= loaded.log_end);
+  segments_.reset(std::move(loaded.segments));
+  writer_.reset(loaded.log_end);
+  MOLDAU_ASSERT(first_segment_base() <= loaded.log_start && loaded.log_start <= loaded.log_end);
   MOLDAU_ASSERT(loaded.epochs.entries().empty() || loaded.epochs.entries().back().start_offset <= loaded.log_end);
-  // A write or sync under way would move the marks past the new end.
-  MOLDAU_ASSERT(writing_.empty() && syncing_.parts.empty() && late_sync_.parts.empty());
-  // A replay would put the old bytes back.
-  MOLDAU_ASSERT(!marker_);
-  segments_.clear();
-  for (auto& one : loaded.segments) segments_.emplace(one->base, std::move(one));
-  active_ = segments_.rbegin()->second.get();
-  rewritten_from_ = std::min(rewritten_from_, active_->base);
   gaps_ = std::move(loaded.gaps);
   log_start_ = loaded.log_start;
   log_end_ = loaded.log_end;
@@ -70,18 +73,13 @@ void log::adopt(loaded_log&& loaded) {
   newest_snapshot_ = loaded.loaded_snapshot;
   is_summary_outdated_ = true;
   tail_.clear();
-  written_.retreat(log_end_);
-  synced_.retreat(log_end_);
-  write_mark_ = segments_synced_end_ = log_end_;
   high_watermark_ = std::clamp(high_watermark_, log_start_, log_end_);
 }
 
 void log::set_options(const log_options& options) {
   assert_own_core();
   options_ = options;
-  roll_jitter_ms_ = 0;
-  const std::int64_t jitter = std::min(options.segment_jitter_ms, options.segment_ms_max());
-  if (jitter > 0) roll_jitter_ms_ = static_cast<std::int64_t>(world_.random() % static_cast<std::uint64_t>(jitter));
+  segments_.choose_roll_jitter();
 }
 
 void log::assert_own_core() const {
@@ -95,19 +93,17 @@ result<void> log::usable() const {
   return {};
 }
 
-error log::fail_directory(error why) {
-  sync_.fail(why);
-  return {.code = errc::kafka_storage_error, .message = std::move(why.message)};
-}
-
 offset log::recovery_point() const {
   // Recovery completes the indexes of the segment that the point lies in, and believes those of the segments below it.
   // So it stays inside the oldest one whose indexes may lack something: with the next append, the end of the active
   // segment may become the base of another.
-  MOLDAU_ASSERT(flushed_ <= saved_ && saved_ <= synced_.reached());
-  const segment& first = rolled_.empty() ? *active_ : *rolled_.front();
-  const offset end = rolled_.empty() ? log_end_ : first.pending_snapshot_at;
-  const offset point = std::max({first.base, flushed_, std::min({synced_.reached(), segments_synced_end_, end - 1})});
+  MOLDAU_ASSERT(flushed_ <= saved_ && saved_ <= writer_.synced_end());
+  // Journal rule 5: indexes, snapshots and the recovery point describe only bytes that the segments have synced.
+  MOLDAU_ASSERT(saved_ <= writer_.segments_synced_end());
+  const segment& first = segments_.rolled().empty() ? segments_.active() : *segments_.rolled().front();
+  const offset end = segments_.rolled().empty() ? log_end_ : first.pending_snapshot_at;
+  const offset point =
+      std::max({first.base, flushed_, std::min({writer_.synced_end(), writer_.segments_synced_end(), end - 1})});
   return std::min(point, recovery_point_max_.value_or(point));
 }
 
@@ -122,21 +118,9 @@ offset log::last_stable_offset() const {
   return unstable && *unstable < high_watermark_ ? std::max(*unstable, log_start_) : high_watermark_;
 }
 
-std::uint64_t log::size_bytes() const {
-  std::uint64_t total = 0;
-  for (const auto& one : segments_) total += one.second->size;
-  return total;
-}
-
 std::int64_t log::last_append_ms() const {
-  return std::min(active_->largest_time.value_or(time_position{}).timestamp_ms, active_->modified_ms);
-}
-
-std::vector<std::shared_ptr<segment>> log::segment_list() const {
-  std::vector<std::shared_ptr<segment>> out;
-  out.reserve(segments_.size());
-  for (const auto& one : segments_) out.push_back(one.second);
-  return out;
+  return std::min(segments_.active().largest_time.value_or(time_position{}).timestamp_ms,
+                  segments_.active().modified_ms);
 }
 
 std::vector<segment_extent> log::segment_extents() const {
@@ -148,14 +132,10 @@ std::vector<segment_extent> log::segment_extents() const {
   return out;
 }
 
-offset log::take_rewritten_from() {
-  return std::exchange(rewritten_from_, offset(std::numeric_limits<std::int64_t>::max()));
-}
-
 void log::begin_epoch(leader_epoch epoch) {
   assert_own_core();
   // Recovery drops an epoch without records, so there is no reason to write it yet.
-  if (epochs_.assign(epoch, log_end_)) epochs_dirty_ = true;
+  if (epochs_.assign(epoch, log_end_)) writer_.note_changed_epochs();
 }
 
 }  // namespace moldau::storage

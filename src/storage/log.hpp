@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "moldau/core/bytes.hpp"
@@ -24,16 +25,19 @@
 #include "rt/world.hpp"
 #include "storage/async_mutex.hpp"
 #include "storage/epoch_cache.hpp"
-#include "storage/journal_format.hpp"
 #include "storage/log_integrity.hpp"
+#include "storage/log_listener.hpp"
 #include "storage/log_options.hpp"
 #include "storage/log_summary.hpp"
 #include "storage/offset_gate.hpp"
 #include "storage/producer_state.hpp"
 #include "storage/segment_inventory.hpp"
+#include "storage/segments/deletion_queue.hpp"
+#include "storage/segments/segment_set.hpp"
 #include "storage/sync_group.hpp"
 #include "storage/tail_cache.hpp"
 #include "storage/txn_index.hpp"
+#include "storage/writer/log_writer.hpp"
 
 namespace moldau::storage {
 
@@ -163,31 +167,14 @@ struct segment_age {
   std::int64_t newest_ms = -1;
 };
 
-/// Hears of a log's progress, on the log's core, inside the call that made it. May append and read, not destroy.
-class log_listener {
- public:
-  virtual void on_written() = 0;
-  virtual void on_synced() = 0;
-  /// Nothing of this log's directory may be answered any more.
-  virtual void on_failed(const error& why) = 0;
-  /// The log has found damage in its own files.
-  virtual void on_damaged() {}
-  virtual void on_start_moved() {}
-  /// Whether compaction may remove expired tombstones and transaction markers now: no replica still needs them.
-  [[nodiscard]] virtual bool may_purge() const { return true; }
-  /// Compaction has kept some because of `may_purge`.
-  virtual void on_purge_held() {}
-
- protected:
-  ~log_listener() = default;
-};
-
 /// One partition's log: Kafka's files in one folder, append at the end, read anywhere.
 ///
 /// Lives on one core and is called there only. `append_*` never suspends: it assigns, queues and returns; the sync
 /// group writes and syncs. Tasks that change the log's files (truncate, delete, flush, close) run one after another.
 /// Destroy it only after `close` (or `abandon`) has been awaited.
-class log final : private sync_group::member {
+///
+/// It joins a `segment_set`, a `log_writer`, the leader epochs and the producers' state.
+class log final {
  public:
   /// Loads on a worker and opens here. Errors: `kafka_storage_error`, `io_error`, `inconsistent_topic_id`.
   [[nodiscard]] static rt::task<result<std::unique_ptr<log>>> open(log_context context, log_open_options options);
@@ -203,14 +190,17 @@ class log final : private sync_group::member {
   [[nodiscard]] const moldau::topic_id& topic_id() const { return topic_id_; }
   [[nodiscard]] const log_options& options() const { return options_; }
   void set_options(const log_options& options);
-  void set_listener(log_listener* listener) { listener_ = listener; }
+  void set_listener(log_listener* listener) {
+    listener_ = listener;
+    writer_.set_listener(listener);
+  }
 
   [[nodiscard]] offset log_start() const { return log_start_; }
   [[nodiscard]] offset log_end() const { return log_end_; }
   /// Everything below is in the file.
-  [[nodiscard]] offset written_end() const { return written_.reached(); }
+  [[nodiscard]] offset written_end() const { return writer_.written_end(); }
   /// Everything below is on the disk, in the segments or in the journal.
-  [[nodiscard]] offset synced_end() const { return synced_.reached(); }
+  [[nodiscard]] offset synced_end() const { return writer_.synced_end(); }
   /// From here on, recovery has to check: everything below is synced in the segments. Until the log is flushed, its
   /// last batch lies above.
   [[nodiscard]] offset recovery_point() const;
@@ -221,7 +211,7 @@ class log final : private sync_group::member {
   /// The first offset that isn't decided: of the oldest open transaction, otherwise the high watermark.
   [[nodiscard]] offset last_stable_offset() const;
   /// Bytes of all segments.
-  [[nodiscard]] std::uint64_t size_bytes() const;
+  [[nodiscard]] std::uint64_t size_bytes() const { return segments_.size_bytes(); }
   [[nodiscard]] std::size_t segment_count() const { return segments_.size(); }
   [[nodiscard]] offset first_segment_base() const { return segments_.begin()->first; }
   /// The active segment's largest timestamp, but no later than its last write; -1 if it is empty.
@@ -230,7 +220,7 @@ class log final : private sync_group::member {
   [[nodiscard]] std::vector<segment_extent> segment_extents() const;
   /// The base of the first segment that a truncation or compaction has rewritten since the last call; the largest
   /// offset if there is none.
-  [[nodiscard]] offset take_rewritten_from();
+  [[nodiscard]] offset take_rewritten_from() { return segments_.take_rewritten_from(); }
 
   /// Appends a batch as the leader of this partition.
   ///
@@ -253,9 +243,9 @@ class log final : private sync_group::member {
 
   /// `co_await log.await_written(end)`: until everything below `end` is in the file (acks=1 may be answered), or the
   /// directory has failed (`kafka_storage_error`).
-  [[nodiscard]] offset_gate::awaiter await_written(offset end) { return written_.wait(end); }
+  [[nodiscard]] offset_gate::awaiter await_written(offset end) { return writer_.await_written(end); }
   /// Until everything below `end` is on the disk.
-  [[nodiscard]] offset_gate::awaiter await_synced(offset end) { return synced_.wait(end); }
+  [[nodiscard]] offset_gate::awaiter await_synced(offset end) { return writer_.await_synced(end); }
 
   /// Reads what can be had without waiting for the disk. Errors: as `read`, and `would_block`: call `read`.
   [[nodiscard]] result<read_result> try_read(const read_options& options);
@@ -362,79 +352,24 @@ class log final : private sync_group::member {
   [[nodiscard]] rt::task<void> abandon();
 
  private:
-  struct queued_write {
-    std::shared_ptr<segment> to;
-    std::uint64_t position = 0;
-    shared_bytes bytes;
-  };
-
-  /// One sync of segments. It is planned and finished on the core, and runs on a worker.
-  struct sync_plan {
-    struct part {
-      std::shared_ptr<segment> of;
-      /// The bytes that it makes durable, and those that it then evicts from the page cache.
-      std::uint64_t from = 0;
-      std::uint64_t to = 0;
-      std::uint64_t evict_from = 0;
-      std::uint64_t evict_to = 0;
-    };
-    std::vector<part> parts;
-    offset end{0};
-
-    [[nodiscard]] result<void> run() const;
-  };
-
-  // sync_group::member
-  void begin_write() override;
-  result<void> write() override;
-  void end_write() override;
-  void begin_sync(bool and_taken) override;
-  result<void> sync() override;
-  void end_sync() override;
-  void on_failed(const error& why) override;
-  bool prepare_for_journal() override;
-  void begin_journal_write(std::vector<journal_write>& into) override;
-  void end_journal_write() override;
-  [[nodiscard]] bool has_write_waiters() const override { return written_.has_waiters(); }
-  bool begin_late_sync() override;
-  void start_late_writeback() override;
-  result<void> late_sync() override;
-  void end_late_sync() override;
-
-  /// Covers the written bytes; with `and_taken` also those that `write` is about to write.
-  [[nodiscard]] sync_plan plan_sync(bool and_taken);
-  void finish_sync(const sync_plan& done);
-  /// Returns when the segments themselves are synced below `end`. The caller holds `changing_`, or the log is closed.
-  rt::task<result<void>> sync_segments(offset end);
-  /// Blocks. Without disk space or a descriptor, it drops `new_marker_` instead.
-  [[nodiscard]] result<void> create_marker();
-  /// Waits until the log is idle, syncs its segments and durably removes its marker, which voids its journal entries.
-  /// Nothing may be appended meanwhile.
-  rt::task<result<void>> leave_journal();
-
   void adopt(loaded_log&& loaded);
   /// Every entry point calls this, so it also asserts the owning core.
   [[nodiscard]] result<void> usable() const;
   void assert_own_core() const;
   [[nodiscard]] bool may_purge() const { return listener_ != nullptr ? listener_->may_purge() : !is_replicated_; }
   void enqueue(shared_bytes bytes, offset base, offset last, std::int64_t max_timestamp_ms);
-  [[nodiscard]] bool must_roll(std::size_t size, offset last, std::int64_t max_timestamp_ms) const;
   void start_segment(offset base);
   void take_marker(const std::optional<completed_transaction>& done);
   [[nodiscard]] result<void> check_range(offset from) const;
   [[nodiscard]] result<read_result> read_tail(const read_options& options, const tail_cache::entry& first);
   [[nodiscard]] locate_request prepare(const read_options& options, const std::shared_ptr<segment>& from) const;
-  [[nodiscard]] std::vector<std::shared_ptr<segment>> segment_list() const;
   /// The segment that the log starts in. Those before it wait for their deletion; nobody looks into them.
-  using segment_map = std::map<offset, std::shared_ptr<segment>>;
-  [[nodiscard]] segment_map::const_iterator first_live() const;
+  [[nodiscard]] segment_set::const_iterator first_live() const { return segments_.floor(log_start_); }
 
   rt::task<void> finish_rolled();
   rt::task<result<void>> save_locked(index_sync sync, bool closing = false);
   rt::task<result<void>> reload(offset log_start);
-  /// Whether the batch that holds an offset is the first to go, or its whole segment.
-  enum class cut_at : std::uint8_t { batch, segment };
-  rt::task<result<void>> cut_files(offset end, cut_at where);
+  rt::task<result<void>> cut_files(offset end, segment_set::cut_at where);
   rt::task<void> verify(offset from, std::uint32_t max_bytes);
   rt::task<result<void>> save_integrity();
   /// Lists the finished segments except `leaving`, and the missing ones. The caller holds `changing_`.
@@ -442,15 +377,13 @@ class log final : private sync_group::member {
   [[nodiscard]] log_summary summarize() const;
   /// Writes the summary if it is outdated. The caller holds `changing_`.
   rt::task<result<void>> save_summary();
-  rt::task<result<void>> remove_segments(std::vector<std::shared_ptr<segment>> gone, std::string why);
+  rt::task<result<void>> remove_segments(segment_list gone, std::string why);
   rt::task<result<void>> delete_below_start();
   rt::task<result<void>> finish_oldest_rolled();
   rt::task<result<void>> load_times();
   rt::task<result<void>> lock_and_load_times();
-  rt::task<void> purge_deleted();
-  void schedule_purge();
   void move_start(offset start);
-  [[nodiscard]] error fail_directory(error why);
+  [[nodiscard]] error fail_directory(error why) { return writer_.fail_directory(std::move(why)); }
 
   rt::world& world_;
   rt::owning_core core_;
@@ -464,9 +397,12 @@ class log final : private sync_group::member {
   log_options options_;
   log_listener* listener_ = nullptr;
 
-  segment_map segments_;
-  segment* active_ = nullptr;
-  std::int64_t roll_jitter_ms_ = 0;
+  segment_set segments_;
+  epoch_cache epochs_;
+  producer_state producers_;
+  std::int64_t producers_expired_ms_ = 0;
+  tail_cache tail_;
+  log_writer writer_;
 
   offset log_start_{0};
   offset log_end_{0};
@@ -475,41 +411,13 @@ class log final : private sync_group::member {
   offset saved_{0};
   offset flushed_{0};
   offset high_watermark_{0};
-  offset rewritten_from_{0};
   offset uploaded_end_{0};
   /// The lowest end of a truncation since the last compaction: the cleaner's checkpoint is wrong above it.
   std::optional<offset> truncated_to_;
   /// During a truncation, the recovery point stays at or below this offset.
   std::optional<offset> recovery_point_max_;
-  offset_gate written_;
-  offset_gate synced_;
-  epoch_cache epochs_;
-  bool epochs_dirty_ = false;
-  producer_state producers_;
-  std::int64_t producers_expired_ms_ = 0;
-  tail_cache tail_;
 
-  std::vector<queued_write> queue_;
-  // Touched by a worker between begin_* and end_*.
-  std::vector<queued_write> writing_;
-  /// Segments with bytes that aren't synced: what has to be before a new segment's files are made.
-  std::vector<std::shared_ptr<segment>> before_new_segment_;
-  std::optional<std::string> writing_epochs_;
-  offset write_mark_{0};
-  bool is_write_journaled_ = false;
-  /// The write under way creates the first, and removes the second before it creates the next segment.
-  std::optional<journal_marker> new_marker_;
-  std::optional<journal_marker> old_marker_;
-  sync_plan syncing_;
-  sync_plan late_sync_;
-
-  std::optional<journal_marker> marker_;
-  bool wants_marker_ = false;
-  /// Everything below is synced in the segments, and needs no journal.
-  offset segments_synced_end_{0};
-  std::vector<std::shared_ptr<segment>> unsynced_;
-  /// Rolled segments whose indexes aren't on disk yet, oldest first.
-  std::vector<std::shared_ptr<segment>> rolled_;
+  /// Whether `finish_rolled` runs.
   bool finishing_ = false;
   /// The files of producers' snapshots, oldest first, without those at segments' bases. Without any, a start after a
   /// kill would read the whole segment for what producers had written.
@@ -518,13 +426,6 @@ class log final : private sync_group::member {
   std::optional<offset> flushed_snapshot_;
   snapshot_checksum newest_snapshot_;
   bool is_summary_outdated_ = true;
-
-  struct doomed {
-    std::vector<std::string> paths;
-    rt::time_point due;
-  };
-  std::vector<doomed> doomed_;
-  std::unique_ptr<rt::timer> purge_timer_;
 
   log_integrity integrity_ = log_integrity::intact;
   std::optional<offset> damaged_near_;
@@ -539,6 +440,7 @@ class log final : private sync_group::member {
   async_mutex compacting_;
   std::atomic<bool> compacting_ended_ = false;
   rt::gate background_;
+  deletion_queue deletions_;
   bool closed_ = false;
 };
 

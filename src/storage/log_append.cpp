@@ -10,8 +10,6 @@
 namespace moldau::storage {
 
 namespace {
-/// Positions in the offset index are signed 32 bits.
-constexpr std::uint64_t largest_segment = std::numeric_limits<std::int32_t>::max();
 /// Leaves room for a segment's offsets, so that no sum overflows.
 constexpr offset largest_base_offset{std::numeric_limits<std::int64_t>::max() - (std::int64_t{1} << 32U)};
 }  // namespace
@@ -48,15 +46,15 @@ result<append_info> log::append_as_leader(shared_bytes batch, leader_epoch epoch
   }
   info.max_timestamp_ms = view.max_timestamp_ms();
 
-  if (must_roll(batch.size(), info.last_offset, info.max_timestamp_ms)) start_segment(log_end_);
-  if (epochs_.assign(epoch, info.first_offset)) epochs_dirty_ = true;
+  if (segments_.must_roll(batch.size(), info.last_offset, info.max_timestamp_ms)) start_segment(log_end_);
+  if (epochs_.assign(epoch, info.first_offset)) writer_.note_changed_epochs();
   MOLDAU_ASSERT(epoch < leader_epoch(0) || epochs_.epoch_for(info.first_offset) == epoch);
   if (checked) {
     take_marker(producers_.update(view));
   } else {
     producers_.set_map_end(info.last_offset + 1);
   }
-  active_->is_fetched = false;
+  segments_.active().is_fetched = false;
   enqueue(std::move(batch), info.first_offset, info.last_offset, info.max_timestamp_ms);
   return info;
 }
@@ -91,67 +89,39 @@ result<append_info> log::append_as_follower(shared_bytes batches, leader_epoch n
     if (info.first_offset == no_offset) info.first_offset = batch->base_offset();
     info.last_offset = batch->last_offset();
     info.max_timestamp_ms = std::max(info.max_timestamp_ms, batch->max_timestamp_ms());
-    if (must_roll(batch->size_bytes(), batch->last_offset(), batch->max_timestamp_ms())) {
+    if (segments_.must_roll(batch->size_bytes(), batch->last_offset(), batch->max_timestamp_ms())) {
       start_segment(batch->base_offset());
     }
     const auto latest = epochs_.latest();
     if (batch->leader_epoch() >= leader_epoch(0) && (!latest || batch->leader_epoch() != *latest) &&
         epochs_.assign(batch->leader_epoch(), batch->base_offset())) {
-      epochs_dirty_ = true;
+      writer_.note_changed_epochs();
     }
     take_marker(producers_.update(*batch));
-    active_->is_fetched = true;
+    segments_.active().is_fetched = true;
     enqueue(batches.slice(batch->bytes()), batch->base_offset(), batch->last_offset(), batch->max_timestamp_ms());
   }
   return info;
 }
 
-bool log::must_roll(std::size_t size, offset last, std::int64_t max_timestamp_ms) const {
-  const segment& in = *active_;
-  if (in.size == 0) return last - in.base > std::numeric_limits<std::int32_t>::max();
-  if (in.size + size > std::min<std::uint64_t>(options_.segment_bytes, largest_segment)) return true;
-  if (last - in.base > std::numeric_limits<std::int32_t>::max()) return true;
-  if ((in.indexes->offsets.size() + 1) * offset_index::entry_size > options_.segment_index_bytes) return true;
-  if ((in.indexes->times.size() + 2) * time_index::entry_size > options_.segment_index_bytes) return true;
-  // By the records' own clock where they have one, as Kafka does.
-  const std::int64_t since = in.first_timestamp_ms.value_or(-1);
-  if (since < 0 || max_timestamp_ms < 0) {
-    return world_.wall_ms() - in.modified_ms > options_.segment_ms_max() - roll_jitter_ms_;
-  }
-  return max_timestamp_ms - since > options_.segment_ms_max() - roll_jitter_ms_;
-}
-
 void log::start_segment(offset base) {
-  segment& old = *active_;
   MOLDAU_ASSERT(base >= log_end_);
-  old.indexes->times.maybe_append(old.largest_time.value_or(time_position{}));
   producers_.set_map_end(base);
-  old.pending_snapshot = producers_.encode_snapshot();
-  old.pending_snapshot_at = base;
-  rolled_.push_back(segments_.at(old.base));
-
-  auto next = std::make_shared<segment>(directory_, base);
-  next->indexes = std::make_unique<active_indexes>(base);
-  next->modified_ms = world_.wall_ms();
-  next->index_room = options_.segment_index_bytes;
-  if (options_.preallocate) next->preallocate = options_.segment_bytes;
-  active_ = next.get();
-  // An empty write makes the files, on the worker that writes.
-  queue_.push_back({.to = next, .position = 0, .bytes = {}});
-  segments_.emplace(base, std::move(next));
+  segments_.roll(base, producers_.encode_snapshot());
+  writer_.enqueue_creation(segments_.share_active());
   if (!std::exchange(finishing_, true)) background_.spawn(finish_rolled());
 }
 
 void log::take_marker(const std::optional<completed_transaction>& done) {
   if (!done || !done->aborted) return;
-  active_->aborted.push_back({.producer_id = done->producer_id,
-                              .first_offset = done->first_offset,
-                              .last_offset = done->last_offset,
-                              .last_stable_offset = producers_.last_stable_offset_after(*done)});
+  segments_.active().aborted.push_back({.producer_id = done->producer_id,
+                                        .first_offset = done->first_offset,
+                                        .last_offset = done->last_offset,
+                                        .last_stable_offset = producers_.last_stable_offset_after(*done)});
 }
 
 void log::enqueue(shared_bytes bytes, offset base, offset last, std::int64_t max_timestamp_ms) {
-  segment& in = *active_;
+  segment& in = segments_.active();
   MOLDAU_ASSERT(base >= log_end_ && last >= base);
   MOLDAU_ASSERT(base >= in.base && last - in.base <= std::numeric_limits<std::int32_t>::max());
   MOLDAU_ASSERT(producers_.map_end() == last + 1);
@@ -168,8 +138,7 @@ void log::enqueue(shared_bytes bytes, offset base, offset last, std::int64_t max
     shared_bytes cached = in.is_fetched ? shared_bytes::copy_of(bytes) : bytes;
     tail_.push({.base = base, .last = last, .position = position, .segment_base = in.base, .bytes = std::move(cached)});
   }
-  queue_.push_back({.to = segments_.rbegin()->second, .position = position, .bytes = std::move(bytes)});
-  sync_.mark_dirty(*this, size);
+  writer_.enqueue({.to = segments_.share_active(), .position = position, .bytes = std::move(bytes)}, log_end_);
 }
 
 }  // namespace moldau::storage

@@ -20,7 +20,7 @@ rt::task<result<log::compaction_need>> log::compaction_needed(offset cleaned_to)
   cleaned_to = std::min(cleaned_to, truncated_to_.value_or(cleaned_to));
   compaction_need need{.first_dirty = std::max(cleaned_to, log_start_), .first_uncleanable = last_stable_offset()};
   // A checkpoint from before the log was truncated or made anew says nothing.
-  if (need.first_dirty > active_->base) need.first_dirty = log_start_;
+  if (need.first_dirty > segments_.active().base) need.first_dirty = log_start_;
   std::int64_t oldest_dirty_ms = std::numeric_limits<std::int64_t>::max();
   for (const auto& [base, one] : segments_) {
     const auto next = segments_.upper_bound(base);
@@ -97,22 +97,16 @@ rt::task<result<offset>> log::compact(compaction_need need) {
       co_return need.first_dirty;
     }
     // From here on readers use the new segment, whose files are open whatever they are called.
-    for (const auto& one : group) {
-      MOLDAU_ASSERT(one->indexes == nullptr && one.get() != active_);
-      before += one->size;
-      segments_.erase(one->base);
-    }
+    for (const auto& one : group) before += one->size;
     after += (*cleaned)->size;
     is_summary_outdated_ = true;
-    segments_.emplace((*cleaned)->base, *cleaned);
+    segments_.replace(group, *cleaned);
     // The cache still has what was dropped: aborted records among it, whose index entries may be gone.
     tail_.drop_below(segments_.upper_bound((*cleaned)->base)->first);
     auto doomed = co_await world_.offload([&] { return swap_in(world_.files(), **cleaned, group); });
-    rewritten_from_ = std::min(rewritten_from_, group.front()->base);
+    segments_.note_rewritten(group.front()->base);
     if (!doomed) co_return std::unexpected<error>(fail_directory(doomed.error()));
-    doomed_.push_back(
-        {.paths = *std::move(doomed), .due = world_.now() + std::chrono::milliseconds(options_.file_delete_delay_ms)});
-    schedule_purge();
+    deletions_.add(*std::move(doomed), options_.file_delete_delay_ms);
   }
   truncated_to_.reset();
   if (state.has_held_purge && listener_ != nullptr) listener_->on_purge_held();

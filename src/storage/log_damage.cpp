@@ -116,7 +116,7 @@ rt::task<result<void>> log::discard_damaged() {
   }
   if (!damaged_near_) co_return result<void>{};
   // Batch boundaries in a damaged segment can't be trusted, so the whole segment goes.
-  co_return co_await cut_files(*std::exchange(damaged_near_, std::nullopt), cut_at::segment);
+  co_return co_await cut_files(*std::exchange(damaged_near_, std::nullopt), segment_set::cut_at::segment);
 }
 
 }  // namespace moldau::storage

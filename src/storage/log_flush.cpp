@@ -36,30 +36,30 @@ result<void> trim(rt::file_system& files, segment& of) {
 }  // namespace
 
 void log::roll() {
-  if (active_->size == 0 || !usable()) return;
+  if (segments_.active().size == 0 || !usable()) return;
   start_segment(log_end_);
-  sync_.mark_dirty(*this);
+  writer_.request_round();
 }
 
 rt::task<void> log::finish_rolled() {
-  while (!rolled_.empty()) {
-    if (!co_await synced_.wait(rolled_.front()->pending_snapshot_at)) break;
+  while (!segments_.rolled().empty()) {
+    if (!co_await writer_.await_synced(segments_.rolled().front()->pending_snapshot_at)) break;
     const auto held = co_await changing_.lock();
     if (closed_ || !co_await finish_oldest_rolled()) break;
-    if (rolled_.empty() && !co_await save_summary()) break;
+    if (segments_.rolled().empty() && !co_await save_summary()) break;
   }
   finishing_ = false;
 }
 
 rt::task<result<void>> log::finish_oldest_rolled() {
-  if (rolled_.empty()) co_return result<void>{};
-  const std::shared_ptr<segment> old = rolled_.front();
+  if (segments_.rolled().empty()) co_return result<void>{};
+  const std::shared_ptr<segment> old = segments_.rolled().front();
   const offset end = old->pending_snapshot_at;
   // Once it is finished, compaction may replace its file: no journal entry may count for it then.
-  co_await sync_.until([&] { return !marker_ || marker_->segment_base != old->base; });
+  co_await writer_.await_marker_removal(old->base);
   if (sync_.failed()) co_return fail(errc::kafka_storage_error, sync_.failure().message);
-  MOLDAU_CO_TRY(co_await sync_segments(end));
-  // Indexes and snapshots describe only batches that are on the disk.
+  MOLDAU_CO_TRY(co_await writer_.sync_segments(end));
+  // Journal rule 5: indexes and snapshots describe only bytes that the segment has synced.
   MOLDAU_ASSERT(old->synced == old->size);
   index_write indexes = take_index_write(*old);
   indexes.completes = true;
@@ -68,24 +68,21 @@ rt::task<result<void>> log::finish_oldest_rolled() {
     return trim(world_.files(), *old);
   });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
-  old->indexes.reset();
-  // Retention would close these only minutes later, and a roll that finds no descriptor fails the directory.
-  for (const auto& one : rolled_) {
-    if (one->synced == one->size) one->log_file.close();
-  }
   newest_snapshot_ = {.at = end, .value = bytes::crc32c(old->pending_snapshot)};
   is_summary_outdated_ = true;
-  old->pending_snapshot = {};
+  // Journal rule 4: the marker goes before its segment may be compacted or deleted.
+  MOLDAU_ASSERT(!writer_.marker().is_in_use_for(old->base) && old == segments_.rolled().front());
+  segments_.finish_oldest_rolled();
   saved_ = std::max(saved_, end);
   flushed_ = std::max(flushed_, end);
-  std::erase(rolled_, old);
   co_return co_await save_inventory();
 }
 
 bool log::has_much_unsaved() const {
   // The more there is, the less often: a segment of a gigabyte is saved some hundred times.
   const std::uint64_t least = storage_.checkpoint_bytes / 64;
-  return active_->size - active_->indexes->persisted_bytes >= std::max(least, active_->size / 16);
+  return segments_.active().size - segments_.active().indexes->persisted_bytes >=
+         std::max(least, segments_.active().size / 16);
 }
 
 rt::task<result<void>> log::write_out() {
@@ -104,13 +101,13 @@ rt::task<result<void>> log::save_locked(index_sync sync, bool closing) {
   MOLDAU_CO_TRY(usable());
   const offset wanted = log_end_;
   // Not what begins later: a log that rolls faster than this goes would keep retention and checkpoints out for good.
-  while (!rolled_.empty() && (closing || rolled_.front()->base < wanted)) {
+  while (!segments_.rolled().empty() && (closing || segments_.rolled().front()->base < wanted)) {
     MOLDAU_CO_TRY(co_await finish_oldest_rolled());
   }
   const offset known = sync == index_sync::only_needed ? saved_ : flushed_;
   if (!closing && known >= wanted) co_return co_await save_summary();
 
-  const std::shared_ptr<segment> in = segments_.rbegin()->second;
+  const std::shared_ptr<segment> in = segments_.share_active();
   const offset end = log_end_;
   // As at a roll: with the next append, this may have been the whole segment.
   in->indexes->times.maybe_append(in->largest_time.value_or(time_position{}));
@@ -124,7 +121,8 @@ rt::task<result<void>> log::save_locked(index_sync sync, bool closing) {
     producers_.set_map_end(end);
     snapshot = producers_.encode_snapshot();
   }
-  MOLDAU_CO_TRY(co_await sync_segments(end));
+  MOLDAU_CO_TRY(co_await writer_.sync_segments(end));
+  // Journal rule 5, as at a roll.
   MOLDAU_ASSERT(in->synced >= indexed_bytes);
   // Until the next checkpoint is written, a start after a kill goes on from the newest there is; after a power cut,
   // that may be the last that was synced.
@@ -207,7 +205,7 @@ rt::task<result<void>> log::close() {
 
 rt::task<void> log::abandon() {
   if (std::exchange(closed_, true)) co_return;
-  purge_timer_.reset();
+  deletions_.stop();
   // Those in line before this one come to their end first; nobody joins the lines any more.
   end_compacting();
   {
@@ -215,13 +213,11 @@ rt::task<void> log::abandon() {
     const auto held = co_await changing_.lock();
   }
   // The lane may be reused once this log has left the group. A failure has been told by the directory's own callback.
-  [[maybe_unused]] const auto left = co_await leave_journal();
-  co_await sync_.idle(*this);
-  const error why{.code = errc::kafka_storage_error, .message = fmt::format("{} is closed", directory_)};
-  written_.fail(why);
-  synced_.fail(why);
+  [[maybe_unused]] const auto left = co_await writer_.leave_journal();
+  co_await writer_.idle();
+  writer_.close({.code = errc::kafka_storage_error, .message = fmt::format("{} is closed", directory_)});
   co_await background_.drained();
-  sync_.remove(*this);
+  writer_.leave_group();
 }
 
 }  // namespace moldau::storage

@@ -49,28 +49,13 @@ result<found_record> since_in(rt::file_system& files, const search_range& range,
   });
 }
 
-/// What readers may see: with `log.flush.ack=false` it needn't be on the disk.
-offset_gate& readable(const storage_options& storage, offset_gate& written, offset_gate& synced) {
-  return storage.write_while_syncing ? written : synced;
-}
-
-/// Whether `load_times` would read files.
-bool lacks_times(const std::map<offset, std::shared_ptr<segment>>& segments) {
-  return std::ranges::any_of(segments,
-                             [](const auto& one) { return !one.second->largest_time && !one.second->indexes; });
-}
-
 }  // namespace
-
-log::segment_map::const_iterator log::first_live() const {
-  return std::prev(segments_.upper_bound(log_start_));
-}
 
 rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std::int64_t timestamp_ms) {
   MOLDAU_CO_TRY(usable());
   // Whoever asks takes a record that can't be read yet for none.
-  MOLDAU_CO_TRY(co_await readable(storage_, written_, synced_).wait(log_end_));
-  if (lacks_times(segments_)) MOLDAU_CO_TRY(co_await lock_and_load_times());
+  MOLDAU_CO_TRY(co_await writer_.await_readable(log_end_));
+  if (!segments_.find_without_times().empty()) MOLDAU_CO_TRY(co_await lock_and_load_times());
   const offset start = log_start_;
   std::vector<search_range> ranges;
   for (auto it = first_live(); it != segments_.end(); ++it) {
@@ -107,7 +92,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
 
 rt::task<result<std::optional<timestamp_offset>>> log::offset_of_max_timestamp() {
   MOLDAU_CO_TRY(usable());
-  if (lacks_times(segments_)) MOLDAU_CO_TRY(co_await lock_and_load_times());
+  if (!segments_.find_without_times().empty()) MOLDAU_CO_TRY(co_await lock_and_load_times());
   std::shared_ptr<segment> latest;
   for (auto it = first_live(); it != segments_.end(); ++it) {
     const std::shared_ptr<segment>& one = it->second;
@@ -118,7 +103,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_of_max_timestamp()
   const time_position largest = *latest->largest_time;
   // While records are appended it is mostly the newest, which isn't written yet. What comes after it isn't waited for.
   // A damaged time index may name an offset past the log's end.
-  MOLDAU_CO_TRY(co_await readable(storage_, written_, synced_).wait(std::min(largest.offset + 1, log_end_)));
+  MOLDAU_CO_TRY(co_await writer_.await_readable(std::min(largest.offset + 1, log_end_)));
   search_range range{.in = latest, .limit = latest->written, .position = std::nullopt};
   if (latest->indexes != nullptr) range.position = latest->indexes->offsets.floor(largest.offset).position;
   const auto found = co_await world_.offload([&]() -> result<found_record> {

@@ -11,7 +11,7 @@
 #include "base/topic_name.hpp"
 #include "storage/file_names.hpp"
 #include "storage/folder_scan.hpp"
-#include "storage/journal_replay.hpp"
+#include "storage/journal/replay.hpp"
 #include "storage/log_recovery.hpp"
 #include "storage/manager_internal.hpp"
 
@@ -187,8 +187,10 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
     return {};
   });
   for (std::string& path : doomed) background_.spawn(remove_later(std::move(path), 0));
-  if (!read || in.clean) co_return read;
-  co_return co_await recover_from_journal(in, found);
+  if (!read) co_return read;
+  if (!in.clean) MOLDAU_CO_TRY(co_await recover_from_journal(in, found));
+  in.is_replayed = true;
+  co_return result<void>{};
 }
 
 rt::task<result<void>> log_manager::recover_from_journal(const directory_state& in,
@@ -345,6 +347,8 @@ rt::task<result<void>> log_manager::load() {
   // Only now: the logs have noted what the markers said of the last process.
   for (const auto& directory : directories_) {
     if (directory->failed) continue;
+    // Journal rule 8: the lanes are removed last.
+    MOLDAU_ASSERT(directory->is_replayed);
     const auto updated = co_await world_.offload([&] { return update_markers(*directory); });
     if (!updated) MOLDAU_CO_TRY(spare_directory(directory->index, updated.error()));
   }
@@ -367,6 +371,8 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
   rt::gate jobs;
   for (std::size_t i = 0; i < found.size(); ++i) {
     const directory_state& in = *directories_[found[i].directory];
+    // Journal rule 8: loading a log removes its marker, so the replay comes first.
+    MOLDAU_ASSERT(in.is_replayed);
     all[i].directory = in.index;
     all[i].options = {.directory = found[i].path,
                       .partition = found[i].partition,

@@ -52,14 +52,14 @@ locate_request log::prepare(const read_options& options, const std::shared_ptr<s
 
 result<read_result> log::try_read(const read_options& asked) {
   MOLDAU_TRY(check_range(asked.from));
-  active_->has_readers = true;
+  segments_.active().has_readers = true;
   read_options options = asked;
   options.upper_bound = std::min(options.upper_bound, log_end_);
   if (options.from >= options.upper_bound) return read_result{};
   if (options.may_hold_memory) {
     if (const auto* first = tail_.find(options.from)) return read_tail(options, *first);
   }
-  for (auto it = std::prev(segments_.upper_bound(options.from)); it != segments_.end(); ++it) {
+  for (auto it = segments_.floor(options.from); it != segments_.end(); ++it) {
     MOLDAU_TRY_ASSIGN(auto found, locate(world_.files(), prepare(options, it->second), access::resident));
     // What is queued, but neither in the file yet nor in the cache any more, has to be waited for.
     if (!found && it->second->written < it->second->size) return fail(errc::would_block);
@@ -81,9 +81,9 @@ rt::task<result<read_result>> log::read(read_options asked) {
     if (at_once || at_once.error().code != errc::would_block) co_return at_once;
     read_options options = asked;
     options.upper_bound = std::min(options.upper_bound, log_end_);
-    const std::shared_ptr<segment> in = std::prev(segments_.upper_bound(options.from))->second;
-    if (in->written < in->size && written_.reached() <= options.from) {
-      MOLDAU_CO_TRY(co_await written_.wait(options.from + 1));
+    const std::shared_ptr<segment> in = segments_.floor(options.from)->second;
+    if (in->written < in->size && writer_.written_end() <= options.from) {
+      MOLDAU_CO_TRY(co_await writer_.await_written(options.from + 1));
       continue;
     }
     if (cold_reads_ != nullptr && !place) {

@@ -23,6 +23,8 @@ struct log_manager::directory_state {
   std::int64_t broker_epoch = -1;
   bool failed = false;
   bool distrusted = false;
+  /// The segments have all that the previous process left in the journal.
+  bool is_replayed = false;
   /// Whether the marker `names::synced_acks` is there.
   bool synced_acks = false;
   /// As the files are; changed under `checkpointing_`.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "storage/file_names.hpp"
-#include "storage/journal_replay.hpp"
+#include "storage/journal/replay.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/manager_internal.hpp"
 

@@ -34,9 +34,10 @@ void segment::on_batch(std::uint64_t position, std::uint64_t batch_size, offset 
   bytes_since_index_entry += batch_size;
 }
 
-bool holds(const std::map<offset, std::shared_ptr<segment>>& segments, const std::shared_ptr<segment>& one) {
-  const auto there = segments.find(one->base);
-  return there != segments.end() && there->second == one;
+void segment::close_files() {
+  log_file.close();
+  offset_file.close();
+  time_file.close();
 }
 
 index_write take_index_write(segment& of) {

@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -113,14 +112,12 @@ class segment {
   /// Takes in a batch that lies at `position`, the last one so far: indexes and times.
   void on_batch(std::uint64_t position, std::uint64_t batch_size, offset last, std::int64_t max_timestamp_ms,
                 std::uint32_t index_interval_bytes);
+  /// Frees its descriptors until the files are needed again.
+  void close_files();
 
  private:
   std::string directory_;
 };
-
-/// Whether the log that has these segments still has `one`: it was neither deleted nor compacted or truncated.
-[[nodiscard]] bool holds(const std::map<offset, std::shared_ptr<segment>>& segments,
-                         const std::shared_ptr<segment>& one);
 
 /// When the files of a segment's indexes are synced.
 enum class index_sync : std::uint8_t {

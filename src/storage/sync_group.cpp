@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "storage/journal_lane.hpp"
+#include "storage/journal/lane.hpp"
 
 namespace moldau::storage {
 
@@ -46,10 +46,7 @@ struct sync_group::part {
   /// Once, after the writes: by the notice that the worker posts, or at the latest when the job is back.
   void tell_written() {
     if (std::exchange(written_told, true)) return;
-    for (member* log : logs) {
-      log->writing_ = false;
-      log->end_write();
-    }
+    for (member* log : logs) log->end_write();
     phase->part_done();
   }
 };
@@ -78,20 +75,24 @@ void sync_group::mark_dirty(member& log, std::uint64_t bytes) {
   if (failure_) return;
   bytes_taken_.store(bytes_taken() + bytes, std::memory_order_relaxed);
   log.queued_bytes_ += bytes;
-  if (!log.to_write_ && (log.journaling_ || suits_journal(log))) {
-    if (std::exchange(log.to_journal_, true)) return;
+  const round_state::queue queue = log.rounds_.queued_for();
+  if (queue != round_state::queue::write && (log.rounds_.is_journaling() || suits_journal(log))) {
+    if (queue == round_state::queue::journal) return;
+    log.rounds_.move_to(round_state::queue::journal);
     to_journal_.push_back(&log);
     // The round under way starts the next one.
     if (!journal_busy_) schedule();
     return;
   }
-  if (std::exchange(log.to_journal_, false)) std::erase(to_journal_, &log);
-  if (queue_write(log, log.to_write_ ? bytes : log.queued_bytes_)) schedule();
+  if (queue == round_state::queue::journal) std::erase(to_journal_, &log);
+  if (queue_write(log, queue == round_state::queue::write ? bytes : log.queued_bytes_)) schedule();
 }
 
 bool sync_group::queue_write(member& log, std::uint64_t bytes) {
   const bool was_much = std::exchange(queued_bytes_, queued_bytes_ + bytes) >= write_ahead_bytes;
-  if (std::exchange(log.to_write_, true)) return !was_much && queued_bytes_ >= write_ahead_bytes;
+  if (log.rounds_.move_to(round_state::queue::write) == round_state::queue::write) {
+    return !was_much && queued_bytes_ >= write_ahead_bytes;
+  }
   to_write_.push_back(&log);
   return true;
 }
@@ -132,22 +133,19 @@ rt::task<void> sync_group::write_round(bool and_sync) {
     sync_busy_ = true;
     // What an earlier round has only written is synced along.
     for (member* log : std::exchange(to_sync_, {})) {
-      log->to_sync_ = false;
       if (std::ranges::find(logs, log) == logs.end()) logs.push_back(log);
     }
     ++stats_.sync_rounds;
   }
   ++stats_.write_rounds;
   for (member* log : logs) {
-    if (std::exchange(log->to_journal_, false)) std::erase(to_journal_, log);
+    if (log->rounds_.move_to(round_state::queue::none) == round_state::queue::journal) std::erase(to_journal_, log);
     count_missed_sync(*log);
     log->queued_bytes_ = 0;
-    ++log->write_rounds_;
-    log->to_write_ = false;
-    log->writing_ = true;
+    log->rounds_.begin_write_round();
     log->begin_write();
     if (and_sync) {
-      log->syncing_ = true;
+      log->rounds_.begin_sync();
       log->begin_sync(true);
     }
   }
@@ -155,10 +153,10 @@ rt::task<void> sync_group::write_round(bool and_sync) {
   if (and_sync) sync_busy_ = false;
   if (!failure_ && !and_sync) {
     for (member* log : logs) {
-      if (!std::exchange(log->to_sync_, true)) to_sync_.push_back(log);
+      if (log->rounds_.request_sync()) to_sync_.push_back(log);
     }
   }
-  for (member* log : logs) --log->write_rounds_;
+  for (member* log : logs) log->rounds_.end_write_round();
   progress_.notify_all();
   start_rounds();
 }
@@ -168,8 +166,7 @@ rt::task<void> sync_group::sync_round() {
   sync_busy_ = true;
   ++stats_.sync_rounds;
   for (member* log : logs) {
-    log->to_sync_ = false;
-    log->syncing_ = true;
+    log->rounds_.begin_sync();
     log->begin_sync(false);
   }
   co_await run_parts(std::move(logs), false, true);
@@ -224,12 +221,9 @@ rt::task<void> sync_group::run_parts(std::vector<member*> logs, bool write, bool
   }
   for (const auto& mine : parts) {
     if (write && !failure_) mine->tell_written();
-    if (write && !mine->written_told) {
-      for (member* log : mine->logs) log->writing_ = false;
-    }
     if (!sync) continue;
     for (member* log : mine->logs) {
-      log->syncing_ = false;
+      log->rounds_.end_sync();
       if (!failure_) log->end_sync();
     }
   }
@@ -245,10 +239,7 @@ void sync_group::fail(const error& why) {
 }
 
 rt::task<void> sync_group::idle(member& log) {
-  while (log.write_rounds_ > 0 || log.syncing_ || log.journaling_ || log.releasing_ ||
-         (!failure_ && (log.to_write_ || log.to_sync_ || log.to_journal_))) {
-    co_await progress_.wait();
-  }
+  while (log.rounds_.is_running() || (!failure_ && log.rounds_.is_waiting())) co_await progress_.wait();
 }
 
 rt::task<void> sync_group::until(std::function<bool()> holds) {

@@ -14,8 +14,9 @@
 #include "rt/spawn.hpp"
 #include "rt/task.hpp"
 #include "rt/world.hpp"
-#include "storage/journal_format.hpp"
+#include "storage/journal/format.hpp"
 #include "storage/log_options.hpp"
+#include "storage/writer/round_state.hpp"
 
 namespace moldau::storage {
 
@@ -77,16 +78,7 @@ class sync_group {
 
    private:
     friend sync_group;
-    bool to_write_ = false;
-    bool to_sync_ = false;
-    bool writing_ = false;
-    bool syncing_ = false;
-    /// A log waits for a journal round or for a write round, and is never in both kinds at once.
-    bool to_journal_ = false;
-    bool journaling_ = false;
-    bool releasing_ = false;
-    bool has_journal_entries_ = false;
-    unsigned write_rounds_ = 0;
+    round_state rounds_;
     std::uint64_t queued_bytes_ = 0;
   };
 
@@ -98,8 +90,9 @@ class sync_group {
   ~sync_group();
 
   /// Small writes go to this core's lane of the directory's journal, once there have been enough to pay for creating
-  /// it. Call it before `add`. The owner replays and removes the journal (journal_replay.hpp).
+  /// it. Call it before `add`. The owner replays and removes the journal (journal/replay.hpp).
   void use_journal(const std::string& directory, std::uint64_t size_bytes_max);
+  [[nodiscard]] bool has_durable_lane() const;
 
   void add(member& log);
   /// The member must be idle: wait for `idle` first.
@@ -145,7 +138,7 @@ class sync_group {
   /// Puts the log into the next write round. Returns whether that may let a round start.
   bool queue_write(member& log, std::uint64_t bytes);
 
-  // journal_rounds.cpp
+  // journal/rounds.cpp
   [[nodiscard]] bool suits_journal(const member& log) const;
   void count_missed_sync(const member& log);
   /// The logs of the next record. Those that the journal can't take are passed to the next write round.

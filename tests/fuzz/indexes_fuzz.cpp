@@ -7,7 +7,7 @@
 #include "bytes/crc32c.hpp"
 #include "bytes/endian.hpp"
 #include "fuzz.hpp"
-#include "storage/journal_format.hpp"
+#include "storage/journal/format.hpp"
 #include "storage/offset_index.hpp"
 #include "storage/time_index.hpp"
 #include "storage/txn_index.hpp"

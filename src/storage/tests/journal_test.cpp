@@ -4,8 +4,8 @@
 #include <array>
 #include <set>
 
-#include "storage/journal_lane.hpp"
-#include "storage/journal_replay.hpp"
+#include "storage/journal/lane.hpp"
+#include "storage/journal/replay.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/tests/rig.hpp"
 

@@ -1,4 +1,4 @@
-#include "storage/journal_format.hpp"
+#include "storage/journal/format.hpp"
 
 #include <fmt/format.h>
 

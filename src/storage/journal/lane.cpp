@@ -1,4 +1,4 @@
-#include "storage/journal_lane.hpp"
+#include "storage/journal/lane.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -126,6 +126,10 @@ journal_record_header journal_lane::begin_record(std::span<const journal_write> 
   seal_.lane_bytes = size_bytes_;
   const journal_record_header out{
       .sequence = head_.sequence, .first_needed = released_.sequence, .position = wraps ? 0 : head_.position};
+  // Journal rule 6: a record has whole blocks, and overwrites none that a durable record still calls needed.
+  const bool is_before_needed = wraps || head_.position < announced_.position;
+  MOLDAU_ASSERT(out.position % journal_block_bytes == 0);
+  MOLDAU_ASSERT(out.position + needed <= (is_before_needed ? announced_.position : size_bytes_));
   head_ = {.sequence = out.sequence + 1, .position = out.position + size, .total_bytes = head_.total_bytes + size};
   announced_ = released_;
   return out;

@@ -1,4 +1,4 @@
-#include "storage/journal_replay.hpp"
+#include "storage/journal/replay.hpp"
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 
 #include "bytes/crc32c.hpp"
 #include "storage/file_names.hpp"
-#include "storage/journal_format.hpp"
+#include "storage/journal/format.hpp"
 
 namespace moldau::storage {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
-#include "storage/journal_format.hpp"
+#include "storage/journal/format.hpp"
 
 namespace moldau::storage {
 

@@ -1,4 +1,4 @@
-#include "storage/header_scan.hpp"
+#include "storage/recovery/header_scan.hpp"
 
 #include <cstddef>
 #include <cstdint>

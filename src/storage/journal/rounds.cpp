@@ -6,7 +6,7 @@
 
 #include "base/assert.hpp"
 #include "rt/file.hpp"
-#include "storage/journal_lane.hpp"
+#include "storage/journal/lane.hpp"
 #include "storage/sync_group.hpp"
 
 namespace moldau::storage {
@@ -40,8 +40,12 @@ void sync_group::use_journal(const std::string& directory, std::uint64_t size_by
                                          size_bytes_max);
 }
 
+bool sync_group::has_durable_lane() const {
+  return lane_ != nullptr && lane_->size_bytes() > 0;
+}
+
 bool sync_group::suits_journal(const member& log) const {
-  return lane_ != nullptr && lane_->size_bytes() > 0 && log.queued_bytes_ <= journaled_bytes_max &&
+  return has_durable_lane() && log.queued_bytes_ <= journaled_bytes_max &&
          log.queued_bytes_ + journal_entry_bytes <= lane_->room_bytes_max();
 }
 
@@ -56,18 +60,18 @@ std::vector<sync_group::member*> sync_group::take_journal_logs() {
   std::uint64_t room = lane_->room_bytes();
   std::erase_if(to_journal_, [&](member* log) {
     // Its earlier bytes have to be durable first.
-    if (log->write_rounds_ > 0 || log->to_sync_ || log->syncing_) return false;
+    if (!log->rounds_.is_committed()) return false;
     const std::uint64_t size = log->queued_bytes_ + journal_entry_bytes;
     const bool is_eligible = suits_journal(*log) && log->prepare_for_journal();
     if (is_eligible && size <= room) {
       room -= size;
       taken.push_back(log);
+      log->rounds_.move_to(round_state::queue::none);
     } else if (is_eligible && (!taken.empty() || lane_->has_unannounced_release())) {
       return false;
     } else {
       queue_write(*log, log->queued_bytes_);
     }
-    log->to_journal_ = false;
     return true;
   });
   return taken;
@@ -85,12 +89,14 @@ void sync_group::start_journal_work() {
 
 rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
   const rt::time_point begun = world_.now();
+  // Journal rule 6: the previous record is durable before the next one takes space.
+  MOLDAU_ASSERT(!journal_busy_);
   journal_busy_ = true;
   ++stats_.journal_rounds;
   std::vector<journal_write> writes;
   bool has_write_waiters = false;
   for (member* log : logs) {
-    log->journaling_ = true;
+    log->rounds_.begin_journal_round();
     log->queued_bytes_ = 0;
     log->begin_journal_write(writes);
     has_write_waiters |= log->has_write_waiters();
@@ -120,9 +126,9 @@ rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
     journal_metrics_->written_bytes->add(record_bytes);
   }
   for (member* log : logs) {
-    log->has_journal_entries_ = true;
+    log->rounds_.note_journal_entries();
     if (!failure_) log->end_journal_write();
-    log->journaling_ = false;
+    log->rounds_.end_journal_round();
   }
   journal_busy_ = false;
   progress_.notify_all();
@@ -146,14 +152,17 @@ rt::task<void> sync_group::release_journal() {
   release_busy_ = true;
   const journal_lane::cursor end = lane_->head();
   for (member* log : members_) {
-    if (std::exchange(log->has_journal_entries_, false)) to_release_.push_back(log);
+    if (log->rounds_.take_unreleased_entries()) to_release_.push_back(log);
   }
   rt::gate workers;
   if (to_release_.size() > logs_per_release_worker) workers.spawn(sync_released_logs());
   co_await sync_released_logs();
   co_await workers.drained();
   release_busy_ = false;
-  if (!failure_) lane_->release(end);
+  if (failure_) co_return;
+  // Journal rule 7: a release frees only entries whose segments were synced.
+  MOLDAU_ASSERT(to_release_.empty());
+  lane_->release(end);
 }
 
 rt::task<void> sync_group::sync_released_logs() {
@@ -161,8 +170,9 @@ rt::task<void> sync_group::sync_released_logs() {
     std::vector<member*> logs;
     for (; logs.size() < logs_per_release_job && !to_release_.empty(); to_release_.pop_back()) {
       member* const log = to_release_.back();
-      log->releasing_ = log->begin_late_sync();
-      if (log->releasing_) logs.push_back(log);
+      if (!log->begin_late_sync()) continue;
+      log->rounds_.begin_release();
+      logs.push_back(log);
     }
     if (logs.empty()) continue;
     const auto done = co_await world_.offload([&]() -> result<void> {
@@ -173,7 +183,7 @@ rt::task<void> sync_group::sync_released_logs() {
     if (!done) fail(done.error());
     for (member* log : logs) {
       if (!failure_) log->end_late_sync();
-      log->releasing_ = false;
+      log->rounds_.end_release();
     }
     progress_.notify_all();
   }
