@@ -24,6 +24,7 @@
 #include "broker/wiring/controller_channel.hpp"
 #include "broker/wiring/directories.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/journal_replay.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/producer_ids.hpp"
 #include "config/memory_plan.hpp"
@@ -190,6 +191,8 @@ rt::task<result<void>> node::start_all() {
   MOLDAU_CO_TRY(co_await security_->start(options_.config));
   MOLDAU_CO_TRY(co_await prepare_directories());
   co_await start_disk_monitor();
+  // After the disk monitor, which frees the spare space on a full disk.
+  MOLDAU_CO_TRY(co_await replay_journals(main_world(), usable_directories(), options_.config->metadata_log_dir()));
   MOLDAU_CO_TRY(co_await start_metadata());
   if (options_.config->is_controller()) {
     running_.spawn(register_controller());

@@ -281,11 +281,12 @@ result<void> verify_journal(rt::file_system& files, std::vector<std::string>& fo
                                remedy::copy});
     }
     if (one.restored_bytes == 0) continue;
-    into.findings.push_back({one.path,
-                             fmt::format("{} bytes of records are only in the journal, so the partition wasn't "
-                                         "checked. Start moldau on this directory before any other broker",
-                                         one.restored_bytes),
-                             remedy::start});
+    into.findings.push_back(
+        {one.path,
+         fmt::format("{} bytes of records are only in the journal, so the partition wasn't "
+                     "checked. Run 'moldau log replay' on its log directory before you start another broker",
+                     one.restored_bytes),
+         remedy::start});
     std::erase(folders, one.path);
   }
   return {};

@@ -1,6 +1,6 @@
 file(GLOB parts CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cpp)
 list(FILTER parts EXCLUDE REGEX "/tests/[^/]*$")
 moldau_library(storage DEPS rt wire config SOURCES ${parts} TEST_DEPS sim
-               COLD checkpoint_file directory_ file_names folder_scan journal/replay log_copy log_damage
+               COLD checkpoint_file directory_ file_names folder_scan journal/replay journal/restore log_copy log_damage
                     log_integrity log_manager log_summary manager_ meta_properties recovery/ segment_inventory
-               HOT recovery/batches recovery/producers)
+               HOT recovery/batch recovery/producers)

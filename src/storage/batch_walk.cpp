@@ -68,7 +68,7 @@ result<std::optional<wire::batch_view>> batch_walk::next() {
 }
 
 result<std::optional<wire::batch_view>> batch_walk::next_wherever_it_belongs() {
-  return step(usual_buffer, {.in_its_place = false});
+  return step(usual_buffer, {.in_its_place = false, .may_grow_buffer = false});
 }
 
 result<std::optional<wire::batch_view>> batch_walk::next_header() {
@@ -92,7 +92,8 @@ result<std::optional<wire::batch_view>> batch_walk::step(std::size_t read_ahead,
   MOLDAU_TRY_ASSIGN(const std::size_t size, wire::batch_size(front));
   if (size > end_ - position_) return std::nullopt;
   std::size_t given = std::min(size, header);
-  if (what.whole || wire::batch_view(front).is_control()) {
+  const bool fits = what.may_grow_buffer || size <= usual_buffer || wire::batch_view(front).is_legacy();
+  if ((what.whole && fits) || wire::batch_view(front).is_control()) {
     MOLDAU_TRY_ASSIGN(const bool whole, fill(size, read_ahead));
     if (!whole) return std::nullopt;
     given = size;

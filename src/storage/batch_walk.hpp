@@ -43,7 +43,8 @@ class batch_walk {
   /// The next batch, valid until the next call; nothing at the end or where only a part of one is left.
   /// Errors: `corrupt_message` (framing only; the CRC is the caller's), `io_error`.
   [[nodiscard]] result<std::optional<wire::batch_view>> next();
-  /// The same, though where it says that it begins may be nonsense: that isn't under its checksum.
+  /// The same, though where it says that it begins may be nonsense: that isn't under its checksum. Of a batch of
+  /// magic 2 that is larger than the buffer, it gives only the header, as `next_header` does.
   [[nodiscard]] result<std::optional<wire::batch_view>> next_wherever_it_belongs();
   /// As `next` for who needs no records: what is given holds the header alone, unless it is a control batch. Reads no
   /// more than that where batches are large.
@@ -59,6 +60,7 @@ class batch_walk {
   struct wanted {
     bool whole = true;
     bool in_its_place = true;
+    bool may_grow_buffer = true;
   };
 
   [[nodiscard]] result<std::optional<wire::batch_view>> step(std::size_t read_ahead, wanted what);

@@ -33,6 +33,8 @@ inline constexpr std::string_view clean_shutdown = ".kafka_cleanshutdown";
 inline constexpr std::string_view distrusted = ".moldau-failed-sync";
 /// The running process confirms only records that it has synced. Ours alone; removed at a clean stop.
 inline constexpr std::string_view synced_acks = ".moldau-synced-acks";
+/// Created by the operator: the next start may go on without the records of a missing or damaged journal. Ours alone.
+inline constexpr std::string_view accept_journal_loss = "accept-journal-loss";
 /// The latest broker processes that have used this directory, newest first. Ours alone.
 inline constexpr std::string_view incarnations = ".moldau-incarnations";
 /// In a partition's folder while its log may lack records that it had confirmed (`log_integrity`). Ours alone.

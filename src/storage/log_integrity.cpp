@@ -8,6 +8,7 @@
 
 #include "bytes/endian.hpp"
 #include "storage/file_names.hpp"
+#include "storage/recovery/batch_pieces.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::storage {
@@ -20,14 +21,11 @@ constexpr std::uint64_t sector_bytes = 512;
 result<bool> has_flipped_length(rt::file& segment, std::uint64_t position, std::uint64_t size, std::uint32_t length) {
   // More would be a batch that no broker accepts.
   constexpr std::uint64_t batch_bytes_max = 128U << 20U;
-  std::vector<std::byte> batch;
   for (std::uint32_t bit = 1; bit != 0; bit <<= 1U) {
     const std::uint64_t whole = wire::batch_layout::log_overhead + (length & ~bit);
     if (whole < wire::batch_layout::header_size || whole > std::min(size - position, batch_bytes_max)) continue;
-    batch.resize(whole);
-    MOLDAU_TRY(segment.read_at(position, batch));
-    bytes::store_be(batch.data() + wire::batch_layout::length, length & ~bit);
-    if (wire::batch_view(bytes_view(batch)).is_crc_ok()) return true;
+    MOLDAU_TRY_ASSIGN(const bool is_whole, has_valid_checksum(segment, position, whole));
+    if (is_whole) return true;
   }
   return false;
 }
@@ -39,16 +37,11 @@ result<bool> has_flipped_bit(rt::file& segment, std::uint64_t position, std::uin
   constexpr std::uint64_t batch_bytes_max = 8U << 20U;
   constexpr std::uint32_t crc32c_polynomial = 0x82f63b78;
   if (end - position < wire::batch_layout::header_size || end - position > batch_bytes_max) return false;
-  std::vector<std::byte> batch(end - position);
-  MOLDAU_TRY(segment.read_at(position, batch));
-  // The checksum doesn't cover the magic byte.
-  batch[wire::batch_layout::magic] = std::byte{2};
-  const wire::batch_view view{bytes_view(batch)};
-  const std::uint32_t difference = view.crc() ^ view.computed_crc();
+  MOLDAU_TRY_ASSIGN(const std::uint32_t difference, checksum_difference(segment, position, end - position));
   if (std::popcount(difference) <= 1) return true;
   // A CRC is linear: each bit, counted from the end, changes it by a pattern of its own.
   std::uint32_t pattern = 1;
-  for (std::size_t bit = 0; bit < batch.size() * 8; ++bit) {
+  for (std::size_t bit = 0; bit < (end - position) * 8; ++bit) {
     pattern = (pattern >> 1U) ^ ((pattern & 1U) != 0 ? crc32c_polynomial : 0);
     if (pattern == difference) return true;
   }
@@ -75,6 +68,11 @@ result<void> write_integrity(rt::file_system& files, const std::string& director
   if (!files.exists(path)) return {};
   MOLDAU_TRY(files.remove(path));
   return files.sync_directory(directory);
+}
+
+result<void> lower_integrity(rt::file_system& files, const std::string& directory, log_integrity state) {
+  MOLDAU_TRY_ASSIGN(const log_integrity noted, read_integrity(files, directory));
+  return noted < state ? write_integrity(files, directory, state) : result<void>();
 }
 
 result<bool> looks_torn(rt::file& segment, std::uint64_t position, std::uint64_t size) {

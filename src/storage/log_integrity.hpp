@@ -26,6 +26,8 @@ enum class log_integrity : std::uint8_t {
 [[nodiscard]] result<log_integrity> read_integrity(rt::file_system& files, const std::string& directory);
 /// Durably writes the note, or removes it for `intact`. Blocks.
 [[nodiscard]] result<void> write_integrity(rt::file_system& files, const std::string& directory, log_integrity state);
+/// The same, unless the folder has a worse note already.
+[[nodiscard]] result<void> lower_integrity(rt::file_system& files, const std::string& directory, log_integrity state);
 
 /// Whether the bad batch at `position` of a segment with `size` bytes looks like a write that a crash interrupted: it
 /// reaches past the end of the file, or one of its disk sectors holds only zeros. Blocks.

@@ -12,6 +12,7 @@
 #include "storage/file_names.hpp"
 #include "storage/folder_scan.hpp"
 #include "storage/journal/replay.hpp"
+#include "storage/journal/restore.hpp"
 #include "storage/log_recovery.hpp"
 #include "storage/manager_internal.hpp"
 
@@ -188,7 +189,7 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
   });
   for (std::string& path : doomed) background_.spawn(remove_later(std::move(path), 0));
   if (!read) co_return read;
-  if (!in.clean) MOLDAU_CO_TRY(co_await recover_from_journal(in, found));
+  MOLDAU_CO_TRY(co_await recover_from_journal(in, found));
   in.is_replayed = true;
   co_return result<void>{};
 }
@@ -198,29 +199,37 @@ rt::task<result<void>> log_manager::recover_from_journal(const directory_state& 
   rt::file_system& files = world_.files();
   std::vector<std::string> folders;
   for (const found_log& one : found) {
-    if (one.directory == in.index && !one.is_future) folders.push_back(one.path);
+    // A clean stop leaves no marker, but a folder that was moved here since may have one.
+    const bool was_closed = in.clean && in.checkpoints.recovery_points.contains(one.partition);
+    if (one.directory == in.index && !one.is_future && !was_closed) folders.push_back(one.path);
   }
   if (folders.empty()) co_return result<void>{};
-  MOLDAU_CO_TRY_ASSIGN(const auto replayed, co_await world_.offload([&] {
-    return replay_journal(files, in.path, folders, replay_mode::restore);
-  }));
-  std::uint64_t restored_bytes = 0;
-  for (const replayed_folder& one : replayed) {
-    restored_bytes += one.restored_bytes;
-    if (one.integrity == log_integrity::intact) continue;
-    if (one.integrity != log_integrity::torn) {
-      world_.log().warn("{} may lack acknowledged records: its last segment or the journal of {} is missing or damaged",
-                        one.path, in.path);
-    }
-    const found_log& folder = *std::ranges::find(found, one.path, &found_log::path);
-    if (!is_replicated(folder.topic_id.value_or(topic_id{}), folder.partition.partition)) continue;
-    // Before loading the log removes its marker, which is the evidence.
-    MOLDAU_CO_TRY(co_await world_.offload([&]() -> result<void> {
-      MOLDAU_TRY_ASSIGN(const log_integrity noted, read_integrity(files, one.path));
-      return noted < one.integrity ? write_integrity(files, one.path, one.integrity) : result<void>();
-    }));
+  MOLDAU_CO_TRY_ASSIGN(const restored_journal restored,
+                       co_await world_.offload([&] { return restore_from_journal(files, in.path, folders); }));
+  if (restored.restored_bytes > 0) {
+    world_.log().info("{} bytes were restored from the journal of {}", restored.restored_bytes, in.path);
   }
-  if (restored_bytes > 0) world_.log().info("{} bytes were restored from the journal of {}", restored_bytes, in.path);
+  std::vector<replayed_folder> need_acceptance;
+  std::vector<replayed_folder> replicated;
+  for (const replayed_folder& one : restored.unresolved) {
+    const found_log& folder = *std::ranges::find(found, one.path, &found_log::path);
+    const topic_id id = folder.topic_id.value_or(topic_id{});
+    const bool has_replicas = is_replicated(id, folder.partition.partition);
+    if (has_replicas) replicated.push_back(one);
+    if (!one.may_lack_acknowledged_records()) continue;
+    world_.log().warn("{} may lack acknowledged records: its last segment or the journal of {} is missing or damaged",
+                      one.path, in.path);
+    if (options_.is_stray && options_.is_stray(folder.partition.topic, folder.partition.partition, id)) continue;
+    // Other replicas make up for damage. A missing journal is a mistake that may have been made on all of them.
+    if (one.is_journal_missing || !has_replicas) need_acceptance.push_back(one);
+  }
+  if (restored.unresolved.empty()) co_return result<void>{};
+  MOLDAU_CO_TRY(co_await world_.offload([&]() -> result<void> {
+    MOLDAU_TRY(check_loss_is_accepted(files, in.path, need_acceptance));
+    // Before loading the log removes its marker, which is the evidence.
+    for (const replayed_folder& one : replicated) MOLDAU_TRY(lower_integrity(files, one.path, one.integrity));
+    return {};
+  }));
   co_return result<void>{};
 }
 
@@ -311,6 +320,9 @@ result<void> log_manager::update_markers(directory_state& in) const {
     return files.sync_directory(in.path);
   };
   MOLDAU_TRY(remove_journal(files, in.path));
+  if (files.exists(rt::join_path(in.path, names::accept_journal_loss))) {
+    MOLDAU_TRY(remove_marker(names::accept_journal_loss));
+  }
   if (std::exchange(in.distrusted, false)) MOLDAU_TRY(remove_marker(names::distrusted));
   if (std::exchange(in.synced_acks, options_.acks_synced) != options_.acks_synced) {
     MOLDAU_TRY(in.synced_acks ? files.write_file_atomically(rt::join_path(in.path, names::synced_acks), {})

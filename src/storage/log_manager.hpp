@@ -197,7 +197,8 @@ class log_manager {
   struct move_state;
 
   rt::task<result<void>> read_directory(directory_state& in, std::vector<found_log>& found);
-  /// Restores what the segments of the directory's logs lack after a crash, and notes the losses that remain.
+  /// Restores what the segments of the directory's logs lack after a crash. A loss that remains is noted for
+  /// the other replicas to repair, or stops the start until the operator accepts it.
   rt::task<result<void>> recover_from_journal(const directory_state& in, const std::vector<found_log>& found);
   /// Leaves in `found` the one folder of each partition of this broker, and puts unfinished copies into `futures`.
   rt::task<result<void>> sort_found(std::vector<found_log>& found, std::vector<found_log>& futures);

@@ -93,6 +93,8 @@ class sync_group {
   /// it. Call it before `add`. The owner replays and removes the journal (journal/replay.hpp).
   void use_journal(const std::string& directory, std::uint64_t size_bytes_max);
   [[nodiscard]] bool has_durable_lane() const;
+  /// Only with a lane.
+  [[nodiscard]] std::uint64_t lane_id() const;
 
   void add(member& log);
   /// The member must be idle: wait for `idle` first.

@@ -2,6 +2,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/log/log_replay.hpp"
 #include "cli/log/log_strays.hpp"
 #include "cli/parser/completion.hpp"
 #include "cli/parser/tree.hpp"
@@ -181,7 +182,7 @@ void tree::add_cluster() {
 }
 
 void tree::add_log() {
-  CLI::App& log = add_folder("log", "Read a log directory without a broker");
+  CLI::App& log = add_folder("log", "Read or repair a log directory without a broker");
   CLI::App& dump = add(log, "dump", "Batches and records of segments, indexes and metadata snapshots",
                        [this] { return log_dump(context_, log_); });
   dump.add_option("path", log_.paths, "Files or partition folders")->required();
@@ -192,6 +193,9 @@ void tree::add_log() {
   CLI::App& verify = add(log, "verify", "Check checksums, offsets, and indexes against the log",
                          [this] { return log_verify(context_, log_); });
   verify.add_option("path", log_.paths, "Partition folders, or a whole log directory")->required();
+  CLI::App& replay = add(log, "replay", "After a power cut, copy the journal's records into their segments",
+                         [this] { return log_replay(context_, log_.paths); });
+  replay.add_option("directory", log_.paths, "Log directories of a stopped broker")->required();
   const auto told = std::make_shared<stray_arguments>();
   CLI::App& strays = add(log, "strays", "List or remove the folders that a broker has renamed to -stray",
                          [this, told] { return log_strays(context_, *told); });

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstring>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "base/assert.hpp"
 #include "bytes/crc32c.hpp"
 #include "bytes/endian.hpp"
+#include "storage/checked_numbers.hpp"
 #include "storage/file_names.hpp"
 
 namespace moldau::storage {
@@ -18,6 +20,12 @@ namespace {
 constexpr std::string_view journal_prefix = ".moldau-journal-";
 /// "MJL1".
 constexpr std::uint32_t journal_magic = 0x4d4a4c31;
+/// "MJF1".
+constexpr std::uint32_t filler_magic = 0x4d4a4631;
+/// A disk writes at least this much atomically.
+constexpr std::size_t atomic_write_bytes = 512;
+/// No lane gets as many records as this.
+constexpr std::uint64_t records_per_lane_max = std::uint64_t{1} << 48U;
 /// The position's field has the lane's size in blocks above these bits.
 constexpr unsigned position_bits = 36;
 
@@ -124,6 +132,26 @@ result<std::vector<parsed_record>> scan_journal(rt::file& lane, std::uint64_t si
   return out;
 }
 
+bool is_all_zeros(bytes_view bytes) {
+  return bytes.empty() ||
+         (bytes.front() == std::byte{0} && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
+}
+
+/// Whether the place for the record after `newest` has been zeroed. It held filler, a header or an old record's bytes.
+result<bool> is_zeroed_behind(rt::file& lane, const parsed_record& newest) {
+  const std::uint64_t head = newest.header.position + newest.size_bytes;
+  std::uint64_t size = atomic_write_bytes;
+  if (newest.lane_bytes / journal_block_bytes % 2 == 1) {
+    // Zeros of old values follow. They span at most one record and the unused end of the ring, which is about as long.
+    size = 3 * std::min(newest.lane_bytes / journal_record_share + journal_block_bytes, journal_record_bytes_max);
+  }
+  // Behind that size, an interrupted growth may have left zeros.
+  if (head + size > newest.lane_bytes) return false;
+  std::vector<std::byte> found(size);
+  MOLDAU_TRY(lane.read_at(head, found));
+  return is_all_zeros(found);
+}
+
 }  // namespace
 
 std::string journal_file_name(unsigned lane) {
@@ -155,6 +183,33 @@ std::optional<journal_marker> journal_marker::parse(std::string_view file_name) 
   return out;
 }
 
+std::string encode_marker_content(std::uint64_t lane_id) {
+  return encode_checked_numbers(std::array{static_cast<std::int64_t>(lane_id)});
+}
+
+std::optional<std::uint64_t> parse_marker_content(std::string_view content) {
+  const auto numbers = parse_checked_numbers(content);
+  if (!numbers || numbers->size() != 1) return std::nullopt;
+  return static_cast<std::uint64_t>(numbers->front());
+}
+
+void encode_journal_filler(std::uint64_t lane_id, mutable_bytes blocks) {
+  MOLDAU_ASSERT(blocks.size() % journal_block_bytes == 0);
+  std::ranges::fill(blocks, std::byte{0});
+  for (std::size_t at = 0; at < blocks.size(); at += journal_block_bytes) {
+    bytes::store_be(blocks.data() + at, filler_magic);
+    bytes::store_be(blocks.data() + at + header_field::sequence, lane_id);
+  }
+}
+
+bool starts_with_zero_sector(bytes_view block) {
+  return is_all_zeros(block.first(atomic_write_bytes));
+}
+
+bool journal_contents::is_other_lane_than(std::uint64_t lane_id) const {
+  return last_sequence && *last_sequence - lane_id >= records_per_lane_max;
+}
+
 std::uint64_t journal_record_size(std::span<const journal_write> writes) {
   std::uint64_t size = journal_header_bytes;
   for (std::size_t i = 0; i < writes.size(); ++i) {
@@ -165,7 +220,7 @@ std::uint64_t journal_record_size(std::span<const journal_write> writes) {
 
 void encode_journal_record(const journal_record_header& header, const journal_seal& seal,
                            std::span<const journal_write> writes, mutable_bytes into) {
-  MOLDAU_ASSERT(seal.lane_bytes <= journal_lane_bytes_max);
+  MOLDAU_ASSERT(seal.lane_bytes <= journal_lane_bytes_max && seal.lane_bytes % (2 * journal_block_bytes) == 0);
   MOLDAU_ASSERT(into.size() == journal_record_size(writes) && into.size() <= journal_record_bytes_max);
   std::uint32_t count = 0;
   for (std::size_t i = 0; i < writes.size(); ++i) count += starts_entry(writes, i) ? 1 : 0;
@@ -185,8 +240,9 @@ void encode_journal_record(const journal_record_header& header, const journal_se
   bytes::store_be(into.data(), journal_magic);
   bytes::store_be(into.data() + header_field::sequence, seal.first_sequence + header.sequence);
   bytes::store_be(into.data() + header_field::first_needed, seal.first_sequence + header.first_needed);
-  bytes::store_be(into.data() + header_field::position,
-                  header.position + ((seal.lane_bytes / journal_block_bytes) << position_bits));
+  // An odd size is the flag. Release 0.4 accepts any size that isn't above the file's.
+  const std::uint64_t lane_blocks = seal.lane_bytes / journal_block_bytes - (seal.is_followed_by_zeros ? 1 : 0);
+  bytes::store_be(into.data() + header_field::position, header.position + (lane_blocks << position_bits));
   bytes::store_be(into.data() + header_field::record_size, static_cast<std::uint32_t>(into.size()));
   bytes::store_be(into.data() + header_field::entry_count, count);
   bytes::store_be(into.data() + header_field::checksum, header_checksum(into, count));
@@ -198,9 +254,17 @@ result<journal_contents> read_journal(rt::file& lane) {
   journal_contents out;
   const auto saw_larger_file = [&](const parsed_record& one) { return one.lane_bytes > size; };
   out.lacks_records = size < journal_lane_bytes_min || std::ranges::any_of(records, saw_larger_file);
+  // The first block always starts with filler or a header, even after a torn write.
+  std::array<std::byte, atomic_write_bytes> first{};
+  MOLDAU_TRY(lane.read_at(0, first));
+  out.has_zeroed_blocks = is_all_zeros(first);
+  if (!out.has_zeroed_blocks) out.last_sequence = bytes::load_be<std::uint64_t>(first.data() + header_field::sequence);
   if (records.empty()) return out;
   std::ranges::sort(records, {}, [](const parsed_record& one) { return one.header.sequence; });
   const journal_record_header newest = records.back().header;
+  out.last_sequence = newest.sequence;
+  MOLDAU_TRY_ASSIGN(const bool is_head_zeroed, is_zeroed_behind(lane, records.back()));
+  out.has_zeroed_blocks |= is_head_zeroed;
   std::uint64_t expected = newest.first_needed;
   for (const parsed_record& one : records) {
     if (one.header.sequence < newest.first_needed) continue;

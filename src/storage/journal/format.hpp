@@ -20,6 +20,8 @@ namespace moldau::storage {
 /// Records begin at multiples of this, so no write touches a sector of an earlier record.
 inline constexpr std::uint64_t journal_block_bytes = 4096;
 inline constexpr std::uint64_t journal_record_bytes_max = 1U << 20U;
+/// A record takes at most this share of its lane, so that a lane without room is more than half used.
+inline constexpr std::uint64_t journal_record_share = 8;
 inline constexpr std::uint64_t journal_header_bytes = 40;
 inline constexpr std::uint64_t journal_entry_bytes = 24;
 inline constexpr std::uint64_t journal_lane_bytes_min = 64U << 10U;
@@ -30,7 +32,7 @@ inline constexpr std::uint64_t journal_lane_bytes_max = std::uint64_t{32} << 30U
 [[nodiscard]] std::string journal_file_name(unsigned lane);
 [[nodiscard]] std::optional<unsigned> parse_journal_file_name(std::string_view name);
 
-/// An empty file in a partition's folder that ties journal entries to one segment. Entries count only while it exists.
+/// A file in a partition's folder that ties journal entries to one segment. Entries count only while it exists.
 /// Its name ends in ".deleted", so every broker, Apache Kafka included, removes it before it changes the log.
 struct journal_marker {
   unsigned lane = 0;
@@ -41,6 +43,16 @@ struct journal_marker {
   [[nodiscard]] std::string file_name() const;
   [[nodiscard]] static std::optional<journal_marker> parse(std::string_view file_name);
 };
+
+/// The content of a marker's file: the id of its lane, which is `journal_seal::first_sequence`.
+[[nodiscard]] std::string encode_marker_content(std::uint64_t lane_id);
+/// Nothing for an unfinished marker, and for one of release 0.4, whose lanes have no id and are filled with zeros.
+[[nodiscard]] std::optional<std::uint64_t> parse_marker_content(std::string_view content);
+
+/// Makes whole blocks into filler for the unused part of a lane. It isn't zeros, so that zeroed records are noticed.
+void encode_journal_filler(std::uint64_t lane_id, mutable_bytes blocks);
+/// Whether the first sector of a block holds only zeros.
+[[nodiscard]] bool starts_with_zero_sector(bytes_view block);
 
 /// Bytes for a position in the segment that a marker names.
 struct journal_write {
@@ -62,8 +74,10 @@ struct journal_record_header {
 struct journal_seal {
   /// Random and below 2^62. A client can't guess it, so its bytes from an earlier lap can't pass for a header.
   std::uint64_t first_sequence = 0;
-  /// The durable size of the lane's file.
+  /// The durable size of the lane's file, an even number of blocks.
   std::uint64_t lane_bytes = 0;
+  /// The block behind the record starts with zeros of an older record, so they don't mean damage.
+  bool is_followed_by_zeros = false;
 };
 
 /// The size of the record with these writes, in whole blocks. Adjacent writes to one segment share an entry.
@@ -88,6 +102,13 @@ struct journal_contents {
   std::vector<journal_entry> entries;
   /// Damage has destroyed the header of a needed record.
   bool lacks_records = false;
+  /// Zeros lie where a record newer than `entries` would begin. That means damage in a lane that has filler.
+  bool has_zeroed_blocks = false;
+  /// The newest sequence number, or else the filler's id. Nothing if the file shows neither.
+  std::optional<std::uint64_t> last_sequence;
+
+  /// Whether the file shows that it isn't the lane with this id.
+  [[nodiscard]] bool is_other_lane_than(std::uint64_t lane_id) const;
 };
 
 /// Reads the headers of a lane's file, whatever it holds. Blocks. Errors: `io_error`.

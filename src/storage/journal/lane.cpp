@@ -16,11 +16,9 @@ static_assert(journal_block_bytes % rt::direct_writes::alignment_bytes == 0);
 constexpr std::uint64_t first_size_share = 16;
 /// A lane grows only while the disk has this many times its new size free.
 constexpr std::uint64_t free_space_factor = 32;
-/// A sync costs about as much as writing this many zeros.
-constexpr std::uint64_t zeros_per_sync = 256U << 10U;
+/// A sync costs about as much as writing this much filler.
+constexpr std::uint64_t filler_bytes_per_sync = 256U << 10U;
 constexpr std::uint64_t syncs_until_retry = 256;
-/// A record takes at most this share of the lane, so that a lane without room is more than half used.
-constexpr std::uint64_t record_share = 8;
 
 /// `size` aligned bytes of `storage`, which grows as needed.
 mutable_bytes aligned_part(std::vector<std::byte>& storage, std::size_t size) {
@@ -36,13 +34,19 @@ std::uint64_t whole_blocks(std::uint64_t bytes) {
   return bytes / journal_block_bytes * journal_block_bytes;
 }
 
+/// A record's header uses an odd number of blocks as a flag.
+std::uint64_t even_blocks(std::uint64_t bytes) {
+  return 2 * whole_blocks(bytes / 2);
+}
+
 }  // namespace
 
-journal_lane::journal_lane(rt::file_system& files, std::string path, std::uint64_t size_bytes_max)
+journal_lane::journal_lane(rt::file_system& files, std::string path, std::uint64_t size_bytes_max, std::uint64_t random)
     : files_(files),
       path_(std::move(path)),
-      size_bytes_max_(whole_blocks(std::min(size_bytes_max, journal_lane_bytes_max))),
-      syncs_until_growth_(std::clamp<std::uint64_t>(size_bytes_max / zeros_per_sync, 1, syncs_until_retry)) {
+      size_bytes_max_(even_blocks(std::min(size_bytes_max, journal_lane_bytes_max))),
+      id_(random >> 2U),
+      syncs_until_growth_(std::clamp<std::uint64_t>(size_bytes_max / filler_bytes_per_sync, 1, syncs_until_retry)) {
   MOLDAU_ASSERT(size_bytes_max >= journal_lane_bytes_min);
 }
 
@@ -52,20 +56,20 @@ void journal_lane::count_missed_syncs(std::uint64_t count) {
 
 std::uint64_t journal_lane::wanted_size() const {
   if (is_useless_ || syncs_until_growth_ > 0 || size_bytes_ == size_bytes_max_) return 0;
-  if (size_bytes_ == 0) return std::max(journal_lane_bytes_min, whole_blocks(size_bytes_max_ / first_size_share));
+  if (size_bytes_ == 0) return std::max(journal_lane_bytes_min, even_blocks(size_bytes_max_ / first_size_share));
   return head_.position >= size_bytes_ / 4 ? std::min(2 * size_bytes_, size_bytes_max_) : 0;
 }
 
 result<journal_lane::growth> journal_lane::grow(std::uint64_t to_bytes) {
   const auto space = files_.space_of(rt::parent_path(path_));
   if (!space || space->usable_bytes / free_space_factor < to_bytes) return growth::postponed;
-  auto grown = append_zeros(to_bytes);
+  auto grown = append_filler(to_bytes);
   if (grown || (grown.error().code != errc::disk_full && grown.error().code != errc::would_block)) return grown;
   if (file_ != nullptr) MOLDAU_TRY(file_->truncate(size_bytes_));
   return grown.error().code == errc::disk_full ? growth::disk_full : growth::postponed;
 }
 
-result<journal_lane::growth> journal_lane::append_zeros(std::uint64_t to_bytes) {
+result<journal_lane::growth> journal_lane::append_filler(std::uint64_t to_bytes) {
   if (file_ == nullptr) {
     MOLDAU_TRY_ASSIGN(file_, files_.open(path_, rt::open_mode::create_empty));
     if (auto* const direct = dynamic_cast<rt::direct_writes*>(file_.get())) {
@@ -78,9 +82,10 @@ result<journal_lane::growth> journal_lane::append_zeros(std::uint64_t to_bytes) 
     }
   }
   std::vector<std::byte> storage;
-  const bytes_view zeros = aligned_part(storage, std::min(zeros_per_sync, to_bytes - size_bytes_));
-  for (std::uint64_t at = size_bytes_; at < to_bytes; at += zeros.size()) {
-    MOLDAU_TRY(file_->write_at(at, zeros.first(std::min<std::uint64_t>(zeros.size(), to_bytes - at))));
+  const mutable_bytes filler = aligned_part(storage, std::min(filler_bytes_per_sync, to_bytes - size_bytes_));
+  encode_journal_filler(id_, filler);
+  for (std::uint64_t at = size_bytes_; at < to_bytes; at += filler.size()) {
+    MOLDAU_TRY(file_->write_at(at, bytes_view(filler).first(std::min<std::uint64_t>(filler.size(), to_bytes - at))));
   }
   // After a failed sync the file can't be trusted, whatever the cause.
   if (const auto synced = file_->sync(); !synced) return fail(errc::io_error, synced.error().message);
@@ -95,7 +100,7 @@ void journal_lane::end_growth(std::uint64_t to_bytes, growth outcome) {
 }
 
 std::uint64_t journal_lane::record_bytes_max() const {
-  return std::clamp(whole_blocks(size_bytes_ / record_share), journal_block_bytes, journal_record_bytes_max);
+  return std::clamp(whole_blocks(size_bytes_ / journal_record_share), journal_block_bytes, journal_record_bytes_max);
 }
 
 // The head stays a block away from the oldest needed record: equal positions mean that the lane is empty.
@@ -121,9 +126,7 @@ journal_record_header journal_lane::begin_record(std::span<const journal_write> 
   const std::uint64_t needed = writes.empty() ? size : size + journal_block_bytes;
   const bool wraps = needed > free_at_head();
   MOLDAU_ASSERT(!wraps || needed <= free_at_start());
-  // A marker's id is random, and no client sees it.
-  if (head_.sequence == 0 && !writes.empty()) seal_.first_sequence = writes.front().marker_id >> 2U;
-  seal_.lane_bytes = size_bytes_;
+  seal_ = {.first_sequence = id_, .lane_bytes = size_bytes_};
   const journal_record_header out{
       .sequence = head_.sequence, .first_needed = released_.sequence, .position = wraps ? 0 : head_.position};
   // Journal rule 6: a record has whole blocks, and overwrites none that a durable record still calls needed.
@@ -137,7 +140,14 @@ journal_record_header journal_lane::begin_record(std::span<const journal_write> 
 
 result<void> journal_lane::write(const journal_record_header& header, std::span<const journal_write> writes) {
   const mutable_bytes record = aligned_part(buffer_, journal_record_size(writes));
+  const std::size_t first_block = header.position / journal_block_bytes;
+  const std::size_t block_count = record.size() / journal_block_bytes;
+  starts_with_zeros_.resize(seal_.lane_bytes / journal_block_bytes + 1);
+  seal_.is_followed_by_zeros = starts_with_zeros_[first_block + block_count];
   encode_journal_record(header, seal_, writes, record);
+  for (std::size_t i = 0; i < block_count; ++i) {
+    starts_with_zeros_[first_block + i] = starts_with_zero_sector(record.subspan(i * journal_block_bytes));
+  }
   if (auto* const direct = dynamic_cast<rt::direct_writes*>(file_.get())) {
     return direct->write_durably(header.position, record);
   }

@@ -13,15 +13,17 @@
 
 namespace moldau::storage {
 
-/// One core's part of a log directory's journal: a ring of records in a file that is filled with zeros in advance, so
+/// One core's part of a log directory's journal: a ring of records in a file that is filled in advance, so
 /// that a durable write changes no metadata.
 ///
 /// It is used on its core. `write` and `grow` run on workers, each one at a time; they may overlap with each other.
 class journal_lane {
  public:
-  /// Creates no file yet. `size_bytes_max` is at least 64 KiB.
-  journal_lane(rt::file_system& files, std::string path, std::uint64_t size_bytes_max);
+  /// Creates no file yet. `size_bytes_max` is at least 64 KiB. The lane's id is made from `random`.
+  journal_lane(rt::file_system& files, std::string path, std::uint64_t size_bytes_max, std::uint64_t random);
 
+  /// Tells this lane from those of other directories and processes.
+  [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] const std::string& path() const { return path_; }
   /// 0 until it has grown for the first time.
   [[nodiscard]] std::uint64_t size_bytes() const { return size_bytes_; }
@@ -73,13 +75,16 @@ class journal_lane {
   /// The free bytes behind the head, and those at the file's start if a record may go there instead.
   [[nodiscard]] std::uint64_t free_at_head() const;
   [[nodiscard]] std::uint64_t free_at_start() const;
-  [[nodiscard]] result<growth> append_zeros(std::uint64_t to_bytes);
+  [[nodiscard]] result<growth> append_filler(std::uint64_t to_bytes);
 
   rt::file_system& files_;
   const std::string path_;
   const std::uint64_t size_bytes_max_;
+  const std::uint64_t id_;
   std::unique_ptr<rt::file> file_;
   std::vector<std::byte> buffer_;
+  /// For each block: whether a record has left zeros at its start. Only `write` uses it.
+  std::vector<bool> starts_with_zeros_;
   std::uint64_t size_bytes_ = 0;
   bool is_useless_ = false;
   std::uint64_t syncs_until_growth_;

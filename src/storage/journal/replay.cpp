@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "bytes/crc32c.hpp"
@@ -15,7 +16,13 @@ namespace {
 struct marked_folder {
   std::string path;
   journal_marker marker;
+  std::optional<std::uint64_t> lane_id;
 };
+
+replayed_folder without_journal(const marked_folder& folder) {
+  return {
+      .path = folder.path, .marker = folder.marker, .integrity = log_integrity::unsynced, .is_journal_missing = true};
+}
 
 /// Fills `into` with an entry's bytes from that position. False if the file lacks them or has others there.
 result<bool> read_entry(rt::file& from, std::uint64_t position, const journal_entry& entry,
@@ -28,7 +35,7 @@ result<bool> read_entry(rt::file& from, std::uint64_t position, const journal_en
 /// `entries` are those of the folder's marker, oldest first.
 result<replayed_folder> replay_folder(rt::file_system& files, const marked_folder& folder, rt::file& lane,
                                       std::span<const journal_entry> entries, replay_mode mode) {
-  replayed_folder out{.path = folder.path};
+  replayed_folder out{.path = folder.path, .marker = folder.marker};
   if (entries.empty()) return out;
   const bool restores = mode == replay_mode::restore;
   const std::string path = rt::join_path(folder.path, segment_file_name(folder.marker.segment_base, names::log));
@@ -68,16 +75,23 @@ result<void> replay_lane(rt::file_system& files, const std::string& path, std::s
                          replay_mode mode, std::vector<replayed_folder>& into) {
   auto opened = files.open(path, rt::open_mode::read);
   if (!opened && opened.error().code == errc::not_found) {
-    for (const marked_folder& one : folders) into.push_back({.path = one.path, .integrity = log_integrity::unsynced});
+    for (const marked_folder& one : folders) into.push_back(without_journal(one));
     return {};
   }
   MOLDAU_TRY_ASSIGN(const auto lane, std::move(opened));
-  MOLDAU_TRY_ASSIGN(const journal_contents contents, read_journal(*lane));
-  std::map<std::uint64_t, std::vector<journal_entry>> by_marker;
-  for (const journal_entry& entry : contents.entries) by_marker[entry.marker_id].push_back(entry);
+  MOLDAU_TRY_ASSIGN(journal_contents contents, read_journal(*lane));
+  // A segment only grows, so this keeps each marker's entries in the order of their writes.
+  std::ranges::sort(contents.entries, {},
+                    [](const journal_entry& entry) { return std::pair(entry.marker_id, entry.segment_position); });
   for (const marked_folder& one : folders) {
-    MOLDAU_TRY_ASSIGN(replayed_folder done, replay_folder(files, one, *lane, by_marker[one.marker.id], mode));
-    if (contents.lacks_records) done.integrity = std::max(done.integrity, log_integrity::unsynced);
+    if (one.lane_id && contents.is_other_lane_than(*one.lane_id)) {
+      into.push_back(without_journal(one));
+      continue;
+    }
+    const auto entries = std::ranges::equal_range(contents.entries, one.marker.id, {}, &journal_entry::marker_id);
+    MOLDAU_TRY_ASSIGN(replayed_folder done, replay_folder(files, one, *lane, entries, mode));
+    const bool is_damaged = contents.lacks_records || (one.lane_id && contents.has_zeroed_blocks);
+    if (is_damaged) done.integrity = std::max(done.integrity, log_integrity::unsynced);
     into.push_back(std::move(done));
   }
   return {};
@@ -91,7 +105,13 @@ result<std::vector<replayed_folder>> replay_journal(rt::file_system& files, cons
   for (const std::string& folder : folders) {
     MOLDAU_TRY_ASSIGN(const auto entries, files.list(folder));
     for (const rt::directory_entry& entry : entries) {
-      if (const auto marker = journal_marker::parse(entry.name)) by_lane[marker->lane].push_back({folder, *marker});
+      const auto marker = journal_marker::parse(entry.name);
+      if (!marker) continue;
+      const auto content = files.read_file(rt::join_path(folder, entry.name));
+      // `log verify` may meet a running broker, which removes markers.
+      if (!content && content.error().code == errc::not_found) continue;
+      if (!content) return std::unexpected<error>(content.error());
+      by_lane[marker->lane].push_back({folder, *marker, parse_marker_content(as_text(*content))});
     }
   }
   std::vector<replayed_folder> out;

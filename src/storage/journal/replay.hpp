@@ -7,6 +7,7 @@
 
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
+#include "storage/journal/format.hpp"
 #include "storage/log_integrity.hpp"
 
 namespace moldau::storage {
@@ -14,11 +15,16 @@ namespace moldau::storage {
 /// The result of a replay for a partition's folder that has a journal marker.
 struct replayed_folder {
   std::string path;
+  journal_marker marker;
   /// The bytes of entries that the segment lacked.
   std::uint64_t restored_bytes = 0;
   /// `torn`: the segment lacks an entry of an interrupted write. `unsynced`: the journal is missing or damaged, so
   /// the segment may lack entries. `incomplete`: it does lack some that can't be restored.
   log_integrity integrity = log_integrity::intact;
+  /// The marker's lane isn't in the directory, or another lane has its name. The operator may still have the right one.
+  bool is_journal_missing = false;
+
+  [[nodiscard]] bool may_lack_acknowledged_records() const { return integrity > log_integrity::torn; }
 };
 
 enum class replay_mode : std::uint8_t {

@@ -37,11 +37,15 @@ void sync_group::measure_journal(journal_metrics& into) {
 void sync_group::use_journal(const std::string& directory, std::uint64_t size_bytes_max) {
   MOLDAU_ASSERT(lane_ == nullptr && members_.empty());
   lane_ = std::make_unique<journal_lane>(world_.files(), rt::join_path(directory, journal_file_name(world_.core())),
-                                         size_bytes_max);
+                                         size_bytes_max, world_.random());
 }
 
 bool sync_group::has_durable_lane() const {
   return lane_ != nullptr && lane_->size_bytes() > 0;
+}
+
+std::uint64_t sync_group::lane_id() const {
+  return lane_->id();
 }
 
 bool sync_group::suits_journal(const member& log) const {

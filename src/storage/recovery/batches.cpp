@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "storage/batch_walk.hpp"
+#include "storage/recovery/batch_pieces.hpp"
 #include "storage/recovery/steps.hpp"
 #include "wire/record_batch.hpp"
 
@@ -74,9 +75,8 @@ result<walked_range> walk_headers(recovery_state& state, segment& one, rt::file&
 result<void> check_batch(const segment& one, rt::file& file, const offset_position& at) {
   MOLDAU_TRY_ASSIGN(const auto header, read_batch_info(file, access::blocking, at.position, one.size));
   if (header && header->base <= at.offset) {
-    shared_bytes whole = shared_bytes::allocate(header->size);
-    MOLDAU_TRY(read_exactly(file, access::blocking, at.position, whole.writable()));
-    if (wire::batch_view(whole).is_crc_ok()) return {};
+    MOLDAU_TRY_ASSIGN(const bool is_whole, has_valid_checksum(file, at.position, header->size));
+    if (is_whole) return {};
   }
   return fail(errc::corrupt_message, "no whole batch is where one should be");
 }
@@ -182,7 +182,10 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
     }
     if (!*next) break;
     wire::batch_view batch = **next;
-    const bool is_whole = batch.is_crc_ok();
+    const std::uint64_t size = walk.next_position() - walk.position();
+    const bool is_header_only = batch.size_bytes() < size;
+    MOLDAU_TRY_ASSIGN(const bool is_whole, is_header_only ? has_valid_checksum(file, walk.position(), size)
+                                                          : result<bool>(batch.is_crc_ok()));
     std::optional<offset> begins;
     if (is_whole) begins = find_base_offset(state, batch, index, file, walk.next_position());
     if (!begins) {
@@ -200,8 +203,9 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
       wire::set_base_offset(mended.writable(), *begins);
       batch = wire::batch_view(mended);
     }
+    if (state.options.rewrite && is_header_only) MOLDAU_TRY(rewrite_batch(file, walk.position(), size));
     if (state.options.rewrite || !mended.empty()) MOLDAU_TRY(file.write_at(walk.position(), batch.bytes()));
-    apply_batch(state, one, batch, walk.position(), batch.size_bytes());
+    apply_batch(state, one, batch, walk.position(), size);
     start = walk.next_position();
   }
   return valid_part{.end = start, .fault = std::move(why)};

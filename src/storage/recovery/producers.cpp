@@ -42,7 +42,10 @@ bool recall_from(recovery_state& state, std::uint64_t bytes, offset before) {
     const auto file = state.open_log(*part->first);
     if (!file) return false;
     batch_walk walk(**file, part->second, part->first->size);
-    for (auto batch = walk.next(); batch && *batch && (*batch)->base_offset() < before; batch = walk.next()) {
+    while (true) {
+      // It reads in large steps, but no large batch whole.
+      const auto batch = walk.next_wherever_it_belongs();
+      if (!batch || !*batch || (*batch)->base_offset() < offset(0) || (*batch)->base_offset() >= before) break;
       if ((*batch)->has_producer_id() && !(*batch)->is_control()) earlier.update(**batch);
     }
   }

@@ -80,6 +80,7 @@ void log_writer::plan_marker_change() {
     MOLDAU_ASSERT(uses_.group.has_durable_lane());
     write_.marker_to_create = {
         .lane = uses_.world.core(), .segment_base = uses_.segments.active().base, .id = uses_.world.random()};
+    write_.lane_id = uses_.group.lane_id();
     marker_.begin_creation(*write_.marker_to_create);
   }
 }

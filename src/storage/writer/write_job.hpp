@@ -33,6 +33,8 @@ struct write_job {
   /// Segments with unsynced bytes. They are synced before a new segment's files are created.
   std::vector<std::shared_ptr<segment>> unsynced;
   std::optional<journal_marker> marker_to_create;
+  /// The id of that marker's lane.
+  std::uint64_t lane_id = 0;
   /// Removed before the next segment is created.
   std::optional<journal_marker> marker_to_remove;
   /// The same bytes go to the journal, so the segment's sync comes much later.

@@ -8,6 +8,7 @@ moldau_test_code(fault_load)
 
 set(common KIND faults PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> ASAN_OPTIONS=quarantine_size_mb=4)
 if(NOT MOLDAU_SANITIZE)
+  moldau_test(faults.recovery_memory UNITTEST test_recovery_memory ${common})
   moldau_test(faults.idle_memory UNITTEST test_network.Network.test_ten_thousand_idle_connections ${common}
               ENVIRONMENT MOLDAU_OPTIMISED=1)
 endif()
