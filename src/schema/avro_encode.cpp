@@ -99,6 +99,31 @@ std::optional<std::string> from_latin1(std::string_view text) {
   return out;
 }
 
+/// "12.34", as `decode` prints a decimal.
+bool has_decimal_point(std::string_view text) {
+  if (text.starts_with('-')) text.remove_prefix(1);
+  const std::size_t point = text.find('.');
+  const auto is_digits = [](std::string_view part) {
+    return !part.empty() && part.find_first_not_of("0123456789") == std::string_view::npos;
+  };
+  return point != std::string_view::npos && is_digits(text.substr(0, point)) && is_digits(text.substr(point + 1));
+}
+
+/// Readers round what exceeds the precision.
+result<void> check_unscaled(const type& as, bytes_view unscaled) {
+  if (unscaled.empty()) return invalid_data("a decimal has no bytes");
+  const bool is_negative = unscaled[0] >= std::byte{0x80};
+  const std::byte padding = is_negative ? std::byte{0xff} : std::byte{0};
+  while (unscaled.size() > 2 && unscaled[0] == padding && unscaled[1] == padding) unscaled = unscaled.subspan(1);
+  // A byte holds between 2.4 and 2.41 digits. Counting the digits takes time in the square of the length.
+  const auto precision = static_cast<std::size_t>(as.precision);
+  if (precision == 0 || unscaled.size() * 241 <= precision * 100) return {};
+  if (unscaled.size() <= (precision / 2) + 3 && connect::detail::digits_of(unscaled, is_negative).size() <= precision) {
+    return {};
+  }
+  return invalid_data(fmt::format("a decimal has more than {} digits, its type's precision", precision));
+}
+
 std::unexpected<error> mismatch(const type& as, const value& from) {
   // The value itself stays out of the message, which ends up in logs.
   const type actual{.kind = natural_kind(from)};
@@ -210,7 +235,10 @@ class encoder {
   }
 
   result<void> write_bytes(const type& as, const value& from) {
-    if (from.kind() == value_kind::bytes) return write_raw(as, as_text(from.bytes()));
+    if (from.kind() == value_kind::bytes) {
+      if (as.scale) MOLDAU_TRY(check_unscaled(as, from.bytes()));
+      return write_raw(as, as_text(from.bytes()));
+    }
     const bool is_text = from.kind() == value_kind::string;
     const bool is_latin1 = options_.from == notation::default_json || options_.from == notation::avro_json;
     if (as.scale && !(is_text && is_latin1)) return write_decimal(as, from);
@@ -218,6 +246,13 @@ class encoder {
     const bool is_base64 = options_.from == notation::json;
     const auto bytes = is_base64 ? data::from_base64(from.text()) : from_latin1(from.text());
     if (!bytes) return invalid_data(is_base64 ? "bytes must be base64" : "bytes must be characters up to U+00FF");
+    // Stored schemas have defaults that fail these checks.
+    if (as.scale && options_.from == notation::avro_json) {
+      if (has_decimal_point(from.text())) {
+        return invalid_data("in Avro's JSON encoding a string holds a decimal's bytes: send the number without quotes");
+      }
+      MOLDAU_TRY(check_unscaled(as, as_bytes(*bytes)));
+    }
     return write_raw(as, *bytes);
   }
 
@@ -233,14 +268,8 @@ class encoder {
       number = *std::move(scaled);
     }
     const bytes_view unscaled = number.bytes();
-    if (unscaled.empty()) return invalid_data("a decimal has no bytes");
+    MOLDAU_TRY(check_unscaled(as, unscaled));
     const bool is_negative = unscaled[0] >= std::byte{0x80};
-    // A byte holds less than 2.41 digits. Readers round what exceeds the precision.
-    const auto precision = static_cast<std::size_t>(as.precision);
-    if (precision > 0 && unscaled.size() * 241 > precision * 100 &&
-        connect::detail::digits_of(unscaled, is_negative).size() > precision) {
-      return invalid_data(fmt::format("a decimal has more than {} digits, its type's precision", precision));
-    }
     if (as.kind == kind::bytes || unscaled.size() >= as.size_bytes || as.size_bytes > fixed_decimal_bytes_max) {
       return write_raw(as, as_text(unscaled));
     }

@@ -229,9 +229,16 @@ class type_tree::parser {
     }
     if (named_.contains(out.name)) return invalid_schema(fmt::format("the type '{}' is defined twice", out.name));
     MOLDAU_TRY_ASSIGN(out.aliases, read_aliases(json, namespace_of(out.name)));
+    MOLDAU_TRY(count_name(out.name));
+    for (const std::string& alias : out.aliases) MOLDAU_TRY(count_name(alias));
     type& stored = types_.emplace_back(std::move(out));
     named_.emplace(stored.name, &stored);
     return &stored;
+  }
+
+  result<void> count_name(std::string_view full_name) {
+    names_bytes_ += full_name.size();
+    return names_bytes_ > full_names_bytes_max ? too_many_full_names() : result<void>();
   }
 
   static result<void> add_member(type& to, std::string_view name) {
@@ -285,6 +292,7 @@ class type_tree::parser {
     for (const value& each : json.items()) {
       MOLDAU_TRY_ASSIGN(const type* const branch, parse(each, space));
       if (branch->kind == kind::union_of) return invalid_schema("a union can't hold a union");
+      MOLDAU_TRY(count_name(branch->name));
       if (!out.positions.emplace(branch->label(), out.branches.size()).second) {
         return invalid_schema(fmt::format("a union has {} twice", branch->label()));
       }
@@ -295,6 +303,7 @@ class type_tree::parser {
 
   std::deque<type>& types_;
   std::map<std::string, const type*, std::less<>> named_;
+  std::size_t names_bytes_ = 0;
 };
 
 result<std::unique_ptr<const type_tree>> type_tree::parse(std::string_view text,

@@ -12,6 +12,23 @@ result<void> check_schema_size(std::string_view text) {
               fmt::format("the schema has {} bytes; the limit is {}", text.size(), schema_bytes_max));
 }
 
+std::size_t count_json_values(std::string_view text) {
+  std::size_t out = 1;
+  bool is_in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char letter = text[i];
+    if (letter == '"') is_in_string = !is_in_string;
+    if (is_in_string && letter == '\\') ++i;
+    if (!is_in_string && (letter == ',' || letter == '[' || letter == '{')) ++out;
+  }
+  return out;
+}
+
+std::unexpected<error> too_many_full_names() {
+  return invalid_schema(
+      fmt::format("the full names in the schema and its references exceed {} MiB", full_names_bytes_max >> 20U));
+}
+
 result<connect::value> parse_schema_json(std::string_view text) {
   MOLDAU_TRY(check_schema_size(text));
   int depth = 0;

@@ -15,6 +15,13 @@ inline constexpr int schema_depth_max = 100;
 /// Schemas that one schema uses, directly or not, and their bytes together.
 inline constexpr std::size_t dependencies_max = 200;
 inline constexpr std::size_t dependency_bytes_max = 8 * schema_bytes_max;
+/// These apply to a schema together with its dependencies, and bound the memory that parsing takes.
+inline constexpr std::size_t schema_values_max = 400'000;
+inline constexpr std::size_t schema_tokens_max = 150'000;
+/// Each name inside a namespace holds a copy of that namespace.
+inline constexpr std::size_t full_names_bytes_max = 8 * schema_bytes_max;
+/// Of a regular expression in a JSON Schema. Three bytes such as \pL take kilobytes when they are parsed.
+inline constexpr std::size_t pattern_bytes_max = std::size_t{16} << 10U;
 /// Levels of a record's data, and of types that are reached through names.
 inline constexpr int data_depth_max = 200;
 /// Steps of one compatibility check. Names let a small schema describe a huge tree.
@@ -24,6 +31,9 @@ inline constexpr std::size_t connect_types_max = 50'000;
 
 /// Errors: `message_too_large`.
 [[nodiscard]] result<void> check_schema_size(std::string_view text);
+
+/// An upper bound for the values in a text, which needn't be valid JSON.
+[[nodiscard]] std::size_t count_json_values(std::string_view text);
 
 /// Checks size and depth first. Errors: `message_too_large`, `invalid_argument`.
 [[nodiscard]] result<connect::value> parse_schema_json(std::string_view text);
@@ -65,6 +75,7 @@ class walk_budget {
 [[nodiscard]] inline std::unexpected<error> invalid_schema(std::string why) {
   return fail(errc::invalid_argument, std::move(why));
 }
+[[nodiscard]] std::unexpected<error> too_many_full_names();
 /// The error for data that doesn't fit its schema.
 [[nodiscard]] inline std::unexpected<error> invalid_data(std::string why) {
   return fail(errc::malformed, std::move(why));

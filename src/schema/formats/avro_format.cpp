@@ -3,6 +3,7 @@
 
 #include "data/json.hpp"
 #include "schema/formats/avro_connect.hpp"
+#include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/variants.hpp"
 
@@ -31,6 +32,8 @@ class avro_schema final : public parsed_schema {
   std::vector<std::string> incompatibilities(const parsed_schema& writer) const override {
     return avro::incompatibilities(root_, dynamic_cast<const avro_schema&>(writer).root_);
   }
+
+  std::string example_json() const override { return is_anything() ? "{}" : avro::example_json(root_); }
 
   result<std::string> to_json(bytes_view payload) override {
     MOLDAU_TRY_ASSIGN(const value decoded, avro::decode(root_, root_, payload, avro::notation::json));

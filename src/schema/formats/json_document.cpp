@@ -255,7 +255,12 @@ result<void> document::check(const node& schema) const {
 result<bool> document::matches(std::string_view pattern, std::string_view text) const {
   auto found = patterns_.find(pattern);
   if (found == patterns_.end()) {
-    if (patterns_.size() >= cached_patterns_max) patterns_.clear();
+    if (pattern.size() > pattern_bytes_max) {
+      return invalid_schema(fmt::format("a pattern has more than {} bytes", pattern_bytes_max));
+    }
+    std::size_t cached_bytes = pattern.size();
+    for (const auto& [source, compiled] : patterns_) cached_bytes += source.size();
+    if (patterns_.size() >= cached_patterns_max || cached_bytes > pattern_bytes_max) patterns_.clear();
     re2::RE2::Options options(re2::RE2::Quiet);
     options.set_max_mem(1 << 20);
     found = patterns_.emplace(pattern, std::make_unique<re2::RE2>(std::string(pattern), options)).first;

@@ -3,6 +3,7 @@
 
 #include "data/json.hpp"
 #include "schema/definitions.hpp"
+#include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/json_document.hpp"
 #include "schema/limits.hpp"
@@ -27,6 +28,8 @@ class json_schema final : public parsed_schema {
   std::vector<std::string> incompatibilities(const parsed_schema& writer) const override {
     return json::incompatibilities(*document_, *dynamic_cast<const json_schema&>(writer).document_);
   }
+
+  std::string example_json() const override { return json::example_json(*document_); }
 
   result<std::string> to_json(bytes_view payload) override {
     MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(as_text(payload)));

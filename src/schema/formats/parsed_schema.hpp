@@ -56,6 +56,12 @@ class parsed_schema {
   /// The reasons why this schema can't read all data of `writer`, which has the same format.
   [[nodiscard]] virtual std::vector<std::string> incompatibilities(const parsed_schema& writer) const = 0;
 
+  /// JSON with a placeholder for each field, for a person to fill in. Parts of a large or recursive schema are left
+  /// out.
+  [[nodiscard]] virtual std::string example_json() const = 0;
+  /// The `message` with which `from_json` writes this payload's type again.
+  [[nodiscard]] virtual std::string message_name(bytes_view /*payload*/) const { return {}; }
+
   /// One line of JSON.
   [[nodiscard]] virtual result<std::string> to_json(bytes_view payload) = 0;
   /// Appends the payload. `message` names a Protobuf message; empty for the first.

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "data/base64.hpp"
+#include "schema/formats/protobuf_limits.hpp"
 #include "schema/limits.hpp"
 
 namespace moldau::schema::protobuf {
@@ -39,21 +40,6 @@ class first_error final : public pb::io::ErrorCollector, public pb::DescriptorPo
 
   std::string text;
 };
-
-/// The library's parser recurses without a limit.
-result<void> check_proto_nesting(std::string_view text) {
-  pb::io::ArrayInputStream stream(text.data(), static_cast<int>(text.size()));
-  first_error errors;
-  pb::io::Tokenizer tokens(&stream, &errors);
-  for (int depth = 0; tokens.Next();) {
-    const std::string& token = tokens.current().text;
-    if (token == "}" || token == ">" || token == "]") depth = std::max(depth - 1, 0);
-    if ((token == "{" || token == "<" || token == "[") && ++depth > schema_depth_max) {
-      return invalid_schema(fmt::format("the schema is nested more than {} levels deep", schema_depth_max));
-    }
-  }
-  return errors.text.empty() ? result<void>() : invalid_schema(errors.text);
-}
 
 /// The library compares each range with every other.
 result<void> check_range_count(int count) {
@@ -121,7 +107,7 @@ bool qualify_meta_options(pb::FileDescriptorProto& proto) {
   return is_used;
 }
 
-result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::string& path) {
+result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::string& path, parse_budget& budget) {
   MOLDAU_TRY(check_schema_size(text));
   pb::FileDescriptorProto out;
   if (const auto bytes = data::from_base64(text)) {
@@ -129,7 +115,7 @@ result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::str
       return invalid_schema("the schema is neither .proto text nor a FileDescriptorProto in base64");
     }
   } else {
-    MOLDAU_TRY(check_proto_nesting(text));
+    MOLDAU_TRY(budget.spend_on_text(text));
     pb::io::ArrayInputStream stream(text.data(), static_cast<int>(text.size()));
     first_error errors;
     pb::io::Tokenizer tokens(&stream, &errors);
@@ -137,11 +123,12 @@ result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::str
     parser.RecordErrorsTo(&errors);
     if (!parser.Parse(&tokens, &out) || !errors.text.empty()) return invalid_schema(errors.text);
   }
+  out.clear_source_code_info();
+  MOLDAU_TRY(budget.spend_on_descriptor(out));
   if (out.SerializePartialAsString().contains(alias_marker)) {
     return invalid_schema(fmt::format("the text {} is reserved", alias_marker));
   }
   out.set_name(path);
-  out.clear_source_code_info();
   for (const auto& each : out.enum_type()) MOLDAU_TRY(check_range_count(each.reserved_range_size()));
   for (pb::DescriptorProto& each : *out.mutable_message_type()) {
     MOLDAU_TRY(prepare_message(each, out.package().size()));
@@ -215,7 +202,8 @@ result<void> file::import_builtin(const std::string& path) {
   if (const pb::FileDescriptor* const known = well_known_file(path)) {
     known->CopyTo(&proto);
   } else if (const auto text = builtin_import(path)) {
-    MOLDAU_TRY_ASSIGN(proto, read_proto(*text, path));
+    parse_budget budget;
+    MOLDAU_TRY_ASSIGN(proto, read_proto(*text, path, budget));
   } else {
     return invalid_schema(fmt::format("the import \"{:.200}\" has no reference", path));
   }
@@ -245,15 +233,16 @@ result<std::unique_ptr<file>> file::parse(std::string_view text, std::span<const
   // The library would write its remarks on users' schemas to standard error.
   [[maybe_unused]] static pb::LogHandler* const former_handler = pb::SetLogHandler(nullptr);
   auto out = std::make_unique<file>();
+  parse_budget budget;
   for (const dependency& each : dependencies) {
     // A newer library's copy of these may use syntax that this one lacks.
     if (well_known_file(each.name) != nullptr || out->pool_.FindFileByName(each.name) != nullptr) continue;
-    const auto proto = read_proto(each.text, each.name);
+    const auto proto = read_proto(each.text, each.name, budget);
     const auto built = proto ? out->build(*proto) : std::unexpected(proto.error());
     if (!built) return invalid_schema(fmt::format("the reference '{}': {}", each.name, built.error().message));
     out->imports_.push_back(*built);
   }
-  MOLDAU_TRY_ASSIGN(const pb::FileDescriptorProto proto, read_proto(text, "default"));
+  MOLDAU_TRY_ASSIGN(const pb::FileDescriptorProto proto, read_proto(text, "default", budget));
   MOLDAU_TRY_ASSIGN(out->root_, out->build(proto));
   return out;
 }

@@ -9,8 +9,10 @@
 
 #include "data/base64.hpp"
 #include "moldau/schema/framing.hpp"
+#include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/protobuf_file.hpp"
+#include "schema/formats/protobuf_limits.hpp"
 #include "schema/formats/variants.hpp"
 #include "schema/limits.hpp"
 
@@ -18,6 +20,22 @@ namespace moldau::schema {
 namespace {
 
 namespace pb = google::protobuf;
+
+/// The library prints -0.0 as -0, which it would read as the integer 0.
+std::string with_negative_zeros(std::string json) {
+  if (!json.contains("-0")) return json;
+  std::string out;
+  bool is_in_string = false;
+  for (std::size_t i = 0; i < json.size(); ++i) {
+    const char letter = json[i];
+    const bool ends_value = letter == ',' || letter == ']' || letter == '}';
+    if (!is_in_string && ends_value && out.ends_with("-0")) out += ".0";
+    out += letter;
+    if (letter == '"') is_in_string = !is_in_string;
+    if (is_in_string && letter == '\\' && i + 1 < json.size()) out += json[++i];
+  }
+  return out == "-0" ? "-0.0" : out;
+}
 
 class protobuf_schema final : public parsed_schema {
  public:
@@ -41,8 +59,19 @@ class protobuf_schema final : public parsed_schema {
     return protobuf::incompatibilities(root_, dynamic_cast<const protobuf_schema&>(writer).root_);
   }
 
+  std::string example_json() const override {
+    return root_.message_type_count() > 0 ? protobuf::example_json(*root_.message_type(0)) : "{}";
+  }
+
+  std::string message_name(bytes_view payload) const override {
+    const auto found = take_message_type(payload);
+    return found && *found != root_.message_type(0) ? (*found)->full_name() : "";
+  }
+
   result<std::string> to_json(bytes_view payload) override {
-    MOLDAU_TRY_ASSIGN(const auto message, decode(payload));
+    MOLDAU_TRY_ASSIGN(const pb::Descriptor* const its_type, take_message_type(payload));
+    MOLDAU_TRY(protobuf::check_parsed_size(*its_type, as_text(payload)));
+    MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
     pb::util::JsonPrintOptions options;
     options.always_print_primitive_fields = true;
     options.preserve_proto_field_names = true;
@@ -50,7 +79,7 @@ class protobuf_schema final : public parsed_schema {
     const auto printed = pb::util::BinaryToJsonString(resolver_.get(), type_url(*message->GetDescriptor()),
                                                       message->SerializeAsString(), &out, options);
     if (!printed.ok()) return invalid_data(printed.message().ToString());
-    return out;
+    return with_negative_zeros(std::move(out));
   }
 
   result<void> from_json(std::string_view json, std::string_view name, std::string& to) override {
@@ -59,13 +88,15 @@ class protobuf_schema final : public parsed_schema {
     std::string binary;
     const auto read = pb::util::JsonToBinaryString(resolver_.get(), type_url(*its_type), std::string(json), &binary);
     if (!read.ok()) return invalid_data(read.message().ToString());
+    MOLDAU_TRY(protobuf::check_parsed_size(*its_type, binary));
     if (!message->ParsePartialFromString(binary))
       return invalid_data("the JSON isn't a valid " + its_type->full_name());
     return encode(*message, to);
   }
 
   result<connect::typed_value> to_connect(bytes_view payload, const connect_options& options) override {
-    MOLDAU_TRY_ASSIGN(const auto message, decode(payload));
+    MOLDAU_TRY_ASSIGN(const pb::Descriptor* const its_type, take_message_type(payload));
+    MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
     auto found = plans_.find(message->GetDescriptor());
     if (found == plans_.end()) {
       found = plans_.emplace(message->GetDescriptor(), protobuf::make_connect_plan(*message->GetDescriptor(), options))
@@ -106,7 +137,7 @@ class protobuf_schema final : public parsed_schema {
     return std::unique_ptr<pb::Message>(factory_.GetPrototype(&of)->New());
   }
 
-  result<std::unique_ptr<pb::Message>> decode(bytes_view payload) {
+  [[nodiscard]] result<const pb::Descriptor*> take_message_type(bytes_view& payload) const {
     MOLDAU_TRY_ASSIGN(const std::vector<int> path, detail::take_message_path(payload));
     const pb::Descriptor* at = nullptr;
     for (const int index : path) {
@@ -116,9 +147,13 @@ class protobuf_schema final : public parsed_schema {
       at = at == nullptr ? root_.message_type(index) : at->nested_type(index);
     }
     if (at->options().map_entry()) return invalid_data("the data names the entry of a map as its message");
-    auto out = make_message(*at);
+    return at;
+  }
+
+  result<std::unique_ptr<pb::Message>> decode(const pb::Descriptor& type, bytes_view payload) {
+    auto out = make_message(type);
     if (payload.size() > INT_MAX || !out->ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
-      return invalid_data("the data isn't a valid " + at->full_name());
+      return invalid_data("the data isn't a valid " + type.full_name());
     }
     return out;
   }
