@@ -1,8 +1,10 @@
 """The admin port of nodes of every role: released series stay as they were, and dashboards get the right numbers."""
 
 import json
+import os
 import re
 import signal
+import subprocess
 import time
 import unittest
 
@@ -171,6 +173,29 @@ class Metrics(ClusterTest):
         next(node for node in nodes if node is not coordinator).process.send_signal(signal.SIGSTOP)
         self.assertEqual(series([coordinator], f"moldau_group_lag_unknown_partitions{{{slow}}}"), [2])
         self.assertEqual(series([coordinator], f"moldau_group_lag_records{{{slow},"), [8])
+
+    def test_an_assigned_partition_without_a_commit_is_unknown_once_it_has_records(self):
+        node, = self.nodes(1, {"offsets.topic.replication.factor": 1, "min.insync.replicas": 1})
+        node.serve_admin_port(self.spare_ports[0])
+        self.start_all([node])
+        self.create_topic(node, "orders", "-p", 2, "-r", 1)
+        readers = []
+        for protocol in ("classic", "consumer"):
+            command = [os.environ["MOLDAU_BIN"], "-b", node.bootstrap, "consume", "orders", "-g", protocol,
+                       "-X", f"group.protocol={protocol}"]
+            readers.append(self.enterContext(subprocess.Popen(command, stdout=subprocess.DEVNULL)))
+            self.addCleanup(readers[-1].kill)
+
+        def values(name):
+            lines = node.http_get("/metrics")[1].splitlines()
+            return [float(line.rpartition(" ")[2]) for line in lines if line.startswith(f"moldau_group_{name}{{")]
+
+        self.until("the empty partitions have no lag", lambda: values("lag_records") == [0, 0])
+        for reader in readers:
+            reader.send_signal(signal.SIGSTOP)
+        self.tool(node, "produce", "orders", "-p", 1, stdin="waiting\n")
+        self.assertEqual([values(name) for name in ("lag_unknown_partitions", "lag_records", "lag_seconds", "position")],
+                         [[1, 1], [], [], []])
 
 
 if __name__ == "__main__":

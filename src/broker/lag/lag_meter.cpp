@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "broker/lag/backlog_calls.hpp"
@@ -13,6 +14,8 @@
 #include "broker/share/state_calls.hpp"
 #include "broker/wiring/broker_link.hpp"
 #include "broker/wiring/group_service.hpp"
+#include "wire/protocol/consumer_protocol_assignment.hpp"
+#include "wire/reader.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -30,6 +33,41 @@ void add_committed_offsets(const coord::offset_store::topics& committed, const m
   }
 }
 
+std::set<topic_id_partition> assigned_partitions(const coord::group_coordinator& coordinator, const std::string& group,
+                                                 const metadata::image& image) {
+  using wire::protocol::consumer_protocol_assignment;
+  std::set<topic_id_partition> out;
+  if (const auto* consumer = coordinator.find_consumer(group)) {
+    for (const auto& [id, member] : consumer->members()) {
+      for (const auto& [partition, epoch] : member.current.assigned) out.insert(partition);
+    }
+  }
+  const auto* classic = coordinator.find_classic(group);
+  if (classic == nullptr || !classic->uses_consumer_protocol()) return out;
+  for (const auto& [id, member] : classic->members()) {
+    wire::reader in(member.assignment);
+    const std::int16_t version = std::min(in.i16(), consumer_protocol_assignment::max_version);
+    const auto assignment = consumer_protocol_assignment::decode(in, version);
+    if (!assignment) continue;
+    for (const auto& one : assignment->assigned_partitions) {
+      const metadata::topic* topic = image.find_topic(one.topic);
+      if (topic == nullptr) continue;
+      for (const partition_id partition : one.partitions) out.insert({topic->id, partition});
+    }
+  }
+  return out;
+}
+
+void add_uncommitted_partitions(std::set<topic_id_partition> assigned, const metadata::image& image, group_lag& to) {
+  for (const auto& [name, positions] : to.topics) {
+    for (const group_lag::position& one : positions) assigned.erase(one.id);
+  }
+  for (const topic_id_partition& id : assigned) {
+    const metadata::topic* topic = image.find_topic(id.topic);
+    if (topic != nullptr && topic->find(id.partition) != nullptr) to.topics[topic->name].push_back({.id = id});
+  }
+}
+
 std::vector<group_lag> coordinated_groups(shard& at) {
   std::vector<group_lag> out;
   for (const coord::group_coordinator* coordinator : at.groups().loaded()) {
@@ -41,6 +79,7 @@ std::vector<group_lag> coordinated_groups(shard& at) {
         if (const auto* offsets = coordinator->offsets().find(group.id)) {
           add_committed_offsets(*offsets, at.image(), group);
         }
+        add_uncommitted_partitions(assigned_partitions(*coordinator, group.id, at.image()), at.image(), group);
         continue;
       }
       group.members = coordinator->describe_share(group.id).members.size();
@@ -98,7 +137,7 @@ rt::task<void> lag_meter::run(std::shared_ptr<measurement> into) {
   for (group_lag& group : into->groups) {
     if (group.is_share_group) continue;
     for (auto& [name, positions] : group.topics) {
-      for (group_lag::position& one : positions) queries.push_back({one.id, one.at, &one.waiting});
+      for (group_lag::position& one : positions) queries.push_back({one.id, std::max(one.at, offset(0)), &one.waiting});
     }
   }
   rt::gate asking;

@@ -20,7 +20,7 @@ class node;
 struct group_lag {
   struct position {
     topic_id_partition id;
-    /// The committed offset, or a share group's start offset.
+    /// The committed offset, or a share group's start offset. An assigned partition may have none.
     offset at = no_offset;
     /// The records after `at` that a share group has finished.
     std::int64_t finished = 0;

@@ -57,9 +57,11 @@ struct group_families {
 
 /// Returns the number of partitions whose lag is unknown.
 std::int64_t add_group_topic(const std::string& group, const std::string& topic,
-                             std::span<const group_lag::position> positions, std::int64_t now_ms, group_families& to) {
+                             std::span<const group_lag::position> positions, bool is_share_group, std::int64_t now_ms,
+                             group_families& to) {
   // Clients may commit any offset, so sums must not overflow.
   double offsets = 0;
+  bool has_offset = is_share_group;
   std::int64_t records = 0;
   std::int64_t unknown = 0;
   std::optional<std::int64_t> age_ms;
@@ -69,8 +71,10 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
     if (one.at != no_offset) {
       to.exporter_offset.add(labels, one.at.value());
       offsets += static_cast<double>(one.at.value());
+      has_offset = true;
     }
-    if (!one.waiting) {
+    // Without a commit, only the consumer knows where it is in a partition that has records.
+    if (!one.waiting || (!is_share_group && one.at == no_offset && one.waiting->records > 0)) {
       ++unknown;
       continue;
     }
@@ -82,8 +86,10 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
   const std::string own = fmt::format(R"({{group="{}",topic="{}"}})", group, topic);
   const std::string of_exporter = fmt::format(R"({{consumergroup="{}",topic="{}"}})", group, topic);
   const std::string offset_sum = fmt::format("{}", offsets);
-  to.position.add_text(own, offset_sum);
-  to.exporter_offset_sum.add_text(of_exporter, offset_sum);
+  if (has_offset) {
+    to.position.add_text(own, offset_sum);
+    to.exporter_offset_sum.add_text(of_exporter, offset_sum);
+  }
   // A lag of 0 would claim too much while a partition is unknown.
   if (records == 0 && unknown > 0) return unknown;
   to.records.add(own, records);
@@ -105,7 +111,9 @@ std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms)
   for (const group_lag& group : groups) {
     const std::string name = group_label(group.id);
     std::int64_t unknown = 0;
-    for (const auto& [topic, positions] : group.topics) unknown += add_group_topic(name, topic, positions, now_ms, all);
+    for (const auto& [topic, positions] : group.topics) {
+      unknown += add_group_topic(name, topic, positions, group.is_share_group, now_ms, all);
+    }
     const std::string labels = fmt::format(R"({{group="{}"}})", name);
     all.unknown.add(labels, unknown);
     all.members.add(labels, static_cast<std::int64_t>(group.members));
