@@ -5,7 +5,9 @@
 #include <boost/beast/http/serializer.hpp>
 #include <boost/beast/http/string_body.hpp>
 #include <boost/beast/http/write.hpp>
+#include <functional>
 #include <sstream>
+#include <utility>
 
 namespace moldau::http {
 
@@ -75,6 +77,11 @@ struct request_parser::state_data {
   }
 
   beast::request_parser<beast::string_body> parser;
+  /// The bytes of the current chunk that are still to come.
+  std::uint64_t chunk_rest_bytes = 0;
+  /// The parser keeps a reference to it.
+  std::function<void(std::uint64_t, boost::beast::string_view, boost::system::error_code&)> on_chunk =
+      [this](std::uint64_t size, boost::beast::string_view, boost::system::error_code&) { chunk_rest_bytes = size; };
   std::vector<name_value> headers;
   bool headers_kept = false;
   std::size_t header_memory_bytes = 0;
@@ -91,6 +98,7 @@ request_parser::request_parser(std::uint32_t max_header_bytes, std::uint64_t max
   data_->parser.body_limit(max_body_bytes);
   // Not eager: it stops behind the header.
   data_->parser.eager(false);
+  data_->parser.on_chunk_header(data_->on_chunk);
 }
 
 request_parser::~request_parser() = default;
@@ -108,11 +116,15 @@ request_parser::state request_parser::parse(bytes_view input, std::size_t& consu
   const auto is_finished = [&] { return stops_at_body ? parser.is_header_done() : parser.is_done(); };
   while (!is_finished()) {
     bytes_view rest = input.subspan(consumed);
-    if (parser.is_header_done() && parser.chunked() && too_short_for_last_chunk(rest)) return state::need_more;
+    const bool is_between_chunks = parser.is_header_done() && parser.chunked() && data_->chunk_rest_bytes == 0;
+    if (is_between_chunks && too_short_for_last_chunk(rest)) return state::need_more;
+    const std::size_t body_bytes = parser.get().body().size();
     boost::system::error_code failed;
     const std::size_t took = parser.put(boost::asio::const_buffer(rest.data(), rest.size()), failed);
     consumed += took;
     rest = rest.subspan(took);
+    data_->chunk_rest_bytes -=
+        std::min<std::uint64_t>(data_->chunk_rest_bytes, parser.get().body().size() - body_bytes);
     data_->keep_headers();
     if (data_->headers.size() > header_count_max) failed = beast::error::header_limit;
     if (failed == beast::error::need_more) {
@@ -145,6 +157,15 @@ std::uint64_t request_parser::memory_bytes() const {
   const std::uint64_t announced = parser.is_header_done() ? parser.content_length().value_or(0) : 0;
   return parser.get().target().size() + data_->header_memory_bytes +
          std::max<std::uint64_t>(announced, parser.get().body().capacity());
+}
+
+bool request_parser::is_chunked() const {
+  return data_->parser.chunked();
+}
+
+std::string request_parser::take_body_so_far() {
+  data_->parser.body_limit(boost::none);
+  return std::exchange(data_->parser.get().body(), {});
 }
 
 bool request_parser::take_continue() {
@@ -233,16 +254,29 @@ response response_parser::take() {
   return out;
 }
 
-std::string format_head(const response& answer, bool http_1_0, bool keep_alive) {
+namespace {
+
+std::string format_any_head(const response& answer, bool http_1_0, bool keep_alive, bool is_chunked) {
   beast::response<beast::string_body> message(static_cast<beast::status>(answer.status), http_1_0 ? 10 : 11);
   for (const auto& [name, value] : answer.headers) message.insert(name, value);
   if (!answer.content_type.empty()) message.set(beast::field::content_type, answer.content_type);
   // 1xx, 204 and 304 have no body, and 204 no length either.
   if (answer.status != 204 && answer.status != 304) message.content_length(answer.body.size());
+  if (is_chunked) message.chunked(true);
   message.keep_alive(keep_alive);
   std::ostringstream out;
   out << message.base();
   return out.str();
+}
+
+}  // namespace
+
+std::string format_head(const response& answer, bool http_1_0, bool keep_alive) {
+  return format_any_head(answer, http_1_0, keep_alive, false);
+}
+
+std::string format_chunked_head(const response& answer, bool keep_alive) {
+  return format_any_head(answer, false, keep_alive, true);
 }
 
 }  // namespace moldau::http

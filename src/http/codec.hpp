@@ -32,6 +32,11 @@ class request_parser {
   /// An estimate of the request's memory. A body with a Content-Length counts in full as soon as the header is whole.
   [[nodiscard]] std::uint64_t memory_bytes() const;
 
+  /// After `feed_header` is done: whether the body comes in chunks.
+  [[nodiscard]] bool is_chunked() const;
+  /// Moves out the part of a chunked body that has arrived. From then on, the caller limits the body's size.
+  [[nodiscard]] std::string take_body_so_far();
+
   /// Once: the client waits for "100 Continue" before it sends the body.
   [[nodiscard]] bool take_continue();
   /// After `failed`: the status to answer with (400, 413, 431, 505) and why.
@@ -74,5 +79,7 @@ class response_parser {
 
 /// Status line and headers, up to and with the empty line.
 [[nodiscard]] std::string format_head(const response& answer, bool http_1_0, bool keep_alive);
+/// The same for a response of HTTP/1.1 whose body follows in chunks.
+[[nodiscard]] std::string format_chunked_head(const response& answer, bool keep_alive);
 
 }  // namespace moldau::http

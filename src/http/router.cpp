@@ -28,10 +28,10 @@ bool more_literal(const std::vector<std::string>& a, const std::vector<std::stri
 
 }  // namespace
 
-void router::add(method verb, std::string_view pattern, handler what) {
+void router::add(method verb, std::string_view pattern, handler what, body_rules body) {
   const auto parsed = parse_target(pattern);
   MOLDAU_ASSERT(parsed.has_value());
-  routes_.push_back({.verb = verb, .segments = parsed->segments, .what = std::move(what)});
+  routes_.push_back({.verb = verb, .segments = parsed->segments, .what = std::move(what), .body = std::move(body)});
 }
 
 router::match router::find(method verb, const std::vector<std::string>& segments) const {
@@ -44,16 +44,21 @@ router::match router::find(method verb, const std::vector<std::string>& segments
   if (best == nullptr) return {};
 
   match out;
+  const route* chosen = nullptr;
   const route* head = nullptr;
   for (const route& each : routes_) {
     if (each.segments != best->segments) continue;
     out.allowed.push_back(each.verb);
     if (each.verb == method::get) head = &each;
-    if (each.verb == verb) out.found = &each.what;
+    if (each.verb == verb) chosen = &each;
   }
   if (head != nullptr && std::ranges::find(out.allowed, method::head) == out.allowed.end()) {
     out.allowed.push_back(method::head);
-    if (verb == method::head) out.found = &head->what;
+    if (verb == method::head) chosen = head;
+  }
+  if (chosen != nullptr) {
+    out.found = &chosen->what;
+    out.body = &chosen->body;
   }
   for (std::size_t i = 0; i < segments.size(); ++i) {
     const std::string_view pattern = best->segments[i];

@@ -9,6 +9,8 @@
 #include "http/codec.hpp"
 #include "http/json_shape.hpp"
 #include "http/memory_share.hpp"
+#include "http/session.hpp"
+#include "http/stream.hpp"
 
 namespace moldau::http {
 
@@ -30,46 +32,13 @@ std::chrono::milliseconds as_ms(std::int64_t ms) {
 
 }  // namespace
 
-/// One connection.
-struct server::session {
-  explicit session(server& owner)
-      : request_memory(owner.request_bytes_, owner.options_.max_buffered_bytes),
-        response_memory(owner.response_bytes_, owner.options_.max_buffered_bytes) {}
-
-  std::unique_ptr<rt::connection> peer;
-  /// Bytes that came and belong to no request yet.
-  std::string received;
-  std::unique_ptr<request_parser> parser;
-  /// Between requests: `stop` may close it.
-  bool idle = true;
-  /// Of the current request, once its header is whole.
-  method verb = method::other;
-  bool is_http_1_0 = false;
-  std::string user;
-  std::optional<rt::time_point> header_read_at;
-  memory_share request_memory;
-  memory_share response_memory;
-
-  /// Frees the current request's memory, except for the start of a pipelined one.
-  void release_request() {
-    parser.reset();
-    received.shrink_to_fit();
-    request_memory.resize(received.size());
-  }
-
-  /// Closes the connection at that time unless the result is dropped before.
-  [[nodiscard]] std::unique_ptr<rt::timer> close_after(rt::world& home, std::int64_t ms) {
-    return home.post_at(home.now() + as_ms(ms), [this] { peer->close(); });
-  }
-};
-
 server::server(rt::world& home, options chosen)
     : home_(home), options_(std::move(chosen)), log_(home.log().named("http")) {}
 
 server::~server() = default;
 
-void server::route(method verb, std::string_view pattern, handler what) {
-  router_.add(verb, pattern, std::move(what));
+void server::route(method verb, std::string_view pattern, handler what, body_rules body) {
+  router_.add(verb, pattern, std::move(what), std::move(body));
 }
 
 result<void> server::listen(const rt::endpoint& at) {
@@ -148,12 +117,18 @@ rt::task<bool> server::serve_one(session& self) {
     co_await refuse(self, *std::move(outcome));
     co_return false;
   }
+  if (!outcome && self.parser->is_chunked()) {
+    const body_rules* const rules = router_.find(self.verb, where->segments).body;
+    if (rules != nullptr && rules->find_boundary && !self.parser->head().header("Content-Encoding")) {
+      stream parts(*this, self, *where, *rules);
+      co_return co_await parts.serve();
+    }
+  }
   if (!outcome) {
     if (!co_await receive(self, false)) co_return false;
     request asked = self.parser->take();
     self.parser.reset();
-    outcome = check_body(self, asked);
-    if (!outcome) outcome = co_await answer(self, asked, *std::move(where));
+    outcome = co_await answer(self, asked, *std::move(where));
   }
   self.release_request();
   const bool keep = keep_alive && !stopping_;
@@ -223,11 +198,28 @@ rt::task<std::optional<response>> server::check_header(session& self, const std:
   co_return out;
 }
 
-std::optional<response> server::check_body(session& self, const request& asked) {
+rt::task<std::optional<response>> server::decode_body(session& self, request& asked) {
+  if (!options_.decode_body || asked.header("Content-Encoding").value_or("identity") == "identity")
+    co_return std::nullopt;
+  // The decoded size isn't known in advance, so only one body at a time may be outside the memory limit.
+  while (is_decoding_) co_await decoded_.wait();
+  is_decoding_ = true;
+  auto decoded = co_await home_.offload([&] { return options_.decode_body(asked, options_.max_body_bytes); });
+  is_decoding_ = false;
+  decoded_.notify_all();
+  if (!decoded) {
+    co_return error_response(decoded.error().code == errc::message_too_large ? 413 : 400, decoded.error().message);
+  }
+  if (!self.request_memory.try_resize(self.request_memory.size_bytes() + decoded->size())) co_return busy_response();
+  asked.body = *std::move(decoded);
+  co_return std::nullopt;
+}
+
+std::optional<response> server::check_body(session& self, const request& asked, const body_rules& rules) {
   // The response to a change can't be refused later.
   const bool only_reads = asked.verb == method::get || asked.verb == method::head;
   if (!only_reads && response_bytes_ > options_.max_buffered_bytes) return busy_response();
-  const json_shape shape = measure_json(asked.body);
+  const json_shape shape = rules.is_json ? measure_json(asked.body) : json_shape();
   if (shape.depth > options_.max_json_depth) {
     return error_response(400,
                           fmt::format("the body's JSON is nested more than {} levels deep", options_.max_json_depth));
@@ -251,6 +243,8 @@ rt::task<response> server::answer(session& self, request& asked, target where) {
     refused.headers.emplace_back("Allow", std::move(allowed));
     co_return refused;
   }
+  if (auto refused = co_await decode_body(self, asked)) co_return *std::move(refused);
+  if (auto refused = check_body(self, asked, *match.body)) co_return *std::move(refused);
   asked.query = std::move(where.query);
   asked.client_address = self.peer->remote().host;
   asked.user = std::exchange(self.user, {});

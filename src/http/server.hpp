@@ -12,6 +12,7 @@
 #include "http/router.hpp"
 #include "http/secure_layer.hpp"
 #include "http/target.hpp"
+#include "rt/event.hpp"
 #include "rt/spawn.hpp"
 #include "rt/world.hpp"
 
@@ -67,6 +68,11 @@ class server {
     std::function<std::optional<response>(const request&)> check_access;
     /// Runs after `check_access`.
     login_check check_login;
+    /// Decodes the body of a request that has a Content-Encoding, to at most `max_bytes`. It runs on a worker, for one
+    /// request at a time. An error gives 413 if it is `message_too_large`, and otherwise 400.
+    std::function<result<std::string>(const request&, std::uint64_t max_bytes)> decode_body;
+    /// A chunked body is served in parts once it pauses for this long, or has been open for ten times as long.
+    std::int64_t stream_pause_ms = 100;
     /// Called for each response before it is sent, with the time since its request's header arrived.
     std::function<void(int status, rt::duration took)> on_response;
   };
@@ -77,7 +83,7 @@ class server {
   ~server();
 
   /// As `router::add`. Before `listen`.
-  void route(method verb, std::string_view pattern, handler what);
+  void route(method verb, std::string_view pattern, handler what, body_rules body = {});
   /// Opens the port and serves it. Errors: those of `rt::transport::listen`.
   [[nodiscard]] result<void> listen(const rt::endpoint& at);
   /// Where it listens, with the port that port 0 became.
@@ -89,6 +95,7 @@ class server {
 
  private:
   struct session;
+  class stream;
 
   rt::task<void> accept_all();
   rt::task<void> serve(session& self);
@@ -99,7 +106,10 @@ class server {
   rt::task<bool> receive(session& self, bool is_header);
   /// The response that refuses a request by its header, if any.
   rt::task<std::optional<response>> check_header(session& self, const std::optional<target>& where);
-  [[nodiscard]] std::optional<response> check_body(session& self, const request& asked);
+  /// Replaces a body that has a Content-Encoding. Returns the response that refuses it, if any.
+  rt::task<std::optional<response>> decode_body(session& self, request& asked);
+  [[nodiscard]] std::optional<response> check_body(session& self, const request& asked, const body_rules& rules);
+  /// Routes a request, checks its body, and runs its handler.
   rt::task<response> answer(session& self, request& asked, target where);
   /// Whether it went out.
   rt::task<bool> send(session& self, response what, bool keep);
@@ -118,6 +128,8 @@ class server {
   std::uint64_t response_bytes_ = 0;
   std::list<session> sessions_;
   rt::gate running_;
+  bool is_decoding_ = false;
+  rt::event decoded_;
   bool stopping_ = false;
 };
 

@@ -165,9 +165,11 @@ result<parsed_request> read_plain(const http::request& request, std::span<const 
       }
     } else if (name == "partition" && !common.partition) {
       MOLDAU_TRY_ASSIGN(common.partition, parse_partition(value));
+    } else if (name == "split" && !is_raw) {
+      if (value != "array") return fail(errc::invalid_argument, "The only value of the parameter \"split\" is array.");
     } else if (!is_raw || name == "partition") {
       return fail(errc::invalid_argument,
-                  fmt::format("The parameter {:?} is unknown: use key, key_header, header or partition.", name));
+                  fmt::format("The parameter {:?} is unknown: use key, key_header, header, partition or split.", name));
     }
   }
   std::size_t common_bytes = common.key.data.value_or("").size();
@@ -181,7 +183,16 @@ result<parsed_request> read_plain(const http::request& request, std::span<const 
   return out;
 }
 
+/// `json` is valid.
+result<parsed_request> read_json_array(const http::request& request, std::string_view json) {
+  if (!json.starts_with('[')) return fail(errc::invalid_argument, "With split=array, the body must be a JSON array.");
+  return read_plain(request, json_items(json));
+}
+
 result<parsed_request> read_json_lines(const http::request& request) {
+  if (request.query_value("split")) {
+    return fail(errc::invalid_argument, "The parameter \"split\" needs the Content-Type application/json.");
+  }
   std::vector<std::string_view> lines;
   for (const auto part : std::views::split(without_byte_order_mark(request.body), '\n')) {
     if (const std::string_view line = trim({part.begin(), part.end()}); !line.empty()) lines.push_back(line);
@@ -383,6 +394,7 @@ outcome<parsed_request> parse_topic_request(const http::request& request) {
   if (const auto valid = check_json(request, body); !valid)
     return refuse(error_code::bad_request, valid.error().message);
   if (type != data_types.end()) return parse_v2(request, trim(body), *type);
+  if (request.query_value("split")) return as_outcome(read_json_array(request, trim(body)), error_code::bad_request);
   if (has_v2_envelope(trim(body))) {
     return refuse(error_code::unsupported_type,
                   "The body looks like the REST Proxy's list of records. Send it with a Content-Type such as "

@@ -13,6 +13,9 @@ namespace {
 using connect::value;
 using json_entries = std::vector<value::entry>;
 
+/// An error of the whole request has no line end.
+constexpr const char* v3_report_end = "\r\n";
+
 value json_sentence(std::string_view text) {
   std::string quoted;
   // This repairs text that isn't UTF-8.
@@ -118,11 +121,15 @@ http::response produce_response(const parsed_request& done, std::string_view clu
     out.body = v3_batch_body(done.records, cluster_id);
   } else {
     for (const record& one : done.records) {
-      out.body += done.dialect == dialect::v3 ? data::to_json(v3_report(one, cluster_id, false)) + "\r\n"
+      out.body += done.dialect == dialect::v3 ? data::to_json(v3_report(one, cluster_id, false)) + v3_report_end
                                               : data::to_json(plain_report(one)) + "\n";
     }
   }
   return out;
+}
+
+bool has_v3_reports(const http::response& response) {
+  return response.body.ends_with(v3_report_end);
 }
 
 }  // namespace moldau::rest

@@ -15,4 +15,7 @@ namespace moldau::rest {
 /// of a failure, and the body has each record's outcome. A v3 batch always has 207.
 [[nodiscard]] http::response produce_response(const parsed_request& done, std::string_view cluster_id);
 
+/// Whether a response reports each record of a v3 request, rather than refusing the request as a whole.
+[[nodiscard]] bool has_v3_reports(const http::response& response);
+
 }  // namespace moldau::rest

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "data/json.hpp"
@@ -16,8 +17,11 @@ namespace moldau::rest {
 namespace {
 
 constexpr std::size_t request_schemas_max = 100;
+constexpr std::size_t small_schema_bytes_max = std::size_t{32} << 10U;
 
 struct found_schema {
+  /// Held for a large schema.
+  std::optional<storage::async_mutex::guard> turn;
   used_schema used;
   std::unique_ptr<schema::parsed_schema> parsed;
 };
@@ -25,8 +29,9 @@ struct found_schema {
 /// Errors: `topic_authorization_failed`, `network_exception` if it may pass, and otherwise `invalid_argument`.
 class schema_finder {
  public:
-  schema_finder(rt::world& world, const registry_call& registry, const std::string& topic)
-      : world_(world), registry_(registry), topic_(topic) {}
+  schema_finder(rt::world& world, const registry_call& registry, storage::async_mutex& large_schemas,
+                const std::string& topic)
+      : world_(world), registry_(registry), large_schemas_(large_schemas), topic_(topic) {}
 
   rt::task<result<found_schema>> find(const schema_choice& choice) {
     if (!registry_) {
@@ -52,6 +57,9 @@ class schema_finder {
       co_return fail(errc::invalid_argument, fmt::format("The schema has the type {}.", schema::name(definition.type)));
     }
     MOLDAU_CO_TRY_ASSIGN(const auto dependencies, co_await dependencies_of(definition));
+    std::size_t text_bytes = definition.text.size();
+    for (const schema::dependency& each : dependencies) text_bytes += each.text.size();
+    if (text_bytes > small_schema_bytes_max) out.turn.emplace(co_await large_schemas_.lock());
     MOLDAU_CO_TRY_ASSIGN(out.parsed,
                          co_await world_.offload([&] { return schema::parse_schema(definition, dependencies); }));
     out.used.subject = subject_of(choice, out.parsed->record_name());
@@ -126,6 +134,7 @@ class schema_finder {
 
   rt::world& world_;
   const registry_call& registry_;
+  storage::async_mutex& large_schemas_;
   const std::string& topic_;
 };
 
@@ -154,36 +163,47 @@ std::optional<refusal> encode_field(result<found_schema>& with, record_field& fi
   return std::nullopt;
 }
 
-}  // namespace
+struct schema_use {
+  const schema_choice* choice;
+  std::vector<std::pair<record*, record_field*>> fields = {};
+};
 
-rt::task<void> encode_with_schemas(rt::world& world, const registry_call& registry, const std::string& topic,
-                                   std::span<record> records) {
-  schema_finder finder(world, registry, topic);
-  std::map<schema_choice, result<found_schema>> found;
-  // The records of a v2 request share their choices, whose texts may be long.
-  std::map<const schema_choice*, result<found_schema>*> by_address;
+/// In the order of their first use. Refuses the records that name one schema too many.
+std::vector<schema_use> group_by_schema(std::span<record> records) {
+  std::vector<schema_use> out;
   for (record& one : records) {
-    for (const schema_choice* choice : {one.key.schema.get(), one.value.schema.get()}) {
-      if (one.failure || choice == nullptr || by_address.contains(choice)) continue;
-      if (!found.contains(*choice)) {
-        if (found.size() == request_schemas_max) {
-          one.failure = refusal{error_code::too_large, fmt::format("A request may name {} schemas.", found.size())};
-          continue;
-        }
-        auto schema = co_await finder.find(*choice);
-        found.emplace(*choice, std::move(schema));
+    for (record_field* field : {&one.key, &one.value}) {
+      const schema_choice* const choice = field->schema.get();
+      if (one.failure || choice == nullptr) continue;
+      // The records of a v2 request share their choices, whose texts may be long.
+      auto use = std::ranges::find_if(
+          out, [&](const schema_use& each) { return each.choice == choice || *each.choice == *choice; });
+      if (use == out.end() && out.size() == request_schemas_max) {
+        one.failure = refusal{error_code::too_large, fmt::format("A request may name {} schemas.", out.size())};
+        continue;
       }
-      by_address[choice] = &found.at(*choice);
+      if (use == out.end()) use = out.insert(use, {.choice = choice});
+      use->fields.emplace_back(&one, field);
     }
   }
-  if (found.empty()) co_return;
-  co_await world.offload([&] {
-    for (record& one : records) {
-      for (record_field* field : {&one.key, &one.value}) {
-        if (!one.failure && field->schema) one.failure = encode_field(*by_address.at(field->schema.get()), *field);
+  return out;
+}
+
+}  // namespace
+
+rt::task<void> encode_with_schemas(rt::world& world, const registry_call& registry, storage::async_mutex& large_schemas,
+                                   const std::string& topic, std::span<record> records) {
+  schema_finder finder(world, registry, large_schemas, topic);
+  for (const schema_use& use : group_by_schema(records)) {
+    const auto has_failed = [](const auto& one) { return one.first->failure.has_value(); };
+    if (std::ranges::all_of(use.fields, has_failed)) continue;
+    auto found = co_await finder.find(*use.choice);
+    co_await world.offload([&] {
+      for (const auto& [one, field] : use.fields) {
+        if (!one->failure) one->failure = encode_field(found, *field);
       }
-    }
-  });
+    });
+  }
 }
 
 }  // namespace moldau::rest

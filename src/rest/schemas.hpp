@@ -8,6 +8,7 @@
 #include "rest/records.hpp"
 #include "rt/task.hpp"
 #include "rt/world.hpp"
+#include "storage/async_mutex.hpp"
 
 namespace moldau::rest {
 
@@ -16,7 +17,9 @@ using registry_call = std::function<rt::task<http::response>(http::outgoing_requ
 
 /// Finds or registers the schemas that the records name, and encodes their keys and values in the registry's wire
 /// format. Sets `failure` on the records for which that fails. `registry` is empty if the node has none.
+/// A parsed schema takes many times the memory of its text, so a large one is used only with `large_schemas` held.
 [[nodiscard]] rt::task<void> encode_with_schemas(rt::world& world, const registry_call& registry,
-                                                 const std::string& topic, std::span<record> records);
+                                                 storage::async_mutex& large_schemas, const std::string& topic,
+                                                 std::span<record> records);
 
 }  // namespace moldau::rest

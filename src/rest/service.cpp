@@ -15,6 +15,7 @@
 #include "bytes/varint.hpp"
 #include "data/json.hpp"
 #include "http/response_metrics.hpp"
+#include "rest/bodies.hpp"
 #include "rest/cluster_users.hpp"
 #include "rest/responses.hpp"
 #include "rest/schemas.hpp"
@@ -31,9 +32,7 @@ std::optional<http::response> check_sender(const http::request& head) {
   if (head.header("Origin") || head.header("Sec-Fetch-Site").value_or("none") != "none") {
     return error_response(403, "Requests from web pages are refused.");
   }
-  if (head.header("Content-Encoding").value_or("identity") != "identity") {
-    return error_response(415, "A Content-Encoding isn't supported.");
-  }
+  if (!has_known_encoding(head)) return error_response(415, "The only supported Content-Encoding is gzip.");
   return std::nullopt;
 }
 
@@ -45,6 +44,7 @@ http::server::options produce_server_options(broker::node& node, const service::
       .secure = chosen.secure,
       .check_access = check_sender,
       .check_login = cluster_login(node, chosen.users, chosen.admits_anonymous),
+      .decode_body = &decompress_body,
       .on_response = http::count_responses(node.registry(), "moldau_rest")};
   // Only a record with a schema is parsed into values.
   out.max_json_values = 1'000'000;
@@ -75,17 +75,19 @@ service::service(broker::node& of, options chosen)
     : node_(of),
       options_(std::move(chosen)),
       writer_(of, options_.request_bytes_max, options_.timeout_ms),
+      large_schemas_(of.main_world()),
       server_(of.main_world(), produce_server_options(of, options_)) {
-  const auto add = [this](const std::string& pattern, request_parser parse) {
-    server_.route(http::method::post, pattern,
-                  [this, parse](const http::request& request) { return produce(request, parse); });
+  const auto add = [this](const std::string& pattern, request_parser parse, http::body_rules body = {}) {
+    server_.route(
+        http::method::post, pattern, [this, parse](const http::request& request) { return produce(request, parse); },
+        std::move(body));
   };
   add("/topics/{topic}", &parse_topic_request);
   add("/topics/{topic}/partitions/{partition}", &parse_topic_request);
-  add("/topics/{topic}/raw", &parse_raw_request);
+  add("/topics/{topic}/raw", &parse_raw_request, {.is_json = false});
   server_.route(http::method::get, "/topics", [this](const http::request& request) { return list_topics(request); });
   for (const std::string root : {"/v3/clusters", "/kafka/v3/clusters"}) {
-    add(root + "/{cluster}/topics/{topic}/records", &parse_v3_request);
+    add(root + "/{cluster}/topics/{topic}/records", &parse_v3_request, v3_stream_rules());
     add(root + "/{cluster}/topics/{topic}/records:batch", &parse_v3_batch_request);
     server_.route(http::method::get, root, [this](const http::request&) { return list_clusters(); });
   }
@@ -157,7 +159,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
   if (!parsed) co_return error_response(parsed.error());
   registry_call registry;
   if (options_.registry) registry = std::bind_front(options_.registry, std::cref(request));
-  co_await encode_with_schemas(world, registry, topic, parsed->records);
+  co_await encode_with_schemas(world, registry, large_schemas_, topic, parsed->records);
   // The topic may have been deleted meanwhile, and the producer would create it with the node's rights.
   if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
   place_records(topic, parsed->records);

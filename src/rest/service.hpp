@@ -12,6 +12,7 @@
 #include "rest/requests.hpp"
 #include "rest/writer.hpp"
 #include "security/basic_auth.hpp"
+#include "storage/async_mutex.hpp"
 
 namespace moldau::rest {
 
@@ -54,6 +55,7 @@ class service {
   broker::node& node_;
   const options options_;
   writer writer_;
+  storage::async_mutex large_schemas_;
   http::server server_;
 };
 

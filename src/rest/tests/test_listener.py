@@ -2,6 +2,7 @@
 
 import base64
 import contextlib
+import gzip
 import http.client
 import json
 import shutil
@@ -76,6 +77,51 @@ class OpenNode(unittest.TestCase):
         self.assertIn("hooks", ask(f"{self.url}/topics")[1])
         self.assertRegex(self.node.http_get("/metrics")[1], r'moldau_rest_requests_total\{status="2xx"\} [1-9]')
 
+    def test_a_raw_body_is_never_taken_for_json(self):
+        body = "\x1b[32mINFO\x1b[0m step\n" * 100
+        self.assertEqual(ask(f"{self.url}/topics/logs/raw", body.encode(), "text/plain")[0], 200)
+        self.assertEqual([one["value"] for one in records_of(self.node, "logs")], [body])
+        self.assertEqual(ask(f"{self.url}/topics/raw", b"[" * 100 + b"]" * 100)[0], 400)
+
+    def test_gzip_bodies_and_arrays_become_records(self):
+        url, zipped = f"{self.url}/topics/shipped", {"Content-Encoding": "gzip"}
+        status, *reports = ask(f"{url}?split=array", gzip.compress(b'[{"a": 1.10}, "],", null]\n'), headers=zipped)
+        self.assertEqual((status, len(reports)), (200, 3))
+        members = gzip.compress(b"1\n") + gzip.compress(b"2\n")
+        self.assertEqual(ask(url, members, "application/x-ndjson", zipped)[0], 200)
+        self.assertEqual(ask(f"{url}/raw", gzip.compress(b"bytes"), headers=zipped)[0], 200)
+        self.assertEqual(ask(url, b"[1, 2]")[0], 200)
+        for body, status in ((gzip.compress(b" " * 50_000_000), 413), (gzip.compress(b"[1]")[:-3], 400), (b"[1]", 400),
+                             (gzip.compress(b"[" * 100 + b"]" * 100), 400), (gzip.compress(b"{}"), 400)):
+            self.assertEqual(ask(f"{url}?split=array", body, headers=zipped)[0], status, body[:50])
+        self.assertEqual([one["value"] for one in records_of(self.node, "shipped")],
+                         ['{"a": 1.10}', '"],"', "null", "1", "2", "bytes", "[1, 2]"])
+
+    def test_an_open_v3_stream_gets_each_report_at_once(self):
+        connection = http.client.HTTPConnection(urlsplit(self.url).netloc, timeout=60)
+        self.addCleanup(connection.close)
+        connection.putrequest("POST", "/v3/clusters/any/topics/stream/records")
+        connection.putheader("Content-Type", JSON)
+        connection.putheader("Transfer-Encoding", "chunked")
+        connection.endheaders()
+
+        def send(text):
+            connection.send(f"{len(text):x}\r\n{text}\r\n".encode())
+
+        values = ['}"\\', *["x" * 900_000] * 6]
+        records = [json.dumps({"value": {"type": "STRING", "data": value}}) for value in values]
+        send(records[0] + records[1][:10])
+        response = connection.getresponse()
+        self.assertEqual((response.status, json.loads(response.readline())["offset"]), (200, 0))
+        for offset, text in enumerate((records[1][10:], *records[2:]), 1):
+            send(text)
+            self.assertEqual(json.loads(response.readline())["offset"], offset)
+        for text, code in (('{"partition_id": 5}', 40402), (records[0], 200), ("nonsense", 400)):
+            send(text)
+            self.assertEqual(json.loads(response.readline())["error_code"], code)
+        self.assertEqual(response.read(), b"")
+        self.assertTrue([one["value"] for one in records_of(self.node, "stream")] == [*values, values[0]])
+
     def test_keys_get_the_partitions_of_other_producers_also_after_the_topic_grew(self):
         self.tool("topic", "create", "keyed", "-p", 2)
         self.assertEqual(ask(f"{self.url}/topics/keyed/raw", b"first")[0], 200)
@@ -128,7 +174,7 @@ class OpenNode(unittest.TestCase):
     def test_the_guard(self):
         url = f"{self.url}/topics/guarded"
         self.assertEqual(ask(url, {}, headers={"Origin": self.url})[0], 403)
-        self.assertEqual(ask(url, {}, headers={"Content-Encoding": "gzip"})[0], 415)
+        self.assertEqual(ask(url, {}, headers={"Content-Encoding": "br"})[0], 415)
         self.assertEqual(ask(url, {}, headers=basic("nobody"))[0], 401)
         self.assertEqual(ask(url, b"", headers={"Content-Length": "5000000"})[0], 413)
         self.assertEqual(ask(url, b"[" * 100 + b"]" * 100)[0], 400)

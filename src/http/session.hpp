@@ -1,0 +1,47 @@
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "http/codec.hpp"
+#include "http/memory_share.hpp"
+#include "http/server.hpp"
+
+namespace moldau::http {
+
+/// One connection.
+struct server::session {
+  explicit session(server& owner)
+      : request_memory(owner.request_bytes_, owner.options_.max_buffered_bytes),
+        response_memory(owner.response_bytes_, owner.options_.max_buffered_bytes) {}
+
+  std::unique_ptr<rt::connection> peer;
+  /// Bytes that came and belong to no request yet.
+  std::string received;
+  std::unique_ptr<request_parser> parser;
+  /// Between requests: `stop` may close it.
+  bool idle = true;
+  /// Of the current request, once its header is whole.
+  method verb = method::other;
+  bool is_http_1_0 = false;
+  std::string user;
+  std::optional<rt::time_point> header_read_at;
+  memory_share request_memory;
+  memory_share response_memory;
+
+  /// Frees the current request's memory, except for the start of a pipelined one.
+  void release_request() {
+    parser.reset();
+    received.shrink_to_fit();
+    request_memory.resize(received.size());
+  }
+
+  /// Closes the connection at that time unless the result is dropped before.
+  [[nodiscard]] std::unique_ptr<rt::timer> close_after(rt::world& home, std::int64_t ms) {
+    return home.post_at(home.now() + std::chrono::milliseconds(ms), [this] { peer->close(); });
+  }
+};
+
+}  // namespace moldau::http

@@ -1,0 +1,71 @@
+#include "rest/bodies.hpp"
+
+#include <fmt/format.h>
+
+#include <string_view>
+
+#include "moldau/connect/config.hpp"
+#include "rest/responses.hpp"
+#include "wire/compression.hpp"
+
+namespace moldau::rest {
+namespace {
+
+/// Finds the ends of JSON documents in a text that comes in pieces. The parser checks the documents.
+class document_ends {
+ public:
+  std::size_t operator()(std::string_view piece) {
+    std::size_t out = 0;
+    for (std::size_t i = 0; i < piece.size(); ++i) {
+      if (ends_document(piece[i])) out = i + 1;
+    }
+    return out;
+  }
+
+ private:
+  bool ends_document(char letter) {
+    if (is_in_string_) {
+      is_in_string_ = is_escaped_ || letter != '"';
+      is_escaped_ = !is_escaped_ && letter == '\\';
+      return false;
+    }
+    if (letter == '{' || letter == '[') {
+      ++depth_;
+      return false;
+    }
+    // Anything else between documents is an error, which the sender should see at once.
+    constexpr std::string_view blanks_and_byte_order_mark = " \t\r\n\xEF\xBB\xBF";
+    if (depth_ == 0) return !blanks_and_byte_order_mark.contains(letter);
+    is_in_string_ = letter == '"';
+    return (letter == '}' || letter == ']') && --depth_ == 0;
+  }
+
+  std::size_t depth_ = 0;
+  bool is_in_string_ = false;
+  bool is_escaped_ = false;
+};
+
+}  // namespace
+
+bool has_known_encoding(const http::request& head) {
+  using connect::detail::equals_without_case;
+  const std::string_view name = head.header("Content-Encoding").value_or("identity");
+  return name == "identity" || equals_without_case(name, "gzip") || equals_without_case(name, "x-gzip");
+}
+
+result<std::string> decompress_body(const http::request& of, std::uint64_t max_bytes) {
+  wire::codec_context codecs;
+  const auto plain = wire::decompress(wire::codec::gzip, as_bytes(of.body), max_bytes, codecs);
+  if (plain) return std::string(as_text(plain->view()));
+  if (plain.error().code == errc::message_too_large) {
+    return fail(errc::message_too_large,
+                fmt::format("The body has more than {} bytes when it is decompressed.", max_bytes));
+  }
+  return fail(errc::corrupt_message, "The body isn't valid gzip: " + plain.error().message);
+}
+
+http::body_rules v3_stream_rules() {
+  return {.find_boundary = document_ends(), .may_continue = &has_v3_reports};
+}
+
+}  // namespace moldau::rest
