@@ -5,12 +5,24 @@
 #include <utility>
 
 #include "base/topic_name.hpp"
+#include "console/service_topics.hpp"
 
 namespace moldau::console {
 
 result<void> require_confirmation(const parameters& given, const std::string& name) {
   if (given.has("confirm") && given.text_or("confirm", "") == name) return {};
   return fail(errc::invalid_argument, fmt::format("This change can't be undone: confirm it with the name '{}'.", name));
+}
+
+result<void> confirm_losses(const parameters& given, const std::string& name, const std::string& losses) {
+  return given.has("confirm") ? require_confirmation(given, name) : fail(errc::operation_not_attempted, losses);
+}
+
+result<void> check_ordinary_topic(const action_context& in, const client::described_topic& topic,
+                                  const std::vector<client::config_entry>& settings) {
+  const auto use = describe_service_topic(in.admin, in.settings.consumer, topic, settings);
+  if (!use) return {};
+  return fail(errc::invalid_argument, *use + " Make this change with the moldau tool if you mean it.");
 }
 
 result<client::described_topic> describe_named_topic(client::admin& admin, const parameters& given,

@@ -36,9 +36,16 @@ struct action {
 [[nodiscard]] std::vector<action> group_actions();
 [[nodiscard]] std::vector<action> access_actions();
 [[nodiscard]] std::vector<action> schema_actions();
+[[nodiscard]] std::vector<action> rights_actions();
 
 /// A destructive change needs the parameter `confirm` with the name of its object.
 [[nodiscard]] result<void> require_confirmation(const parameters& given, const std::string& name);
+/// The same for a change that is destructive only at times. Errors: `operation_not_attempted`, with `losses` as its
+/// message, so that the page can ask.
+[[nodiscard]] result<void> confirm_losses(const parameters& given, const std::string& name, const std::string& losses);
+/// Refuses the topics of the cluster, of Connect and of a schema registry.
+[[nodiscard]] result<void> check_ordinary_topic(const action_context& in, const client::described_topic& topic,
+                                                const std::vector<client::config_entry>& settings);
 /// The topic that the parameter names. Errors: `unknown_topic_or_partition`; it is never created.
 [[nodiscard]] result<client::described_topic> describe_named_topic(client::admin& admin, const parameters& given,
                                                                    const std::string& parameter);

@@ -11,6 +11,7 @@
 #include "connect/url_secrets.hpp"
 #include "console/guard.hpp"
 #include "console/login.hpp"
+#include "console/overview.hpp"
 #include "console/views.hpp"
 
 namespace moldau::console {
@@ -95,7 +96,7 @@ json api::status(const workspace& of) const {
 }
 
 void api::add_route(http::server& to, http::method verb, std::string_view path, names known, route_handler handler) {
-  to.route(verb, path,
+  to.route(verb, options_.path_of(path),
            [this, known = std::move(known),
             handler = std::move(handler)](const http::request& request) -> rt::task<http::response> {
              if (request.verb == http::method::post && !has_json_body(request)) co_return json_body_needed();
@@ -170,7 +171,7 @@ void api::add_slow(http::server& to, http::method verb, std::string_view path, n
 
 void api::add_change(http::server& to, std::string_view path, names known, names unlogged, preparation prepare) {
   if (options_.is_read_only) {
-    to.route(http::method::post, path, [](const http::request&) -> rt::task<http::response> {
+    to.route(http::method::post, options_.path_of(path), [](const http::request&) -> rt::task<http::response> {
       co_return error_response(403, "read_only", "The console was started with --read-only.");
     });
     return;
@@ -187,6 +188,7 @@ void api::add_change(http::server& to, std::string_view path, names known, names
                            {"address", request.client_address},
                            {"action", name},
                            {"request", json::parse(request.body, nullptr, false)}};
+              if (!options_.name.empty()) line["cluster"] = options_.name;
               for (const std::string& secret : unlogged) line["request"].erase(secret);
               const json body = json::parse(response.body, nullptr, false);
               if (response.status != 200) line["error"] = member(member(body, "error"), "message");
@@ -201,7 +203,8 @@ void api::add_routes(http::server& to) {
             [this](const workspace& of, const parameters&) -> result<json> { return status(of); });
   add_cluster_routes(to);
   add_record_routes(to);
-  for (const auto list : {&topic_actions, &record_actions, &group_actions, &access_actions, &schema_actions}) {
+  for (const auto list :
+       {&topic_actions, &record_actions, &group_actions, &access_actions, &schema_actions, &rights_actions}) {
     for (const action& one : list()) add_action(to, one);
   }
   add_connect_routes(to);
@@ -225,11 +228,21 @@ void api::add_action(http::server& to, const action& one) {
 void api::add_cluster_routes(http::server& to) {
   using user = const workspace&;
   using cluster = const cluster_sample&;
-  add_sampled(to, "/api/pipeline", {"q", "limit"}, true,
+  add_sampled(to, "/api/overview", {}, true, [this](user of, cluster sample, const parameters&) -> result<json> {
+    return overview_view(sample, build_graph(sample, current_connectors(of)));
+  });
+  add_sampled(to, "/api/pipeline", {"q", "focus", "limit"}, true,
               [this](user of, cluster sample, const parameters& given) -> result<json> {
                 MOLDAU_TRY_ASSIGN(const std::int64_t limit, given.number("limit", 1, 2'000, 200));
                 graph pipeline = build_graph(sample, current_connectors(of));
-                narrow_graph(pipeline, given.text_or("q", ""), static_cast<std::size_t>(limit));
+                if (given.has("q") && given.has("focus")) {
+                  return fail(errc::invalid_argument, "'q' and 'focus' exclude each other.");
+                }
+                if (given.has("focus")) {
+                  focus_graph(pipeline, sample, given.text_or("focus", ""), static_cast<std::size_t>(limit));
+                } else {
+                  narrow_graph(pipeline, given.text_or("q", ""), static_cast<std::size_t>(limit));
+                }
                 return graph_view(pipeline);
               });
   add_sampled(to, "/api/nodes", {}, false, [](user, cluster sample, const parameters&) -> result<json> {
@@ -267,9 +280,10 @@ void api::add_record_routes(http::server& to) {
     });
   };
   add(http::method::post, "/api/records",
-      {"topic", "partition", "from", "time_ms", "offset", "cursor", "limit", "filter", "format", "whole"},
+      {"topic", "partition", "from", "time_ms", "offset", "cursor", "limit", "filter", "format", "key_format",
+       "value_format", "whole"},
       [](const record_browser& records, const parameters& given) { return respond_with(records.list(given)); });
-  add(http::method::get, "/api/record", {"topic", "partition", "offset", "format"},
+  add(http::method::get, "/api/record", {"topic", "partition", "offset", "format", "key_format", "value_format"},
       [](const record_browser& records, const parameters& given) { return respond_with(records.show(given)); });
   add(http::method::get, "/api/record/raw", {"topic", "partition", "offset", "part"},
       [](const record_browser& records, const parameters& given) -> result<http::response> {

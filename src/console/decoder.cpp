@@ -1,13 +1,14 @@
 #include "console/decoder.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "connect/url_secrets.hpp"
+#include "console/actions.hpp"
 #include "console/graph.hpp"
+#include "console/number_formats.hpp"
 #include "console/secrets.hpp"
+#include "data/base64.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "moldau/schema/framing.hpp"
 #include "schema/formats/schema_cache.hpp"
@@ -17,8 +18,8 @@ namespace {
 
 /// Longer text isn't checked for being JSON: the pages get only a part of it.
 constexpr std::size_t json_check_bytes_max = 1024 * 1024;
-/// Binary keys can look like a schema id each.
-constexpr std::size_t failed_ids_max = 100;
+/// Binary keys can look like a schema id each, so only this many failures are remembered.
+constexpr std::size_t failed_ids_max = 10'000;
 
 /// Big-endian numbers are valid UTF-8 more often than not.
 bool looks_binary(std::string_view text) {
@@ -57,11 +58,23 @@ json field_json(const std::optional<shown_field>& field) {
   out["size_bytes"] = field->size_bytes;
   out["truncated"] = field->is_truncated;
   if (field->schema_id) out["schema_id"] = *field->schema_id;
+  if (!field->message.empty()) out["message"] = field->message;
+  if (!field->base64.empty()) out["base64"] = field->base64;
+  if (field->is_hidden) out["hidden"] = true;
   if (!field->error.empty()) out["error"] = field->error;
   return out;
 }
 
 }  // namespace
+
+std::size_t shown_record::size_bytes() const {
+  const auto size_of = [](const std::optional<shown_field>& field) {
+    return sizeof field + (field ? field->text.size() + field->base64.size() + field->error.size() : 0);
+  };
+  std::size_t out = size_of(key) + size_of(value);
+  for (const auto& [name, field] : headers) out += name.size() + size_of(field);
+  return out;
+}
 
 json record_json(const shown_record& record) {
   json headers = json::array();
@@ -83,17 +96,18 @@ record_decoder::~record_decoder() = default;
 std::optional<shown_record> record_decoder::decode(partition_id partition, const record_view& record) {
   shown_record out{.partition = partition, .offset = record.offset.value(), .timestamp_ms = record.timestamp_ms};
   bool matches = settings_.filter.empty();
-  out.key = decode_field(record.key, true, matches);
+  out.key = decode_field(record.key, settings_.key_format, true, matches);
   if (holds_connect_secrets(record)) {
     out.value = shown_field{.text = std::string(connect::hidden),
                             .size_bytes = record.value->size(),
+                            .is_hidden = true,
                             .error = std::string(connect_secrets_refusal)};
   } else {
-    out.value = decode_field(record.value, true, matches);
+    out.value = decode_field(record.value, settings_.value_format, true, matches);
   }
   for (const header_view& header : record.headers) {
     matches = matches || contains_without_case(header.key, settings_.filter);
-    auto value = decode_field(header.value, false, matches);
+    auto value = decode_field(header.value, settings_.header_format, false, matches);
     if (out.headers.size() < settings_.headers_max) {
       out.headers.emplace_back(front_of(header.key, settings_.text_bytes_max), std::move(value));
     } else {
@@ -102,22 +116,34 @@ std::optional<shown_record> record_decoder::decode(partition_id partition, const
   }
   if (!matches) return std::nullopt;
   for (auto* field : {&out.key, &out.value}) {
-    if (!*field || (*field)->format != "text" || !(*field)->error.empty() || settings_.format != "auto") continue;
+    const std::string& format = field == &out.key ? settings_.key_format : settings_.value_format;
+    if (!*field || (*field)->format != "text" || !(*field)->error.empty() || format != "auto") continue;
     if (is_json_document(as_text(field == &out.key ? *record.key : *record.value))) (*field)->format = "json";
   }
   return out;
 }
 
-std::optional<shown_field> record_decoder::decode_field(std::optional<bytes_view> bytes, bool may_have_schema,
-                                                        bool& matches) {
+std::optional<shown_field> record_decoder::decode_field(std::optional<bytes_view> bytes, std::string_view format,
+                                                        bool may_have_schema, bool& matches) {
   if (!bytes) return std::nullopt;
   shown_field out{.size_bytes = bytes->size()};
-  const bool is_auto = settings_.format == "auto";
-  const bool is_decoded = is_auto && may_have_schema && decode_with_schema(*bytes, out);
+  const bool is_auto = format == "auto";
+  bool is_decoded = is_auto && may_have_schema && decode_with_schema(*bytes, out);
+  if (const auto* number = std::ranges::find(number_formats, format); number != number_formats.end()) {
+    auto digits = decode_number(format, *bytes);
+    is_decoded = digits.has_value();
+    if (is_decoded) {
+      out.format = *number;
+      out.text = *std::move(digits);
+      if (settings_.is_for_export) out.base64 = data::to_base64(*bytes);
+    } else {
+      out.error = digits.error().message;
+    }
+  }
   const std::string decoded = std::exchange(out.text, {});
   const std::string_view text = is_decoded ? std::string_view(decoded) : as_text(*bytes);
   matches = matches || contains_without_case(text, settings_.filter);
-  if (!is_decoded && (settings_.format == "hex" || (is_auto && looks_binary(text)) || !connect::is_utf8(text))) {
+  if (!is_decoded && ((format != "text" && !is_auto) || (is_auto && looks_binary(text)) || !connect::is_utf8(text))) {
     matches = matches || contains_without_case(hex_of(text), settings_.filter);
     out.format = "hex";
     out.text = hex_of(text.substr(0, settings_.text_bytes_max / 2));
@@ -139,13 +165,13 @@ bool record_decoder::decode_with_schema(bytes_view bytes, shown_field& out) {
     out.error = failed != failed_ids_.end() ? failed->second : warning_;
     return false;
   }
+  if (failed_ids_.size() == failed_ids_max) failed_ids_.clear();
   const auto parsed = schemas_->by_id(id);
   if (!parsed) {
     out.error = failed_ids_[id] = parsed.error().message;
-    if (parsed.error().code == errc::network_exception) {
+    // A refusal concerns this id alone, and the id may be only some bytes that look like one.
+    if (registry_failure(parsed.error()).error().code == errc::network_exception) {
       warning_ = "Records weren't decoded, because the schema registry failed: " + out.error;
-    } else if (failed_ids_.size() == failed_ids_max) {
-      warning_ = fmt::format("Records weren't decoded after {} unknown schema ids.", failed_ids_max);
     }
     return false;
   }
@@ -157,6 +183,13 @@ bool record_decoder::decode_with_schema(bytes_view bytes, shown_field& out) {
   const schema::format type = (*parsed)->type();
   out.format = type == schema::format::avro ? "avro" : type == schema::format::protobuf ? "protobuf" : "json_schema";
   out.text = *std::move(text);
+  out.message = (*parsed)->message_name(framed->payload);
+  if (settings_.is_for_export) {
+    // JSON doesn't show unknown Protobuf fields, a sender's white space, or the bits of a NaN.
+    std::string again;
+    const bool is_exact = (*parsed)->from_json(out.text, out.message, again) && again == as_text(framed->payload);
+    if (!is_exact) out.base64 = data::to_base64(bytes);
+  }
   return true;
 }
 

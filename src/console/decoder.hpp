@@ -21,12 +21,17 @@ namespace moldau::console {
 
 /// A key, a value or a header's value as text.
 struct shown_field {
-  /// "text", "json", "hex", "avro", "protobuf" or "json_schema".
+  /// "text", "json", "hex", "avro", "protobuf", "json_schema", or one of `number_formats`.
   std::string_view format = "text";
   std::string text = {};
   std::size_t size_bytes = 0;
   bool is_truncated = false;
   std::optional<std::int32_t> schema_id = {};
+  /// A Protobuf message other than its schema's first.
+  std::string message = {};
+  /// For an export: the bytes of a number, or of a decoded field whose text would be encoded differently.
+  std::string base64 = {};
+  bool is_hidden = false;
   std::string error = {};
 };
 
@@ -38,6 +43,9 @@ struct shown_record {
   std::optional<shown_field> value = {};
   std::vector<std::pair<std::string, std::optional<shown_field>>> headers = {};
   std::size_t omitted_headers = 0;
+
+  /// An estimate of its memory.
+  [[nodiscard]] std::size_t size_bytes() const;
 };
 
 [[nodiscard]] json record_json(const shown_record& record);
@@ -46,11 +54,14 @@ struct shown_record {
 class record_decoder {
  public:
   struct settings {
-    /// "auto", "text" or "hex".
-    std::string format = "auto";
+    /// Each is "auto", "text", "hex", or one of `number_formats`.
+    std::string key_format = "auto";
+    std::string value_format = "auto";
+    std::string header_format = "auto";
     std::string filter = {};
     std::size_t text_bytes_max = 2048;
     std::size_t headers_max = 32;
+    bool is_for_export = false;
   };
   record_decoder(settings chosen, const std::optional<schema::registry_client>& registry);
   ~record_decoder();
@@ -62,8 +73,8 @@ class record_decoder {
 
  private:
   /// Sets `matches` if the whole field contains the filter.
-  [[nodiscard]] std::optional<shown_field> decode_field(std::optional<bytes_view> bytes, bool may_have_schema,
-                                                        bool& matches);
+  [[nodiscard]] std::optional<shown_field> decode_field(std::optional<bytes_view> bytes, std::string_view format,
+                                                        bool may_have_schema, bool& matches);
   /// Sets `format`, `schema_id` and `text` of `out`, or `error`. Returns whether it has decoded the bytes.
   bool decode_with_schema(bytes_view bytes, shown_field& out);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace moldau::console {
@@ -116,6 +117,13 @@ class graph_builder {
   std::map<std::string, std::size_t> writers_;
 };
 
+void keep_nodes(graph& whole, const std::set<std::string>& kept, std::size_t wanted) {
+  whole.omitted_nodes = wanted - kept.size();
+  std::erase_if(whole.nodes, [&](const auto& node) { return !kept.contains(node.first); });
+  std::erase_if(whole.edges,
+                [&](const graph_edge& edge) { return !kept.contains(edge.from) || !kept.contains(edge.to); });
+}
+
 }  // namespace
 
 bool contains_without_case(std::string_view text, std::string_view part) {
@@ -162,10 +170,42 @@ void narrow_graph(graph& whole, std::string_view text, std::size_t limit) {
     keep(id);
     std::ranges::for_each(neighbours[id], keep);
   }
-  whole.omitted_nodes = wanted.size() - kept.size();
-  std::erase_if(whole.nodes, [&](const auto& node) { return !kept.contains(node.first); });
-  std::erase_if(whole.edges,
-                [&](const graph_edge& edge) { return !kept.contains(edge.from) || !kept.contains(edge.to); });
+  keep_nodes(whole, kept, wanted.size());
+}
+
+void focus_graph(graph& whole, const cluster_sample& cluster, const std::string& id, std::size_t limit) {
+  constexpr std::string_view topic_prefix = "topic:";
+  const auto topic =
+      id.starts_with(topic_prefix) ? cluster.topics.find(id.substr(topic_prefix.size())) : cluster.topics.end();
+  if (topic != cluster.topics.end()) {
+    whole.nodes.try_emplace(id,
+                            graph_node{.kind = "topic", .name = topic->first, .rate = topic->second.rate.per_second()});
+  }
+  std::vector<graph_edge> ranked = whole.edges;
+  std::ranges::sort(ranked, [](const graph_edge& a, const graph_edge& b) {
+    return std::tie(b.has_trouble, b.lag, a.from, a.to) < std::tie(a.has_trouble, a.lag, b.from, b.to);
+  });
+  // A node, and whether the walk goes downstream from it.
+  using step = std::pair<std::string, bool>;
+  std::map<step, std::vector<std::string>> next;
+  for (const graph_edge& edge : ranked) {
+    next[{edge.from, true}].push_back(edge.to);
+    next[{edge.to, false}].push_back(edge.from);
+  }
+  std::vector<step> queue;
+  if (whole.nodes.contains(id)) queue = {{id, true}, {id, false}};
+  std::set<step> seen(queue.begin(), queue.end());
+  std::set<std::string> wanted;
+  std::set<std::string> kept;
+  for (std::size_t i = 0; i < queue.size(); ++i) {
+    const step at = queue[i];
+    wanted.insert(at.first);
+    if (kept.size() < limit) kept.insert(at.first);
+    for (const std::string& neighbour : next[at]) {
+      if (seen.emplace(neighbour, at.second).second) queue.emplace_back(neighbour, at.second);
+    }
+  }
+  keep_nodes(whole, kept, wanted.size());
 }
 
 }  // namespace moldau::console

@@ -48,6 +48,10 @@ struct graph {
 /// problems, then their neighbours.
 void narrow_graph(graph& whole, std::string_view text, std::size_t limit);
 
+/// Keeps the node `id`, the nodes that its records come from and those that they go to: at most `limit`, the nearest
+/// first, and among those the flows with trouble or the most lag. A topic without a node gets one.
+void focus_graph(graph& whole, const cluster_sample& cluster, const std::string& id, std::size_t limit);
+
 /// Whether `text` contains `part`, ignoring ASCII case.
 [[nodiscard]] bool contains_without_case(std::string_view text, std::string_view part);
 

@@ -52,6 +52,12 @@ bool is_loopback(std::string_view host) {
   return equals_without_case(host, "localhost") || host == "::1" || (host.starts_with("127.") && is_ipv4_address(host));
 }
 
+std::string_view path_within_cluster(std::string_view path) {
+  if (!path.starts_with(clusters_path)) return path;
+  const std::size_t end = path.find('/', clusters_path.size());
+  return end == std::string_view::npos ? "/" : path.substr(end);
+}
+
 std::optional<http::response> check_access(const access_options& rules, const http::request& request) {
   const std::string_view host = request.header("Host").value_or("");
   if (!is_own_host(rules, host)) {
@@ -67,7 +73,8 @@ std::optional<http::response> check_access(const access_options& rules, const ht
     return error_response(403, "forbidden", fmt::format("Requests from the origin {} are refused.", *origin));
   }
   // Browsers send no Origin for another site's <img> or <script>. A link to the pages is fine.
-  if (site != "none" && site != "same-origin" && request.path != "/" && request.path != oidc_callback_path) {
+  const std::string_view path = path_within_cluster(request.path);
+  if (site != "none" && site != "same-origin" && path != "/" && path != oidc_callback_path) {
     return error_response(403, "forbidden", "Requests from other sites are refused.");
   }
   return std::nullopt;
@@ -122,6 +129,8 @@ http::response error_response(const error& why) {
     case errc::security_disabled:
     case errc::unacceptable_credential:
       return error_response(400, "bad_request", message);
+    case errc::operation_not_attempted:
+      return error_response(400, "confirm", message);
     case errc::topic_authorization_failed:
     case errc::group_authorization_failed:
     case errc::cluster_authorization_failed:

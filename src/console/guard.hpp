@@ -13,6 +13,9 @@ namespace moldau::console {
 /// The identity provider sends browsers here.
 inline constexpr std::string_view oidc_callback_path = "/oidc/callback";
 
+/// "/api/topics" for "/clusters/NAME/api/topics". Any other path stays as it is.
+[[nodiscard]] std::string_view path_within_cluster(std::string_view path);
+
 /// False for every name but "localhost": a name may resolve to any address.
 [[nodiscard]] bool is_loopback(std::string_view host);
 

@@ -16,6 +16,8 @@ namespace {
 
 constexpr std::string_view strict_cookie = "SameSite=Strict";
 constexpr std::string_view expired_cookie = "Max-Age=0";
+/// A provider that hangs must not take all of the port's connections.
+constexpr std::size_t waiting_sign_ons_max = 16;
 
 /// Browsers share cookies among the ports of a host, so each console's have the port in their names.
 std::string cookie_name(const http::request& request, std::string_view kind) {
@@ -34,6 +36,13 @@ std::string cookie_value(const http::request& request, std::string_view kind) {
     }
   }
   return {};
+}
+
+/// The path that a proxy has removed; empty if it names none, or no plain path.
+std::string_view forwarded_prefix(const http::request& request) {
+  std::string_view prefix = request.header("X-Forwarded-Prefix").value_or("");
+  if (prefix.ends_with('/')) prefix.remove_suffix(1);
+  return prefix.starts_with('/') && prefix.find_first_of(";,?#\\ \t") == std::string_view::npos ? prefix : "";
 }
 
 http::response json_response(const json& body, std::vector<http::name_value> headers = {}) {
@@ -59,22 +68,30 @@ login_routes::login_routes(rt::world& home, const options& chosen, sessions& use
 
 void login_routes::add_to(http::server& to) {
   const bool has_passwords = !options_.login.password_mechanisms.empty();
-  const json methods = {{"password", has_passwords}, {"oidc", options_.login.oidc.has_value()}};
-  to.route(http::method::get, "/api/login",
+  const json methods = {{"password", has_passwords},
+                        {"oidc", options_.login.oidc.has_value()},
+                        {"cluster", or_null(options_.name)},
+                        {"clusters", options_.cluster_names}};
+  to.route(http::method::get, options_.path_of("/api/login"),
            [methods](const http::request&) -> rt::task<http::response> { co_return json_response(methods); });
   if (!options_.login.is_used()) return;
-  to.route(http::method::post, "/api/logout", std::bind_front(&login_routes::log_out, this));
-  if (has_passwords)
-    to.route(http::method::post, "/api/login", std::bind_front(&login_routes::log_in_with_password, this));
+  to.route(http::method::post, options_.path_of("/api/logout"), std::bind_front(&login_routes::log_out, this));
+  if (has_passwords) {
+    to.route(http::method::post, options_.path_of("/api/login"),
+             std::bind_front(&login_routes::log_in_with_password, this));
+  }
   if (!options_.login.oidc) return;
-  to.route(http::method::get, "/oidc/login", std::bind_front(&login_routes::begin_oidc, this));
-  to.route(http::method::get, oidc_callback_path, std::bind_front(&login_routes::finish_oidc, this));
+  to.route(http::method::get, options_.path_of("/oidc/login"),
+           std::bind_front(&login_routes::limit_sign_ons, this, &login_routes::begin_oidc));
+  to.route(http::method::get, options_.path_of(oidc_callback_path),
+           std::bind_front(&login_routes::limit_sign_ons, this, &login_routes::finish_oidc));
 }
 
 rt::task<std::optional<http::login_refusal>> login_routes::check(http::request& head) const {
   head.user = sessions_.user_of(session_id_of(head));
   // Each route of the API checks the session itself too.
-  if (!head.user.empty() || !head.path.starts_with("/api/") || head.path == "/api/login") co_return std::nullopt;
+  const std::string_view path = path_within_cluster(head.path);
+  if (!head.user.empty() || !path.starts_with("/api/") || path == "/api/login") co_return std::nullopt;
   co_return http::login_refusal{.message = "You are not logged in."};
 }
 
@@ -85,14 +102,23 @@ bool login_routes::is_https(const http::request& request) const {
 }
 
 std::string login_routes::redirect_url(const http::request& request) const {
-  if (const std::string& given = options_.login.oidc->redirect_url; !given.empty()) return given;
-  return fmt::format("{}://{}{}", is_https(request) ? "https" : "http", request.header("Host").value_or(""),
-                     oidc_callback_path);
+  if (const std::string& given = options_.login.oidc->redirect_url; !given.empty()) {
+    return given.substr(0, given.size() - oidc_callback_path.size()) + options_.path_of(oidc_callback_path);
+  }
+  return fmt::format("{}://{}{}{}", is_https(request) ? "https" : "http", request.header("Host").value_or(""),
+                     forwarded_prefix(request), options_.path_of(oidc_callback_path));
+}
+
+std::string login_routes::api_path(const http::request& request) const {
+  const std::string url = redirect_url(request);
+  const std::string_view root = std::string_view(url).substr(0, url.size() - oidc_callback_path.size());
+  return fmt::format("{}/api", root.substr(std::min(root.find('/', root.find("//") + 2), root.size())));
 }
 
 http::name_value login_routes::cookie_header(const http::request& request, std::string_view kind,
                                              std::string_view value, std::string_view attributes) const {
-  return {"Set-Cookie", fmt::format("{}={}; Path=/; HttpOnly; {}{}", cookie_name(request, kind), value, attributes,
+  // Without a Path, a browser keeps the cookie for the folder of the URL that set it, with any prefix of a proxy.
+  return {"Set-Cookie", fmt::format("{}={}; HttpOnly; {}{}", cookie_name(request, kind), value, attributes,
                                     is_https(request) ? "; Secure" : "")};
 }
 
@@ -101,6 +127,7 @@ void login_routes::log_login(const http::request& request, const std::string& us
   constexpr std::size_t name_bytes_max = 300;
   json line = {
       {"user", or_null(user.substr(0, name_bytes_max))}, {"address", request.client_address}, {"action", "login"}};
+  if (!options_.name.empty()) line["cluster"] = options_.name;
   if (!outcome) line["error"] = outcome.error().message;
   options_.log(json_text(line));
 }
@@ -135,6 +162,17 @@ rt::task<http::response> login_routes::log_out(const http::request& request) {
   co_return json_response(json::object(), {cookie_header(request, "session", "", expired_cookie)});
 }
 
+rt::task<http::response> login_routes::limit_sign_ons(
+    rt::task<http::response> (login_routes::*handler)(const http::request&), const http::request& request) {
+  if (waiting_sign_ons_ == waiting_sign_ons_max) {
+    co_return failed_sign_on({errc::timed_out, "Too many logins are waiting for the identity provider."});
+  }
+  ++waiting_sign_ons_;
+  http::response response = co_await (this->*handler)(request);
+  --waiting_sign_ons_;
+  co_return response;
+}
+
 rt::task<http::response> login_routes::begin_oidc(const http::request& request) {
   const oidc_attempt attempt{.verifier = security::sasl::random_text(home_) + security::sasl::random_text(home_),
                              .redirect_url = redirect_url(request)};
@@ -166,10 +204,11 @@ rt::task<http::response> login_routes::finish_oidc(const http::request& request)
   const auto id = co_await redeem_oidc_response(request);
   log_login(request, id ? sessions_.user_of(*id) : "", id);
   if (!id) co_return failed_sign_on(id.error());
+  const std::string attributes = fmt::format("Path={}; {}", api_path(request), strict_cookie);
   co_return with_safety_headers({.status = 303,
                                  .headers = {{"Location", "../"},
                                              cookie_header(request, "oidc", "", expired_cookie),
-                                             cookie_header(request, "session", *id, strict_cookie)}});
+                                             cookie_header(request, "session", *id, attributes)}});
 }
 
 }  // namespace moldau::console

@@ -32,6 +32,11 @@ class login_routes {
   [[nodiscard]] std::string redirect_url(const http::request& request) const;
   [[nodiscard]] http::name_value cookie_header(const http::request& request, std::string_view kind,
                                                std::string_view value, std::string_view attributes) const;
+  /// The path of this cluster's API, as the browser sees it during a sign-on.
+  [[nodiscard]] std::string api_path(const http::request& request) const;
+  /// Runs a handler that waits for the identity provider, unless too many do.
+  rt::task<http::response> limit_sign_ons(rt::task<http::response> (login_routes::*handler)(const http::request&),
+                                          const http::request& request);
   void log_login(const http::request& request, const std::string& user, const result<std::string>& outcome) const;
 
   rt::world& home_;
@@ -40,6 +45,7 @@ class login_routes {
   security::login_throttle throttle_;
   bool is_checking_password_ = false;
   rt::event password_checked_;
+  std::size_t waiting_sign_ons_ = 0;
 };
 
 /// The secret id in a request's session cookie; empty if it has none.

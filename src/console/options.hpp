@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "http/message.hpp"
@@ -70,7 +71,15 @@ struct quorum_rules {
   std::function<std::vector<std::string>(const client::described_quorum&)> problems = {};
 };
 
+/// A console with named clusters serves each of them below this path.
+inline constexpr std::string_view clusters_path = "/clusters/";
+
+/// One cluster. All clusters of a console have the same `listen`, `access` and `tls`.
 struct options {
+  /// Empty for a console without named clusters.
+  std::string name = {};
+  /// Of all the console's clusters.
+  std::vector<std::string> cluster_names = {};
   /// "host:port"
   std::string listen = "127.0.0.1:8080";
   access_options access = {};
@@ -98,6 +107,11 @@ struct options {
 
   /// Takes a JSON object for each login and each change.
   std::function<void(const std::string&)> log = [](const std::string&) {};
+
+  /// The path at which this cluster has a route such as "/api/status".
+  [[nodiscard]] std::string path_of(std::string_view route) const {
+    return (name.empty() ? "" : std::string(clusters_path) + name) + std::string(route);
+  }
 };
 
 }  // namespace moldau::console

@@ -2,15 +2,15 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "console/actions.hpp"
+#include "console/encoder.hpp"
 #include "console/secrets.hpp"
+#include "console/service_topics.hpp"
+#include "console/setting_effects.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/connect/config.hpp"
-#include "moldau/schema/framing.hpp"
-#include "schema/formats/schema_cache.hpp"
 
 namespace moldau::console {
 namespace {
@@ -59,66 +59,55 @@ result<json> write_record(const action_context& in, const client::described_topi
   return json{{"topic", topic.name}, {"partition", done.partition.value()}, {"offset", exact(done.offset.value())}};
 }
 
-result<std::string> bytes_of_hex(std::string digits, const std::string& part) {
-  std::erase_if(digits, [](char one) { return one == ' ' || one == '\n' || one == '\r' || one == '\t'; });
-  std::string out;
-  for (std::size_t at = 0; at < digits.size(); at += 2) {
-    unsigned char byte = 0;
-    const char* const first = digits.data() + at;
-    if (at + 1 == digits.size() || std::from_chars(first, first + 2, byte, 16).ptr != first + 2) {
-      return fail(errc::invalid_argument, fmt::format("The {} must be pairs of hexadecimal digits.", part));
-    }
-    out.push_back(static_cast<char>(byte));
+result<void> read_headers(const parameters& given, new_record& into) {
+  MOLDAU_TRY_ASSIGN(const auto headers, given.rows("headers", {"name", "value"}));
+  into.headers.clear();
+  for (const parameters& header : headers) {
+    MOLDAU_TRY_ASSIGN(std::string name, header.text("name"));
+    into.headers.emplace_back(std::move(name),
+                              header.has("value") ? maybe_bytes(header.text_or("value", "")) : std::nullopt);
   }
-  return out;
+  return {};
 }
 
-result<std::string> encode_with_schema(const action_context& in, const parameters& given, const std::string& part,
-                                       const std::string& topic) {
-  const auto registry = in.settings.registry();
-  if (!registry) return fail(errc::invalid_argument, "The console was started without --schema-registry.");
-  MOLDAU_TRY_ASSIGN(const std::int64_t version, given.number(part + "_version", 1, INT32_MAX, -1));
-  const std::string subject = given.text_or(part + "_subject", topic + "-" + part);
-  const auto stored = registry->version_of(subject, static_cast<std::int32_t>(version));
-  if (!stored) return registry_failure(stored.error());
-  const auto parsed = schema::schema_cache(*registry).parse(stored->schema);
-  if (!parsed) return registry_failure(parsed.error());
-  const std::string message = given.text_or(part + "_message", "");
-  if (!message.empty() && (*parsed)->type() != schema::format::protobuf) {
-    return fail(errc::invalid_argument, "Only a Protobuf schema has messages to choose from.");
+/// Sets the partition that the parameter `number` or "partitioner" chooses, if either is given.
+result<void> read_partition(const parameters& given, const std::string& number, const client::described_topic& topic,
+                            new_record& into) {
+  const auto partitions = static_cast<std::int32_t>(topic.partitions.size());
+  if (given.has(number) && given.has("partitioner")) {
+    return fail(errc::invalid_argument, fmt::format("'{}' and 'partitioner' exclude each other.", number));
   }
-  std::string out;
-  schema::detail::append_schema_id(out, stored->id);
-  const auto encoded = (*parsed)->from_json(given.text_or(part, ""), message, out);
-  if (encoded) return out;
-  return fail(errc::invalid_argument, fmt::format("The {} doesn't fit version {} of '{}': {}", part, stored->version,
-                                                  subject, encoded.error().message));
+  if (given.has(number)) {
+    MOLDAU_TRY_ASSIGN(const std::int64_t chosen, given.number(number, 0, partitions - 1));
+    into.partition = partition_id(static_cast<std::int32_t>(chosen));
+  } else if (given.has("partitioner")) {
+    MOLDAU_TRY_ASSIGN(const std::string name, given.choice("partitioner", {"java", "librdkafka", "sarama"}));
+    const client::partitioner hash = name == "java"         ? client::partitioner::java
+                                     : name == "librdkafka" ? client::partitioner::consistent_random
+                                                            : client::partitioner::fnv1a_random;
+    into.partition = into.key ? client::partition_of_key(hash, as_bytes(*into.key), partitions) : std::nullopt;
+  }
+  return {};
 }
 
-/// `part` is "key" or "value".
-result<maybe_bytes> read_field(const action_context& in, const parameters& given, const std::string& part,
-                               const std::string& topic) {
-  MOLDAU_TRY_ASSIGN(const std::string format, given.choice(part + "_format", {"text", "hex", "schema", "null"}));
-  if (format == "null" || (part == "key" && !given.has(part))) return std::nullopt;
-  MOLDAU_TRY_ASSIGN(std::string text, given.text(part));
-  if (format == "text") return text;
-  return format == "hex" ? bytes_of_hex(std::move(text), part) : encode_with_schema(in, given, part, topic);
+result<json> check_and_write(const action_context& in, const parameters& given, const client::described_topic& topic,
+                             const new_record& record) {
+  const std::vector<client::config_entry> settings = try_topic_settings(in.admin, topic.name);
+  MOLDAU_TRY(check_ordinary_topic(in, topic, settings));
+  if (record.key && !record.value && may_be_compacted(settings)) {
+    MOLDAU_TRY(confirm_losses(given, topic.name, "This tombstone deletes the earlier records with its key for good."));
+  }
+  return write_record(in, topic, record);
 }
 
 result<json> produce_record(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe_named_topic(in.admin, given, "topic"));
-  MOLDAU_TRY_ASSIGN(const std::int64_t partition, given.number("partition", 0, std::ssize(topic.partitions) - 1, -1));
   new_record out;
-  if (partition >= 0) out.partition = partition_id(static_cast<std::int32_t>(partition));
-  MOLDAU_TRY_ASSIGN(out.key, read_field(in, given, "key", topic.name));
-  MOLDAU_TRY_ASSIGN(out.value, read_field(in, given, "value", topic.name));
-  MOLDAU_TRY_ASSIGN(const auto headers, given.rows("headers", {"name", "value"}));
-  for (const parameters& header : headers) {
-    MOLDAU_TRY_ASSIGN(std::string name, header.text("name"));
-    out.headers.emplace_back(std::move(name),
-                             header.has("value") ? maybe_bytes(header.text_or("value", "")) : std::nullopt);
-  }
-  return write_record(in, topic, out);
+  MOLDAU_TRY_ASSIGN(out.key, encode_field(in, given, "key", topic.name));
+  MOLDAU_TRY_ASSIGN(out.value, encode_field(in, given, "value", topic.name));
+  MOLDAU_TRY(read_headers(given, out));
+  MOLDAU_TRY(read_partition(given, "partition", topic, out));
+  return check_and_write(in, given, topic, out);
 }
 
 struct dead_letter {
@@ -154,6 +143,19 @@ result<dead_letter> read_dead_letter(const action_context& in, const parameters&
   return out;
 }
 
+/// A part without an edit keeps its bytes.
+result<void> apply_edits(const action_context& in, const parameters& given, const std::string& topic, new_record& to) {
+  for (const std::string part : {"key", "value"}) {
+    if (!given.has(part) && !given.has(part + "_format")) continue;
+    MOLDAU_TRY_ASSIGN(maybe_bytes edited, encode_field(in, given, part, topic));
+    (part == "key" ? to.key : to.value) = std::move(edited);
+  }
+  MOLDAU_TRY_ASSIGN(const std::string replaces, given.choice("replace_headers", {"false", "true"}));
+  if (replaces == "true") return read_headers(given, to);
+  MOLDAU_TRY_ASSIGN(const auto headers, given.rows("headers", {"name", "value"}));
+  return headers.empty() ? result<void>() : fail(errc::invalid_argument, "'headers' needs 'replace_headers'.");
+}
+
 result<json> resend_record(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const client::described_topic target, describe_named_topic(in.admin, given, "target"));
   MOLDAU_TRY_ASSIGN(dead_letter letter, read_dead_letter(in, given));
@@ -182,23 +184,45 @@ result<json> resend_record(const action_context& in, const parameters& given) {
   // Retention counts from the timestamp, so an old record could be deleted before anybody reads it.
   MOLDAU_TRY_ASSIGN(const std::string timestamp, given.choice("timestamp", {"now", "keep"}));
   if (timestamp == "now") letter.content.timestamp_ms.reset();
-  if (goes_back) {
-    const auto partition = connect::detail::parse<std::int32_t>(letter.facts["partition"]).value_or(-1);
-    if (partition >= 0 && partition < std::ssize(target.partitions)) letter.content.partition = partition_id(partition);
+  new_record& copy = letter.content;
+  const maybe_bytes stored_key = copy.key;
+  MOLDAU_TRY(apply_edits(in, given, target.name, copy));
+  // Producers differ in how they hash keys. A key in a second partition would outlive its tombstone.
+  const std::string place = goes_back                                   ? letter.facts["partition"]
+                            : given.text_or("topic", "") == target.name ? given.text_or("partition", "")
+                                                                        : "";
+  const auto partition = connect::detail::parse<std::int32_t>(place).value_or(-1);
+  if (copy.key == stored_key && partition >= 0 && partition < std::ssize(target.partitions)) {
+    copy.partition = partition_id(partition);
   }
-  return write_record(in, target, letter.content);
+  MOLDAU_TRY(read_partition(given, "target_partition", target, copy));
+  if (copy.key && !copy.partition && !given.has("partitioner") && target.partitions.size() > 1) {
+    return fail(errc::invalid_argument,
+                fmt::format("The record doesn't tell which partition of '{}' has this key. Choose the partition, or "
+                            "the hash of that topic's producers.",
+                            target.name));
+  }
+  return check_and_write(in, given, target, copy);
+}
+
+std::vector<std::string> with_record_parameters(std::vector<std::string> names) {
+  names.insert(names.end(), {"topic", "partition", "partitioner", "headers[]", "confirm"});
+  for (const std::string part : {"key", "value"}) {
+    for (const char* ending : {"", "_format", "_subject", "_version", "_schema_id", "_message"})
+      names.push_back(part + ending);
+  }
+  return names;
 }
 
 }  // namespace
 
 std::vector<action> record_actions() {
-  return {{"record/produce",
-           true,
-           {"topic", "partition", "headers[]", "key", "key_format", "key_subject", "key_version", "key_message",
-            "value", "value_format", "value_subject", "value_version", "value_message"},
-           {"key", "value", "headers"},
-           &produce_record},
-          {"record/resend", true, {"topic", "partition", "offset", "target", "timestamp"}, {}, &resend_record}};
+  const std::vector<std::string> content = {"key", "value", "headers"};
+  return {{"record/template", false, {"topic"}, {}, &show_record_template},
+          {"record/produce", true, with_record_parameters({}), content, &produce_record},
+          {"record/resend", true,
+           with_record_parameters({"offset", "target", "target_partition", "timestamp", "replace_headers"}), content,
+           &resend_record}};
 }
 
 }  // namespace moldau::console

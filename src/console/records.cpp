@@ -7,6 +7,7 @@
 #include <chrono>
 #include <utility>
 
+#include "console/number_formats.hpp"
 #include "console/sample.hpp"
 #include "console/scan.hpp"
 #include "console/secrets.hpp"
@@ -18,6 +19,8 @@ namespace {
 constexpr std::chrono::milliseconds poll_timeout{100};
 constexpr std::int64_t page_records_max = 500;
 constexpr std::size_t filter_bytes_max = 1024;
+/// A page is copied several times on its way out, and eight may be built at once.
+constexpr std::size_t export_page_bytes = std::size_t{2} << 20U;
 /// A cursor's position in a partition whose end wasn't known.
 constexpr std::int64_t at_end = -1;
 
@@ -243,6 +246,17 @@ void place_at(const record_cursor& start, topic_selection& selection) {
   }
 }
 
+/// `format` is the default for the key and the value.
+result<record_decoder::settings> read_formats(const parameters& given) {
+  MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
+  std::vector<std::string> choices = {"auto", "text", "hex"};
+  choices.insert(choices.end(), number_formats.begin(), number_formats.end());
+  record_decoder::settings out{.header_format = format};
+  MOLDAU_TRY_ASSIGN(out.key_format, given.has("key_format") ? given.choice("key_format", choices) : format);
+  MOLDAU_TRY_ASSIGN(out.value_format, given.has("value_format") ? given.choice("value_format", choices) : format);
+  return out;
+}
+
 json page_json(const scan_result& page, const record_cursor& start, const topic_selection& selection) {
   // A partition that can't be read keeps its position.
   record_cursor newer{.is_forwards = true, .positions = start.positions};
@@ -277,7 +291,7 @@ record_browser::record_browser(const options& chosen, client::admin& admin, std:
 
 result<json> record_browser::list(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(const std::int64_t limit, given.number("limit", 1, page_records_max, 50));
-  MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
+  MOLDAU_TRY_ASSIGN(record_decoder::settings shown, read_formats(given));
   MOLDAU_TRY_ASSIGN(const std::string is_whole, given.choice("whole", {"false", "true"}));
   const std::string filter = given.text_or("filter", "");
   if (filter.size() > filter_bytes_max) {
@@ -288,14 +302,18 @@ result<json> record_browser::list(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(const record_cursor start, find_start(given, selection));
   place_at(start, selection);
 
-  record_decoder::settings shown{.format = format, .filter = filter};
-  if (is_whole == "true") shown.text_bytes_max = shown.headers_max = SIZE_MAX;
+  shown.filter = filter;
+  scan_limits limits{.matches = static_cast<std::size_t>(limit)};
+  if (is_whole == "true") {
+    shown.text_bytes_max = shown.headers_max = SIZE_MAX;
+    shown.is_for_export = true;
+    (start.is_forwards ? limits.kept_bytes : limits.bytes) = export_page_bytes;
+  }
   record_decoder decoder(std::move(shown), options_.registry());
   topic_reader reader(options_.consumer, selection.topic);
   const range_reader read = std::bind_front(&topic_reader::read, &reader);
   const std::int64_t deadline_ms = now_ms_() + options_.consumer.client.api_timeout_ms;
-  const scan_limits limits{.matches = static_cast<std::size_t>(limit),
-                           .is_late = [&] { return now_ms_() >= deadline_ms; }};
+  limits.is_late = [&] { return now_ms_() >= deadline_ms; };
   const auto scan = start.is_forwards ? &scan_forwards : &scan_backwards;
   MOLDAU_TRY_ASSIGN(const scan_result page, scan(selection.readable, read, decoder, limits));
   if (!decoder.warning().empty()) selection.warnings.push_back(decoder.warning());
@@ -330,9 +348,10 @@ result<void> record_browser::read_one(const parameters& given,
 }
 
 result<json> record_browser::show(const parameters& given) const {
-  MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
-  record_decoder decoder({.format = format, .text_bytes_max = std::size_t{1024} * 1024, .headers_max = 1000},
-                         options_.registry());
+  MOLDAU_TRY_ASSIGN(record_decoder::settings shown, read_formats(given));
+  shown.text_bytes_max = std::size_t{1024} * 1024;
+  shown.headers_max = 1000;
+  record_decoder decoder(std::move(shown), options_.registry());
   json out;
   MOLDAU_TRY(read_one(given, [&](partition_id id, const record_view& record) {
     out = record_json(decoder.decode(id, record).value());

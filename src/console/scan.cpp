@@ -179,16 +179,18 @@ result<scan_result> scan_forwards(scanned_partitions& partitions, const range_re
     if (partition.to < partition.end_offset) ranges[id] = {.next = partition.to, .stop = partition.end_offset};
   }
   scan_usage usage;
+  std::size_t kept_bytes = 0;
   match_lists matches;
   const auto on_record = [&](partition_id id, const record_view& record) {
     usage.add(record);
     auto shown = decoder.decode(id, record);
     if (!shown) return true;
+    kept_bytes += shown->size_bytes();
     matches[id].push_back(*std::move(shown));
     return matches[id].size() < limits.matches;
   };
-  if (!ranges.empty())
-    MOLDAU_TRY(read(ranges, {on_record, [&] { return usage.exceeds(limits, 1) || limits.is_late(); }}));
+  const auto is_full = [&] { return usage.exceeds(limits, 1) || kept_bytes >= limits.kept_bytes; };
+  if (!ranges.empty()) MOLDAU_TRY(read(ranges, {on_record, [&] { return is_full() || limits.is_late(); }}));
 
   scan_result out{.records = take_page(matches, limits.matches, true), .scanned = usage.records};
   bool is_cut_short = false;
@@ -198,7 +200,7 @@ result<scan_result> scan_forwards(scanned_partitions& partitions, const range_re
     if (partition.to < partition.end_offset) out.stopped = "limit";
     is_cut_short = is_cut_short || range.next < range.stop;
   }
-  if (is_cut_short) out.stopped = usage.exceeds(limits, 1) ? "scan_limit" : "time_limit";
+  if (is_cut_short) out.stopped = is_full() ? "scan_limit" : "time_limit";
   return out;
 }
 

@@ -45,6 +45,8 @@ struct scan_limits {
   std::size_t matches = 50;
   std::size_t records = 100'000;
   std::size_t bytes = std::size_t{64} * 1024 * 1024;
+  /// A forward scan stops when its matches take this much memory.
+  std::size_t kept_bytes = std::size_t{16} * 1024 * 1024;
   std::function<bool()> is_late = [] { return false; };
 };
 

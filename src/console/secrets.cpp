@@ -8,6 +8,7 @@
 
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
+#include "console/service_topics.hpp"
 
 namespace moldau::console {
 namespace {
@@ -125,12 +126,8 @@ std::string hide_secrets_in(std::string text, const connector_config& config, co
 }
 
 bool holds_connect_secrets(const record_view& record) {
-  if (!record.key || !record.value) return false;
-  const std::string_view key = as_text(*record.key);
-  const std::string_view value = as_text(*record.value);
-  if (key.starts_with("connector-") || key.starts_with("task-")) return value.starts_with(R"({"properties":)");
-  if (key.starts_with("status-connector-") || key.starts_with("status-task-")) return value.contains(R"("trace":")");
-  return key == "session-key" && value.contains(R"("algorithm":)");
+  const service_record kind = recognise_service_record(record);
+  return kind == service_record::connect_config || kind == service_record::connect_trace;
 }
 
 result<connector_config> restore_secrets(connector_config given, const connector_config& stored) {

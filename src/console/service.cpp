@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
+#include <deque>
 #include <utility>
 
 #include "base/assert.hpp"
@@ -36,14 +38,48 @@ std::string content_type_of(std::string_view file) {
   return found->second;
 }
 
-void add_pages(http::server& to) {
+http::response redirect_to(std::string location) {
+  return with_safety_headers({.status = 303, .headers = {{"Location", std::move(location)}}});
+}
+
+void add_pages(http::server& to, const options& of) {
   for (const embedded_page& page : embedded_pages()) {
-    const http::handler send = [page](const http::request&) -> rt::task<http::response> {
+    const http::handler send = [page, &of](const http::request& request) -> rt::task<http::response> {
+      // The pages' links are relative, so a cluster's address needs its final slash.
+      if (request.path == of.path_of("")) co_return redirect_to(of.name + "/");
       co_return with_safety_headers({.content_type = content_type_of(page.name), .body = std::string(page.content)});
     };
-    to.route(http::method::get, fmt::format("/{}", page.name), send);
-    if (page.name == "index.html") to.route(http::method::get, "/", send);
+    to.route(http::method::get, of.path_of(fmt::format("/{}", page.name)), send);
+    if (page.name == "index.html") to.route(http::method::get, of.path_of("/"), send);
   }
+}
+
+/// Each cluster has its own sessions, so a password goes only to the cluster that its user has chosen.
+struct served_cluster {
+  served_cluster(rt::world& home, const options& chosen, std::shared_ptr<workspace> shared)
+      : settings(chosen),
+        users(home, chosen),
+        logins(home, chosen, users),
+        routes(home, chosen, users, std::move(shared)) {}
+
+  const options& settings;
+  sessions users;
+  login_routes logins;
+  api routes;
+};
+using served_clusters = std::deque<served_cluster>;
+
+void add_clusters(http::server& to, served_clusters& all) {
+  for (served_cluster& one : all) {
+    add_pages(to, one.settings);
+    one.logins.add_to(to);
+    one.routes.add_routes(to);
+  }
+  const options& first = all.front().settings;
+  if (first.name.empty()) return;
+  to.route(http::method::get, "/", [&first](const http::request&) -> rt::task<http::response> {
+    co_return redirect_to(first.path_of("/").substr(1));
+  });
 }
 
 result<rt::endpoint> read_listen_address(const std::string& text) {
@@ -96,7 +132,8 @@ std::string_view error_code_for(int status) {
   }
 }
 
-result<http::server::options> server_options(rt::world& home, const options& chosen, const login_routes& logins) {
+result<http::server::options> server_options(rt::world& home, const served_clusters& all) {
+  const options& chosen = all.front().settings;
   MOLDAU_TRY(security::check_password_hashes(chosen.access.users));
   http::server::options out{
       .error_response =
@@ -106,7 +143,11 @@ result<http::server::options> server_options(rt::world& home, const options& cho
       .check_access = [&chosen](const http::request& request) { return check_access(chosen.access, request); },
       .check_login = security::basic_login(home, chosen.access.users)};
   if (chosen.login.is_used()) {
-    out.check_login = [&logins](http::request& head, const std::string&) { return logins.check(head); };
+    out.check_login = [&all](http::request& head, const std::string&) {
+      const auto named = std::ranges::find_if(
+          all, [&](const served_cluster& one) { return head.path.starts_with(one.settings.path_of("/")); });
+      return (named == all.end() ? all.front() : *named).logins.check(head);
+    };
   }
   if (chosen.access.is_https) {
     MOLDAU_TRY_ASSIGN(out.secure, security::tls::reloading_https(home, chosen.tls, security::tls::side::server));
@@ -114,44 +155,52 @@ result<http::server::options> server_options(rt::world& home, const options& cho
   return out;
 }
 
-rt::task<void> shut_down(rt_asio::host& host, api& routes, sessions& users, http::server& server) {
+rt::task<void> shut_down(rt_asio::host& host, served_clusters& all, http::server& server) {
   // The console stores nothing, so a silent worker or registry isn't worth waiting for.
   const auto limit = host.core(0).post_at(host.core(0).now() + stop_timeout, [] { std::_Exit(0); });
   rt::gate closing;
   closing.spawn(server.stop());
-  closing.spawn(users.stop());
-  co_await routes.stop();
+  for (served_cluster& one : all) {
+    closing.spawn(one.users.stop());
+    closing.spawn(one.routes.stop());
+  }
   co_await closing.drained();
   host.stop();
 }
 
 }  // namespace
 
-result<void> serve(options chosen, const std::function<void(const std::string&)>& on_listening) {
+result<void> serve(std::vector<options> clusters, const std::function<void(const std::string&)>& on_listening) {
+  MOLDAU_ASSERT(!clusters.empty());
+  options& chosen = clusters.front();
   MOLDAU_TRY_ASSIGN(const rt::endpoint address, read_listen_address(chosen.listen));
-  MOLDAU_TRY(check_names_and_urls(chosen));
+  unsigned workers = 0;
+  for (const options& one : clusters) {
+    MOLDAU_ASSERT(one.login.is_used() == chosen.login.is_used());
+    MOLDAU_TRY(check_names_and_urls(one));
+    workers += api::workers_needed(one);
+  }
   const bool has_login = !chosen.access.users.empty() || chosen.login.is_used();
   if (!has_login && !is_loopback(address.host)) return login_needed(address.host);
   chosen.access.host_names.push_back(address.host);
 
-  rt_asio::host host({.cores = 1, .workers = api::workers_needed(chosen)});
+  rt_asio::host host({.cores = 1, .workers = workers});
   rt::world& home = host.core(0);
-  std::shared_ptr<workspace> shared;
-  if (!chosen.login.is_used()) {
-    MOLDAU_TRY_ASSIGN(shared, workspace::make(home, chosen, {}));
+  served_clusters all;
+  for (const options& one : clusters) {
+    std::shared_ptr<workspace> shared;
+    if (!one.login.is_used()) {
+      MOLDAU_TRY_ASSIGN(shared, workspace::make(home, one, {}));
+    }
+    all.emplace_back(home, one, std::move(shared));
   }
-  sessions users(home, chosen);
-  login_routes logins(home, chosen, users);
-  MOLDAU_TRY_ASSIGN(http::server::options settings, server_options(home, chosen, logins));
-  api routes(home, chosen, users, std::move(shared));
+  MOLDAU_TRY_ASSIGN(http::server::options settings, server_options(home, all));
   http::server server(home, std::move(settings));
-  add_pages(server);
-  logins.add_to(server);
-  routes.add_routes(server);
+  add_clusters(server, all);
 
   bool is_stopping = false;
   const auto stop = [&](int) {
-    if (!std::exchange(is_stopping, true)) rt::spawn(shut_down(host, routes, users, server));
+    if (!std::exchange(is_stopping, true)) rt::spawn(shut_down(host, all, server));
   };
   host.on_signal({SIGINT, SIGTERM}, stop);
   result<void> outcome;
@@ -163,8 +212,10 @@ result<void> serve(options chosen, const std::function<void(const std::string&)>
       outcome = login_needed(server.local().host);
     }
     if (!outcome) return host.stop();
-    users.start();
-    routes.start();
+    for (served_cluster& one : all) {
+      one.users.start();
+      one.routes.start();
+    }
     on_listening(fmt::format("{}://{}/", chosen.access.is_https ? "https" : "http", server.local().to_string()));
   });
   host.run();

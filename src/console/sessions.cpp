@@ -180,20 +180,24 @@ rt::task<result<void>> sessions::renew(std::shared_ptr<session> of) {
   co_return result<void>();
 }
 
+rt::task<void> sessions::renew_or_end(std::string key, std::shared_ptr<session> of) {
+  // An outage of the cluster or of the provider logs nobody out.
+  const auto renewed = co_await renew(of);
+  if (!renewed && renewed.error().code == errc::sasl_authentication_failed) remove(key);
+  of->is_renewing = false;
+  of->renewed.notify_all();
+}
+
 rt::task<result<std::shared_ptr<workspace>>> sessions::use(std::string id) {
   const std::string key = key_of(id);
   if (!all_.contains(key)) co_return session_ended();
   const std::shared_ptr<session> own = all_.at(key);
   own->used = home_.now();
-  while (own->is_renewing) co_await own->renewed.wait();
-  if (home_.now() >= own->renew_at && all_.contains(key)) {
+  if (!own->is_renewing && home_.now() >= own->renew_at) {
     own->is_renewing = true;
-    // An outage of the cluster or of the provider logs nobody out.
-    const auto renewed = co_await renew(own);
-    if (!renewed && renewed.error().code == errc::sasl_authentication_failed) remove(key);
-    own->is_renewing = false;
-    own->renewed.notify_all();
+    sampling_.spawn(renew_or_end(key, own));
   }
+  while (own->is_renewing && (own->token == nullptr || own->has_expired_token(home_))) co_await own->renewed.wait();
   if (own->has_expired_token(home_)) remove(key);
   if (!all_.contains(key)) co_return session_ended();
   if (own->active == nullptr) {

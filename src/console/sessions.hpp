@@ -30,7 +30,8 @@ class sessions {
 
   /// Empty if there is no such session.
   [[nodiscard]] std::string user_of(const std::string& id) const;
-  /// Checks the password again once a minute, and refreshes the token when it is due.
+  /// Checks the password again once a minute, and refreshes the token when it is due. A request waits for the
+  /// identity provider only if its token has expired.
   [[nodiscard]] rt::task<result<std::shared_ptr<workspace>>> use(std::string id);
 
   void start();
@@ -43,6 +44,8 @@ class sessions {
   [[nodiscard]] options options_for(const std::shared_ptr<session>& of) const;
   rt::task<result<void>> verify(std::shared_ptr<session> of);
   rt::task<result<void>> renew(std::shared_ptr<session> of);
+  /// Ends the session if its credentials are refused.
+  rt::task<void> renew_or_end(std::string key, std::shared_ptr<session> of);
   result<std::string> add(std::shared_ptr<session> verified);
   void remove(const std::string& key);
   /// Ends old sessions, and stops sampling for idle ones.

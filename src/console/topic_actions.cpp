@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -6,17 +7,11 @@
 
 #include "console/actions.hpp"
 #include "console/sample.hpp"
+#include "console/service_topics.hpp"
+#include "console/setting_effects.hpp"
 
 namespace moldau::console {
 namespace {
-
-result<void> check_not_internal(const client::described_topic& topic) {
-  if (topic.is_internal)
-    return fail(errc::invalid_argument, "This topic is internal, and the cluster needs it as it is.");
-  if (topic.name != "_schemas") return {};
-  return fail(errc::invalid_argument,
-              "This topic holds the registry's schemas, without which records can't be decoded.");
-}
 
 /// The topic of a destructive change. Its id must be the previewed one, or the preview told of other records.
 result<client::described_topic> confirmed_topic(const action_context& in, const parameters& given) {
@@ -26,7 +21,7 @@ result<client::described_topic> confirmed_topic(const action_context& in, const 
   if (id != topic.id.to_string()) {
     return fail(errc::already_exists, fmt::format("The topic '{}' was created again since the preview.", topic.name));
   }
-  MOLDAU_TRY(check_not_internal(topic));
+  MOLDAU_TRY(check_ordinary_topic(in, topic, try_topic_settings(in.admin, topic.name)));
   return topic;
 }
 
@@ -83,12 +78,13 @@ result<json> configure_topic(const action_context& in, const parameters& given) 
     changes.push_back({.name = setting, .what = client::config_change::operation::remove});
   }
   if (changes.empty()) return fail(errc::invalid_argument, "No setting is changed.");
-  const auto may_delete_records = [](const client::config_change& one) {
-    return one.name == "cleanup.policy" || one.name == "retention.ms" || one.name == "delete.retention.ms" ||
-           one.name == "retention.bytes";
-  };
-  if (std::ranges::any_of(changes, may_delete_records)) MOLDAU_TRY(require_confirmation(given, name));
   const client::config_resource topic{.type = client::resource_type::topic, .name = name};
+  const std::vector<client::config_entry> settings = try_topic_settings(in.admin, name);
+  if (const sentences losses = describe_losses(settings, changes); !losses.empty()) {
+    MOLDAU_TRY_ASSIGN(const client::described_topic described, describe_named_topic(in.admin, given, "name"));
+    MOLDAU_TRY(check_ordinary_topic(in, described, settings));
+    MOLDAU_TRY(confirm_losses(given, name, fmt::format("{}", fmt::join(losses, " "))));
+  }
   MOLDAU_TRY(require_all(in.admin.alter_configs({{topic, std::move(changes)}}).get()));
   return json::object();
 }
@@ -97,7 +93,7 @@ result<json> grow_topic(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe_named_topic(in.admin, given, "name"));
   MOLDAU_TRY(require_confirmation(given, topic.name));
   MOLDAU_TRY_ASSIGN(const std::int64_t total, given.number("partitions", 1, INT32_MAX));
-  MOLDAU_TRY(check_not_internal(topic));
+  MOLDAU_TRY(check_ordinary_topic(in, topic, try_topic_settings(in.admin, topic.name)));
   MOLDAU_TRY(
       require_all(in.admin.create_partitions({{topic.name, {.total = static_cast<std::int32_t>(total)}}}).get()));
   return json::object();

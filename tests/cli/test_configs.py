@@ -14,6 +14,17 @@ class Configs(WithBroker):
         # The broker of the tests keeps records for ever by its file.
         self.assertEqual(self.values("topic", "tuned")["retention.ms"], ("-1", "file"))
 
+    def test_a_change_that_can_delete_records_gets_a_warning_and_no_question(self):
+        self.ok("topic", "create", "warned", "-c", "retention.ms=5000")
+        for change in (("config", "set", "topic", "warned", "retention.ms=4000"),
+                       ("config", "set", "topic", "warned", "--append", "cleanup.policy=compact"),
+                       ("topic", "alter", "warned", "-c", "retention.bytes=1000000", "--dry-run")):
+            self.assertRegex(self.ok(*change).err, "warning: warned: .*deleted for good", change)
+        self.assertEqual(self.ok("topic", "alter", "warned", "-c", "retention.ms=6000").err, "")
+        self.addCleanup(self.ok, "config", "delete", "cluster", "-", "log.retention.bytes")
+        done = self.ok("config", "set", "cluster", "-", f"log.retention.bytes={2 ** 50}")
+        self.assertIn("topics that use this default", done.err)
+
     def test_lists_grow_and_shrink(self):
         self.ok("topic", "create", "listed")
         self.ok("config", "set", "topic", "listed", "--append", "cleanup.policy=compact")

@@ -3,9 +3,11 @@ Content-Security-Policy, a rejected request, or a request to another origin."""
 
 import atexit
 import functools
+import os
 import re
 import shutil
 import unittest
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -58,7 +60,7 @@ class BrowserTest(unittest.TestCase):
 
     def on_message(self, message: ConsoleMessage) -> None:
         url = message.location["url"]
-        is_expected = url.startswith(f"{self.url}api/") and any(text in message.text for text in self.expected_failures)
+        is_expected = url.startswith(self.url) and "/api/" in url and any(text in message.text for text in self.expected_failures)
         if message.type == "error" and not is_expected:
             self.faults.append(f"{url}: {message.text}")
 
@@ -96,6 +98,14 @@ class BrowserTest(unittest.TestCase):
 
     def banner(self, text: str) -> Locator:
         return self.page.locator(".banner", has_text=text)
+
+    def dialog(self) -> Locator:
+        return self.page.locator("dialog.action")
+
+    def screenshot(self, name: str, full_page: bool = False) -> None:
+        """MOLDAU_SCREENSHOTS names a folder for the pictures."""
+        if folder := os.environ.get("MOLDAU_SCREENSHOTS"):
+            self.page.screenshot(path=Path(folder) / f"{name}.png", full_page=full_page)
 
     def expect_heading(self, text: str) -> None:
         expect(self.page.get_by_role("heading", level=1)).to_have_text(text)

@@ -4,10 +4,8 @@ import atexit
 import contextlib
 import functools
 import json
-import os
-from pathlib import Path
 
-from browser import BrowserTest, Locator, expect
+from browser import BrowserTest, expect
 from services import Console, temporary_folder
 from testbed.identity import CLIENT_ID, CLIENT_SECRET
 from testbed.ports import free_port
@@ -15,6 +13,7 @@ from testbed.process import write_properties
 from testbed.secured import SecuredNode, password_of
 from testbed.worker import Worker
 
+RIGHTS = "**/api/rights?*"
 EVERYTHING = ("--topic", "*", "--group", "*")
 
 
@@ -60,12 +59,12 @@ def secured_cluster() -> SecuredCluster:
 
 
 class SecuredTest(BrowserTest):
-    """MOLDAU_SCREENSHOTS names a folder for pictures of the dialogs."""
-
     def setUp(self) -> None:
         self.cluster = secured_cluster()
         self.connect(self.cluster.console)
         self.expected_failures += ["status of 401", "status of 403"]
+        # The buttons stay enabled, as for a user who has just lost a right, so that the tests reach the cluster's refusals.
+        self.page.route(RIGHTS, lambda request: request.fulfill(json={"operations": None}))
 
     def submit_login(self, user: str, password: str) -> None:
         self.field("Kafka user").fill(user)
@@ -77,13 +76,6 @@ class SecuredTest(BrowserTest):
         self.page.goto(self.url)
         self.submit_login(user, password_of(user))
         expect(self.page.locator(".user")).to_have_text(user)
-
-    def dialog(self) -> Locator:
-        return self.page.locator("dialog.action")
-
-    def screenshot(self, name: str) -> None:
-        if folder := os.environ.get("MOLDAU_SCREENSHOTS"):
-            self.page.screenshot(path=Path(folder) / f"{name}.png")
 
     def send(self, user: str, verb: str, confirm: str | None = None, message: str | None = None,
              route: str | None = None) -> None:

@@ -28,12 +28,12 @@ class Console(Server):
 
     ready_seconds = TIMEOUT_SECONDS
 
-    def __init__(self, bootstrap: str, *options: str) -> None:
+    def __init__(self, bootstrap: str | None, *options: str) -> None:
         super().__init__("the console", temporary_folder() / "console.log")
         address = f"127.0.0.1:{free_port()}"
         self.url = f"http://{address}/"
-        self.command = [os.environ["MOLDAU_BIN"], "console", "-b", bootstrap, "--listen", address, "--interval-ms", "500",
-                        *options]
+        self.command = [os.environ["MOLDAU_BIN"], "console", *(["-b", bootstrap] if bootstrap else []), "--listen", address,
+                        "--interval-ms", "500", *options]
         atexit.register(self.kill)
 
     def launch(self) -> Self:

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 from browser import HOSTILE, expect
-from secured_console import SecuredTest
+from secured_console import RIGHTS, SecuredTest
 from testbed.secured import password_of
 from testbed.waiting import wait_until
 
@@ -64,12 +64,14 @@ class TopicActionsTest(SecuredTest):
 
     def test_saving_settings_changes_only_the_edited_ones(self) -> None:
         self.create("tuned", "", "-c", "segment.ms=1234567", "-c", "max.message.bytes=5000")
+        self.expected_failures.append("status of 400")
         for user in self.each_user():
             self.open("topic", name="tuned", tab="settings")
             self.button("Edit").click()
             self.field("retention.ms").fill("60000")
             self.field("Default for segment.ms").check()
             self.cluster.tool("config", "set", "topic", "tuned", f"max.message.bytes={6000 + len(user)}")
+            self.button("Save 2 changes").click()
             expect(self.dialog()).to_contain_text("deleted for good")
             self.send(user, "Save 2 changes", "tuned")
         self.assertEqual(self.settings_of("tuned"), {"retention.ms": "60000", "max.message.bytes": "6005"})
@@ -82,7 +84,8 @@ class TopicActionsTest(SecuredTest):
             self.button("Produce").click()
             self.field("Key format").select_option("hex")
             self.field("Key").fill("ff 00")
-            self.field("Value format").select_option("schema")
+            expect(self.field("Value format")).to_have_value("schema")
+            expect(self.field("Value")).to_have_value('{\n  "id": 0\n}')
             self.field("Value").fill('{"id": 9007199254740993}')
             self.field("Headers").fill(f"note={HOSTILE}")
             self.send(user, "Send", message="Written to rows, partition 0, offset 0.")
@@ -141,6 +144,29 @@ class TopicActionsTest(SecuredTest):
         self.open("topic", name="found")
         self.button("Export").click()
         self.send("stranger", "Export", route="records")
+
+
+class RightsTest(SecuredTest):
+    def test_buttons_follow_the_users_rights(self) -> None:
+        self.page.unroute(RIGHTS)
+        self.cluster.tool("produce", "desk", stdin="record\n")
+        self.cluster.tool("group", "reset", "desk", "--topic", "desk", "--to", 0, "--execute")
+        self.cluster.add_user("writer")
+        self.cluster.allow("writer", "Write Read", "--topic", "desk")
+        self.cluster.allow("writer", "Read", "--group", "desk")
+        self.log_in("writer")
+        for page, allowed, denied in (("topic", "Produce", ("Add partitions", "Empty", "Delete")),
+                                      ("group", "Reset offsets", ("Delete offsets", "Delete"))):
+            self.open(page, name="desk")
+            expect(self.button("Delete")).to_have_attribute("title", f"You need the right Delete on this {page}.")
+            for label in denied:
+                expect(self.button(label)).to_be_disabled()
+            expect(self.button(allowed)).to_be_enabled()
+        for user in self.each_user():
+            with self.page.expect_response(RIGHTS):
+                self.open("access")
+            expect(self.link("Users")).to_be_visible()
+            expect(self.button("New ACL")).to_be_enabled(enabled=user == "admin")
 
 
 class GroupActionsTest(SecuredTest):

@@ -13,9 +13,9 @@ class ClusterPagesTest(BrowserTest):
 
     def test_the_keyboard_reaches_the_nodes_with_their_health_and_disks(self) -> None:
         self.page.goto(self.url)
-        self.expect_heading("Pipeline")
-        # The skip button, the logo, Pipeline, Nodes.
-        for key in ("Tab", "Tab", "Tab", "Tab", "Enter"):
+        self.expect_heading("Overview")
+        # The skip button, the logo, Overview, Pipeline, Nodes.
+        for key in ("Tab", "Tab", "Tab", "Tab", "Tab", "Enter"):
             self.page.keyboard.press(key)
         expect(self.page.get_by_role("heading", name="Nodes", level=1)).to_be_focused()
         expect(self.page).to_have_title("Nodes · moldau console")

@@ -1,9 +1,11 @@
 """Logins with a Kafka user's password and by single sign-on."""
 
 import re
+from urllib.parse import unquote
 
 from browser import expect
 from secured_console import SecuredTest
+from services import Console
 from testbed.secured import password_of
 from testbed.waiting import wait_until
 
@@ -31,7 +33,7 @@ class LoginTest(SecuredTest):
             expect(self.link("secret")).to_have_count(int(user == "admin"))
         self.screenshot("Topics")
         cookie, = self.page.context.cookies()
-        self.assertEqual((cookie["httpOnly"], cookie["sameSite"]), (True, "Strict"))
+        self.assertEqual((cookie["httpOnly"], cookie["sameSite"], cookie["path"]), (True, "Strict", "/api"))
         self.button("Log out").click()
         self.expect_heading("Log in")
         self.page.context.add_cookies([cookie])
@@ -73,6 +75,44 @@ class LoginTest(SecuredTest):
         expect(self.link("after-refresh")).to_be_visible()
         provider.refresh_tokens.clear()
         self.expect_heading("Log in")
+
+    def test_a_provider_that_hangs_delays_no_request_of_a_session(self) -> None:
+        provider = self.cluster.provider
+        self.addCleanup(setattr, provider, "token_seconds", provider.token_seconds)
+        self.addCleanup(provider.is_responding.set)
+        provider.token_seconds = 16
+        self.sign_on("admin")
+        provider.is_responding.clear()
+        provider.token_requests = 0
+        wait_until("the console waits for a new token", lambda: provider.token_requests > 0)
+        self.assertEqual(self.status("api/status"), 200)
+        self.assertEqual(provider.token_requests, 1)
+
+    def test_each_named_cluster_has_its_own_login(self) -> None:
+        file = self.cluster.folder / "named.properties"
+        file.write_text(f"{self.cluster.client_file.read_text()}\nbootstrap.servers={self.cluster.bootstrap}\n")
+        console = Console(None, "--cluster", f"prod={file}", "--cluster", f"staging={file}", "--login", "--oidc",
+                          str(self.cluster.folder / "oidc"), "--timeout", "60000").start()
+        self.addCleanup(console.kill)
+        self.url = console.url
+        self.log_in("admin")
+        self.field("Cluster").select_option("staging")
+        self.expect_heading("Log in")
+        self.screenshot("Login with clusters")
+        self.other_origins.append(self.cluster.provider.browser_url)
+        self.link("Use single sign-on").click()
+        self.link("viewer").click()
+        expect(self.page.locator(".user")).to_have_text("viewer")
+        self.field("Cluster").select_option("prod")
+        expect(self.page.locator(".user")).to_have_text("admin")
+        self.assertCountEqual([cookie["path"] for cookie in self.page.context.cookies()],
+                              ["/clusters/prod/api", "/clusters/staging/api"])
+        self.button("Log out").click()
+        self.expect_heading("Log in")
+        self.assertEqual([self.status(f"clusters/{name}/api/status") for name in ("prod", "staging")], [401, 200])
+        proxied = self.page.request.get(f"{self.url}clusters/prod/oidc/login", headers={"X-Forwarded-Prefix": "/kafka"},
+                                        max_redirects=0)
+        self.assertIn(f"{self.url}kafka/clusters/prod/oidc/callback", unquote(proxied.headers["location"]))
 
     def test_the_response_to_another_browsers_sign_on_is_refused(self) -> None:
         self.other_origins.append(self.cluster.provider.browser_url)

@@ -96,7 +96,7 @@ class RecordPagesTest(BrowserTest):
         self.cluster.create_topic("binary", ["a\x00b"])
         self.open("topic", name="binary")
         expect(self.values()).to_have_text(["610062"])
-        self.field("Show as").select_option("text")
+        self.field("Values as").select_option("text")
         self.button("Search").click()
         expect(self.values()).to_have_text(["a␀b"])
 

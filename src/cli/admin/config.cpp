@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/admin/removals.hpp"
 #include "cli/commands.hpp"
 #include "cli/connection_advice.hpp"
@@ -89,6 +90,7 @@ int change(const context& in, const config_arguments& told, std::vector<client::
   auto admin = client::admin::make(*std::move(options));
   if (!admin) return report(admin.error());
   if (const auto fine = check_removals(*admin, *resource, changes); !fine) return report(fine.error(), shown(told));
+  const auto warnings = config_warnings(in, *admin, *resource, changes);
   const auto done = admin->alter_configs({{*resource, changes}}).get();
   if (!done) return report(in, done.error());
   for (const auto& [of, outcome] : *done) {
@@ -97,6 +99,7 @@ int change(const context& in, const config_arguments& told, std::vector<client::
     for (const client::config_change& one : changes) suggest_property(*resource, one.name);
     return code;
   }
+  print_warnings(warnings);
   if (in.output == output_form::json) {
     print_json({{"ok", true}, {"changed", changes.size()}});
   } else {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/admin/propagation.hpp"
 #include "cli/admin/removals.hpp"
 #include "cli/commands.hpp"
@@ -156,8 +157,10 @@ int topic_delete(const context& in, const topic_arguments& told) {
           fmt::format("'{}' is an internal topic that the cluster needs: --internal deletes it all the same", name));
     }
   }
+  auto warnings = service_topic_warnings(in, *admin, told.names);
   const auto done = admin->delete_topics(told.names).get();
   if (!done) return report(in, done.error(), "deleting topics");
+  for (const std::string& name : changed_topics(*done, false)) print_warnings(warnings[name]);
   // A client may have created the topic again by now, with another id.
   wait_for_brokers(in, *admin, changed_topics(*done, false),
                    [&](const std::string& name, const client::described_topic* topic) {
@@ -271,8 +274,10 @@ int topic_alter(const context& in, const topic_arguments& told) {
   if (told.partitions) {
     std::map<std::string, client::new_partitions> totals;
     for (const std::string& name : told.names) totals[name] = {.total = *told.partitions, .assignments = {}};
+    auto warnings = service_topic_warnings(in, *admin, told.names);
     const auto done = admin->create_partitions(std::move(totals), told.validate_only).get();
     if (!done) return report(in, done.error(), "adding partitions");
+    for (const std::string& name : changed_topics(*done, false)) print_warnings(warnings[name]);
     wait_for_brokers(in, *admin, changed_topics(*done, told.validate_only),
                      [&](const std::string&, const client::described_topic* topic) {
                        return topic != nullptr && std::ssize(topic->partitions) >= *told.partitions;
@@ -280,10 +285,13 @@ int topic_alter(const context& in, const topic_arguments& told) {
     show(*done, told.validate_only ? "would alter" : "altered");
   }
   if (!changes.empty()) {
+    std::map<std::string, std::vector<std::string>> warnings;
+    for (const auto& [topic, list] : changes) warnings[topic.name] = config_warnings(in, *admin, topic, list);
     const auto done = admin->alter_configs(std::move(changes), told.validate_only).get();
     if (!done) return report(in, done.error(), "altering configs");
     client::outcomes<std::string> by_name;
     for (const auto& [resource, outcome] : *done) by_name[resource.name] = outcome;
+    for (const std::string& name : changed_topics(by_name, false)) print_warnings(warnings[name]);
     show(by_name, told.validate_only ? "would configure" : "configured");
   }
   return in.output == output_form::json ? show_outcomes(in, all, {}) : code;

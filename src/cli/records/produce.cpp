@@ -7,7 +7,7 @@
 #include "cli/commands.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
-#include "cli/parser/suggest.hpp"
+#include "cli/records/produce_json.hpp"
 #include "cli/records/schema_records.hpp"
 #include "cli/text/escapes.hpp"
 #include "cli/text/json_reader.hpp"
@@ -19,81 +19,9 @@ namespace moldau::cli {
 
 namespace {
 
-/// A record as the input gives it.
-struct parsed_record {
-  std::optional<std::string> key;
-  std::optional<std::string> value;
-  std::vector<std::pair<std::string, std::optional<std::string>>> headers;
-  std::optional<std::int32_t> partition;
-  std::optional<std::int64_t> timestamp_ms;
-};
-
-/// A member that a schema will encode stays JSON.
-result<std::optional<std::string>> bytes_member(const json& from, const char* member, const schema_choice& schema) {
-  const auto found = from.find(member);
-  if (found != from.end() && !found->is_null() && !schema.source.empty()) return to_line(*found);
-  return found == from.end() ? result<std::optional<std::string>>() : bytes_of(*found);
-}
-
-/// A value that was misspelt would else be a tombstone.
-result<void> check_fields(const json& from) {
-  // Topic and offset are what `consume --json` tells besides.
-  static const std::vector<std::string> known = {"key",       "value", "headers", "partition",
-                                                 "timestamp", "topic", "offset"};
-  for (const auto& [name, shown] : from.items()) {
-    if (std::ranges::find(known, name) != known.end()) continue;
-    const std::string near = nearest(name, known);
-    return fail(errc::invalid_argument, fmt::format("there is no field '{}'{}", name,
-                                                    near.empty() ? "" : fmt::format("; did you mean '{}'?", near)));
-  }
-  if (!from.contains("value")) return fail(errc::invalid_argument, "\"value\" is missing; write null for a tombstone");
-  return {};
-}
-
-/// {"key": …, "value": …, "headers": {name: text}, "partition": n, "timestamp": ms}, with bytes as `bytes_of` has them.
-result<parsed_record> parse_json(const json& from, const produce_arguments& told) {
-  if (!from.is_object()) return fail(errc::invalid_argument, "it isn't a JSON object");
-  MOLDAU_TRY(check_fields(from));
-  parsed_record out;
-  MOLDAU_TRY_ASSIGN(out.key, bytes_member(from, "key", told.key_schema));
-  MOLDAU_TRY_ASSIGN(out.value, bytes_member(from, "value", told.value_schema));
-  if (const auto found = from.find("partition"); found != from.end() && !found->is_null()) {
-    if (!found->is_number_unsigned() || found->get<std::uint64_t>() > INT32_MAX) {
-      return fail(errc::invalid_argument, "\"partition\" must be the number of a partition");
-    }
-    out.partition = found->get<std::int32_t>();
-  }
-  if (const auto found = from.find("timestamp"); found != from.end() && !found->is_null()) {
-    if (!found->is_number_integer() || (found->is_number_unsigned() && found->get<std::uint64_t>() > INT64_MAX)) {
-      return fail(errc::invalid_argument, "\"timestamp\" must be a number of milliseconds");
-    }
-    out.timestamp_ms = found->get<std::int64_t>();
-  }
-  if (const auto found = from.find("headers"); found != from.end() && !found->is_null()) {
-    // As an object, or as `consume --json` writes them, which keeps order and repeats: [[name, value], …].
-    if (found->is_object()) {
-      for (const auto& [name, shown] : found->items()) {
-        MOLDAU_TRY_ASSIGN(auto value, bytes_of(shown));
-        out.headers.emplace_back(name, std::move(value));
-      }
-    } else if (found->is_array()) {
-      for (const json& pair : *found) {
-        if (!pair.is_array() || pair.size() != 2 || !pair[0].is_string()) {
-          return fail(errc::invalid_argument, "\"headers\" should be [[name, value], ...]");
-        }
-        MOLDAU_TRY_ASSIGN(auto value, bytes_of(pair[1]));
-        out.headers.emplace_back(pair[0].get<std::string>(), std::move(value));
-      }
-    } else {
-      return fail(errc::invalid_argument, "\"headers\" must be an object or a list of pairs");
-    }
-  }
-  return out;
-}
-
 class sender {
  public:
-  sender(const produce_arguments& told) : told_(told), work_("producing") {}
+  sender(const context& in, const produce_arguments& told) : told_(told), json_records_(in, told), work_("producing") {}
 
   result<void> open(const context& in) {
     MOLDAU_TRY(open_encoder(in, told_.key_schema, "key", key_encoder_));
@@ -137,13 +65,13 @@ class sender {
     ++line_;
     // The parser would stop at a zero byte. Any other control character is refused in its place.
     if (told_.json) std::ranges::replace(text, '\0', '\1');
-    return named(told_.json ? send_json(json::parse(text, nullptr, false)) : send_record(split(std::move(text))));
+    return named(told_.json ? send_json(json::parse(text, nullptr, false), text) : send_record(split(std::move(text))));
   }
   /// The value that begins in that line, or why there is none. Errors name the line.
-  result<void> send(std::uint64_t line, const result<json>& value) {
+  result<void> send(std::uint64_t line, const result<json>& value, std::string_view source) {
     const std::lock_guard held(sending_);
     line_ = line;
-    return named(value ? send_json(*value) : std::unexpected(value.error()));
+    return named(value ? send_json(*value, source) : std::unexpected(value.error()));
   }
 
   /// Waits for the reports; nothing, or the first failure.
@@ -222,8 +150,8 @@ class sender {
     return out;
   }
 
-  result<void> send_json(const json& value) {
-    MOLDAU_TRY_ASSIGN(auto record, parse_json(value, told_));
+  result<void> send_json(const json& value, std::string_view source) {
+    MOLDAU_TRY_ASSIGN(auto record, json_records_.parse(value, source));
     return send_record(std::move(record));
   }
 
@@ -269,6 +197,7 @@ class sender {
   }
 
   const produce_arguments& told_;
+  json_record_parser json_records_;
   io::progress work_;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers_;
   std::string key_delimiter_;
@@ -294,7 +223,7 @@ result<void> send_values(sender& to, io::input& from, char delimiter) {
     auto next = values.next();
     if (next && !*next) return {};
     result<json> value = next ? result<json>(*std::move(*next)) : std::unexpected(next.error());
-    MOLDAU_TRY(to.send(values.line(), value));
+    MOLDAU_TRY(to.send(values.line(), value, values.source()));
     to.show(from);
   }
   return {};
@@ -334,7 +263,7 @@ result<void> send_all(sender& to, const produce_arguments& told, char delimiter)
 int produce(const context& in, const produce_arguments& told) {
   const std::string delimiter = unescape(told.delimiter);
   if (delimiter.size() != 1) return report_usage("the delimiter of records must be one byte");
-  sender to(told);
+  sender to(in, told);
   // Before the client's thread starts, so that the signals are held back on it too.
   const io::on_interrupt stop([&] { to.interrupt(); });
   if (auto opened = to.open(in); !opened) return report(opened.error());

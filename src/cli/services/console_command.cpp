@@ -122,6 +122,64 @@ result<console::options> read_console_options(const context& in, const console_a
   return out;
 }
 
+/// The name before the '=' of an option's value.
+result<std::string> cluster_name_in(const std::string& pair, std::string_view usage) {
+  const std::string name = pair.substr(0, pair.find('='));
+  constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+  if (!name.empty() && name.size() + 1 < pair.size() && name.find_first_not_of(letters) == std::string::npos)
+    return name;
+  return fail(errc::invalid_argument, fmt::format("write {}, with letters, digits, - and _ in the name", usage));
+}
+
+result<console::options> read_named_cluster(context in, console_arguments given, const std::string& pair) {
+  MOLDAU_TRY_ASSIGN(const std::string name, cluster_name_in(pair, "--cluster NAME=FILE"));
+  in.config_file = pair.substr(name.size() + 1);
+  in.is_bootstrap_given = false;
+  std::erase_if(given.connect, [&](const std::string& one) { return !one.starts_with(name + "="); });
+  for (std::string& one : given.connect) one.erase(0, name.size() + 1);
+  MOLDAU_TRY(in.client_properties());
+  if (!in.file_properties->contains("bootstrap.servers")) {
+    return fail(errc::invalid_argument, fmt::format("{} lacks bootstrap.servers", in.config_file));
+  }
+  auto out = read_console_options(in, given);
+  if (!out) return fail(out.error().code, fmt::format("cluster {}: {}", name, out.error().message));
+  out->name = name;
+  return out;
+}
+
+result<std::vector<console::options>> read_clusters(const context& in, const console_arguments& given) {
+  std::vector<console::options> out;
+  if (given.clusters.empty()) {
+    MOLDAU_TRY_ASSIGN(out.emplace_back(), read_console_options(in, given));
+    return out;
+  }
+  const auto names_server = [](const std::string& pair) {
+    return pair.starts_with("bootstrap.servers=") || pair.starts_with("schema.registry.url=");
+  };
+  if (in.is_bootstrap_given || !in.config_file.empty() || !in.registry_url.empty() ||
+      std::ranges::any_of(in.properties, names_server)) {
+    return fail(errc::invalid_argument,
+                "--cluster excludes --bootstrap-server, --command-config, --schema-registry and their variables: set "
+                "bootstrap.servers and schema.registry.url in each cluster's file");
+  }
+  std::vector<std::string> names;
+  for (const std::string& pair : given.clusters) {
+    MOLDAU_TRY_ASSIGN(out.emplace_back(), read_named_cluster(in, given, pair));
+    if (std::ranges::count(names, out.back().name) > 0) {
+      return fail(errc::invalid_argument, fmt::format("two clusters are called {}", out.back().name));
+    }
+    names.push_back(out.back().name);
+  }
+  for (const std::string& pair : given.connect) {
+    MOLDAU_TRY_ASSIGN(const std::string name, cluster_name_in(pair, "--connect NAME=URL together with --cluster"));
+    if (std::ranges::count(names, name) == 0) {
+      return fail(errc::invalid_argument, fmt::format("--connect names {}, but no --cluster does", name));
+    }
+  }
+  for (console::options& one : out) one.cluster_names = names;
+  return out;
+}
+
 }  // namespace
 
 void add_console_options(CLI::App& to, console_arguments& given) {
@@ -132,6 +190,7 @@ void add_console_options(CLI::App& to, console_arguments& given) {
         ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
   };
   to.add_option("--listen", given.listen, "HOST:PORT; any but a loopback address needs a login")->capture_default_str();
+  add_list("--cluster", given.clusters, "NAME=FILE: one of several clusters, with its client properties");
   to.add_flag("--login", given.has_password_login, "Ask for a Kafka user's password, and act as that user");
   to.add_option("--oidc", given.oidc_file, "Offer single sign-on as this file describes it, and act as that user");
   to.add_flag("--registry-login", given.registry_gets_login,
@@ -141,7 +200,8 @@ void add_console_options(CLI::App& to, console_arguments& given) {
   to.add_option("--tls", given.tls_file, "Serve HTTPS with the ssl.* properties of this file");
   add_list("--allow-host", given.host_names, "A host name that browsers reach the console by");
   to.add_flag("--read-only", given.is_read_only, "Refuse all changes");
-  add_list("--connect", given.connect, "A Connect cluster: the URLs of its workers, separated by commas")
+  add_list("--connect", given.connect,
+           "A Connect cluster: the URLs of its workers, separated by commas; with --cluster, after NAME=")
       ->envname("MOLDAU_CONNECT_URL");
   to.add_option("--connect-user", given.connect_user, "name:password, if the workers ask for one")
       ->envname("MOLDAU_CONNECT_USER");
@@ -157,7 +217,7 @@ void add_console_options(CLI::App& to, console_arguments& given) {
 int run_console(context in, const console_arguments& given) {
   if (!in.is_timeout_given) in.timeout_ms = console_timeout_ms;
   in.registry_url = given.registry_url;
-  auto options = read_console_options(in, given);
+  auto options = read_clusters(in, given);
   if (!options) return report(options.error());
   const auto served = console::serve(*std::move(options), [](const std::string& url) {
     static_cast<void>(io::write_out(fmt::format("The console is at {}\n", url)));

@@ -15,6 +15,8 @@ namespace moldau::cli {
 
 struct console_arguments {
   std::string listen = "127.0.0.1:8080";
+  /// NAME=FILE
+  std::vector<std::string> clusters;
   std::string users_file;
   bool has_password_login = false;
   std::string oidc_file;

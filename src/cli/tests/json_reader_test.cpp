@@ -49,6 +49,14 @@ TEST(JsonReader, TakesALineEachSeveralLinesAndArrays) {
   EXPECT_EQ(values(""), texts{});
 }
 
+TEST(JsonReader, KeepsTheSourceOfEachValue) {
+  text_input input("[{\"a\":1.10}, {\"b\":\n2}]\n{}");
+  json_reader from(input, '\n');
+  texts sources;
+  while (from.next().value()) sources.emplace_back(from.source());
+  EXPECT_EQ(sources, (texts{"{\"a\":1.10}", "{\"b\":\n2}", "{}\n"}));
+}
+
 TEST(JsonReader, SaysWhereAValueBeginsThatIsBroken) {
   EXPECT_EQ(values("{}\n{\"a\":1\n{}"), (texts{"1: {}", "2: it isn't JSON"}));
   EXPECT_EQ(values("[{}\n{}]"), (texts{"1: {}", "2: a comma is missing before it"}));

@@ -17,10 +17,23 @@ class json_reader::buffer final : public std::streambuf {
   /// What is left of the piece that is read now.
   [[nodiscard]] std::string_view rest() const { return {gptr(), static_cast<std::size_t>(egptr() - gptr())}; }
   void skip_rest() { setg(eback(), egptr(), egptr()); }
+  /// Until `end_copy`, everything that is read is also appended to `to`.
+  void begin_copy(std::string& to) {
+    to.clear();
+    copy_ = &to;
+    copy_from_ = static_cast<std::size_t>(gptr() - eback());
+  }
+  void end_copy() {
+    copy_->append(eback() + copy_from_, gptr());
+    copy_ = nullptr;
+  }
 
  protected:
   int_type underflow() override {
     if (failure_) return traits_type::eof();
+    if (copy_ != nullptr) copy_->append(eback() + copy_from_, egptr());
+    copy_from_ = 0;
+    setg(nullptr, nullptr, nullptr);
     const auto more = from_.next(delimiter_, piece_);
     if (!more) failure_ = more.error();
     if (!more || !*more) return traits_type::eof();
@@ -34,6 +47,8 @@ class json_reader::buffer final : public std::streambuf {
   io::input& from_;
   char delimiter_;
   std::string piece_;
+  std::string* copy_ = nullptr;
+  std::size_t copy_from_ = 0;
   std::uint64_t line_ = 0;
   std::optional<error> failure_;
 };
@@ -75,18 +90,21 @@ result<std::optional<json>> json_reader::next() {
   if (!is_in_array_ && !text_->rest().contains('\0')) {
     // Most values have a line of their own, and are read several times as fast from there.
     if (json whole = json::parse(text_->rest(), nullptr, false); !whole.is_discarded()) {
+      source_ = text_->rest();
       text_->skip_rest();
       return whole;
     }
   }
   std::istream stream(text_.get());
   json value;
+  text_->begin_copy(source_);
   try {
     stream >> value;
   } catch (const json::exception&) {
     if (text_->failure()) return std::unexpected(*text_->failure());
     return fail(errc::invalid_argument, "it isn't JSON");
   }
+  text_->end_copy();
   is_behind_element_ = true;
   return value;
 }

@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "cli/io/io.hpp"
 #include "cli/text/json_text.hpp"
@@ -23,6 +25,8 @@ class json_reader {
   [[nodiscard]] result<std::optional<json>> next();
   /// Where the last value, or what was taken for one, begins; from 1.
   [[nodiscard]] std::uint64_t line() const { return line_; }
+  /// The last value as it was written.
+  [[nodiscard]] std::string_view source() const { return source_; }
 
  private:
   class buffer;
@@ -31,6 +35,7 @@ class json_reader {
 
   std::unique_ptr<buffer> text_;
   std::uint64_t line_ = 0;
+  std::string source_;
   bool is_in_array_ = false;
   /// An element of the array has ended, and no comma has come since.
   bool is_behind_element_ = false;

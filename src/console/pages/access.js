@@ -7,6 +7,7 @@ import { matches } from "./format.js";
 import { ChangeButton } from "./forms.js";
 import { useResource } from "./poll.js";
 import { h, html } from "./preact.js";
+import { useRights } from "./rights.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
 import { badge, card, loaded, pageHeader, searchBox, userText } from "./widgets.js";
@@ -14,9 +15,10 @@ import { badge, card, loaded, pageHeader, searchBox, userText } from "./widgets.
 /** @param {{ search: string }} props */
 function Acls({ search }) {
   const resource = useResource("acls");
+  const denial = useRights("cluster")("Alter");
   const { reload } = resource;
   /** @param {Acl} acl */
-  const remove = (acl) => h(ChangeButton, { label: "Remove", dialog: (close) => h(DeleteAclDialog, { acl, reload, close }) });
+  const remove = (acl) => h(ChangeButton, { label: "Remove", denial, dialog: (close) => h(DeleteAclDialog, { acl, reload, close }) });
   const list = loaded(resource, ({ acls }) => table({
     label: "ACLs",
     rows: acls.filter((acl) => matches(acl.principal, search) || matches(acl.name, search)),
@@ -32,17 +34,18 @@ function Acls({ search }) {
       { title: "Actions", numeric: true, cell: remove },
     ],
   }));
-  return card("ACLs", list, h(ChangeButton, { label: "New ACL", primary: true, dialog: (close) => h(CreateAclDialog, { reload, close }) }));
+  return card("ACLs", list, h(ChangeButton, { label: "New ACL", denial, primary: true, dialog: (close) => h(CreateAclDialog, { reload, close }) }));
 }
 
 /** @param {{ search: string }} props */
 function Users({ search }) {
   const resource = useResource("users");
+  const denial = useRights("cluster")("Alter");
   const { reload } = resource;
   /** @param {{ name: string }} user */
   const buttons = ({ name }) => [
-    h(ChangeButton, { label: "Change password", dialog: (close) => h(PasswordDialog, { name, reload, close }) }),
-    h(ChangeButton, { label: "Delete", dialog: (close) => h(DeleteUserDialog, { name, reload, close }) }),
+    h(ChangeButton, { label: "Change password", denial, dialog: (close) => h(PasswordDialog, { name, reload, close }) }),
+    h(ChangeButton, { label: "Delete", denial, dialog: (close) => h(DeleteUserDialog, { name, reload, close }) }),
   ];
   const list = loaded(resource, ({ users }) => table({
     label: "Users",
@@ -56,7 +59,7 @@ function Users({ search }) {
       { title: "Actions", numeric: true, cell: buttons },
     ],
   }));
-  return card("Users", list, h(ChangeButton, { label: "New user", primary: true, dialog: (close) => h(PasswordDialog, { reload, close }) }));
+  return card("Users", list, h(ChangeButton, { label: "New user", denial, primary: true, dialog: (close) => h(PasswordDialog, { reload, close }) }));
 }
 
 /** @param {PageProps} props */

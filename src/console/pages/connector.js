@@ -9,6 +9,7 @@ import { UNKNOWN, stateName, visible } from "./format.js";
 import { ActionDialog, ChangeButton, lossNotice } from "./forms.js";
 import { useResource, useStatus } from "./poll.js";
 import { h, html, useState } from "./preact.js";
+import { useConnectDenial } from "./rights.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
 import { card, errorMessage, loaded, nameLink, pageHeader, problemList, stateBadge, tag, userText } from "./widgets.js";
@@ -88,6 +89,7 @@ export function ConnectorPage({ parameters }) {
   const name = parameters.get("name") ?? "";
   const connect = parameters.get("connect") ?? "0";
   const readOnly = useStatus().read_only;
+  const denial = useConnectDenial();
   const resource = useResource("connector", { name, connect });
   const connector = resource.data;
   const [outcome, setOutcome] = useState({ pending: false, message: "", error: "" });
@@ -105,7 +107,7 @@ export function ConnectorPage({ parameters }) {
       }
       resource.reload();
     };
-    return readOnly ? null : html`<button type="button" aria-disabled=${outcome.pending} onClick=${send}>${label}</button>`;
+    return readOnly ? null : html`<button type="button" disabled=${denial !== null} title=${denial} aria-disabled=${outcome.pending} onClick=${send}>${label}</button>`;
   };
 
   const actions = connector && !readOnly && [
@@ -113,8 +115,8 @@ export function ConnectorPage({ parameters }) {
     ["PAUSED", "STOPPED"].includes(connector.state) ? button("Resume", "resume") : button("Pause", "pause"),
     button("Restart", "restart"),
     connector.tasks.some((task) => task.state === "FAILED") && button("Restart failed tasks", "restart", { only_failed: true }),
-    html`<a class="button" href=${href("edit-connector", { name, connect })}>Edit</a>`,
-    h(ChangeButton, { key: "delete", label: "Delete", dialog: (close) => deleteDialog(name, connect, close) }),
+    denial === null && html`<a class="button" href=${href("edit-connector", { name, connect })}>Edit</a>`,
+    h(ChangeButton, { key: "delete", label: "Delete", denial, dialog: (close) => deleteDialog(name, connect, close) }),
   ];
   const badges = connector && [
     stateBadge(connector.state, connector.problems),

@@ -6,6 +6,7 @@
 import { UNKNOWN, matches, stateName } from "./format.js";
 import { useResource, useStatus } from "./poll.js";
 import { html } from "./preact.js";
+import { useConnectDenial } from "./rights.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
 import { loaded, nameLink, pageHeader, placeholder, searchBox, stateBadge, statusCell, userText } from "./widgets.js";
@@ -58,12 +59,13 @@ function connectorTable(connectors, clusters, search) {
 /** @param {PageProps} props */
 export function ConnectorsPage({ parameters }) {
   const status = useStatus();
+  const denial = useConnectDenial();
   const resource = useResource("connectors");
   if (status.connect.length === 0) {
     const help = html`Start the console with <code>--connect URL</code> to see and manage connectors.`;
     return [pageHeader({ title: "Connectors" }), html`<div class="card">${placeholder("Connect is not configured.", help)}</div>`];
   }
-  const create = !status.read_only && html`<a class="button primary" href=${href("new-connector")}>New connector</a>`;
+  const create = !status.read_only && denial === null && html`<a class="button primary" href=${href("new-connector")}>New connector</a>`;
   const search = parameters.get("q") ?? "";
   return [
     pageHeader({ title: "Connectors", actions: [searchBox("Search connectors", parameters), create] }),

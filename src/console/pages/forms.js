@@ -1,7 +1,7 @@
 // Form fields, and the dialog in which a change is entered, confirmed and sent.
 
 /** @import { Content } from "./preact.js" */
-import { asApiError } from "./api.js";
+import { ApiError, asApiError } from "./api.js";
 import { visible } from "./format.js";
 import { useStatus } from "./poll.js";
 import { html, useLayoutEffect, useRef, useState } from "./preact.js";
@@ -23,7 +23,8 @@ export function useFields(initial) {
       setValues((previous) => ({ ...previous, [name]: value }));
     },
   });
-  return { values, bind };
+  const set = (/** @type {Partial<T>} */ changes) => setValues((previous) => ({ ...previous, ...changes }));
+  return { values, bind, set };
 }
 
 /**
@@ -106,19 +107,23 @@ export function lossNotice(text) {
  * @property {string} title
  * @property {string} verb The label of the button that sends it.
  * @property {Content} body
- * @property {() => Promise<string | void>} send A message is shown; without one the dialog closes.
+ * @property {(confirmed: string | undefined) => Promise<string | void>} send A message is shown; without one the dialog closes.
  * @property {() => void} close
  * @property {string} [confirm] The name that must be typed first.
+ * @property {string} [confirmLosses] The name that must be typed if the console responds that the change would delete records.
  * @property {boolean} [ready] False disables the button.
  * @property {boolean} [repeatable] The form stays after it was sent.
  * @property {boolean} [stoppable] The dialog may be closed while it waits, because it changes nothing.
  */
 
 /** @param {ActionProps} props */
-export function ActionDialog({ title, verb, body, send, close, confirm, ready = true, repeatable = false, stoppable = false }) {
+export function ActionDialog({ title, verb, body, send, close, confirm: always, confirmLosses, ready = true, repeatable = false, stoppable = false }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const { values, bind } = useFields({ typed: "" });
+  const { values, bind, set } = useFields({ typed: "" });
+  // The console's reason to ask. It holds for one request, so an edit of the form clears it.
+  const [losses, setLosses] = useState("");
+  const confirm = losses ? confirmLosses : always;
   const [outcome, setOutcome] = useState({ pending: false, message: "", error: "" });
   const enabled = ready && !outcome.pending && (confirm === undefined || values.typed === visible(confirm));
   const finished = outcome.message !== "" && !repeatable;
@@ -128,10 +133,16 @@ export function ActionDialog({ title, verb, body, send, close, confirm, ready = 
     if (!enabled || finished) return;
     setOutcome({ pending: true, message: "", error: "" });
     try {
-      const message = await send();
+      const message = await send(confirm);
+      setLosses("");
       if (message) setOutcome({ pending: false, message, error: "" });
       else dialog.current?.close();
     } catch (error) {
+      if (error instanceof ApiError && error.code === "confirm" && confirmLosses !== undefined) {
+        set({ typed: "" });
+        setLosses(error.message);
+        return setOutcome({ pending: false, message: "", error: "" });
+      }
       setOutcome({ pending: false, message: "", error: error instanceof Error ? error.message : asApiError(error).message });
     }
   };
@@ -147,8 +158,9 @@ export function ActionDialog({ title, verb, body, send, close, confirm, ready = 
     <dialog ref=${dialog} class="action" aria-label=${title} onclose=${close} oncancel=${onCancel}>
       <form class="stack" onSubmit=${onSubmit}>
         <h2>${title}</h2>
-        ${!finished && html`<div key="body" class="stack">${body}</div>`}
+        ${!finished && html`<div key="body" class="stack" onInput=${() => setLosses("")}>${body}</div>`}
         <div key="end" class="stack action-end">
+          ${losses && lossNotice(visible(losses))}
           ${!finished && confirmation}
           ${outcome.error && errorMessage(outcome.error)}
           ${outcome.message && html`<p class="notice good" role="status">${visible(outcome.message)}</p>`}
@@ -165,13 +177,14 @@ export function ActionDialog({ title, verb, body, send, close, confirm, ready = 
 }
 
 /**
- * A button that opens the dialog of a change. A read-only console has none.
- * @param {{ label: string, primary?: boolean, dialog: (close: () => void) => Content }} props
+ * A button that opens the dialog of a change. A read-only console has none. A `denial` disables it.
+ * @param {{ label: string, primary?: boolean, denial?: string | null, dialog: (close: () => void) => Content }} props
  */
-export function ChangeButton({ label, primary = false, dialog }) {
+export function ChangeButton({ label, primary = false, denial = null, dialog }) {
   const [isOpen, setOpen] = useState(false);
   if (useStatus().read_only) return null;
   return html`
-    <button type="button" class=${primary ? "primary" : ""} onClick=${() => setOpen(true)}>${label}</button>
+    <button type="button" class=${primary ? "primary" : ""} disabled=${denial !== null} title=${denial}
+            onClick=${() => setOpen(true)}>${label}</button>
     ${isOpen && dialog(() => setOpen(false))}`;
 }

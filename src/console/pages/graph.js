@@ -1,7 +1,7 @@
 // Draws the pipeline: nodes are links, which lie above an SVG of the edges. It flows to the right, or down on a narrow screen.
 
 /** @import { Point, Sizes } from "./graph_layout.js" */
-/** @import { GraphEdge, GraphNode } from "./types.js" */
+/** @import { GraphEdge, GraphNode, NodeReference } from "./types.js" */
 import { rate, shortCount, stateName, visible } from "./format.js";
 import { layOut } from "./graph_layout.js";
 import { html, useMemo } from "./preact.js";
@@ -11,6 +11,9 @@ import { useWidth } from "./use_width.js";
 const NARROW_WIDTH = 640;
 const MIN_SCALE = 0.75;
 const KEPT_NAME_END = 11;
+// An estimate of a name's width, and the widest node, in pixels.
+const CHARACTER_WIDTH = 8.5;
+const MAX_NODE_WIDTH = 520;
 /** @type {Sizes} */
 const RIGHTWARD = { node: { along: 160, across: 72 }, label: { along: 104, across: 44 }, gap: 18 };
 /** @type {Sizes} */
@@ -18,7 +21,7 @@ const DOWNWARD = { node: { along: 72, across: 156 }, label: { along: 92, across:
 
 export const KIND_NAMES = { source: "Source", sink: "Sink", topic: "Topic", streams: "Streams", group: "Group" };
 
-/** @param {GraphNode} node */
+/** @param {NodeReference} node */
 export function nodeHref({ kind, name, connect }) {
   if (kind === "topic") return href("topic", { name });
   return kind === "source" || kind === "sink" ? href("connector", { name, connect }) : href("group", { name });
@@ -90,18 +93,36 @@ function arrowhead(id, className) {
             markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0L8 4L0 8z" /></marker>`;
 }
 
+/**
+ * Widens the nodes for their names, as far as there is room.
+ * @param {GraphNode[]} nodes
+ * @param {GraphEdge[]} edges
+ * @param {boolean} downward
+ * @param {number} available
+ */
+function layOutToFit(nodes, edges, downward, available) {
+  const ids = nodes.map((node) => node.id).sort();
+  const sizes = downward ? DOWNWARD : RIGHTWARD;
+  const layout = layOut(ids, edges, sizes);
+  const columns = new Set([...layout.nodes.values()].map((centre) => centre.along)).size;
+  const wanted = Math.min(MAX_NODE_WIDTH, CHARACTER_WIDTH * (4 + Math.max(0, ...nodes.map((node) => node.name.length))));
+  const along = Math.floor(Math.min(wanted, sizes.node.along + (available - 2 - layout.size.along) / columns));
+  if (downward || !(along > sizes.node.along)) return { layout, sizes };
+  const wider = { ...sizes, node: { ...sizes.node, along } };
+  return { layout: layOut(ids, edges, wider), sizes: wider };
+}
+
 /** @param {{ nodes: GraphNode[], edges: GraphEdge[] }} props */
 export function Graph({ nodes, edges }) {
   const { ref, width: available } = useWidth();
   const downward = available < NARROW_WIDTH;
-  const sizes = downward ? DOWNWARD : RIGHTWARD;
   const linkedIds = new Set(edges.flatMap((edge) => [edge.from, edge.to]));
   const linked = nodes.filter((node) => linkedIds.has(node.id));
   const unlinked = nodes.filter((node) => !linkedIds.has(node.id));
 
   // New figures alone don't move anything.
   const shape = JSON.stringify(edges.map((edge) => [edge.from, edge.to]));
-  const layout = useMemo(() => layOut(linked.map((node) => node.id).sort(), edges, sizes), [shape, sizes]);
+  const { layout, sizes } = useMemo(() => layOutToFit(linked, edges, downward, available), [shape, available]);
 
   /** @type {(point: Point) => [number, number]} */
   const toScreen = ({ along, across }) => (downward ? [across, along] : [along, across]);

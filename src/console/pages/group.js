@@ -9,6 +9,7 @@ import { GROUP_KINDS } from "./groups.js";
 import { LagChart } from "./lag_chart.js";
 import { useResource } from "./poll.js";
 import { h, html, useRef } from "./preact.js";
+import { useRights } from "./rights.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
 import { card, loaded, nameLink, pageHeader, problemList, stateBadge, stats, tag, userText } from "./widgets.js";
@@ -72,12 +73,15 @@ function groupView(group) {
   ];
 }
 
-/** @param {Group} group */
-function groupButtons(group) {
+/**
+ * @param {Group} group
+ * @param {(operation: string) => string | null} deny
+ */
+function groupButtons(group, deny) {
   return [
-    h(ChangeButton, { label: "Reset offsets", dialog: (close) => h(ResetOffsetsDialog, { group, close }) }),
-    h(ChangeButton, { label: "Delete offsets", dialog: (close) => h(DeleteOffsetsDialog, { group, close }) }),
-    h(ChangeButton, { label: "Delete", dialog: (close) => h(DeleteGroupDialog, { group, close }) }),
+    h(ChangeButton, { label: "Reset offsets", denial: deny("Read"), dialog: (close) => h(ResetOffsetsDialog, { group, close }) }),
+    h(ChangeButton, { label: "Delete offsets", denial: deny("Delete"), dialog: (close) => h(DeleteOffsetsDialog, { group, close }) }),
+    h(ChangeButton, { label: "Delete", denial: deny("Delete"), dialog: (close) => h(DeleteGroupDialog, { group, close }) }),
   ];
 }
 
@@ -86,10 +90,11 @@ export function GroupPage({ parameters }) {
   const name = parameters.get("name") ?? "";
   const resource = useResource("group", { name });
   const group = resource.data;
+  const deny = useRights("group", name);
   const badges = group && [stateBadge(group.state, group.problems), tag(GROUP_KINDS[group.kind])];
   // An open dialog stays when a sample fails, or the group is gone.
   const known = useRef(group);
   known.current = group ?? known.current;
-  const actions = known.current && groupButtons(known.current);
+  const actions = known.current && groupButtons(known.current, deny);
   return [pageHeader({ title: name, parent: ["groups", "Groups"], badges, actions }), loaded(resource, groupView)];
 }

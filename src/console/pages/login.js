@@ -4,7 +4,27 @@
 import { asApiError, post } from "./api.js";
 import { textField, useFields } from "./forms.js";
 import { html, useState } from "./preact.js";
-import { errorMessage, userText } from "./widgets.js";
+import { href } from "./router.js";
+import { control, errorMessage, userText } from "./widgets.js";
+
+/**
+ * Each cluster has its own address and its own login, so nothing of one stays in the pages of another.
+ * @param {LoginMethods | null} methods
+ * @param {string} page The page to open in the other cluster.
+ */
+export function clusterChoice(methods, page = "overview") {
+  if (!methods?.cluster) return null;
+  const onChange = (/** @type {Event} */ event) => {
+    const name = control(event).value;
+    // The browser may show this page again from its history.
+    control(event).value = methods.cluster ?? "";
+    location.assign(`../${name}/${href(page)}`);
+  };
+  return html`
+    <select key="cluster" aria-label="Cluster" value=${methods.cluster} onChange=${onChange}>
+      ${methods.clusters.map((name) => html`<option value=${name}>${name}</option>`)}
+    </select>`;
+}
 
 /** @param {{ methods: LoginMethods }} props */
 export function LoginPage({ methods }) {
@@ -23,6 +43,7 @@ export function LoginPage({ methods }) {
       <form class="card card-body stack login" onSubmit=${onSubmit}>
         <span class="brand"><img src="icon.svg" alt="" />moldau</span>
         <h1>Log in</h1>
+        ${clusterChoice(methods)}
         ${methods.password && [
           textField("Kafka user", { required: true, autocomplete: "username", ...bind("user") }),
           textField("Password", { required: true, type: "password", autocomplete: "current-password", ...bind("password") }),

@@ -2,7 +2,7 @@
 
 /** @import { Content } from "./preact.js" */
 /** @import { PageProps, Route } from "./router.js" */
-/** @import { Status } from "./types.js" */
+/** @import { LoginMethods, Status } from "./types.js" */
 import { AccessPage } from "./access.js";
 import { banners } from "./banners.js";
 import { ConnectorPage } from "./connector.js";
@@ -11,8 +11,9 @@ import { ConnectorsPage } from "./connectors.js";
 import { clock } from "./format.js";
 import { GroupPage } from "./group.js";
 import { GroupsPage } from "./groups.js";
-import { LoginPage, userMenu } from "./login.js";
+import { LoginPage, clusterChoice, userMenu } from "./login.js";
 import { NodesPage } from "./nodes.js";
+import { OverviewPage } from "./overview.js";
 import { PipelinePage } from "./pipeline.js";
 import { StatusContext, pollInterval, useResource } from "./poll.js";
 import { h, html, render, useErrorBoundary, useLayoutEffect, useRef } from "./preact.js";
@@ -23,10 +24,11 @@ import { TopicsPage } from "./topics.js";
 import { errorMessage, pageHeader, placeholder, tag } from "./widgets.js";
 
 const STATUS_TIMEOUT_MS = 10_000;
-const SECTIONS = ["Pipeline", "Nodes", "Topics", "Groups", "Connectors", "Schemas", "Access"];
+const SECTIONS = ["Overview", "Pipeline", "Nodes", "Topics", "Groups", "Connectors", "Schemas", "Access"];
 
 /** @type {Map<string, { section: string, view: (props: PageProps) => Content }>} */
 const PAGES = new Map([
+  ["overview", { section: "Overview", view: OverviewPage }],
   ["pipeline", { section: "Pipeline", view: PipelinePage }],
   ["nodes", { section: "Nodes", view: NodesPage }],
   ["topics", { section: "Topics", view: TopicsPage }],
@@ -62,8 +64,9 @@ function Page({ route: { page, parameters } }) {
  * @param {string | undefined} current
  * @param {Status | null} status
  * @param {boolean} live
+ * @param {LoginMethods | null} methods
  */
-function topBar(current, status, live) {
+function topBar(current, status, live, methods) {
   const link = (/** @type {string} */ section) =>
     html`<a href=${href(section.toLowerCase())} aria-current=${section === current ? "page" : null}>${section}</a>`;
   const sampledMs = status?.cluster.sampled_ms;
@@ -73,9 +76,10 @@ function topBar(current, status, live) {
   return html`
     <header class="top-bar">
       <button type="button" class="skip" onClick=${focusHeading}>Skip to the content</button>
-      <a class="brand" href=${href("pipeline")}><img src="icon.svg" alt="" />moldau</a>
+      <a class="brand" href=${href("overview")}><img src="icon.svg" alt="" />moldau</a>
       <nav class="tabs" aria-label="Sections">${SECTIONS.map(link)}</nav>
       <div class="cluster">
+        ${clusterChoice(methods, current?.toLowerCase())}
         ${status?.read_only && tag("Read-only")}
         ${status && html`<span class="connection ${live ? "live" : ""}" title=${title}>${label}</span>`}
         ${status?.user && userMenu(status.user)}
@@ -100,11 +104,11 @@ function App() {
 
   const methods = useResource("login", {}, { once: true });
   const needsLogin = error?.code === "login";
-  useLayoutEffect(() => void (needsLogin && !methods.data && methods.reload()), [needsLogin]);
+  useLayoutEffect(() => void ((methods.error || (needsLogin && !methods.data)) && methods.reload()), [needsLogin, data === null]);
   if (needsLogin && methods.data && (methods.data.password || methods.data.oidc)) return h(LoginPage, { methods: methods.data });
 
   return html`
-    ${topBar(PAGES.get(route.page)?.section, status, data?.cluster.state === "ok")}
+    ${topBar(PAGES.get(route.page)?.section, status, data?.cluster.state === "ok", methods.data)}
     <div class="banners">${banners(data, error)}</div>
     <main class="stack ${error ? "disconnected" : ""}">
       ${status && html`<${StatusContext.Provider} value=${status}>${h(Page, { route, key })}<//>`}

@@ -1,7 +1,7 @@
 // The pipeline page: problems, the graph, and the graph's edges as a table.
 
 /** @import { PageProps } from "./router.js" */
-/** @import { GraphEdge, GraphNode, Pipeline } from "./types.js" */
+/** @import { GraphEdge, NodeReference, Pipeline } from "./types.js" */
 import { count, plural, rate, visible } from "./format.js";
 import { Graph, KIND_NAMES, nodeHref } from "./graph.js";
 import { useResource, useStatus } from "./poll.js";
@@ -12,8 +12,8 @@ import { badge, card, checkbox, loaded, pageHeader, placeholder, problemList, se
 
 const MAX_DRAWN_EDGES = 400;
 
-/** @param {GraphNode} node */
-function nodeLink(node) {
+/** @param {NodeReference} node */
+export function nodeLink(node) {
   return html`<a class="name" href=${nodeHref(node)}>${userText(node.name)}</a>`;
 }
 
@@ -31,7 +31,7 @@ function edgesToDraw(edges) {
  * @param {Pipeline} pipeline
  * @returns {Pipeline}
  */
-function withoutChangelogs(pipeline) {
+export function withoutChangelogs(pipeline) {
   const applications = new Set(pipeline.nodes.filter((node) => node.kind === "streams").map((node) => node.id));
   const written = new Set(pipeline.edges.filter((edge) => applications.has(edge.from) && !edge.trouble).map((edge) => edge.to));
   const read = new Set(pipeline.edges.map((edge) => edge.from));

@@ -7,13 +7,14 @@ import { ChangeButton } from "./forms.js";
 import { indentedJson } from "./json_text.js";
 import { useResource } from "./poll.js";
 import { h, html, useLayoutEffect, useMemo, useRef, useState } from "./preact.js";
+import { NUMBER_FORMATS } from "./record_formats.js";
 import { ResendDialog } from "./record_forms.js";
 import { errorMessage, loaded, tag, userText } from "./widgets.js";
 
 // Browsers take seconds to lay out megabytes of text, so a long field is shown in growing parts.
 const FIRST_LENGTH = 16_384;
 const GROWTH = 4;
-const FORMAT_NAMES = { text: "Text", json: "JSON", avro: "Avro", protobuf: "Protobuf", json_schema: "JSON Schema", hex: "Hex" };
+const FORMAT_NAMES = { text: "Text", json: "JSON", avro: "Avro", protobuf: "Protobuf", json_schema: "JSON Schema", hex: "Hex", ...NUMBER_FORMATS };
 
 /** @param {{ field: Field }} props */
 function FieldText({ field }) {
@@ -70,12 +71,12 @@ function headerSection({ headers, omitted_headers }) {
     </section>`;
 }
 
-/** @param {{ topic: string, listed: KafkaRecord, format?: string, close: () => void }} props */
-export function RecordDialog({ topic, listed, format, close }) {
+/** @param {{ topic: string, listed: KafkaRecord, formats?: { key_format: string, value_format: string }, close: () => void }} props */
+export function RecordDialog({ topic, listed, formats, close }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const address = { topic, partition: listed.partition, offset: listed.offset };
-  const resource = useResource("record", { ...address, format }, { once: true });
+  const resource = useResource("record", { ...address, key_format: formats?.key_format, value_format: formats?.value_format }, { once: true });
   const rawUrl = (/** @type {string} */ part) => `api/record/raw${queryString({ ...address, part })}`;
   const whole = resource.data;
   const resend = whole && h(ChangeButton, { label: "Send again", dialog: (done) => h(ResendDialog, { topic, record: whole, close: done }) });

@@ -1,14 +1,16 @@
 // Saves all records that a search finds as a file.
 
 /** @import { Field, KafkaRecord, RecordPage, RecordQuery } from "./types.js" */
-import { post } from "./api.js";
+import { ApiError, post } from "./api.js";
 import { bytes, count, plural } from "./format.js";
 import { ActionDialog, choiceField, useFields } from "./forms.js";
 import { h, html, useEffect, useRef, useState } from "./preact.js";
+import { NUMBER_FORMATS } from "./record_formats.js";
 
 const PAGE_RECORDS = 500;
 const MAX_RECORDS = 100_000;
 const MAX_LENGTH = 256 * 1024 * 1024;
+const BUSY_RETRY_MS = 1000;
 const CSV_HEADER = "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format\r\n";
 
 /**
@@ -16,6 +18,7 @@ const CSV_HEADER = "\ufeffpartition,offset,timestamp,key,value,headers,key_forma
  * @param {Field | null} field
  */
 function jsonField(field) {
+  if (field && field.format in NUMBER_FORMATS) return { base64: field.base64 };
   if (field?.format !== "hex") return field?.text ?? null;
   return { base64: btoa(field.text.replace(/../g, (pair) => String.fromCharCode(parseInt(pair, 16)))) };
 }
@@ -26,12 +29,15 @@ function headersJson({ headers }) {
 }
 
 /**
- * Marks a field that is decoded, and so isn't the record's bytes.
+ * The members with which `moldau produce --json` gives a decoded field its bytes again.
  * @param {string} name
  * @param {Field | null} field
  */
 function schemaMember(name, field) {
-  return field?.schema_id === undefined || field.format === "hex" ? "" : `,"${name}_schema_id":${field.schema_id}`;
+  if (field?.hidden) return `,"${name}_hidden":true`;
+  if (field?.schema_id === undefined || field.error) return "";
+  const members = Object.entries({ schema_id: field.schema_id, message: field.message, base64: field.base64 });
+  return members.map(([member, value]) => (value === undefined ? "" : `,"${name}_${member}":${JSON.stringify(value)}`)).join("");
 }
 
 /**
@@ -63,16 +69,35 @@ export function csvLine(record) {
 }
 
 /**
- * Pages from the search's start to the ends that the partitions had at the first request.
+ * Waits while other requests keep the console busy.
+ * @param {object} start
+ * @param {AbortSignal} signal
+ * @returns {Promise<RecordPage>}
+ */
+async function loadPage(start, signal) {
+  for (;;) {
+    try {
+      return await post("records", { ...start, limit: PAGE_RECORDS, whole: true }, { signal });
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.code !== "busy") throw error;
+      await new Promise((resolve) => setTimeout(resolve, BUSY_RETRY_MS));
+    }
+  }
+}
+
+/**
+ * Pages from the search's start to the ends that the partitions had at the first request. Each page becomes a blob, which the
+ * browser may keep on disk.
  * @param {RecordQuery} query
  * @param {(record: KafkaRecord) => string} format
  * @param {(found: number) => void} onProgress
  * @param {AbortSignal} signal
  */
 async function collect(query, format, onProgress, signal) {
-  const { topic, partition, filter } = query;
-  /** @type {string[]} */
-  const lines = [];
+  const { topic, partition, filter, key_format, value_format } = query;
+  /** @type {Blob[]} */
+  const parts = [];
+  let found = 0;
   const notes = new Set();
   /** @type {Map<number, bigint> | undefined} */
   let ends;
@@ -80,30 +105,33 @@ async function collect(query, format, onProgress, signal) {
   /** @type {object} */
   let start = query.from === "latest" ? { ...query, from: "earliest" } : query;
   for (;;) {
-    /** @type {RecordPage} */
-    const page = await post("records", { ...start, limit: PAGE_RECORDS, whole: true }, { signal });
+    const page = await loadPage(start, signal);
+    /** @type {string[]} */
+    const lines = [];
     const known = (ends ??= new Map(page.partitions.map((one) => [one.partition, BigInt(one.end_offset)])));
     for (const warning of page.warnings) notes.add(warning);
     for (const record of page.records.filter((one) => BigInt(one.offset) < (known.get(one.partition) ?? 0n))) {
-      if (lines.length >= MAX_RECORDS || length >= MAX_LENGTH) {
+      if (found >= MAX_RECORDS || length >= MAX_LENGTH) {
         notes.add(`The export stopped at its limit of ${count(MAX_RECORDS)} records or ${bytes(MAX_LENGTH)}: narrow the search.`);
-        return { lines, notes };
+        return { parts: [...parts, new Blob(lines)], found, notes };
       }
       if (record.key?.error || record.value?.error) notes.add("Some records are hidden or couldn't be decoded.");
       const line = format(record);
       lines.push(line);
+      found++;
       length += line.length;
     }
-    onProgress(lines.length);
-    if (page.partitions.every((one) => BigInt(one.scanned_to) >= (known.get(one.partition) ?? 0n))) return { lines, notes };
+    parts.push(new Blob(lines));
+    onProgress(found);
+    if (page.partitions.every((one) => BigInt(one.scanned_to) >= (known.get(one.partition) ?? 0n))) return { parts, found, notes };
     if (page.scanned === 0 && "cursor" in start && start.cursor === page.newer) throw new Error("The cluster sends no records. Try again.");
-    start = { topic, partition, filter, format: query.format, cursor: page.newer };
+    start = { topic, partition, filter, key_format, value_format, cursor: page.newer };
   }
 }
 
 /**
  * @param {string} name
- * @param {string[]} parts
+ * @param {BlobPart[]} parts
  */
 function saveFile(name, parts) {
   const link = document.createElement("a");
@@ -122,9 +150,9 @@ export function ExportDialog({ query, close }) {
   const send = async () => {
     const isCsv = values.kind === "csv";
     const onProgress = (/** @type {number} */ found) => setProgress(`${plural(found, "record")} so far…`);
-    const { lines, notes } = await collect(query, isCsv ? csvLine : jsonLine, onProgress, abort.current.signal);
-    saveFile(`${query.topic}.${values.kind}`, isCsv ? [CSV_HEADER, ...lines] : lines);
-    return [`Exported ${plural(lines.length, "record")}.`, ...notes].join(" ");
+    const { parts, found, notes } = await collect(query, isCsv ? csvLine : jsonLine, onProgress, abort.current.signal);
+    saveFile(`${query.topic}.${values.kind}`, isCsv ? [CSV_HEADER, ...parts] : parts);
+    return [`Exported ${plural(found, "record")}.`, ...notes].join(" ");
   };
   const body = [
     html`<p>The file has all records that this search finds, in full and oldest first.</p>`,

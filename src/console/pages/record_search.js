@@ -4,10 +4,10 @@
 /** @import { RecordQuery } from "./types.js" */
 import { TIME_ZONE, timestamp } from "./format.js";
 import { html, useState } from "./preact.js";
+import { SHOWN_FORMATS, rememberFormat, rememberedFormat } from "./record_formats.js";
 import { control } from "./widgets.js";
 
 const STARTS = { latest: "Newest", earliest: "Oldest", time: "Time", offset: "Offset" };
-const FORMATS = { auto: "Decoded", text: "Text", hex: "Hex" };
 
 /**
  * @param {string} topic
@@ -25,7 +25,8 @@ export function recordQuery(topic, parameters) {
     time_ms: value("time_ms"),
     offset: value("offset"),
     filter: value("filter"),
-    format: value("format"),
+    key_format: value("key_format") ?? value("format") ?? rememberedFormat(topic, "key"),
+    value_format: value("value_format") ?? value("format") ?? rememberedFormat(topic, "value"),
   };
 }
 
@@ -46,7 +47,8 @@ export function RecordSearch({ query, onSearch }) {
     offset: query.offset ?? "",
     partition: String(query.partition ?? ""),
     filter: query.filter ?? "",
-    format: query.format ?? "auto",
+    key_format: query.key_format,
+    value_format: query.value_format,
   });
   /** @param {keyof typeof draft} name */
   const bind = (name) => ({
@@ -58,7 +60,7 @@ export function RecordSearch({ query, onSearch }) {
     },
   });
   /**
-   * @param {"from" | "format"} name
+   * @param {"from" | "key_format" | "value_format"} name
    * @param {Record<string, string>} choices
    */
   const select = (name, choices) =>
@@ -66,9 +68,11 @@ export function RecordSearch({ query, onSearch }) {
 
   const onSubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const { from, time, offset, partition, filter, format } = draft;
+    const { from, time, offset, partition, filter, key_format, value_format } = draft;
+    rememberFormat(query.topic, "key", key_format);
+    rememberFormat(query.topic, "value", value_format);
     const time_ms = from === "time" ? String(new Date(time).getTime()) : "";
-    onSearch({ from, time_ms, offset: from === "offset" ? offset : "", partition, filter, format });
+    onSearch({ from, time_ms, offset: from === "offset" ? offset : "", partition, filter, key_format, value_format });
   };
   const byOffset = draft.from === "offset";
   return html`
@@ -79,7 +83,8 @@ export function RecordSearch({ query, onSearch }) {
       ${byOffset && labelled("record-offset", "Offset", html`<input inputmode="numeric" pattern="[0-9]+" required ...${bind("offset")} />`)}
       ${labelled("record-partition", "Partition", html`
         <input inputmode="numeric" pattern="[0-9]+" placeholder=${byOffset ? "" : "All"} required=${byOffset} ...${bind("partition")} />`)}
-      ${labelled("record-format", "Show as", select("format", FORMATS))}
+      ${labelled("record-key_format", "Keys as", select("key_format", SHOWN_FORMATS))}
+      ${labelled("record-value_format", "Values as", select("value_format", SHOWN_FORMATS))}
       ${labelled("record-filter", "Filter", html`
         <input type="search" placeholder="Text in key, value or headers" spellcheck=${false} ...${bind("filter")} />`)}
       <button key="submit" type="submit" class="primary">Search</button>

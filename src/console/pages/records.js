@@ -109,7 +109,7 @@ function RecordList({ query, tail, restart }) {
       <div key="more" class="card-footer centred">${loadButton(newestFirst ? "older" : "newer")}</div>
     </div>
     ${exporting && h(ExportDialog, { key: "export", query, close: () => setExporting(false) })}
-    ${opened && h(RecordDialog, { key: "dialog", topic: query.topic, listed: opened, format: query.format, close: () => open(null) })}`;
+    ${opened && h(RecordDialog, { key: "dialog", topic: query.topic, listed: opened, formats: query, close: () => open(null) })}`;
 }
 
 /** @param {{ topic: string, parameters: URLSearchParams }} props */

@@ -10,7 +10,7 @@ import { useLayoutEffect, useState } from "./preact.js";
 /** @returns {Route} */
 function currentRoute() {
   const [, page = "", query = ""] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  return { page: page || "pipeline", parameters: new URLSearchParams(query) };
+  return { page: page || "overview", parameters: new URLSearchParams(query) };
 }
 
 export function useRoute() {

@@ -8,6 +8,7 @@ import { useResource } from "./poll.js";
 import { h, html, useRef } from "./preact.js";
 import { ProduceDialog } from "./record_forms.js";
 import { Records } from "./records.js";
+import { useRights } from "./rights.js";
 import { href } from "./router.js";
 import { table } from "./table.js";
 import { ConfigureTopicDialog, DeleteTopicDialog, EmptyTopicDialog, GrowTopicDialog } from "./topic_dialogs.js";
@@ -94,8 +95,8 @@ function settingValue({ value, sensitive }) {
   return html`<code class="wrap">${userText(value)}</code>`;
 }
 
-/** @param {PageProps & { name: string }} props */
-function Settings({ name, parameters }) {
+/** @param {PageProps & { name: string, denial: string | null }} props */
+function Settings({ name, parameters, denial }) {
   const search = parameters.get("q") ?? "";
   const resource = useResource("topic/settings", { name }, { intervalMs: 10_000 });
   const { reload } = resource;
@@ -117,18 +118,21 @@ function Settings({ name, parameters }) {
         },
       ],
     });
-    const edit = h(ChangeButton, { label: "Edit", dialog: (close) => h(ConfigureTopicDialog, { name, settings, reload, close }) });
+    const edit = h(ChangeButton, { label: "Edit", denial, dialog: (close) => h(ConfigureTopicDialog, { name, settings, reload, close }) });
     return card("Settings", list, html`<div class="actions">${searchBox("Search settings", parameters)}${edit}</div>`);
   });
 }
 
-/** @param {Topic} topic */
-function topicButtons(topic) {
+/**
+ * @param {Topic} topic
+ * @param {(operation: string) => string | null} deny
+ */
+function topicButtons(topic, deny) {
   return [
-    h(ChangeButton, { label: "Produce", primary: true, dialog: (close) => h(ProduceDialog, { topic: topic.name, close }) }),
-    h(ChangeButton, { label: "Add partitions", dialog: (close) => h(GrowTopicDialog, { topic, close }) }),
-    h(ChangeButton, { label: "Empty", dialog: (close) => h(EmptyTopicDialog, { topic, close }) }),
-    h(ChangeButton, { label: "Delete", dialog: (close) => h(DeleteTopicDialog, { topic, close }) }),
+    h(ChangeButton, { label: "Produce", primary: true, denial: deny("Write"), dialog: (close) => h(ProduceDialog, { topic: topic.name, close }) }),
+    h(ChangeButton, { label: "Add partitions", denial: deny("Alter"), dialog: (close) => h(GrowTopicDialog, { topic, close }) }),
+    h(ChangeButton, { label: "Empty", denial: deny("Delete"), dialog: (close) => h(EmptyTopicDialog, { topic, close }) }),
+    h(ChangeButton, { label: "Delete", denial: deny("Delete"), dialog: (close) => h(DeleteTopicDialog, { topic, close }) }),
   ];
 }
 
@@ -138,6 +142,7 @@ export function TopicPage({ parameters }) {
   const tab = TABS.find((title) => title.toLowerCase() === parameters.get("tab")) ?? "Records";
   const resource = useResource("topic", { name });
   const topic = resource.data;
+  const deny = useRights("topic", name);
   const tabLink = (/** @type {string} */ title) =>
     html`<a href=${href("topic", { name, tab: title.toLowerCase() })} aria-current=${title === tab ? "page" : null}>${title}</a>`;
   const summary = loaded(resource, (data) => [
@@ -158,7 +163,7 @@ export function TopicPage({ parameters }) {
   const known = useRef(topic);
   if (topic || resource.error?.code === "not_found") known.current = topic;
   const badges = topic && [topicBadge(topic), topic.internal && tag("Internal")];
-  const actions = known.current && !known.current.internal && topicButtons(known.current);
+  const actions = known.current && !known.current.internal && topicButtons(known.current, deny);
   return html`
     ${pageHeader({ title: name, parent: ["topics", "Topics"], badges, actions })}
     <div key="summary">${summary}</div>
@@ -168,6 +173,6 @@ export function TopicPage({ parameters }) {
         ${tab === "Records" && h(Records, { topic: name, parameters })}
         ${tab === "Partitions" && topic && html`<div class="card">${partitionTable(topic)}</div>`}
         ${tab === "Groups" && topic && html`<div class="card">${groupTable(topic)}</div>`}
-        ${tab === "Settings" && h(Settings, { name, parameters })}
+        ${tab === "Settings" && h(Settings, { name, parameters, denial: deny("AlterConfigs") })}
       </div>`}`;
 }

@@ -10,8 +10,6 @@ import { h, html, useState } from "./preact.js";
 import { href } from "./router.js";
 import { control, loaded } from "./widgets.js";
 
-const DELETING_SETTINGS = ["cleanup.policy", "delete.retention.ms", "retention.bytes", "retention.ms"];
-
 /** @param {{ close: () => void }} props */
 export function CreateTopicDialog({ close }) {
   const { values, bind } = useFields({ name: "", partitions: "", replicas: "", settings: "" });
@@ -64,20 +62,15 @@ export function ConfigureTopicDialog({ name, settings: current, reload, close })
           </label>`}
       </div>`;
   };
-  const deleting = DELETING_SETTINGS.filter((setting) => edits.has(setting));
-  const confirm = deleting.length > 0 ? name : undefined;
-  const send = async () => {
+  const send = async (/** @type {string | undefined} */ confirm) => {
     const config = Object.fromEntries([...edits].filter(([, value]) => value !== null));
     const reset = [...edits.keys()].filter((setting) => edits.get(setting) === null);
     await post("topic/configure", { name, config, reset, confirm });
     reload();
   };
-  const body = [
-    html`<div key="list" class="topic-settings">${settings.map(row)}</div>`,
-    confirm && lossNotice(`Records that the new value of ${deleting.join(" or ")} no longer keeps are deleted for good.`),
-  ];
+  const body = html`<div key="list" class="topic-settings">${settings.map(row)}</div>`;
   const verb = edits.size > 0 ? `Save ${plural(edits.size, "change")}` : "Save";
-  return h(ActionDialog, { title: "Edit settings", verb, body, send, close, confirm, ready: edits.size > 0 });
+  return h(ActionDialog, { title: "Edit settings", verb, body, send, close, confirmLosses: name, ready: edits.size > 0 });
 }
 
 /** @param {{ topic: Topic, close: () => void }} props */

@@ -40,6 +40,26 @@ export interface Pipeline {
   idle_topics: number;
 }
 
+export type NodeReference = Pick<GraphNode, "id" | "kind" | "name" | "connect">;
+
+export interface Overview {
+  nodes: number;
+  nodes_up: number;
+  topics: number;
+  partitions: number;
+  offline_partitions: number;
+  under_replicated_partitions: number;
+  rate: Count;
+  graph_nodes: number;
+  warnings: string[];
+  problems: { text: string; node: NodeReference | null }[];
+  omitted_problems: number;
+  lagging: number;
+  unknown_lags: number;
+  lags: { reader: NodeReference; topic: string; lag: Count; rate: Count }[];
+  busiest: { id: string; name: string; rate: Count; records: Count }[];
+}
+
 export interface Disk {
   path: string;
   error: string | null;
@@ -154,11 +174,14 @@ export interface Group extends GroupTotals {
 }
 
 export interface Field {
-  format: "text" | "json" | "avro" | "protobuf" | "json_schema" | "hex";
+  format: "text" | "json" | "avro" | "protobuf" | "json_schema" | "hex" | "int32" | "int64" | "double";
   text: string;
   size_bytes: number;
   truncated: boolean;
   schema_id?: number;
+  message?: string;
+  base64?: string;
+  hidden?: boolean;
   error?: string;
 }
 
@@ -181,7 +204,8 @@ export interface RecordQuery {
   cursor?: string;
   limit?: number;
   filter?: string;
-  format?: string;
+  key_format: string;
+  value_format: string;
 }
 
 export interface RecordPage {
@@ -235,6 +259,8 @@ export interface Setting {
 export interface LoginMethods {
   password: boolean;
   oidc: boolean;
+  cluster: string | null;
+  clusters: string[];
 }
 
 /** Only the preview of a reset has the last three. */
@@ -274,7 +300,9 @@ interface WrittenRecord {
 export interface GetRoutes {
   login: LoginMethods;
   status: Status;
+  overview: Overview;
   pipeline: Pipeline;
+  rights: { operations: string[] | null };
   nodes: Cluster;
   topics: { topics: TopicSummary[] };
   topic: Topic;
@@ -290,6 +318,7 @@ export interface GetRoutes {
   acls: { acls: Acl[] };
   users: { users: { name: string; mechanisms: string[] }[] };
   record: KafkaRecord;
+  "record/template": { key: string | null; value: string | null };
   connectors: { connectors: ConnectorSummary[] };
   connector: Connector;
   plugins: { plugins: { class: string; type: string; version: string | null }[] };

@@ -106,12 +106,13 @@ export function placeholder(title, explanation = null) {
  * @template {object} T
  * @param {Resource<T>} resource
  * @param {(data: T) => Content} view
+ * @param {boolean} withWarnings False if the page shows the same warnings already.
  * @returns {Content}
  */
-export function loaded({ data, error, reload }, view) {
+export function loaded({ data, error, reload }, view, withWarnings = true) {
   if (data) {
     const { warnings = [] } = /** @type {{ warnings?: string[] }} */ (data);
-    return html`<div class="stack">${notice("warning", "Some data is missing", warnings)}${view(data)}</div>`;
+    return html`<div class="stack">${withWarnings && notice("warning", "Some data is missing", warnings)}${view(data)}</div>`;
   }
   if (!error || error.code === "starting") return html`<p class="placeholder loading" role="status">Loading…</p>`;
   return html`

@@ -69,6 +69,27 @@ TEST_F(Pipeline, JoinsConnectorsTopicsAndApplicationsWithRateAndLag) {
   EXPECT_EQ(pipeline.idle_topics, 1);
 }
 
+TEST_F(Pipeline, FocusFollowsTheFlowInBothDirectionsAndPrefersTheWorstLag) {
+  connectors_ = {{.name = "in", .topics = {"orders"}}};
+  for (const char* topic : {"orders", "sums", "idle"}) set_end(topic, 10);
+  commit("app", "orders", 9);
+  commit("audit", "orders", 1);
+  commit("report", "sums", 10);
+  raw_.groups["app"].outputs = {"sums"};
+  sample_at(1);
+  const auto around = [&](const std::string& id, std::size_t limit) {
+    graph part = whole();
+    focus_graph(part, last_, id, limit);
+    std::string names;
+    for (const auto& [key, node] : part.nodes) names += node.name + " ";
+    return names + std::to_string(part.omitted_nodes);
+  };
+  EXPECT_EQ(around("group:app", 10), "in app report orders sums 0");
+  EXPECT_EQ(around("topic:orders", 2), "audit orders 4");
+  EXPECT_EQ(around("topic:idle", 10), "idle 0");
+  EXPECT_EQ(around("group:gone", 10), "0");
+}
+
 TEST_F(Pipeline, ShowsUnknownNumbersAsUnknown) {
   connectors_ = {{.name = "a", .topics = {"t"}}};
   set_end("t", 10);

@@ -57,7 +57,10 @@ TEST(Scan, PagesReturnEveryMatchOnceInBothDirections) {
         if (matches || filter.empty()) expected[partition_id(number)].push_back(at);
       }
     }
-    const scan_limits limits{.matches = 1 + random() % 8, .records = 1 + random() % 30, .bytes = 1 + random() % 600};
+    const scan_limits limits{.matches = 1 + random() % 8,
+                             .records = 1 + random() % 30,
+                             .bytes = 1 + random() % 600,
+                             .kept_bytes = 1 + random() % 4000};
     for (const bool is_forwards : {true, false}) {
       scanned_partitions partitions = at_an_end(logs, is_forwards);
       record_decoder decoder({.filter = filter}, std::nullopt);

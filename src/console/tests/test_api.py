@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import tempfile
 import unittest
+import zlib
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -242,6 +243,15 @@ class OneNode(unittest.TestCase):
         self.assertEqual(self.console.pages("older", topic="workers-config", filter="SECRET"), [])
         download = f"/api/record/raw?topic=workers-config&partition=0&offset={stored[0]['offset']}"
         self.assertEqual(self.console.ask("GET", download)[0], 403)
+        for topic in ("workers-config", "workers-status"):
+            preview = self.console.get("topic/preview", name=topic)
+            for route, request in (("topic/delete", {"name": topic, "id": preview["id"]}),
+                                   ("topic/configure", {"name": topic, "config": {"cleanup.policy": "delete"}}),
+                                   ("record/produce", {"topic": topic, "key": "k", "value": "v"})):
+                status, body = self.console.ask("POST", f"/api/{route}", {**request, "confirm": topic})
+                self.assertEqual((status, "Connect's connectors" in str(body)), (400, True), (topic, route, body))
+        warned = run("-b", self.broker.bootstrap, "topic", "alter", "workers-config", "-p", 2, "--dry-run")
+        self.assertIn(b"warning: workers-config: This topic holds the configurations", warned.stderr)
         self.console.post("connector/update", name=name, config={**shown, "batch.size": "7"})
         self.console.until("connector", lambda it: it["config"].get("batch.size") == "7", name=name)
         for action, state in (("pause", "PAUSED"), ("resume", "RUNNING")):
@@ -306,7 +316,8 @@ class OneNode(unittest.TestCase):
         self.tool("topic", "create", "replaced", "-p", 1, "-c", "retention.ms=-1")
         old_id = self.console.get("topic/preview", name="replaced")["id"]
         self.assertEqual(status("topic/delete", name="replaced", id=old_id), 400)
-        self.assertEqual(status("topic/configure", name="replaced", reset=["retention.ms"]), 400)
+        self.assertEqual(status("topic/configure", name="replaced", config={"retention.ms": "1000"}), 400)
+        self.assertEqual(status("topic/configure", name="replaced", config={"unclean.leader.election.enable": "true"}), 400)
         self.console.post("topic/delete", name="replaced", id=old_id, confirm="replaced")
         self.assertEqual(status("record/produce", topic="replaced", value="a"), 404)
         self.tool("topic", "create", "replaced", "-p", 1, "-c", "retention.ms=-1")
@@ -348,6 +359,46 @@ class OneNode(unittest.TestCase):
         first, resent = self.console.post("records", topic="origin")["records"]
         self.assertIsNone(resent["value"])
         self.assertGreaterEqual(int(resent["timestamp_ms"]), int(first["timestamp_ms"]))
+
+    def stored(self, topic: str) -> list[Any]:
+        records = [json.loads(line) for line in self.tool("consume", topic, "-e", "--json").splitlines()]
+        return sorted(records, key=lambda one: (one["partition"], one["offset"]))
+
+    def test_a_copy_keeps_its_partition_or_needs_a_choice(self) -> None:
+        def resend(**more: object) -> tuple[int, Any]:
+            request = {"topic": "users", "partition": 4, "offset": "0", "target": "users", **more}
+            status, body = self.console.ask("POST", "/api/record/resend", request)
+            return status, body["partition"] if status == 200 else body["error"]["code"]
+
+        self.tool("topic", "create", "users", "copies", "-p", 6, "-c", "cleanup.policy=compact")
+        self.tool("produce", "users", "-p", 4, "-K", ":", stdin="ada:active\n")
+        self.assertEqual([resend(), resend(value="edited")], [(200, 4)] * 2)
+        self.assertEqual([resend(target="copies"), resend(key="bob")], [(400, "bad_request")] * 2)
+        self.assertEqual(resend(target="copies", target_partition=2), (200, 2))
+        self.assertEqual(resend(target="copies", partitioner="librdkafka"), (200, zlib.crc32(b"ada") % 6))
+        self.assertEqual([resend(value_format="null"), resend(value_format="null", confirm="users")],
+                         [(400, "confirm"), (200, 4)])
+        self.assertEqual([(one["key"], one["value"]) for one in self.stored("users")],
+                         [("ada", value) for value in ("active", "active", "edited", None)])
+
+    def test_keys_that_look_like_schema_ids_leave_other_records_decoded(self) -> None:
+        (self.folder / "text.avsc").write_text('"string"')
+        keys = [(1_000_000 + number).to_bytes(5, "big") + b"key" for number in range(150)]
+        lines = [json.dumps({"key": {"base64": base64.b64encode(key).decode()}, "value": "v"}) for key in keys]
+        self.tool("topic", "create", "numbered", "-p", 1)
+        self.tool("produce", "numbered", "--json", "--schema-registry", self.registry, "--value-schema",
+                  self.folder / "text.avsc", stdin="\n".join(lines))
+        page = self.console.post("records", topic="numbered", limit=500, **{"from": "earliest"})
+        self.assertEqual((values(page["records"]), page["warnings"]), (['"v"'] * 150, []))
+        page = self.console.post("records", topic="numbered", limit=1, key_format="int64")
+        self.assertEqual(page["records"][0]["key"]["text"], str(int.from_bytes(keys[-1], "big")))
+
+    def test_a_page_of_an_export_is_bounded_by_bytes(self) -> None:
+        self.tool("topic", "create", "scans", "-p", 3)
+        self.tool("produce", "scans", stdin=("x" * 200_000 + "\n") * 40)
+        request = {"topic": "scans", "limit": 500, "whole": True, "from": "earliest"}
+        self.assertLess(len(self.console.post("records", **request)["records"]), 15)
+        self.assertTrue(values(self.console.pages("newer", **request)) == ["x" * 200_000] * 40)
 
     def test_a_silent_worker_delays_no_other_route(self) -> None:
         with socket.create_server(("127.0.0.1", 0), backlog=64) as silent:

@@ -41,6 +41,10 @@ class IdentityProvider(http.server.ThreadingHTTPServer):
         # The user of each unused refresh token.
         self.refresh_tokens: dict[str, str] = {}
         self.refreshes = 0
+        self.token_requests = 0
+        # Requests for tokens hang while it is cleared.
+        self.is_responding = threading.Event()
+        self.is_responding.set()
         openssl("genrsa", "-out", key, "2048")
         threading.Thread(target=self.serve_forever, daemon=True).start()
         add_cleanup(self.server_close)
@@ -99,6 +103,8 @@ class ProviderHandler(http.server.BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         provider = self.server
         form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        provider.token_requests += 1
+        provider.is_responding.wait()
         response = {"token_type": "Bearer", "expires_in": provider.token_seconds}
         if form["grant_type"] == "client_credentials":
             self.respond({**response, "access_token": provider.token()})

@@ -1,0 +1,46 @@
+#include "console/number_formats.hpp"
+
+#include <fmt/format.h>
+
+#include <bit>
+#include <cstdint>
+
+#include "moldau/connect/config.hpp"
+
+namespace moldau::console {
+namespace {
+
+std::size_t number_size_bytes(std::string_view format) {
+  return format == "int32" ? sizeof(std::int32_t) : sizeof(std::int64_t);
+}
+
+std::optional<std::int64_t> bits_of_number(std::string_view format, std::string_view text) {
+  if (format == "int32") return connect::detail::parse<std::int32_t>(text);
+  if (format == "int64") return connect::detail::parse<std::int64_t>(text);
+  return connect::detail::parse<double>(text).transform([](double one) { return std::bit_cast<std::int64_t>(one); });
+}
+
+}  // namespace
+
+result<std::string> decode_number(std::string_view format, bytes_view bytes) {
+  if (const std::size_t size = number_size_bytes(format); bytes.size() != size) {
+    return fail(errc::invalid_argument, fmt::format("The type {} has {} bytes, not {}.", format, size, bytes.size()));
+  }
+  std::uint64_t bits = 0;
+  for (const std::byte one : bytes) bits = (bits << 8U) | std::to_integer<std::uint64_t>(one);
+  if (format == "int32") return std::to_string(static_cast<std::int32_t>(bits));
+  if (format == "int64") return std::to_string(static_cast<std::int64_t>(bits));
+  return fmt::format("{}", std::bit_cast<double>(bits));
+}
+
+result<std::string> encode_number(std::string_view format, std::string_view text) {
+  const auto bits = bits_of_number(format, connect::detail::trim(text));
+  if (!bits) return fail(errc::invalid_argument, fmt::format("It isn't a number of the type {}.", format));
+  std::string out;
+  for (std::size_t left = number_size_bytes(format); left-- > 0;) {
+    out.push_back(static_cast<char>(static_cast<std::uint64_t>(*bits) >> (8 * left)));
+  }
+  return out;
+}
+
+}  // namespace moldau::console
