@@ -60,7 +60,8 @@ class BrowserTest(unittest.TestCase):
 
     def on_message(self, message: ConsoleMessage) -> None:
         url = message.location["url"]
-        is_expected = url.startswith(self.url) and "/api/" in url and any(text in message.text for text in self.expected_failures)
+        is_of_api = url.startswith(self.url) and "/api/" in url
+        is_expected = is_of_api and any(text in message.text for text in self.expected_failures)
         if message.type == "error" and not is_expected:
             self.faults.append(f"{url}: {message.text}")
 

@@ -1,6 +1,6 @@
 """The start page of a small and of a large cluster, both in one console."""
 
-from browser import ANY, BrowserTest, expect
+from browser import ANY, BrowserTest, Locator, expect
 from services import Cluster, Console
 from testbed.tool import run
 
@@ -32,7 +32,7 @@ class OverviewTest(BrowserTest):
         self.connect(self.console)
         self.page.goto(self.url)
 
-    def drawn(self):
+    def drawn(self) -> Locator:
         return self.page.locator(".graph-node strong")
 
     def test_a_small_cluster_is_drawn_whole(self) -> None:
@@ -56,7 +56,8 @@ class OverviewTest(BrowserTest):
             [f"replenishment-planner-{number}" for number in range(12, 4, -1)])
         expect(self.region("Worst lags")).to_contain_text("12 behind")
         expect(self.figure("Topics")).to_have_text("2,000")
-        expect(self.drawn()).to_have_text([TOPICS[1200], "replenishment-planner-12", TOPICS[100], "replenishment-planner-1"])
+        expect(self.drawn()).to_have_text(
+            [TOPICS[1200], "replenishment-planner-12", TOPICS[100], "replenishment-planner-1"])
         self.screenshot("Overview of 2000 topics", full_page=True)
         self.field("Find a flow").fill("region-0300")
         expect(self.drawn()).to_have_text([TOPICS[300], "replenishment-planner-3"])

@@ -37,7 +37,8 @@ class RecordEditingTest(BrowserTest):
         expect(self.dialog()).to_contain_text(message)
 
     def test_the_decoders_are_remembered_for_each_topic(self) -> None:
-        record = json.dumps({"key": as_json((-2).to_bytes(8, "big", signed=True)), "value": as_json(b"\x40\x04" + bytes(6))})
+        record = json.dumps({"key": as_json((-2).to_bytes(8, "big", signed=True)),
+                             "value": as_json(b"\x40\x04" + bytes(6))})
         for topic in ("counts", "other-counts"):
             self.cluster.produce(topic, [record], "--json")
         cells = self.rows("Records").locator("td.key, td.value")
@@ -61,7 +62,8 @@ class RecordEditingTest(BrowserTest):
     def test_an_edit_changes_only_its_part_and_a_tombstone_asks_first(self) -> None:
         self.cluster.create_topic("edited", [], "-p", 5, "-c", "cleanup.policy=compact")
         start = self.prefix("edited-value", "PROTOBUF", 'syntax = "proto3"; message A {} message B { int32 n = 1; }')
-        record = {"key": as_json(b"\xff\r"), "value": as_json(start + b"\2\2\x08\1"), "headers": [["h", "1"]], "partition": 3}
+        record = {"key": as_json(b"\xff\r"), "value": as_json(start + b"\2\2\x08\1"), "headers": [["h", "1"]],
+                  "partition": 3}
         self.cluster.produce("edited", [json.dumps(record)], "--json")
         self.open("topic", name="edited")
         self.button("Open offset 0 of partition 3").click()

@@ -109,7 +109,8 @@ class Limits(RegistryTest):
                 ("jsonschema", json.dumps(patterns), "text", 200))):
             connection = http.client.HTTPConnection("127.0.0.1", self.rest_port, timeout=120)
             self.addCleanup(connection.close)
-            connection.request("POST", f"/topics/t{number}", json.dumps({"value_schema": schema, "records": [{"value": value}]}),
+            body = json.dumps({"value_schema": schema, "records": [{"value": value}]})
+            connection.request("POST", f"/topics/t{number}", body,
                                {"Content-Type": f"application/vnd.kafka.{kind}.v2+json"})
             response = connection.getresponse()
             self.assertEqual(response.status, expected, response.read()[:300])
