@@ -80,11 +80,13 @@ result<json> configure_topic(const action_context& in, const parameters& given) 
   if (changes.empty()) return fail(errc::invalid_argument, "No setting is changed.");
   const client::config_resource topic{.type = client::resource_type::topic, .name = name};
   const std::vector<client::config_entry> settings = try_topic_settings(in.admin, name);
-  if (const sentences losses = describe_losses(settings, changes); !losses.empty()) {
+  const sentences losses = describe_losses(settings, changes);
+  // Connect and the registry need compaction, even where another policy would delete nothing.
+  if (!losses.empty() || std::ranges::count(changes, "cleanup.policy", &client::config_change::name) > 0) {
     MOLDAU_TRY_ASSIGN(const client::described_topic described, describe_named_topic(in.admin, given, "name"));
     MOLDAU_TRY(check_ordinary_topic(in, described, settings));
-    MOLDAU_TRY(confirm_losses(given, name, fmt::format("{}", fmt::join(losses, " "))));
   }
+  if (!losses.empty()) MOLDAU_TRY(confirm_losses(given, name, fmt::format("{}", fmt::join(losses, " "))));
   MOLDAU_TRY(require_all(in.admin.alter_configs({{topic, std::move(changes)}}).get()));
   return json::object();
 }
