@@ -9,7 +9,6 @@ if(NOT TARGET moldau)
 endif()
 moldau_test(registry.tool KIND cli PROGRAM UNITTEST test_tool TIMEOUT 600)
 moldau_test(registry.nodes KIND faults PROGRAM UNITTEST test_nodes TIMEOUT 600)
-moldau_test(registry.limits KIND faults SLOW PROGRAM UNITTEST test_limits TIMEOUT 600)
 moldau_test(registry.serializers KIND interop PROGRAM REQUIRES interop_peers TIMEOUT 600
             PYTHON with_serializers.py -m unittest -v test_serializers test_avro_peers)
 
@@ -20,6 +19,8 @@ if(MOLDAU_SANITIZE)
   target_link_libraries(example_avro PRIVATE moldau_core)
   return()
 endif()
+# It measures memory, which a sanitizer multiplies.
+moldau_test(registry.limits KIND faults SLOW PROGRAM UNITTEST test_limits TIMEOUT 600)
 add_executable(example_avro ${example})
 target_link_libraries(example_avro PRIVATE moldau_core moldau_schema_shared)
 moldau_test_code(example_avro)
