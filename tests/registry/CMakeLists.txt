@@ -19,6 +19,8 @@ if(MOLDAU_SANITIZE)
   target_link_libraries(example_avro PRIVATE moldau_core)
   return()
 endif()
+# It measures memory, which a sanitizer multiplies.
+moldau_test(registry.limits KIND faults SLOW PROGRAM UNITTEST test_limits TIMEOUT 600)
 add_executable(example_avro ${example})
 target_link_libraries(example_avro PRIVATE moldau_core moldau_schema_shared)
 moldau_test_code(example_avro)
