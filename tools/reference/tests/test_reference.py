@@ -39,6 +39,20 @@ def undescribed(names, text):
     return sorted(name for name in names if not re.match(r"[^*]*\w", found.get(name, {}).get("meaning", "")))
 
 
+# A feature's name, and a word in the names of its properties.
+FEATURES = {"tiered storage": "remote", "share groups": "share", "streams groups": "streams", "dead letters": "deadletterqueue"}
+
+
+def denied_though_honoured(page):
+    """The honoured properties, and their features, that the text under the heading "Ignored" names."""
+    honoured, ignored = (re.search(rf"^## {heading}\n(.*?)(?=^## |\Z)", page, re.M | re.S)[1] for heading in ("Honoured", "Ignored"))
+    names = rows(honoured).keys()
+    prose = " ".join(re.sub(r"<!-- generated:.*?<!-- end -->", "", ignored, flags=re.S).split())
+    return sorted({*(names & set(re.findall(r"`([\w.]+)", prose))),
+                   *(feature for feature, word in FEATURES.items()
+                     if feature in prose.lower() and any(word in name.split(".") for name in names))})
+
+
 def section(page, heading):
     level = heading.split()[0]
     return re.search(rf"^{re.escape(heading)}\n(.*?)(?=^#{{1,{len(level)}}} |\Z)", PAGES[page], re.M | re.S)[1]
@@ -68,6 +82,13 @@ class Pages(PageTest):
         changes = [line for name in sorted(fresh.keys() | PAGES.keys()) for line in difflib.unified_diff(
             PAGES.get(name, "").splitlines(), fresh.get(name, "").splitlines(), name, name, n=0, lineterm="")]
         self.assertFalse(changes, "run ./dev docs\n" + "\n".join(changes))
+
+    def test_no_page_says_that_an_honoured_property_or_its_feature_is_missing(self):
+        for name in ("topic.md", "group.md"):
+            self.assertEqual(denied_though_honoured(PAGES[name]), [], name)
+        denial = "## Ignored\n\nmoldau lacks tiered\nstorage. `remote.storage.enable=true` is refused.\n"
+        self.assertEqual(denied_though_honoured(PAGES["topic.md"].replace("## Ignored\n", denial)),
+                         ["remote.storage.enable", "tiered storage"])
 
     def test_a_missing_row_or_meaning_is_found(self):
         page, row = PAGES["topic.md"], re.compile(r"^(\|[^|]*`retention\.bytes` \|)[^|]*(.*\n)", re.MULTILINE)
