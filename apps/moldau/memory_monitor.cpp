@@ -77,6 +77,11 @@ memory_monitor::memory_monitor(rt::world& world, base::metrics& registry, const 
         registry.make_gauge("moldau_memory_planned_bytes", "A part's size at the start", {{"part", part}}));
     planned_.back()->set(static_cast<double>(size_bytes));
   }
+  if (const std::int64_t tiering = plan.tiering_cache_bytes + plan.tiering_upload_bytes; tiering > 0) {
+    planned_.push_back(
+        registry.make_gauge("moldau_memory_planned_bytes", "A part's size at the start", {{"part", "tiering"}}));
+    planned_.back()->set(static_cast<double>(tiering));
+  }
   used_->set(static_cast<double>(anonymous_bytes()));
   schedule_check();
 }

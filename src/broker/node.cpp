@@ -24,6 +24,7 @@
 #include "broker/wiring/controller_channel.hpp"
 #include "broker/wiring/directories.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/kafka_tiering.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/producer_ids.hpp"
 #include "config/memory_plan.hpp"
@@ -439,6 +440,9 @@ result<void> node::check_tiering() const {
 
 rt::task<result<void>> node::load_logs() {
   MOLDAU_CO_TRY(check_tiering());
+  MOLDAU_CO_TRY(co_await main_world().offload([this, image = view_.image] {
+    return check_no_kafka_tiering(main_world().files(), usable_directories(), *image);
+  }));
   for (unsigned core = 0; core < core_count() && options_.config->has_tiering(); ++core) {
     co_await main_world().call_on(core, [&]() -> rt::task<void> {
       shards_[core]->set_remote(options_.make_remote_storage(*shards_[core]));

@@ -198,10 +198,11 @@ rt::task<result<void>> node::register_broker() {
 }
 
 rt::task<void> node::register_controller() {
-  // A quorum of one knows what it can do, until it grows.
+  // A quorum of one needs no registration until it grows. But one that Apache Kafka or a larger quorum has left would
+  // misstate this node's features.
   const raft::replica_key self{.id = id(), .directory = directories_->metadata_directory};
   while (cluster_id().empty() || metadata_->quorum().leader() == no_broker ||
-         metadata_->quorum().voters().is_only_voter(self)) {
+         (metadata_->quorum().voters().is_only_voter(self) && !view_.image->controllers->contains(id()))) {
     if (stopping_ || gives_up_) co_return;
     co_await pause(std::chrono::seconds(1));
   }

@@ -32,6 +32,12 @@ constexpr std::int64_t cleaner_divisor = 6;
 /// Older batches are served just as well from the page cache.
 constexpr std::int64_t tail_cache_bytes_per_core_max = 16 * mebibyte;
 
+// Tiered storage is set aside first. The default budget grows by enough for its default sizes.
+constexpr std::int64_t tiering_default_budget_bytes = 256 * mebibyte;
+constexpr std::int64_t tiering_cache_divisor = 4;
+constexpr std::int64_t tiering_upload_divisor = 6;
+constexpr std::int64_t upload_buffer_bytes = 8 * mebibyte;
+
 /// Larger values are as good as unlimited, and would overflow a sum.
 constexpr std::int64_t configured_bytes_max = std::int64_t{1} << 56U;
 
@@ -62,9 +68,28 @@ std::int64_t minimum_budget(const broker_config& config, unsigned cores) {
   return undivided_bytes(config, cores) + divided_bytes_min;
 }
 
+struct tiering_sizes {
+  std::int64_t cache_bytes = 0;
+  std::int64_t upload_bytes = 0;
+};
+
+tiering_sizes size_tiering(const broker_config& config, std::int64_t budget) {
+  if (!config.has_tiering() || !config.is_broker()) return {};
+  const auto size_of = [&](std::string_view property, std::int64_t wanted, std::int64_t divisor) {
+    return std::min(wanted, is_configured(config, property) ? configured_bytes_max : budget / divisor);
+  };
+  constexpr std::string_view cache = "moldau.tiering.cache.bytes";
+  constexpr std::string_view uploads = "remote.log.manager.copier.thread.pool.size";
+  return {.cache_bytes = size_of(cache, config.int64(cache), tiering_cache_divisor),
+          .upload_bytes = size_of(uploads, upload_buffer_bytes * config.int32(uploads), tiering_upload_divisor)};
+}
+
 std::int64_t default_budget(const broker_config& config, unsigned cores) {
   const std::int64_t usual = std::max(default_budget_bytes, default_budget_bytes_per_core * cores);
-  return std::max(usual + configured_total_bytes(config), minimum_budget(config, cores));
+  const tiering_sizes wanted = size_tiering(config, configured_bytes_max);
+  const std::int64_t tiering =
+      wanted.cache_bytes == 0 ? 0 : std::max(tiering_default_budget_bytes, wanted.cache_bytes + wanted.upload_bytes);
+  return std::max(usual + configured_total_bytes(config), minimum_budget(config, cores)) + tiering;
 }
 
 std::string explain_minimum(const broker_config& config, unsigned cores) {
@@ -103,8 +128,10 @@ result<std::int64_t> choose_memory_budget(const broker_config& config, unsigned 
 memory_plan plan_memory(const broker_config& config, unsigned cores) {
   const std::int64_t budget =
       config.int64(budget_property) > 0 ? config.int64(budget_property) : default_budget(config, cores);
+  const tiering_sizes tiering = size_tiering(config, budget);
   // The cleaner's size may be raised at run time, beyond the budget.
-  const std::int64_t divided = std::max(budget - undivided_bytes(config, cores), divided_bytes_min);
+  const std::int64_t divided =
+      std::max(budget - undivided_bytes(config, cores) - tiering.cache_bytes - tiering.upload_bytes, divided_bytes_min);
   const auto size_of = [&](std::string_view property, std::int64_t default_bytes, std::int64_t divisor) {
     const std::int64_t configured = configured_bytes(config, property);
     return configured > 0 ? configured : std::min(default_bytes, divided / divisor);
@@ -114,7 +141,9 @@ memory_plan plan_memory(const broker_config& config, unsigned cores) {
           .tail_cache_bytes = std::min(divided / tail_cache_divisor, tail_cache_bytes_per_core_max * cores),
           .replication_bytes = divided / replication_divisor,
           .cleaner_bytes =
-              size_of(cleaner_property, std::max<std::int64_t>(config.int64(cleaner_property), 0), cleaner_divisor)};
+              size_of(cleaner_property, std::max<std::int64_t>(config.int64(cleaner_property), 0), cleaner_divisor),
+          .tiering_cache_bytes = tiering.cache_bytes,
+          .tiering_upload_bytes = tiering.upload_bytes};
 }
 
 std::int32_t follower_fetch_bytes_max(const broker_config& config, unsigned cores, std::size_t brokers) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/text.hpp"
 #include "config/topic_config.hpp"
 #include "metadata/controller.hpp"
 #include "metadata/remote_log.hpp"
@@ -11,6 +12,15 @@
 #include "wire/protocol/alter_partition_response.hpp"
 
 namespace moldau::metadata {
+namespace {
+
+/// Reads the topic's own setting, so that uploads go on under a controller without the tiering properties.
+bool enables_remote_storage(const config_map& settings) {
+  const auto found = settings.find("remote.storage.enable");
+  return found != settings.end() && config::equal_ignoring_case(config::trimmed(found->second), "true");
+}
+
+}  // namespace
 
 result<void> controller::check_nodes_have_tiering() const {
   const auto check = [](const auto& nodes) -> result<void> {
@@ -83,9 +93,7 @@ result<void> controller::change_remote_log(broker_id sender, bytes_view asked, r
   // An upload may begin just as tiering is switched off. Its objects become garbage when its number is skipped.
   const bool only_skips = log != nullptr && change.segments.empty() && change.epochs.empty() &&
                           change.start <= log->start && change.next_number > log->next_number;
-  if (!only_skips && !config::effective_topic_config(*options_.config, settings).remote_storage_enable) {
-    return fail(errc::invalid_config);
-  }
+  if (!only_skips && !enables_remote_storage(settings)) return fail(errc::invalid_config);
   // Apache Kafka may have tiered the topic. A node without the feature couldn't read the record.
   if (latest_.remote_topics->empty()) MOLDAU_TRY(check_nodes_have_tiering());
   if (!change.segments.empty()) {

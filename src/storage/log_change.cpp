@@ -307,7 +307,9 @@ rt::task<result<std::size_t>> log::apply_retention() {
     const std::int64_t bytes_max = is_tiered ? options_.local_retention_bytes : options_.retention_bytes;
     const std::int64_t age_max_ms = is_tiered ? options_.local_retention_ms : options_.retention_ms;
     const auto is_too_old = [&](const segment& one) {
-      return age_max_ms >= 0 && now_ms - one.newest_ms() > age_max_ms;
+      // A timestamp in the future must not keep uploaded segments on the disk.
+      const std::int64_t newest_ms = is_tiered ? std::min(one.newest_ms(), one.modified_ms) : one.newest_ms();
+      return age_max_ms >= 0 && now_ms - newest_ms > age_max_ms;
     };
     // Only a finished segment can be uploaded. One that is being written to isn't rolled: records with old timestamps
     // would get a segment at each check.

@@ -18,6 +18,9 @@ namespace {
 
 constexpr auto between_warnings = std::chrono::minutes(1);
 constexpr auto slow_request_time = std::chrono::seconds(20);
+/// A waiting transfer notices a new limit after this time at the latest.
+constexpr rt::duration between_rate_checks = std::chrono::seconds(1);
+constexpr auto long_wait_time = std::chrono::minutes(10);
 /// Bounds the log lines of a minute if a whole store is lost.
 constexpr std::size_t damage_warnings_max = 100;
 
@@ -33,17 +36,6 @@ constexpr std::array<activity_text, 4> activity_texts = {{
 }};
 
 }  // namespace
-
-rt::time_point rate_limit::reserve(rt::time_point now, std::uint64_t bytes, std::int64_t bytes_per_s) {
-  const auto cost = std::chrono::duration_cast<rt::duration>(
-      std::chrono::duration<double>(static_cast<double>(bytes) / static_cast<double>(bytes_per_s)));
-  if (cost == rt::duration::zero()) return now;
-  rt::duration::rep before = free_at_.load();
-  const auto begin = [&] { return std::max(before, now.time_since_epoch().count()); };
-  while (!free_at_.compare_exchange_weak(before, begin() + cost.count())) {
-  }
-  return rt::time_point(rt::duration(begin()));
-}
 
 core_context::core_context(broker::shard& at, std::unique_ptr<async_store> store, std::shared_ptr<broker_limits> limits)
     : shard_(at), log_(at.world().log().named("tiering")), store_(std::move(store)), limits_(std::move(limits)) {
@@ -106,14 +98,38 @@ rt::task<result<manifest>> core_context::download_manifest(std::string folder, m
   co_return out;
 }
 
-rt::task<result<void>> core_context::pace_upload(std::uint64_t bytes) {
-  return sleep_until(
-      limits_->uploads.reserve(world().now(), bytes, config().int64("remote.log.manager.copy.max.bytes.per.second")));
+rt::task<result<void>> core_context::pace_upload(topic_id_partition id, std::uint64_t bytes) {
+  return pace(limits_->uploads, "remote.log.manager.copy.max.bytes.per.second", id, bytes);
 }
 
-rt::task<result<void>> core_context::pace_download(std::uint64_t bytes) {
-  return sleep_until(limits_->downloads.reserve(world().now(), bytes,
-                                                config().int64("remote.log.manager.fetch.max.bytes.per.second")));
+rt::task<result<void>> core_context::pace_download(topic_id_partition id, std::uint64_t bytes) {
+  return pace(limits_->downloads, "remote.log.manager.fetch.max.bytes.per.second", id, bytes);
+}
+
+rt::task<result<void>> core_context::pace(rate_limit& limit, std::string_view property, topic_id_partition id,
+                                          std::uint64_t bytes) {
+  const rate_limit::ticket place = limit.reserve(world().now(), bytes, config().int64(property));
+  while (true) {
+    const rt::duration left = limit.time_left(world().now(), place, config().int64(property));
+    std::optional<decltype(long_waits_)::iterator> reported;
+    if (left >= long_wait_time) {
+      reported = long_waits_.emplace(id, property);
+      if (!long_wait_logged_at_ || world().now() - *long_wait_logged_at_ >= between_warnings) {
+        long_wait_logged_at_ = world().now();
+        log_.warn("{}", long_wait_of(id));
+      }
+    }
+    auto slept = co_await sleep_until(world().now() + std::min(left, between_rate_checks));
+    if (reported) long_waits_.erase(*reported);
+    if (!slept || left <= between_rate_checks) co_return slept;
+  }
+}
+
+std::string core_context::long_wait_of(const topic_id_partition& id) const {
+  const auto found = long_waits_.find(id);
+  if (found == long_waits_.end()) return {};
+  return fmt::format("transfers wait more than {} minutes because of {}={}", long_wait_time.count(), found->second,
+                     config().int64(found->second));
 }
 
 rt::task<result<void>> core_context::commit(const metadata::remote_change& change, std::int64_t timeout_ms) {
@@ -126,7 +142,8 @@ rt::task<result<void>> core_context::commit(const metadata::remote_change& chang
   MOLDAU_CO_TRY_ASSIGN(const auto answer, co_await broker::ask_controller(shard_, request, {.timeout_ms = timeout_ms}));
   if (answer->error_code == errc::invalid_config) {
     co_return fail(errc::invalid_config,
-                   "the controller says that the topic isn't tiered, or a node has no tiered storage");
+                   "the controller says that the topic isn't tiered, or that a node lacks "
+                   "remote.log.storage.system.enable=true and moldau.tiering.url");
   }
   if (answer->error_code != errc::none) {
     co_return fail(answer->error_code, fmt::format("the controller refused the change ({})", name(answer->error_code)));

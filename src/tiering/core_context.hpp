@@ -1,7 +1,6 @@
 #pragma once
 
 #include <array>
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -17,18 +16,9 @@
 #include "rt/spawn.hpp"
 #include "tiering/async_store.hpp"
 #include "tiering/manifest.hpp"
+#include "tiering/rate_limit.hpp"
 
 namespace moldau::tiering {
-
-/// A limit of bytes per second that a broker's cores share.
-class rate_limit {
- public:
-  /// Reserves the bytes, and returns when they may be transferred.
-  [[nodiscard]] rt::time_point reserve(rt::time_point now, std::uint64_t bytes, std::int64_t bytes_per_s);
-
- private:
-  std::atomic<rt::duration::rep> free_at_ = 0;
-};
 
 struct broker_limits {
   rate_limit uploads;
@@ -59,8 +49,10 @@ class core_context {
   [[nodiscard]] rt::task<result<manifest>> download_manifest(std::string folder, metadata::remote_segment segment,
                                                              bool is_urgent);
   /// Wait for the broker's limits. Errors: `closed`.
-  [[nodiscard]] rt::task<result<void>> pace_upload(std::uint64_t bytes);
-  [[nodiscard]] rt::task<result<void>> pace_download(std::uint64_t bytes);
+  [[nodiscard]] rt::task<result<void>> pace_upload(topic_id_partition id, std::uint64_t bytes);
+  [[nodiscard]] rt::task<result<void>> pace_download(topic_id_partition id, std::uint64_t bytes);
+  /// Names the limit that holds up a transfer of the partition for many minutes; otherwise empty.
+  [[nodiscard]] std::string long_wait_of(const topic_id_partition& id) const;
 
   /// Asks the controller. Errors: its refusal; `timed_out`, after which the change may have been made.
   [[nodiscard]] rt::task<result<void>> commit(const metadata::remote_change& change, std::int64_t timeout_ms = 30'000);
@@ -88,6 +80,8 @@ class core_context {
     bool is_recovery_due = false;
   };
 
+  rt::task<result<void>> pace(rate_limit& limit, std::string_view property, topic_id_partition id, std::uint64_t bytes);
+
   broker::shard& shard_;
   base::logger log_;
   std::unique_ptr<async_store> store_;
@@ -97,6 +91,9 @@ class core_context {
   std::array<failures, 4> failures_;
   std::map<std::string, rt::time_point, std::less<>> damage_logged_at_;
   std::optional<rt::time_point> hang_logged_at_;
+  /// The properties of the limits that transfers wait long for.
+  std::multimap<topic_id_partition, std::string_view> long_waits_;
+  std::optional<rt::time_point> long_wait_logged_at_;
   rt::callback_list on_stop_;
   rt::gate tasks_;
   bool is_stopping_ = false;

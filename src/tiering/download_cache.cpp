@@ -39,18 +39,22 @@ result<void> download_cache::check_ready(entry& found) {
 
 result<std::shared_ptr<const manifest>> download_cache::find_manifest(const replica::partition& partition,
                                                                       const metadata::remote_segment& segment) {
-  prefetch_manifest(partition, segment);
-  entry& found = *find({partition.id(), segment.attempt, manifest_position});
+  entry& found = find_or_start_manifest(partition, segment);
   MOLDAU_TRY(check_ready(found));
   found.kept_until = core_.world().now() + unread_chunk_time;
   return found.described;
 }
 
 void download_cache::prefetch_manifest(const replica::partition& partition, const metadata::remote_segment& segment) {
-  if (find({partition.id(), segment.attempt, manifest_position}) != nullptr) return;
+  find_or_start_manifest(partition, segment);
+}
+
+download_cache::entry& download_cache::find_or_start_manifest(const replica::partition& partition,
+                                                              const metadata::remote_segment& segment) {
+  if (entry* found = find({partition.id(), segment.attempt, manifest_position})) return *found;
   // A reader that has its chunk must get the manifests too, so these small ones always find room.
   make_room(segment.manifest_bytes, capacity_bytes_);
-  start(partition, segment, nullptr);
+  return start(partition, segment, nullptr);
 }
 
 result<shared_bytes> download_cache::find_chunk(const replica::partition& partition,
@@ -103,8 +107,8 @@ void download_cache::erase(std::list<entry>::iterator which) {
   entries_.erase(which);
 }
 
-void download_cache::start(const replica::partition& partition, const metadata::remote_segment& segment,
-                           const chunk* wanted) {
+download_cache::entry& download_cache::start(const replica::partition& partition,
+                                             const metadata::remote_segment& segment, const chunk* wanted) {
   const key id{partition.id(), segment.attempt, wanted == nullptr ? manifest_position : wanted->position};
   const std::uint64_t size = entry_overhead_bytes + (wanted == nullptr ? segment.manifest_bytes : wanted->size_bytes);
   const auto place = entries_.insert(entries_.end(), {.id = id, .size_bytes = size});
@@ -113,6 +117,7 @@ void download_cache::start(const replica::partition& partition, const metadata::
   crowded_out_.erase(partition.id());
   core_.spawn(
       load(*place, core_.folder_of(partition), segment, wanted == nullptr ? std::nullopt : std::optional(*wanted)));
+  return *place;
 }
 
 rt::task<void> download_cache::load(entry& into, std::string folder, metadata::remote_segment segment,
@@ -123,7 +128,7 @@ rt::task<void> download_cache::load(entry& into, std::string folder, metadata::r
       into.described = std::make_shared<const manifest>(std::move(described));
       co_return result<void>();
     }
-    MOLDAU_CO_TRY(co_await core_.pace_download(wanted->size_bytes));
+    MOLDAU_CO_TRY(co_await core_.pace_download(std::get<0>(into.id), wanted->size_bytes));
     const object_store::request range{
         .key = segment_folder(folder, segment) + storage::segment_file_name(segment.base, storage::names::log),
         .position = wanted->position,

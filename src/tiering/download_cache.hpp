@@ -56,7 +56,8 @@ class download_cache {
   /// Evicts entries until `size_bytes` more fit beside at most `kept_max` bytes that can't be evicted.
   bool make_room(std::uint64_t size_bytes, std::uint64_t kept_max);
   void erase(std::list<entry>::iterator which);
-  void start(const replica::partition& partition, const metadata::remote_segment& segment, const chunk* wanted);
+  entry& find_or_start_manifest(const replica::partition& partition, const metadata::remote_segment& segment);
+  entry& start(const replica::partition& partition, const metadata::remote_segment& segment, const chunk* wanted);
   rt::task<void> load(entry& into, std::string folder, metadata::remote_segment segment, std::optional<chunk> wanted);
   void wake(const topic_id_partition& id);
   void wake_crowded_out();

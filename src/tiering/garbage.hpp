@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -9,17 +10,28 @@
 /// Deletes the objects that no segment owns. Each rule is safe with outdated metadata too, so no fencing is needed.
 namespace moldau::tiering {
 
+/// Awaits `visit` for each entry of a listing, which is `list` or `list_uploads`. Stops at the first error.
+[[nodiscard]] rt::task<result<void>> for_each_object(
+    core_context& core, object_store::operation listing, std::string folder,
+    std::function<rt::task<result<void>>(const object_store::entry&)> visit);
+
 /// Removes all objects and unfinished uploads under `folder`, and returns how many there were.
 [[nodiscard]] rt::task<result<std::size_t>> remove_folder(core_context& core, std::string folder);
 
-/// Removes the objects of a partition whose number has been used up, and which `remote` doesn't list. Returns whether
-/// there are objects with the next number: those become garbage once that number is skipped.
+struct sweep_result {
+  /// There are objects with the next number: those become garbage once that number is skipped.
+  bool has_next_number = false;
+  /// Unlisted segments with the object `keep_marker_name`.
+  std::size_t kept_segments = 0;
+};
+
+/// Removes the objects of a partition whose number has been used up, and which `remote` doesn't list.
 ///
-/// It keeps the batches below `local_start` that no listed segment holds. They are the only copy of records that were
-/// uploaded before the metadata was rolled back.
-[[nodiscard]] rt::task<result<bool>> sweep_partition(core_context& core, std::string folder,
-                                                     std::shared_ptr<const metadata::remote_log> remote,
-                                                     offset local_start);
+/// It keeps the segments that `keep_forgotten_segments` has marked, and the batches below `local_start` that no listed
+/// segment holds. They are the only copy of records that were uploaded before the metadata was rolled back.
+[[nodiscard]] rt::task<result<sweep_result>> sweep_partition(core_context& core, std::string folder,
+                                                             std::shared_ptr<const metadata::remote_log> remote,
+                                                             offset local_start);
 
 /// Removes the objects of deleted topics, on the active broker with the lowest id.
 class deleted_topics {

@@ -1,5 +1,7 @@
 #include "tiering/manifest.hpp"
 
+#include <utility>
+
 #include "base/assert.hpp"
 #include "bytes/crc32c.hpp"
 #include "wire/reader.hpp"
@@ -44,14 +46,17 @@ result<manifest> manifest::decode(bytes_view content, const metadata::remote_seg
   out.producers_bytes = in.u32();
   out.producers_crc = in.u32();
   out.chunks.resize(in.array_count(false, chunk_row_bytes));
-  std::uint32_t position = 0;
+  std::uint64_t position = 0;
+  offset end = of.base;
   for (chunk& one : out.chunks) {
-    one = {.position = position,
+    one = {.position = static_cast<std::uint32_t>(position),
            .size_bytes = in.u32(),
            .end = offset(in.i64()),
            .max_timestamp_ms = in.i64(),
            .crc = in.u32()};
     position += one.size_bytes;
+    // Readers search the chunks by offset, and go on at a chunk's end.
+    if (one.size_bytes == 0 || one.end <= std::exchange(end, one.end)) in.fail("a chunk is empty or out of order");
   }
   out.aborted = storage::parse_txn_index(in.bytes(false));
   if (!in.ok() || position != of.size_bytes) return fail(errc::corrupt_message, "it doesn't fit its segment");

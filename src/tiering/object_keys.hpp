@@ -11,6 +11,8 @@
 namespace moldau::tiering {
 
 inline constexpr std::string_view manifest_name = "manifest";
+/// A segment's folder with this object may hold the only copy of its records, and no sweep removes it.
+inline constexpr std::string_view keep_marker_name = "keep";
 
 [[nodiscard]] std::string cluster_folder(std::string_view cluster_id);
 [[nodiscard]] std::string topic_folder(std::string_view cluster_id, std::string_view topic, const topic_id& id);

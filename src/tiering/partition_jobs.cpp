@@ -8,10 +8,13 @@
 
 #include "broker/node.hpp"
 #include "broker/topic_view.hpp"
+#include "config/memory_plan.hpp"
 #include "storage/file_names.hpp"
+#include "tiering/forgotten_segments.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/object_keys.hpp"
 #include "tiering/retention.hpp"
+#include "tiering/store_marker.hpp"
 #include "tiering/upload.hpp"
 
 namespace moldau::tiering {
@@ -132,7 +135,9 @@ void partition_jobs::update_gauges() {
 
 wire::tiering_status partition_jobs::status() const {
   const auto* const failed = std::ranges::find_if(jobs_, [](const job& one) { return !one.error.empty(); });
-  return {.remote_bytes = remote_bytes_, .lag_bytes = lag_bytes_, .error = failed == jobs_.end() ? "" : failed->error};
+  return {.remote_bytes = remote_bytes_,
+          .lag_bytes = lag_bytes_,
+          .error = failed == jobs_.end() ? core_.long_wait_of(id_) : failed->error};
 }
 
 rt::task<result<bool>> partition_jobs::restart() {
@@ -205,15 +210,25 @@ rt::task<result<bool>> partition_jobs::confirm_uploads() {
 }
 
 rt::task<result<bool>> partition_jobs::upload() {
-  if (!find()->leads() || (!find()->log().options().is_tiered && abandoned_number_ < 0)) co_return false;
-  const auto threads = static_cast<unsigned>(core_.config().int32("remote.log.manager.copier.thread.pool.size"));
-  co_await slots_.acquire(std::max(threads / core_.world().core_count(), 1U));
+  const bool is_tiered = find()->log().options().is_tiered;
+  if (!find()->leads() || (!is_tiered && find()->remote() == nullptr)) co_return false;
+  const leader_epoch epoch = find()->epoch();
+  if (checked_in_ != epoch) {
+    MOLDAU_CO_TRY(co_await keep_forgotten_segments(core_, id_, epoch));
+    checked_in_ = epoch;
+    start(deletion_job);
+    co_return true;
+  }
+  if (!is_tiered && abandoned_number_ < 0) co_return false;
+  const unsigned cores = core_.world().core_count();
+  const auto buffer_bytes = static_cast<std::uint64_t>(config::plan_memory(core_.config(), cores).tiering_upload_bytes);
+  co_await slots_.acquire(std::max<std::uint64_t>(buffer_bytes / object_store::part_bytes / cores, 1));
   bool has_garbage = false;
-  auto done = co_await upload_next_segment(core_, id_, has_garbage);
+  auto done = co_await upload_next_segment(core_, id_, epoch, has_garbage);
   slots_.release();
   if (has_garbage) next_sweep_ = std::min(next_sweep_, core_.after_rounds(rounds_before_second_sweep));
-  const replica::partition* partition = find();
-  if (done.value_or(true) || partition == nullptr || !partition->leads() || partition->remote() == nullptr ||
+  const replica::partition* partition = core_.find_led(id_, epoch);
+  if (done.value_or(true) || partition == nullptr || partition->remote() == nullptr ||
       partition->remote()->next_number != abandoned_number_) {
     co_return done;
   }
@@ -227,29 +242,39 @@ rt::task<result<bool>> partition_jobs::upload() {
 rt::task<result<bool>> partition_jobs::delete_objects() {
   const auto remote = find()->remote();
   const leader_epoch epoch = find()->epoch();
-  if (remote == nullptr || !find()->leads()) co_return false;
+  if (remote == nullptr || !find()->leads() || checked_in_ != epoch) co_return false;
+  const offset local_start = remote->segments.empty() ? offset(0) : find()->log().log_start();
   const bool was_abandoned = abandoned_number_ >= 0 && remote->next_number > abandoned_number_;
   if (swept_in_ != epoch || core_.world().now() >= next_sweep_ || was_abandoned) {
+    // Every removal from an empty mount point would succeed.
+    MOLDAU_CO_TRY(co_await check_store_marker(core_));
     // A former leader's last requests may arrive after the first sweep.
     const rt::time_point next =
         core_.after_rounds(swept_in_ != epoch ? rounds_before_second_sweep : rounds_between_sweeps);
     const rt::time_point before = std::exchange(next_sweep_, next);
-    const offset local_start = remote->segments.empty() ? offset(0) : find()->log().log_start();
-    const auto has_next_number = co_await sweep_partition(core_, folder_, remote, local_start);
+    const auto swept = co_await sweep_partition(core_, folder_, remote, local_start);
     if (local_start > remote->end()) {
       core_.log().error(
           "{} lacks the offsets {} to {} on both tiers, and consumers skip them. If the metadata was rolled "
           "back, their segments are still under {}",
           name_, remote->end().value(), local_start.value(), folder_);
     }
-    if (!has_next_number) next_sweep_ = std::min(before, core_.world().now());
-    MOLDAU_CO_TRY(has_next_number);
-    abandoned_number_ = *has_next_number ? remote->next_number : -1;
+    if (!swept) next_sweep_ = std::min(before, core_.world().now());
+    MOLDAU_CO_TRY(swept);
+    if (swept->kept_segments > 0) {
+      core_.log().error(
+          "{} has {} uploaded segment(s) that the metadata doesn't list, as after a rollback or an unclean election. "
+          "Consumers don't get their records. They stay under {}, in the folders with an object '{}', until you "
+          "delete them",
+          name_, swept->kept_segments, folder_, keep_marker_name);
+    }
+    abandoned_number_ = swept->has_next_number ? remote->next_number : -1;
     swept_in_ = epoch;
     cleaned_ = remote;
   }
   for (const metadata::remote_segment& one : cleaned_->segments) {
     if (!remote->segments.empty() && one.number >= remote->segments.front().number) break;
+    MOLDAU_CO_TRY(co_await check_store_marker(core_));
     MOLDAU_CO_TRY(co_await remove_folder(core_, segment_folder(folder_, one)));
   }
   // Segments that were added and dropped between two rounds were in neither list.

@@ -67,6 +67,8 @@ class partition_jobs : public std::enable_shared_from_this<partition_jobs> {
 
   /// The remote log whose dropped segments have been deleted.
   std::shared_ptr<const metadata::remote_log> cleaned_;
+  /// In this epoch, `keep_forgotten_segments` has run. Uploads and deletions wait for that.
+  leader_epoch checked_in_ = no_leader_epoch;
   leader_epoch swept_in_ = no_leader_epoch;
   rt::time_point next_sweep_{};
   /// Objects with this number belong to an upload that was given up.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/node.hpp"
+#include "config/memory_plan.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/partition_jobs.hpp"
 #include "tiering/remote_reader.hpp"
@@ -18,8 +19,9 @@ class core_service final : public broker::remote_storage {
   core_service(broker::shard& at, std::unique_ptr<async_store> store, std::shared_ptr<broker_limits> limits)
       : core_(at, std::move(store), std::move(limits)),
         slots_(at.world()),
-        cache_(core_,
-               static_cast<std::uint64_t>(at.config().int64("moldau.tiering.cache.bytes")) / at.world().core_count()),
+        cache_(core_, static_cast<std::uint64_t>(
+                          config::plan_memory(at.config(), at.world().core_count()).tiering_cache_bytes) /
+                          at.world().core_count()),
         reader_(core_, cache_),
         deleted_(core_) {
     core_.spawn(run_rounds());

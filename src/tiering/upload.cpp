@@ -13,6 +13,7 @@
 #include "tiering/garbage.hpp"
 #include "tiering/object_keys.hpp"
 #include "tiering/segment_scan.hpp"
+#include "tiering/store_marker.hpp"
 
 namespace moldau::tiering {
 namespace {
@@ -21,13 +22,6 @@ using object_store::operation;
 
 constexpr auto upload_commit_timeout = std::chrono::seconds(30);
 constexpr auto between_commit_attempts = std::chrono::seconds(1);
-
-bool has_uploaded_segments(const metadata::image& image) {
-  return std::ranges::any_of(*image.remote_topics, [&](const auto& topic) {
-    return image.find_topic(topic.first) != nullptr &&
-           std::ranges::any_of(topic.second->partitions, [](const auto& one) { return !one.second->segments.empty(); });
-  });
-}
 
 class segment_upload {
  public:
@@ -44,15 +38,11 @@ class segment_upload {
       MOLDAU_CO_TRY(co_await change_remote_log(core_, change_, core_.world().now() + upload_commit_timeout));
       co_return true;
     }
-    MOLDAU_CO_TRY(co_await check_store(!has_uploaded_segments(*core_.shard().view().image)));
+    MOLDAU_CO_TRY(co_await ensure_store_marker(core_));
     MOLDAU_CO_TRY(co_await scan());
     auto done = co_await send_objects();
-    if (done) done = co_await check_store(false);
-    bool may_be_recorded = false;
-    if (done) {
-      may_be_recorded = true;
-      done = co_await commit();
-    }
+    if (done) done = co_await check_store_marker(core_);
+    if (done) done = co_await commit();
     if (done) {
       core_.uploaded_bytes().add(scanned_.segment.size_bytes);
       co_return true;
@@ -60,7 +50,7 @@ class segment_upload {
     has_garbage = true;
     const bool is_topic_deleted =
         done.error().code == errc::unknown_topic_id || core_.shard().find_topic(change_.id.topic) == nullptr;
-    if (!may_be_recorded || is_topic_deleted) static_cast<void>(co_await remove_folder(core_, objects_));
+    if (!may_be_recorded_ || is_topic_deleted) static_cast<void>(co_await remove_folder(core_, objects_));
     co_return std::unexpected(std::move(done).error());
   }
 
@@ -90,22 +80,6 @@ class segment_upload {
     co_return source_.has_value();
   }
 
-  /// The first upload marks the store. An empty mount point or another bucket then takes no segments.
-  rt::task<result<void>> check_store(bool is_first_upload) {
-    const std::string key = cluster_folder(core_.shard().owner().cluster_id()) + "marker";
-    const auto found = co_await core_.send({.key = key, .size_bytes = 1});
-    if (found) co_return result<void>();
-    if (found.error().code != errc::not_found) co_return std::unexpected(found.error());
-    if (!is_first_upload) {
-      co_return fail(errc::io_error, fmt::format("this store lacks the object {}, so it isn't the one with the earlier "
-                                                 "segments. Check its URL, and that its folder is mounted",
-                                                 key));
-    }
-    const auto content = shared_bytes::copy_of(as_bytes(std::string_view("moldau's tiered storage\n")));
-    MOLDAU_CO_TRY(co_await core_.send({.what = operation::put, .key = key, .body = content}));
-    co_return result<void>();
-  }
-
   rt::task<result<void>> scan() {
     segment_scan scan(*source_, from_, index_interval_bytes_);
     for (result<bool> has_more = true; *has_more;) {
@@ -127,7 +101,7 @@ class segment_upload {
   rt::task<result<shared_bytes>> read_part(std::uint64_t position) {
     shared_bytes out =
         shared_bytes::allocate(std::min(object_store::part_bytes, scanned_.segment.size_bytes - position));
-    MOLDAU_CO_TRY(co_await core_.pace_upload(out.size()));
+    MOLDAU_CO_TRY(co_await core_.pace_upload(change_.id, out.size()));
     MOLDAU_CO_TRY_ASSIGN(const std::size_t count, co_await core_.world().offload([&] {
       return source_->file->read_at(scanned_.position + position, out.writable());
     }));
@@ -207,6 +181,8 @@ class segment_upload {
     while (true) {
       MOLDAU_CO_TRY(check_leader());
       auto done = co_await change_remote_log(core_, change_, core_.world().now() + upload_commit_timeout);
+      // A refusal may last, and each retry would leave another copy of the segment.
+      may_be_recorded_ |= done || done.error().code != errc::invalid_config;
       if (done || done.error().code != errc::timed_out) co_return done;
       core_.note_failure(core_context::activity::upload, folder_, done.error());
       MOLDAU_CO_TRY(co_await core_.sleep_until(core_.world().now() + between_commit_attempts));
@@ -217,6 +193,7 @@ class segment_upload {
   metadata::remote_change change_;
   std::string folder_;
   bool has_entry_ = false;
+  bool may_be_recorded_ = false;
   offset from_{0};
   std::int64_t number_ = 0;
   std::uint32_t index_interval_bytes_ = 0;
@@ -227,10 +204,11 @@ class segment_upload {
 
 }  // namespace
 
-rt::task<result<bool>> upload_next_segment(core_context& core, topic_id_partition id, bool& has_garbage) {
-  const replica::partition* partition = core.shard().find_partition(id);
+rt::task<result<bool>> upload_next_segment(core_context& core, topic_id_partition id, leader_epoch epoch,
+                                           bool& has_garbage) {
+  const replica::partition* partition = core.find_led(id, epoch);
   const broker::topic_view* topic = core.shard().find_topic(id.topic);
-  if (partition == nullptr || !partition->leads() || !partition->log().options().is_tiered || topic == nullptr ||
+  if (partition == nullptr || !partition->log().options().is_tiered || topic == nullptr ||
       topic->config.remote_log_copy_disable) {
     co_return false;
   }

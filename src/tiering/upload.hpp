@@ -8,7 +8,8 @@ namespace moldau::tiering {
 /// record it. Returns whether it has changed the remote log, so that there may be more to do.
 ///
 /// `has_garbage` is set if objects may have been left that no segment owns.
-[[nodiscard]] rt::task<result<bool>> upload_next_segment(core_context& core, topic_id_partition id, bool& has_garbage);
+[[nodiscard]] rt::task<result<bool>> upload_next_segment(core_context& core, topic_id_partition id, leader_epoch epoch,
+                                                         bool& has_garbage);
 
 /// Has the controller make a leader's change, and waits until this broker's partition shows it.
 /// Errors: as `core_context::commit`; `not_leader_or_follower`.

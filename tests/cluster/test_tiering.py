@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import time
 import unittest
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,7 +14,7 @@ from testbed import install
 from testbed.cases import FaultTest
 from testbed.cluster import ClusterTest
 from testbed.load import Load, check_records
-from testbed.node import BrokerFailed
+from testbed.node import BrokerFailed, Node
 from testbed.ports import free_port
 from testbed.raw_client import RawClient
 from testbed.servers.minio import Minio
@@ -70,6 +71,98 @@ class InAFolder(FaultTest):
         """Folders may vanish meanwhile, which `os.walk` allows."""
         return sorted(Path(folder, name) for folder, _, names in os.walk(self.store)
                       for name in names if name.endswith(suffix))
+
+    def health(self):
+        return run("cluster", "health", bootstrap=self.broker.bootstrap)
+
+    def uploaded_numbers(self):
+        """The numbers of the records in all objects."""
+        return {int(number) for file in self.objects() for number in re.findall(rb"(\d{7}) x", file.read_bytes())}
+
+    def upload_past(self, earlier):
+        """Writes until the numbers of those uploads are used up again, lets a new leader sweep, and stops the broker."""
+        self.tool(self.broker, "produce", "orders", stdin=lines(100_000, 100_000 + 1200 * (len(earlier) + 3)))
+        self.until("more is uploaded", lambda: len(set(self.objects()) - set(earlier)) > len(earlier) + 1,
+                   details=self.broker.log_tail)
+        garbage = earlier[0].parents[1] / "0000000000-0000000000000001" / "manifest"
+        self.broker.stop()
+        garbage.parent.mkdir()
+        garbage.write_text("of an upload that was given up")
+        self.broker.start()
+        self.until("the sweep has run", lambda: not garbage.exists(), details=self.broker.log_tail)
+        self.broker.stop()
+
+    def test_objects_outlast_a_rollback_to_metadata_without_segments(self):
+        self.tool(self.broker, "topic", "create", "orders", *tiered())
+        metadata = self.broker.data / "__cluster_metadata-0"
+        self.broker.stop()
+        shutil.copytree(metadata, self.folder / "older")
+        self.broker.start()
+        self.tool(self.broker, "produce", "orders", stdin=lines(0, 4000))
+        self.until_local_start("orders", 1500)
+        self.broker.stop()
+        earlier = self.objects()
+        shutil.rmtree(metadata)
+        shutil.copytree(self.folder / "older", metadata)
+        (self.broker.data / "accept-older-metadata").touch()
+        self.broker.start()
+        self.upload_past(earlier)
+        self.assertEqual(len(set(range(4000)) - self.uploaded_numbers()), 0)
+        self.assertRegex(self.broker.said(), "orders-0 has . uploaded segment.* that the metadata doesn't list")
+
+    def test_objects_outlast_the_restore_of_an_older_disk(self):
+        self.fill("orders", 3000)
+        self.broker.stop()
+        shutil.copytree(self.broker.data, self.folder / "older")
+        self.broker.start()
+        self.tool(self.broker, "produce", "orders", stdin=lines(3000, 7000))
+        self.until_local_start("orders", 4500)
+        local_start = list_offset(self.broker, "orders", EARLIEST_LOCAL)
+        self.broker.stop()
+        earlier = self.objects()
+        self.broker.wipe()
+        shutil.copytree(self.folder / "older", self.broker.data)
+        self.broker.start()
+        self.upload_past(earlier)
+        self.assertEqual(len(set(range(local_start)) - self.uploaded_numbers()), 0)
+
+    def test_a_low_rate_limit_is_reported_and_a_raised_one_applies_at_once(self):
+        limit = ("config", "set", "broker", 1)
+        self.tool(self.broker, *limit, "remote.log.manager.copy.max.bytes.per.second=100")
+        self.tool(self.broker, "topic", "create", "orders", *tiered())
+        self.tool(self.broker, "produce", "orders", stdin=lines(0, 5000))
+        self.until("the health check names the limit", lambda: "copy.max.bytes.per.second=100" in self.health().out)
+        self.tool(self.broker, *limit, "remote.log.manager.copy.max.bytes.per.second=100000000")
+        self.until_local_start("orders", 2500)
+        self.assertEqual(self.health().code, 0)
+
+    def test_a_future_timestamp_does_not_keep_uploaded_segments_on_the_disk(self):
+        self.tool(self.broker, "topic", "create", "orders", "-c", "remote.storage.enable=true", "-c", "local.retention.ms=1")
+        self.tool(self.broker, "produce", "orders", "--json",
+                  stdin=json.dumps({"value": "early", "timestamp": int(time.time() + 1800) * 1000}))
+        self.until_local_start("orders", 0)
+
+    def test_the_cache_and_the_uploads_are_part_of_the_memory_budget(self):
+        self.broker.properties["moldau.memory.bytes"] = 120 * MIB
+        self.broker.write_config()
+        self.broker.restart(hard=False)
+        self.assertEqual(metric(self.broker, 'moldau_memory_planned_bytes{part="tiering"}'), 50 * MIB)
+        self.assertLess(metric(self.broker, "moldau_memory_planned_bytes{"), (120 - 32) * MIB)
+
+    def test_a_directory_with_records_in_kafkas_store_is_refused_unchanged(self):
+        self.tool(self.broker, "topic", "create", "orders", "-c", "remote.storage.enable=true", "-c",
+                  "remote.log.copy.disable=true", "-c", f"segment.bytes={MIB}")
+        self.tool(self.broker, "produce", "orders", stdin=lines(0, 3000))
+        self.broker.stop()
+        # Apache Kafka removes moldau's files, and keeps the epochs of the segments that it has uploaded.
+        folder = self.broker.data / "orders-0"
+        for file in [*folder.glob("00000000000000000000.*"), *folder.glob("*.deleted")]:
+            file.unlink()
+        before = {file.name: file.read_bytes() for file in folder.iterdir()}
+        with self.assertRaises(BrokerFailed):
+            self.broker.start()
+        self.assertIn("Apache Kafka's tiered storage, which moldau can't read: orders.", self.broker.said())
+        self.assertTrue({file.name: file.read_bytes() for file in folder.iterdir()} == before)
 
     def test_consumers_and_share_groups_read_from_any_offset_or_time(self):
         self.tool(self.broker, "topic", "create", "orders", *tiered(10 * MIB))
@@ -144,6 +237,11 @@ class InAFolder(FaultTest):
         self.until("both uploads are refused", lambda: metric(self.broker, "moldau_tiering_failing_replicas") == 2)
         self.until("the log says why", lambda: "its folder is mounted" in self.broker.said())
         self.assertEqual(self.objects(""), [])
+        self.assertRegex(self.health().out, "tiered storage is stuck on broker 1 for .* and 1 more: .*its folder is mounted")
+        self.store.rmdir()
+        (self.folder / "unmounted").rename(self.store)
+        self.until_local_start("orders", 5000)
+        self.until("the cluster is healthy again", lambda: self.health().code == 0)
 
     def test_a_damaged_object_is_not_served(self):
         self.fill("orders", 4000)
@@ -169,6 +267,37 @@ class InAFolder(FaultTest):
         with self.assertRaises(BrokerFailed):
             self.broker.start()
         self.assertIn("the topic orders has records in an object store", self.broker.said())
+
+
+class WithOneController(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        (self.folder / "store").mkdir()
+        self.tiering = {**TIERING, "moldau.tiering.url": self.folder / "store"}
+
+    def expect_uploads(self, broker):
+        self.tool(broker, "produce", "orders", stdin=lines(0, 3000))
+        self.until("segments are uploaded", lambda: list_offset(broker, "orders", LATEST_TIERED) > 1500,
+                   details=broker.log_tail)
+
+    def test_a_cluster_that_was_taken_over_from_kafka_can_tier(self):
+        with Node("kafka", self.folder / "node") as kafka:
+            pass
+        with kafka.reopened_as("moldau", self.tiering) as broker:
+            self.create_topic(broker, "orders", "-p", 1, *tiered())
+            self.expect_uploads(broker)
+
+    def test_uploads_go_on_under_a_controller_without_the_properties(self):
+        controller, = self.nodes(1, self.tiering)
+        controller.drop_broker_role()
+        controller.launch()
+        broker = self.broker_only(2, self.tiering).start()
+        self.create_topic(broker, "orders", "-p", 1, "-r", 1, "-c", "min.insync.replicas=1", *tiered())
+        controller.stop()
+        controller.properties["remote.log.storage.system.enable"] = "false"
+        controller.write_config()
+        controller.launch()
+        self.expect_uploads(broker)
 
 
 class OnThreeNodes(ClusterTest):

@@ -21,6 +21,7 @@
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/partition_mover.hpp"
 #include "tests/sim/session.hpp"
+#include "tests/sim/tiered_history.hpp"
 #include "wire/batch_builder.hpp"
 #include "wire/compression.hpp"
 #include "wire/protocol/init_producer_id_request.hpp"
@@ -40,9 +41,20 @@ class rollback_run {
       : world_(world),
         hides_evidence_(hides_evidence),
         first_broker_(world.random().chance(0.3) ? 3 : 0),
-        brokers_(world, first_broker_ == 0 ? 4 : 6, "log.segment.delete.delay.ms=500\n", found_,
-                 first_broker_ == 0 ? controller_roles::combined : controller_roles::dedicated),
-        operator_(world, brokers_, found_) {}
+        has_tiering_(!hides_evidence && world.random().chance(0.5)),
+        brokers_(world, first_broker_ == 0 ? 4 : 6,
+                 fmt::format("log.segment.delete.delay.ms=500\n{}", has_tiering_ ? tiered_history::properties : ""),
+                 found_, first_broker_ == 0 ? controller_roles::combined : controller_roles::dedicated),
+        operator_(world, brokers_, found_) {
+    if (has_tiering_) history_.emplace(world, brokers_, operator_, found_);
+  }
+
+  rollback_run(const rollback_run&) = delete;
+  rollback_run& operator=(const rollback_run&) = delete;
+  /// The brokers use the history's store.
+  ~rollback_run() {
+    for (const auto& host : world_.hosts()) host->kill();
+  }
 
   run_result run(std::size_t changes);
 
@@ -75,8 +87,10 @@ class rollback_run {
   bool hides_evidence_;
   verdict found_;
   std::size_t first_broker_;
+  bool has_tiering_;
   broker_group brokers_;
   cluster_operator operator_;
+  std::optional<tiered_history> history_;
   std::set<producer_id> producer_ids_;
   /// Topics and values.
   std::vector<std::pair<std::string, std::string>> acknowledged_;
@@ -183,6 +197,7 @@ void rollback_run::change_cluster() {
   brokers_.live(1s);
   settle();
   write_to_both();
+  if (history_) history_->write();
   settle();
 }
 
@@ -287,6 +302,7 @@ run_result rollback_run::run(std::size_t changes) {
       brokers_.live(500ms);
     }
   }
+  if (history_) history_->create(topics.at("replicated"));
   settle();
   if (random.chance(0.7)) write_to_both();
   if (random.chance(0.3)) change_cluster();
@@ -318,6 +334,7 @@ run_result rollback_run::run(std::size_t changes) {
     found_.fail(fmt::format("after the rollback, {}", brokers_.find_gap()));
   }
   if (found_.passed()) check_records();
+  if (history_ && found_.passed()) history_->check();
   return {.found = found_, .acknowledged = acknowledged_.size(), .trace_hash = world_.trace_hash()};
 }
 

@@ -148,6 +148,7 @@ void tiering_checks::disturb_store() {
 
 /// A replica that has missed uploads is elected, or a new one. Only records that were never uploaded may be lost.
 void tiering_checks::elect_uncleanly() {
+  has_elected_uncleanly_ = true;
   const bool elects_new_replica = world_.random().chance(0.3);
   const bool leaves_diverged = world_.random().chance(0.5);
   group_.at(observer_replica).host().kill();
@@ -317,6 +318,14 @@ std::string tiering_checks::find_orphan() {
         tiering::partition_folder(group_.active_controller()->cluster_id(), topic->name, {id, partition_id(0)});
     for (const auto& one : image->find_remote_log({id, partition_id(0)})->segments) {
       listed.insert(tiering::segment_folder(folder, one));
+    }
+  }
+  // An upload that was never recorded is the only copy of its records once an unclean election has lost them.
+  for (const auto& [key, content] : store_.objects()) {
+    const std::string folder = key.substr(0, key.rfind('/') + 1);
+    if (has_elected_uncleanly_ && folder.contains(fmt::format("/{}-", events_topic)) &&
+        key.substr(folder.size()) == tiering::keep_marker_name) {
+      listed.insert(folder);
     }
   }
   for (const auto& [key, content] : store_.objects()) {

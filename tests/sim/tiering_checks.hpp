@@ -67,6 +67,7 @@ auto.leader.rebalance.enable=false
   verdict& out_;
   memory_store store_;
   std::size_t voter_replica_ = 0;
+  bool has_elected_uncleanly_ = false;
   rt::duration next_check_{};
   std::set<std::uint64_t> checked_attempts_;
   /// Events are numbered as they are written. These must be readable, and those below `deleted_below_` must not be.

@@ -431,7 +431,12 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       co_return;
     }
     if (partition->is_remote(one.fetch_offset)) co_return co_await read_remote(there, *partition, one, wanted);
-    // Retention may have left a gap between the tiers before tiering was switched on.
+    // A rollback of the metadata, or retention before tiering was switched on, may have left a gap between the tiers.
+    // Without a record behind it, a follower would never reach the log's end.
+    if (is_from_follower() && one.fetch_offset < log.log_start() && log.log_start() == log.log_end()) {
+      one.error = errc::offset_out_of_range;
+      co_return;
+    }
     wanted.from = std::max(wanted.from, log.log_start());
   }
   auto records = log.try_read(wanted);

@@ -17,6 +17,7 @@
 #include "broker/wiring/broker_link.hpp"
 #include "broker/wiring/disk_monitor.hpp"
 #include "config/memory_plan.hpp"
+#include "metadata/remote_log.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
 
@@ -50,6 +51,7 @@ constexpr auto lasting_failure = std::chrono::seconds(5);
 
 constexpr std::int64_t latest_offset = -1;
 constexpr std::int64_t earliest_offset = -2;
+constexpr std::int64_t earliest_local_offset = -4;
 
 bool is_same(const replica::follower_position& a, const replica::follower_position& b) {
   return a.epoch == b.epoch && a.fetch_from == b.fetch_from && a.last_fetched == b.last_fetched &&
@@ -437,7 +439,10 @@ void fetch_lane::rest(followed& one) {
 rt::task<result<void>> fetch_lane::reposition(replica::partition& partition, replica::follower_position asked) {
   MOLDAU_CO_TRY_ASSIGN(const offset end, co_await ask_offset(partition, asked, latest_offset));
   if (end < asked.fetch_from) co_return co_await partition.truncate(asked, end);
-  MOLDAU_CO_TRY_ASSIGN(const offset start, co_await ask_offset(partition, asked, earliest_offset));
+  // Behind the remote log, the leader's next records are its local ones.
+  const bool is_past_remote = partition.has_remote_segments() && asked.fetch_from >= partition.remote()->end();
+  MOLDAU_CO_TRY_ASSIGN(const offset start,
+                       co_await ask_offset(partition, asked, is_past_remote ? earliest_local_offset : earliest_offset));
   if (start > asked.fetch_from) co_return co_await partition.start_anew(asked, start);
   co_return result<void>{};
 }

@@ -14,6 +14,7 @@
 #include "balance/plan.hpp"
 #include "cli/cluster/cluster_commands.hpp"
 #include "cli/cluster/cluster_state.hpp"
+#include "cli/cluster/tiering_health.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 
@@ -129,6 +130,9 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
   for (disk_probe& probe : probes) {
     const auto configs = std::move(probe.configs).get();
     const auto directories = std::move(probe.directories).get();
+    if (directories && !directories->empty() && directories->begin()->second) {
+      add_tiering_problem(probe.broker, *directories->begin()->second, out.problems);
+    }
     if (!configs || configs->empty() || !configs->begin()->second) continue;
     if (!directories || directories->empty() || !directories->begin()->second) continue;
     const auto configured = find_write_reserve(*configs->begin()->second);

@@ -122,7 +122,8 @@ constexpr definition moldau_table[] = {
      "read "
      "again only when a broker property is set."},
     {"moldau.tiering.cache.bytes", int64, "134217728", at_least(1048576), low, read_only, built,
-     "Memory for records and manifests from the object store, beside moldau.memory.bytes."},
+     "Memory for records and manifests from the object store; unless it is set, at most a quarter of "
+     "moldau.memory.bytes."},
     {"moldau.tiering.url", string, none, any, medium, read_only, built,
      "The object store of tiered storage, the same for all nodes: s3://bucket/prefix, or the path of a shared folder."},
 };

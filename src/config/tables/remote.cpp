@@ -17,7 +17,8 @@ constexpr definition remote_table[] = {
     {"remote.log.index.file.cache.total.size.bytes", int64, "1073741824", at_least(1), low, cluster_wide, unneeded,
      "Bytes of local disk for indexes of remote segments."},
     {"remote.log.manager.copier.thread.pool.size", int32, "10", at_least(1), medium, cluster_wide, built,
-     "Segments that a broker uploads at once, divided among its cores; at least one for each."},
+     "Segments that a broker uploads at once, divided among its cores; at least one for each. Unless it is set, "
+     "a small moldau.memory.bytes lowers it."},
     {"remote.log.manager.copy.max.bytes.per.second", int64, "9223372036854775807", at_least(1), medium, cluster_wide,
      built, "Bytes per second copied to remote storage."},
     {"remote.log.manager.copy.quota.window.num", int32, "11", at_least(1), medium, read_only, unneeded,

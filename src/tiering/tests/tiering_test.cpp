@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
 #include "bytes/crc32c.hpp"
-#include "tiering/core_context.hpp"
 #include "tiering/manifest.hpp"
 #include "tiering/object_keys.hpp"
+#include "tiering/rate_limit.hpp"
 #include "tiering/retention.hpp"
 
 namespace moldau::tiering {
@@ -85,10 +85,23 @@ TEST(ObjectKeys, RecognisesOnlyThePartitionsOwnUploads) {
 TEST(RateLimit, SpacesTransfersAndSavesNothingUp) {
   rate_limit limit;
   const rt::time_point start(1h);
-  EXPECT_EQ(limit.reserve(start, 2000, 1000), start);
-  EXPECT_EQ(limit.reserve(start, 1000, 1000), start + 2s);
-  EXPECT_EQ(limit.reserve(start + 1min, 1000, 1000), start + 1min);
-  EXPECT_EQ(limit.reserve(start + 1min, 1000, 1000), start + 61s);
+  const auto begin_of = [&](rt::time_point now, std::uint64_t bytes) {
+    return now + limit.time_left(now, limit.reserve(now, bytes, 1000), 1000);
+  };
+  EXPECT_EQ(begin_of(start, 2000), start);
+  EXPECT_EQ(begin_of(start, 1000), start + 2s);
+  EXPECT_EQ(begin_of(start + 1min, 1000), start + 1min);
+  EXPECT_EQ(begin_of(start + 1min, 1000), start + 61s);
+}
+
+TEST(RateLimit, AppliesANewRateToWaitingTransfers) {
+  rate_limit limit;
+  const rt::time_point start(1h);
+  static_cast<void>(limit.reserve(start, 1'000'100, 100));
+  const rate_limit::ticket waiting = limit.reserve(start, 1, 100);
+  EXPECT_EQ(limit.time_left(start + 1s, waiting, 100), 10'000s);
+  EXPECT_EQ(limit.time_left(start + 1s, waiting, 1'000'000), 1s);
+  EXPECT_EQ(limit.time_left(start + 2s, waiting, 1'000'000), 0s);
 }
 
 }  // namespace

@@ -1,0 +1,14 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "moldau/client/admin.hpp"
+
+namespace moldau::cli {
+
+/// Appends a sentence if tiered replicas in these directories of a broker are stuck.
+void add_tiering_problem(broker_id broker, const std::vector<client::described_log_dir>& directories,
+                         std::vector<std::string>& problems);
+
+}  // namespace moldau::cli
