@@ -133,6 +133,9 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
     groups_->close(*partition);
     transactions_->close(*partition);
     shares_->end_lead(*partition);
+  } else if (led && role.epoch.value() - 1 == partition->epoch().value()) {
+    // With a larger step, another broker may have led in between.
+    shares_->continue_lead(*partition);
   }
   co_await partition->assume(std::move(role));
   if (partition->closed()) co_return;

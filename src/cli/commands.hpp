@@ -84,12 +84,18 @@ struct group_arguments {
   bool execute = false;
   /// A reset of an unknown group creates a share group.
   bool share = false;
+  /// The topic with the dead letters; by default the group's.
+  std::optional<std::string> dead_letter_topic;
+  /// The most dead letters to send back.
+  std::optional<std::uint64_t> count;
 };
 int group_list(const context& in);
 int group_describe(const context& in, const group_arguments& told);
 int group_delete(const context& in, const group_arguments& told);
 int group_reset(const context& in, const group_arguments& told);
 int group_delete_offsets(const context& in, const group_arguments& told);
+int group_jobs(const context& in, const group_arguments& told);
+int group_redrive(const context& in, const group_arguments& told);
 
 struct config_arguments {
   /// "topic", "broker", "cluster" or "group".

@@ -30,6 +30,11 @@ std::int32_t charge_quota(shard& at, request& what, quota_kind kind, std::uint64
   return static_cast<std::int32_t>(std::chrono::duration_cast<std::chrono::milliseconds>(pause).count());
 }
 
+rt::duration charge_quota_without_pause(shard& at, const request& what, quota_kind kind, std::uint64_t bytes) {
+  const auto quota = quota_of(at, what, kind);
+  return quota ? at.owner().quota_usage().record(*quota, bytes, at.world().now()) : rt::duration::zero();
+}
+
 std::uint64_t fetch_allowance(shard& at, const request& what) {
   constexpr std::int32_t unlimited = std::numeric_limits<std::int32_t>::max();
   const auto quota = quota_of(at, what, quota_kind::fetch);

@@ -13,6 +13,9 @@ class shard;
 /// its connection isn't read for a while (KIP-219). Returns that time, for the response's `throttle_time_ms`.
 [[nodiscard]] std::int32_t charge_quota(shard& at, request& what, quota_kind kind, std::uint64_t bytes);
 
+/// Counts `bytes` in the same way, but the connection is still read. Returns the time until the quota has room again.
+rt::duration charge_quota_without_pause(shard& at, const request& what, quota_kind kind, std::uint64_t bytes);
+
 /// The most bytes that a fetch may return: one burst of the client's quota, so that pauses stay short. None while the
 /// quota is overdrawn by more than a burst, as it is when a client evades its pause by reconnecting.
 [[nodiscard]] std::uint64_t fetch_allowance(shard& at, const request& what);

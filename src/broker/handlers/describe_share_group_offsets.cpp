@@ -6,6 +6,8 @@
 #include "broker/group_call.hpp"
 #include "broker/handlers.hpp"
 #include "broker/share/end_offsets.hpp"
+#include "broker/share/leader_backlogs.hpp"
+#include "broker/share/share_service.hpp"
 #include "broker/share/state_calls.hpp"
 #include "wire/protocol/describe_share_group_offsets_request.hpp"
 #include "wire/protocol/describe_share_group_offsets_response.hpp"
@@ -43,7 +45,8 @@ void list_share_partitions(shard& at, request& what, const asked_share_group& as
   }
 }
 
-rt::task<result<share_group_offsets>> describe_share_offsets(shard& at, request& what, const asked_share_group& asked) {
+rt::task<result<share_group_offsets>> describe_share_offsets(shard& at, request& what, const asked_share_group& asked,
+                                                             bool lists_held) {
   MOLDAU_CO_TRY(check_share_group(at, what, privileges::describe_group, asked.group_id));
   MOLDAU_CO_TRY_ASSIGN(const auto stored, co_await ask_group<coord::partition_set>(
                                               at, asked.group_id, [&](auto& coordinator, coord::instant, auto reply) {
@@ -67,7 +70,21 @@ rt::task<result<share_group_offsets>> describe_share_offsets(shard& at, request&
     if (results[i].error != errc::none) co_return fail(results[i].error);
     states[requests[i].key.id] = &results[i].state;
   }
-  const auto ends = co_await find_end_offsets(at, wanted);
+  std::vector<share_backlog_query> counts;
+  for (const auto& [id, state] : states) {
+    if (state->start != no_offset) counts.push_back({{std::string(asked.group_id), id}});
+  }
+  co_await find_share_backlogs(at, at.shares().lag_link(), counts, lists_held);
+  std::map<topic_id_partition, const wire::share_backlog*> backlogs;
+  coord::partition_set uncounted;
+  for (const share_backlog_query& one : counts) {
+    if (one.found) {
+      backlogs[one.key.id] = &*one.found;
+    } else if (one.has_leader_responded) {
+      uncounted.insert(one.key.id);
+    }
+  }
+  const auto ends = co_await find_end_offsets(at, uncounted);
   for (auto& topic : out.topics) {
     for (auto& part : topic.partitions) {
       const auto found = states.find({topic.topic_id, part.partition_index});
@@ -76,8 +93,12 @@ rt::task<result<share_group_offsets>> describe_share_offsets(shard& at, request&
       part.start_offset = state.start;
       part.leader_epoch = state.epoch;
       // The lag of a partition without a leader is unknown.
-      if (const auto end = ends.find(found->first);
-          end != ends.end() && state.start != no_offset && state.complete_count >= 0) {
+      if (const auto counted = backlogs.find(found->first); counted != backlogs.end()) {
+        part.lag = counted->second->unfinished;
+        if (!lists_held) continue;
+        part.unknown_tags.push_back(
+            {.tag = wire::share_backlog_tag, .data = what.arena.store(bytes_view(counted->second->encode()))});
+      } else if (const auto end = ends.find(found->first); end != ends.end() && state.complete_count >= 0) {
         part.lag = std::max<std::int64_t>(end->second - state.start - state.complete_count, 0);
       }
     }
@@ -89,13 +110,17 @@ rt::task<describe_share_group_offsets_response> answer_describe_share_group_offs
     shard& at, request& what, const describe_share_group_offsets_request& message) {
   describe_share_group_offsets_response out;
   response_room room(at, what);
+  const bool lists_held =
+      std::ranges::count(message.unknown_tags, wire::share_backlog_tag, &wire::unknown_tag::tag) > 0;
   for (const asked_share_group& asked : message.groups) {
     share_group_offsets& group =
-        out.groups.emplace_back(value_or_error(what, co_await describe_share_offsets(at, what, asked)));
+        out.groups.emplace_back(value_or_error(what, co_await describe_share_offsets(at, what, asked, lists_held)));
     group.group_id = asked.group_id;
     std::size_t bytes = sizeof group;
     for (const auto& topic : group.topics) {
       bytes += sizeof topic + topic.topic_name.size() + (topic.partitions.size() * sizeof(topic.partitions.front()));
+      for (const auto& part : topic.partitions)
+        bytes += part.unknown_tags.empty() ? 0 : part.unknown_tags[0].data.size();
     }
     if (co_await room.take(bytes)) continue;
     group = {.group_id = asked.group_id, .error_code = errc::invalid_request, .error_message = response_room::refusal};

@@ -3,11 +3,14 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <span>
+#include <tuple>
 
 #include "broker/access/throttle.hpp"
 #include "broker/handlers.hpp"
 #include "broker/long_poll.hpp"
 #include "broker/metrics.hpp"
+#include "broker/response_room.hpp"
 #include "broker/serve.hpp"
 #include "broker/share/share_call.hpp"
 #include "broker/share/share_service.hpp"
@@ -21,6 +24,8 @@ using wire::protocol::share_fetch_request;
 using wire::protocol::share_fetch_response;
 
 constexpr std::int8_t record_limit_mode = 1;
+constexpr std::ptrdiff_t share_memory_divisor = 4;
+constexpr std::ptrdiff_t share_reservation_bytes_min = std::ptrdiff_t{256} * 1024;
 
 struct share_fetched_partition {
   topic_id_partition id;
@@ -45,7 +50,8 @@ class share_fetch_call {
   rt::task<result<response>> run() {
     if (const auto begun = co_await begin(); !begun) {
       // Otherwise the client would ask again at once.
-      if (begun.error().code == errc::share_session_limit_reached) co_await sleep(std::make_shared<long_poll>());
+      if (begun.error().code == errc::share_session_limit_reached)
+        co_await sleep(std::make_shared<long_poll>(), deadline_);
       share_fetch_response out{.error_code = begun.error().code, .error_message = call_.keep_message(begun.error())};
       co_return encode_response(what_, out);
     }
@@ -72,11 +78,11 @@ class share_fetch_call {
     co_return co_await call_.advance_session(message_.share_session_epoch, true, forgotten);
   }
 
-  rt::task<void> sleep(std::shared_ptr<long_poll> poll) {
+  rt::task<void> sleep(std::shared_ptr<long_poll> poll, rt::time_point until) {
     message_.topics = decltype(message_.topics)();
     message_.forgotten_topics_data = decltype(message_.forgotten_topics_data)();
     release_request(shard_, what_);
-    return long_poll::sleep(std::move(poll), shard_, what_, deadline_);
+    return long_poll::sleep(std::move(poll), shard_, what_, until);
   }
 
   /// A client that has left, or has opened another session, would never see the records.
@@ -84,23 +90,34 @@ class share_fetch_call {
     return what_.peer->gone || shard_.stopping() || *call_.session().has_ended;
   }
 
+  /// Lists the session's partitions, from the one whose turn it is. They are in the order of their cores, so a fetch
+  /// can keep to that order and still visit only one core twice.
   void resolve() {
-    const auto& partitions = *call_.session().partitions;
     items_.clear();
-    cores_.clear();
-    for (std::size_t i = 0; i < partitions.size(); ++i) {
-      const topic_id_partition& id = partitions[(i + call_.session().turn) % partitions.size()];
-      share_fetched_partition& one = items_.emplace_back(id, shard_.core_of(id), call_.check_readable(id));
-      if (one.outcome && std::ranges::find(cores_, one.core) == cores_.end()) cores_.push_back(one.core);
+    stretches_.clear();
+    for (const topic_id_partition& id : *call_.session().partitions) {
+      items_.emplace_back(id, shard_.core_of(id), call_.check_readable(id));
+    }
+    if (items_.empty()) return;
+    std::ranges::sort(items_, {}, [](const share_fetched_partition& one) { return std::tie(one.core, one.id); });
+    turn_ = call_.session().turn->load() % items_.size();
+    std::ranges::rotate(items_, items_.begin() + static_cast<std::ptrdiff_t>(turn_));
+    for (auto first = items_.begin(); first != items_.end();) {
+      const auto end = std::find_if(first, items_.end(), [&](const auto& one) { return one.core != first->core; });
+      stretches_.emplace_back(first, end);
+      first = end;
     }
   }
 
+  /// The next fetch begins behind the first partition that has delivered. So a partition with records waits for at most
+  /// one fetch from each other one.
+  void pass_turn() {
+    const auto first = std::ranges::find_if(items_, [](const auto& one) { return !one.claim.acquired.empty(); });
+    if (first == items_.end()) return;
+    *call_.session().turn = turn_ + static_cast<std::size_t>(first - items_.begin()) + 1;
+  }
+
   rt::task<void> fetch_records() {
-    const std::uint64_t allowance = fetch_allowance(shard_, what_);
-    max_bytes_ = std::min<std::uint64_t>(allowance, std::clamp(message_.max_bytes, 0, shard_.fetch_bytes_max()));
-    const auto min_bytes =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(std::max(message_.min_bytes, 0), max_bytes_));
-    records_left_ = max_bytes_ == 0 ? 0 : message_.max_records;
     // Clients repeat a denied fetch at once, so a denial doesn't end the wait.
     const auto has_failed = [](const share_fetched_partition& one) {
       return !one.outcome && !one.is_loading && one.outcome.error().code != errc::topic_authorization_failed;
@@ -108,19 +125,33 @@ class share_fetch_call {
     while (!is_abandoned()) {
       resolve();
       const auto poll = std::make_shared<long_poll>();
+      const rt::duration overdraft = charge_quota_without_pause(shard_, what_, quota_kind::fetch, 0);
+      if (overdraft > rt::duration::zero()) {
+        // A pause would hold back the member's acknowledgements while its locks run out.
+        may_pause_ = !co_await holds_locks();
+        if (may_pause_ || shard_.world().now() >= deadline_) break;
+        co_await sleep(poll, std::min(deadline_, shard_.world().now() + overdraft));
+        continue;
+      }
+      max_bytes_ = std::min<std::uint64_t>(fetch_allowance(shard_, what_),
+                                           std::clamp(message_.max_bytes, 0, shard_.fetch_bytes_max()));
+      records_left_ = max_bytes_ == 0 ? 0 : message_.max_records;
       const bool is_last = shard_.world().now() >= deadline_ || records_left_ <= 0 || items_.empty();
+      const auto min_bytes =
+          static_cast<std::uint32_t>(std::min<std::uint64_t>(std::max(message_.min_bytes, 0), max_bytes_));
       ready_bytes_ = 0;
       const bool must_count = min_bytes > 1 && !is_last;
-      for (std::size_t i = 0; must_count && i < cores_.size(); ++i) {
-        co_await shard_.world().call_on(cores_[i], [&] { return visit(cores_[i], poll, min_bytes); });
-      }
-      for (std::size_t i = 0; (!must_count || ready_bytes_ >= min_bytes) && i < cores_.size() && records_left_ > 0;
-           ++i) {
-        co_await shard_.world().call_on(cores_[i], [&] { return visit(cores_[i], is_last ? nullptr : poll, 0); });
+      if (must_count) co_await visit_all(poll, min_bytes);
+      if ((!must_count || ready_bytes_ >= min_bytes) && records_left_ > 0) {
+        co_await reserve_memory();
+        if (!is_abandoned()) co_await visit_all(is_last ? nullptr : poll, 0);
+        // With records, the connection takes the reservation over.
+        if (size_bytes_ == 0) shard_.answers().give_back(std::exchange(what_.answer_memory, {}));
       }
       if (is_last || size_bytes_ > 0 || std::ranges::any_of(items_, has_failed)) break;
-      co_await sleep(poll);
+      co_await sleep(poll, deadline_);
     }
+    pass_turn();
     for (unsigned core = 0; core < hooks_.size(); ++core) {
       if (hooks_[core].empty()) continue;
       co_await shard_.world().call_on(core, [&]() -> rt::task<void> {
@@ -130,32 +161,82 @@ class share_fetch_call {
     }
   }
 
-  /// Runs on `core`. It acquires records there, or only counts their bytes up to `counted_bytes`. Without records, it
-  /// has `poll` woken by the next change.
-  rt::task<void> visit(unsigned core, std::shared_ptr<long_poll> poll, std::uint32_t counted_bytes) {
+  /// The records are copied into memory, so the response is limited to a part of what the core has left for responses.
+  rt::task<void> reserve_memory() {
+    const std::ptrdiff_t part = shard_.answers().left_bytes() / share_memory_divisor;
+    max_bytes_ = std::min(max_bytes_, static_cast<std::uint64_t>(std::max(part, share_reservation_bytes_min)));
+    return wait_for_memory(shard_, what_, max_bytes_);
+  }
+
+  rt::task<bool> holds_locks() {
+    bool has_any = false;
+    for (std::size_t i = 0; i < stretches_.size() && !has_any; ++i) {
+      const unsigned core = stretches_[i].front().core;
+      co_await shard_.world().call_on(core, [&]() -> rt::task<void> {
+        has_any = std::ranges::any_of(stretches_[i], [&](const share_fetched_partition& one) {
+          const auto found = shard_.on_core(core).shares().find_partition(call_.group(), one.id, false);
+          return found && (*found)->has_locks_of(call_.session().holder);
+        });
+        co_return;
+      });
+    }
+    co_return has_any;
+  }
+
+  rt::task<void> visit_all(std::shared_ptr<long_poll> poll, std::uint32_t counted_bytes) {
+    for (std::size_t i = 0; i < stretches_.size() && records_left_ > 0; ++i) {
+      const unsigned core = stretches_[i].front().core;
+      const bool is_second_visit = i > 0 && core == stretches_.front().front().core;
+      co_await shard_.world().call_on(core, [&] {
+        if (!is_second_visit) hooks_[core].clear();
+        return visit(stretches_[i], poll, counted_bytes);
+      });
+    }
+  }
+
+  /// Runs on the partition's core. Null if the item has an error.
+  std::shared_ptr<share_partition> attach(share_fetched_partition& one) {
+    if (!one.outcome && !one.is_loading) return nullptr;
+    auto found = shard_.on_core(one.core).shares().find_partition(call_.group(), one.id, true);
+    if (!found) {
+      one.outcome = std::unexpected(found.error());
+      one.is_loading = false;
+      return nullptr;
+    }
+    (*found)->attach(call_.session().holder, call_.member(), what_.received);
+    return *std::move(found);
+  }
+
+  /// Runs on the partitions' core. It acquires records there, or only counts their bytes up to `counted_bytes`. Without
+  /// records, it has `poll` woken by the next change.
+  rt::task<void> visit(std::span<share_fetched_partition> items, std::shared_ptr<long_poll> poll,
+                       std::uint32_t counted_bytes) {
+    const unsigned core = items.front().core;
     share_service& service = shard_.on_core(core).shares();
-    hooks_[core].clear();
     const auto wake = [&home = shard_.world(), poll] { home.post([poll] { poll->wake(); }); };
-    for (share_fetched_partition& one : items_) {
-      if (one.core != core || (!one.outcome && !one.is_loading) || records_left_ <= 0) continue;
-      const auto found = service.find_partition(call_.group(), one.id, true);
-      if (!found) {
-        one.outcome = std::unexpected(found.error());
-        one.is_loading = false;
-        continue;
+    bool has_waited = false;
+    for (std::size_t i = 0; i < items.size() && records_left_ > 0; ++i) {
+      share_fetched_partition& one = items[i];
+      std::shared_ptr<share_partition> partition = attach(one);
+      if (partition != nullptr && counted_bytes == 0 && size_bytes_ == 0 && partition->is_delivery_pending()) {
+        // The later partitions load meanwhile.
+        for (std::size_t later = i + 1; !has_waited && later < items.size(); ++later) attach(items[later]);
+        has_waited = true;
+        co_await partition->await_load();
+        if (*call_.session().has_ended) break;
+        partition = attach(one);
       }
-      share_partition& partition = **found;
-      partition.attach(call_.session().holder, what_.received);
-      const auto before = partition.progress();
+      if (partition == nullptr) continue;
+      const auto before = partition->progress();
       if (counted_bytes > 0) {
-        ready_bytes_ += partition.deliverable_bytes(counted_bytes);
+        ready_bytes_ += partition->deliverable_bytes(counted_bytes);
       } else {
-        co_await acquire(service, partition, one);
+        co_await acquire(service, *partition, one);
       }
       if (poll == nullptr || size_bytes_ > 0) continue;
-      if (partition.progress() != before) wake();
+      if (partition->progress() != before) wake();
       rt::callback& on_release = hooks_[core].emplace_back(wake);
-      partition.watch(on_release, hooks_[core].emplace_back(wake));
+      partition->watch(on_release, hooks_[core].emplace_back(wake));
     }
     if (size_bytes_ > 0) hooks_[core].clear();
   }
@@ -193,7 +274,8 @@ class share_fetch_call {
     for (share_fetched_partition& one : items_) {
       if (is_full || !one.outcome || !one.claim.acquired.empty()) entries[one.id].fetched = &one;
     }
-    share_fetch_response out{.throttle_time_ms = charge_quota(shard_, what_, quota_kind::fetch, size_bytes_),
+    if (size_bytes_ > 0) charge_quota_without_pause(shard_, what_, quota_kind::fetch, size_bytes_);
+    share_fetch_response out{.throttle_time_ms = may_pause_ ? charge_quota(shard_, what_, quota_kind::fetch, 0) : 0,
                              .acquisition_lock_timeout_ms = call_.lock_duration_ms()};
     std::vector<std::vector<rt::chunk>> externals;
     for (const auto& [id, one] : entries) {
@@ -232,14 +314,18 @@ class share_fetch_call {
   share_call call_;
   rt::time_point deadline_;
   std::vector<share_fetched_partition> items_;
-  /// In the order of their first partitions.
-  std::vector<unsigned> cores_;
+  /// The index of the first item before the rotation.
+  std::size_t turn_ = 0;
+  /// Neighbouring items on one core.
+  std::vector<std::span<share_fetched_partition>> stretches_;
   /// By core, and made and destroyed on that core.
   std::vector<std::list<rt::callback>> hooks_;
   std::int64_t records_left_ = 0;
   std::uint64_t max_bytes_ = 0;
   std::uint64_t size_bytes_ = 0;
   std::uint64_t ready_bytes_ = 0;
+  /// The member is above its quota, and has no locks.
+  bool may_pause_ = false;
 };
 
 }  // namespace

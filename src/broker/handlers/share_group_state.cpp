@@ -1,10 +1,13 @@
 // The five requests from other brokers to a share coordinator. They have the same shape, and name their fields alike.
+#include <algorithm>
 #include <vector>
 
 #include "broker/access/authorize.hpp"
 #include "broker/handlers.hpp"
 #include "broker/serve.hpp"
+#include "broker/share/leader_backlogs.hpp"
 #include "broker/share/state_calls.hpp"
+#include "bytes/endian.hpp"
 #include "wire/protocol/delete_share_group_state_request.hpp"
 #include "wire/protocol/delete_share_group_state_response.hpp"
 #include "wire/protocol/initialize_share_group_state_request.hpp"
@@ -33,6 +36,8 @@ void read_share_state_part(const Part& part, coord::share_state_request& into) {
   for (const auto& tag : part.unknown_tags) {
     if (tag.tag == replace_rule_tag && tag.data.size() == 1)
       into.replace = static_cast<coord::replace_rule>(tag.data[0]);
+    if (tag.tag == initial_leader_epoch_tag && tag.data.size() == sizeof(std::int32_t))
+      into.state.epoch = leader_epoch(bytes::load_be<std::int32_t>(tag.data.data()));
   }
 }
 
@@ -77,6 +82,40 @@ rt::task<Response> answer_share_state(shard& at, request& what, const Request& m
   co_return out;
 }
 
+/// With `wire::share_backlog_tag`, the request is for this broker as the partitions' leader.
+rt::task<wire::protocol::read_share_group_state_summary_response> answer_share_summary(
+    shard& at, request& what, const wire::protocol::read_share_group_state_summary_request& message) {
+  using namespace wire::protocol;
+  const auto tag = std::ranges::find(message.unknown_tags, wire::share_backlog_tag, &wire::unknown_tag::tag);
+  if (tag == message.unknown_tags.end() || !authorize(at, what, privileges::cluster_action)) {
+    co_return co_await answer_share_state<read_share_group_state_summary_request,
+                                          read_share_group_state_summary_response, share_operation::summarize>(at, what,
+                                                                                                               message);
+  }
+  what.settle_order();
+  std::vector<share_backlog_query> queries;
+  for (const auto& topic : message.topics) {
+    for (const auto& part : topic.partitions) {
+      queries.push_back({{std::string(message.group_id), {topic.topic_id, part.partition}}});
+    }
+  }
+  std::vector<share_backlog_query*> all;
+  for (share_backlog_query& one : queries) all.push_back(&one);
+  co_await measure_share_backlogs(at, all, !tag->data.empty() && tag->data[0] != std::byte{0});
+  read_share_group_state_summary_response out;
+  for (const share_backlog_query& one : queries) {
+    if (out.results.empty() || out.results.back().topic_id != one.key.id.topic) {
+      out.results.emplace_back().topic_id = one.key.id.topic;
+    }
+    auto& part = out.results.back().partitions.emplace_back();
+    part.partition = one.key.id.partition;
+    if (!one.found) continue;
+    part.unknown_tags.push_back(
+        {.tag = wire::share_backlog_tag, .data = what.arena.store(bytes_view(one.found->encode()))});
+  }
+  co_return out;
+}
+
 template <typename Request, typename Response, share_operation Operation>
 rt::task<answer> serve_share_state(shard& at, request& what) {
   return serve<Request>(at, what, answer_share_state<Request, Response, Operation>);
@@ -109,9 +148,7 @@ rt::task<answer> delete_share_group_state(shard& at, request& what) {
 }
 
 rt::task<answer> read_share_group_state_summary(shard& at, request& what) {
-  using namespace wire::protocol;
-  return serve_share_state<read_share_group_state_summary_request, read_share_group_state_summary_response,
-                           share_operation::summarize>(at, what);
+  return serve<wire::protocol::read_share_group_state_summary_request>(at, what, answer_share_summary);
 }
 
 }  // namespace moldau::broker

@@ -30,6 +30,9 @@ struct batch_summary {
   /// `timestamp_ms` may be far from that of the wanted record.
   bool is_time_vague = false;
   std::uint32_t size_bytes = 0;
+  /// Of a batch with data, aborted or not.
+  std::int64_t record_count = 0;
+  bool is_transactional = false;
 };
 
 using header_bytes = std::array<std::byte, wire::batch_layout::header_size>;
@@ -70,6 +73,8 @@ rt::task<result<std::optional<batch_summary>>> summarize_batch(rt::world& world,
     MOLDAU_CO_TRY_ASSIGN(const auto header, wire::batch_header::decode(bytes));
     out.size_bytes = static_cast<std::uint32_t>(header.size_bytes());
   }
+  if (out.has_records) out.record_count = batch.record_count().value_or(static_cast<std::int32_t>(out.next - base));
+  out.is_transactional = batch.is_transactional();
   if (out.has_records && batch.is_transactional()) {
     MOLDAU_CO_TRY_ASSIGN(const auto aborted, co_await log.aborted_transactions(base, base + 1));
     out.has_records = std::ranges::count(aborted, batch.producer_id(), &storage::aborted_transaction::producer_id) == 0;
@@ -103,6 +108,34 @@ rt::task<result<std::int64_t>> read_record_time(rt::world& world, storage::log& 
 }
 
 }  // namespace
+
+rt::task<std::int64_t> count_records(rt::world& world, replica::partition& of, offset from, bool counts_aborted,
+                                     rt::time_point deadline) {
+  constexpr unsigned batches_max = 1000;
+  // After so many in a row without a transaction or a gap, the offsets are taken for records.
+  constexpr unsigned plain_batches_max = 16;
+  const offset end = of.high_watermark();
+  from = std::max(from, of.log_start());
+  // Monitoring downloads nothing.
+  if (of.is_remote(from)) co_return end - from;
+  from = std::max(from, of.log().log_start());
+  std::int64_t count = 0;
+  unsigned plain = 0;
+  for (unsigned read = 1; read <= batches_max && plain < plain_batches_max && from < end; ++read) {
+    if (read % backlog_reads_per_turn == 0) co_await world.sleep_for(rt::duration::zero());
+    if (world.now() >= deadline) break;
+    const auto found = co_await summarize_batch(world, of.log(), from, end);
+    if (!found) break;
+    // Compaction has left nothing up to the end.
+    if (!*found) co_return count;
+    const batch_summary& batch = **found;
+    const std::int64_t records = std::min(batch.record_count, batch.next - from);
+    if (batch.has_records || counts_aborted) count += records;
+    plain = !batch.is_transactional && records == batch.next - from ? plain + 1 : 0;
+    from = batch.next;
+  }
+  co_return count + std::max<std::int64_t>(end - from, 0);
+}
 
 backlog_finder::known_ranges& backlog_finder::known_of(shard& at, const replica::partition& of) {
   if (known_.size() > 2 * at.partitions().size()) {

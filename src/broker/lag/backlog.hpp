@@ -25,6 +25,11 @@ struct backlog {
   std::int64_t oldest_ms = -1;
 };
 
+/// Counts the records from `from` to the high watermark, without transaction markers. It reads a limited number of
+/// batch headers, none after `deadline`, and counts the offsets of the rest. The caller holds a `use` of the partition.
+[[nodiscard]] rt::task<std::int64_t> count_records(rt::world& world, replica::partition& of, offset from,
+                                                   bool counts_aborted, rt::time_point deadline);
+
 /// Finds backlogs in one core's partitions by reading batch headers. Transaction markers and aborted records at either
 /// end don't count. It remembers its results, so an idle partition is read once. Lives on that core.
 class backlog_finder {

@@ -10,6 +10,7 @@
 #include "broker/lag/backlog_calls.hpp"
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
+#include "broker/share/leader_backlogs.hpp"
 #include "broker/share/state_calls.hpp"
 #include "broker/wiring/broker_link.hpp"
 #include "broker/wiring/group_service.hpp"
@@ -123,7 +124,8 @@ rt::task<void> lag_meter::measure_share_groups(std::vector<group_lag>& groups) {
     }
   }
   const auto states = co_await ask_share_coordinators(node_.shard_of(0), requests);
-  std::vector<backlog_query> queries;
+  std::vector<share_backlog_query> counts;
+  std::vector<group_lag::position*> counted;
   for (std::size_t i = 0; i < states.size(); ++i) {
     if (states[i].error != errc::none) continue;
     group_lag::position& one = *positions[i];
@@ -133,6 +135,18 @@ rt::task<void> lag_meter::measure_share_groups(std::vector<group_lag>& groups) {
       // The group's first fetch will choose its start.
       one.waiting = backlog();
     } else {
+      counts.push_back({requests[i].key});
+      counted.push_back(&one);
+    }
+  }
+  co_await find_share_backlogs(node_.shard_of(0), *link_, counts, false);
+  std::vector<backlog_query> queries;
+  for (std::size_t i = 0; i < counts.size(); ++i) {
+    group_lag::position& one = *counted[i];
+    if (counts[i].found) {
+      one.waiting = backlog{.records = counts[i].found->unfinished, .oldest_ms = counts[i].found->oldest_ms};
+      one.finished = 0;
+    } else if (counts[i].has_leader_responded) {
       queries.push_back({one.id, one.at, &one.waiting});
     }
   }

@@ -9,6 +9,7 @@
 #include "broker/replication/directory_assignment.hpp"
 #include "broker/replication/replica_monitor.hpp"
 #include "broker/shard.hpp"
+#include "broker/share/share_service.hpp"
 #include "metadata/partition_change.hpp"
 #include "replica/partition.hpp"
 #include "rt/spawn.hpp"
@@ -211,6 +212,7 @@ rt::task<result<std::uint64_t>> partition_roles::finish_move(topic_id_partition 
     if (partition == nullptr || partition->followers().has_open_proposal()) co_return std::nullopt;
     replica::assignment state = partition->state();
     state.remote = partition->remote();
+    there.shares().begin_reopening(key);
     co_await there.close_partition(key);
     co_return state;
   });
@@ -220,6 +222,8 @@ rt::task<result<std::uint64_t>> partition_roles::finish_move(topic_id_partition 
     co_await world_.call_on(core,
                             [&] { return around_.shard_of(core).open_partition(*logs_.find(core, key), key, *role); });
   }
+  co_await world_.call_on(core,
+                          [&]() -> rt::task<void> { co_return around_.shard_of(core).shares().end_reopening(key); });
   co_return done;
 }
 

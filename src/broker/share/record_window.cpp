@@ -264,6 +264,20 @@ bool record_window::has_locks() const {
   return std::ranges::any_of(runs_, [](const auto& one) { return one.second.holder != 0; });
 }
 
+bool record_window::has_locks_of(lock_holder holder) const {
+  return std::ranges::any_of(runs_, [&](const auto& one) { return one.second.holder == holder; });
+}
+
+std::vector<record_window::unfinished_range> record_window::unfinished(offset log_start) const {
+  std::vector<unfinished_range> out;
+  for (const auto& [begin, one] : runs_) {
+    const offset first = one.state == record_state::available ? std::max(begin, log_start) : begin;
+    if (coord::is_finished(one.state) || first > one.last) continue;
+    out.push_back({first, one.last, one.state, one.delivery_count, one.holder, one.deadline_ms});
+  }
+  return out;
+}
+
 std::optional<record_window::dead_range> record_window::first_dead(offset from, offset to) const {
   for (auto it = run_at(from); it != runs_.end() && it->first <= to; ++it) {
     const run& one = it->second;

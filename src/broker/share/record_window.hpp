@@ -67,6 +67,15 @@ class record_window {
     std::int16_t delivery_count = 0;
     bool was_rejected = false;
   };
+  struct unfinished_range {
+    offset first;
+    offset last;
+    coord::record_state state = coord::record_state::available;
+    std::int16_t delivery_count = 0;
+    lock_holder holder = 0;
+    /// The end of its lock, or of its redelivery delay; 0 if it has neither.
+    std::int64_t deadline_ms = 0;
+  };
   /// The next offset to deliver, and how many offsets from there are worth reading.
   struct deliverable {
     offset first;
@@ -100,6 +109,9 @@ class record_window {
   void expire(std::int64_t now_ms);
   [[nodiscard]] std::optional<std::int64_t> next_deadline_ms() const;
   [[nodiscard]] bool has_locks() const;
+  [[nodiscard]] bool has_locks_of(lock_holder holder) const;
+  /// The unfinished records below `end()`, ascending. Available ones below `log_start` are left out: they are lost.
+  [[nodiscard]] std::vector<unfinished_range> unfinished(offset log_start) const;
 
   /// The first range within these offsets that waits for its dead letters.
   [[nodiscard]] std::optional<dead_range> first_dead(offset from = offset(0), offset to = offset(INT64_MAX)) const;

@@ -49,6 +49,7 @@ class share_call {
   /// Errors: `unknown_topic_id`, `topic_authorization_failed`, `unknown_topic_or_partition`.
   [[nodiscard]] result<void> check_readable(const topic_id_partition& id);
   [[nodiscard]] const std::string& group() const { return key_.group; }
+  [[nodiscard]] const std::string& member() const { return key_.member; }
   [[nodiscard]] const share_sessions::view& session() const { return session_; }
   [[nodiscard]] const std::vector<named_partition>& named() const { return named_; }
   [[nodiscard]] std::int32_t lock_duration_ms() const;

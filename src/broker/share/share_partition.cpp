@@ -48,11 +48,27 @@ void share_partition::refresh_settings() {
   settings_ = coord::delivery_settings::of(*image, shard_.config(), key_.group);
 }
 
-void share_partition::attach(lock_holder holder, rt::time_point received) {
+void share_partition::attach(lock_holder holder, const std::string& member, rt::time_point received) {
   refresh_settings();
   used_at_ms_ = now_ms();
-  const bool is_new = holders_.insert(holder).second;
+  const bool is_new = holders_.try_emplace(holder, member).second;
   if (is_new || (window_ ? received > lease_end_ : used_at_ms_ >= load_again_at_ms_)) start_load();
+}
+
+bool share_partition::is_delivery_pending() const {
+  const replica::partition* found = is_load_timely() && !is_store_failing_ ? partition() : nullptr;
+  if (found == nullptr) return false;
+  if (!window_) return true;
+  const auto next = window_->next_deliverable(window_->start(), {.records_left = 1});
+  return next && next->first < readable_end(*found);
+}
+
+rt::task<void> share_partition::await_load() {
+  while (is_load_timely()) {
+    const auto timeout =
+        shard_.world().post_at(rt::time_point(std::chrono::milliseconds(load_due_ms_)), [this] { notify(false); });
+    co_await stored_.wait();
+  }
 }
 
 std::uint64_t share_partition::deliverable_bytes(std::uint32_t enough) {

@@ -1,9 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -14,13 +14,14 @@
 #include "rt/callback_list.hpp"
 #include "rt/event.hpp"
 #include "storage/async_mutex.hpp"
+#include "wire/share_backlog.hpp"
 
 namespace moldau::broker {
 
 class shard;
 class share_service;
 
-/// One share group's records in one partition, for one leader epoch: it loads the `record_window` from the share
+/// One share group's records in one partition, for one unbroken lead: it loads the `record_window` from the share
 /// coordinator, delivers from it, and stores its changes. Lives on the partition's core.
 class share_partition : public std::enable_shared_from_this<share_partition> {
  public:
@@ -45,10 +46,17 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
 
   [[nodiscard]] const coord::share_key& key() const { return key_; }
   [[nodiscard]] leader_epoch epoch() const { return epoch_; }
+  /// The same broker leads in the next epoch, so the locks stay.
+  void advance_epoch() { epoch_ = leader_epoch(epoch_.value() + 1); }
 
   /// Call before each fetch, with the time of its request. A new holder or an expired `share_state_lease` makes the
   /// partition compare its state with the coordinator's, because the group's offsets may have been reset.
-  void attach(lock_holder holder, rt::time_point received);
+  void attach(lock_holder holder, const std::string& member, rt::time_point received);
+  /// Whether a load that should end soon holds back records. A fetch that passed the partition by would never get
+  /// them, if its member polls less often than the lease lasts.
+  [[nodiscard]] bool is_delivery_pending() const;
+  /// Returns when the present load has ended, has failed once, or is overdue.
+  [[nodiscard]] rt::task<void> await_load();
   /// Why there is nothing to deliver, if the state can't be loaded.
   [[nodiscard]] const std::optional<error>& load_error() const { return load_error_; }
   /// About how many bytes could be delivered, up to `enough`.
@@ -66,6 +74,10 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   /// Errors: `not_leader_or_follower`, `request_timed_out`.
   [[nodiscard]] rt::task<result<void>> await_stored(receipt acknowledged, rt::time_point deadline);
   void release_all(lock_holder holder);
+  [[nodiscard]] bool has_locks_of(lock_holder holder) const { return window_ && window_->has_locks_of(holder); }
+
+  /// Counts the unfinished records, with a state that it loads if needed. Nothing if that fails or is slow.
+  [[nodiscard]] rt::task<std::optional<wire::share_backlog>> measure_backlog(bool lists_held, rt::time_point deadline);
 
   /// The lead has ended. Unstored changes are lost.
   void close();
@@ -78,6 +90,7 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   [[nodiscard]] replica::partition* partition() const;
   [[nodiscard]] offset readable_end(const replica::partition& of) const;
   [[nodiscard]] bool can_deliver() const { return window_ && !is_loading_ && !is_store_failing_; }
+  [[nodiscard]] bool is_load_timely() const { return is_loading_ && !is_closed_ && now_ms() < load_due_ms_; }
   void refresh_settings();
   result<void> take_batch(const shared_bytes& bytes, offset& next, bool is_aborted, record_claim& claim,
                           delivery& into);
@@ -95,8 +108,14 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   void after_change();
   void on_timer();
   void drop_window();
-  /// Wakes `await_stored` and, with `has_records`, the fetches.
+  /// Wakes `await_stored`, `await_load` and, with `has_records`, the fetches.
   void notify(bool has_records);
+
+  // share_partition_rewind.cpp
+  /// Rewinds the stored state if an unclean election has followed its last leader. Returns that leader's epoch.
+  [[nodiscard]] rt::task<result<leader_epoch>> check_for_truncation();
+  /// If the log has lost records that `stored` covers, cuts it to the end of `written_in`, also at the coordinator.
+  [[nodiscard]] rt::task<result<void>> rewind_if_truncated(coord::share_state& stored, leader_epoch written_in);
 
   share_service& service_;
   shard& shard_;
@@ -116,8 +135,11 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   rt::time_point lease_end_ = rt::time_point::min();
   std::optional<error> load_error_;
   std::int64_t load_again_at_ms_ = 0;
+  /// Requests wait for the present load until then.
+  std::int64_t load_due_ms_ = 0;
   std::string stuck_reason_;
-  std::set<lock_holder> holders_;
+  /// With their member ids.
+  std::map<lock_holder, std::string> holders_;
   std::int64_t used_at_ms_ = 0;
   bool is_loading_ = false;
   bool is_storing_ = false;

@@ -18,6 +18,8 @@ namespace {
 constexpr std::int64_t share_partition_idle_ms = 300'000;
 constexpr std::int64_t share_backoff_min_ms = 20;
 constexpr std::int64_t share_backoff_max_ms = 500;
+/// The longest that a request waits for a load.
+constexpr std::int64_t share_load_wait_ms = 1500;
 constexpr std::int64_t share_stuck_after_ms = 10'000;
 
 }  // namespace
@@ -60,15 +62,19 @@ class share_partition::retry {
 };
 
 void share_partition::start_load() {
-  if (!std::exchange(is_loading_, true)) service_.spawn(load(shared_from_this()));
+  if (std::exchange(is_loading_, true)) return;
+  load_due_ms_ = now_ms() + share_load_wait_ms;
+  service_.spawn(load(shared_from_this()));
 }
 
 rt::task<void> share_partition::load([[maybe_unused]] std::shared_ptr<share_partition> self) {
   retry attempts(*this, "load its state");
   rt::time_point sent = shard_.world().now();
   result<void> loaded = co_await load_once();
-  while (!loaded && is_share_coordinator_away(loaded.error().code) &&
-         co_await attempts.back_off(std::string(name(loaded.error().code)))) {
+  while (!loaded && is_share_coordinator_away(loaded.error().code)) {
+    // The requests that wait for this load go on to other partitions.
+    if (std::exchange(load_due_ms_, 0) != 0) notify(false);
+    if (!co_await attempts.back_off(std::string(name(loaded.error().code)))) break;
     sent = shard_.world().now();
     loaded = co_await load_once();
   }
@@ -94,6 +100,10 @@ rt::task<void> share_partition::load([[maybe_unused]] std::shared_ptr<share_part
 }
 
 rt::task<result<void>> share_partition::load_once() {
+  leader_epoch written_in = epoch_;
+  if (!window_) {
+    MOLDAU_CO_TRY_ASSIGN(written_in, co_await check_for_truncation());
+  }
   const bool was_stored = window_ && window_->version() == stored_version_;
   const std::uint64_t version = stored_version_;
   const offset known_start = stored_start_;
@@ -119,11 +129,7 @@ rt::task<result<void>> share_partition::load_once() {
       co_return fail(written.error);
     if (is_closed_) co_return fail(errc::fenced_leader_epoch);
   }
-  if (const replica::partition* found = partition(); found != nullptr && stored.start > found->log().log_end()) {
-    shard_.log().warn(
-        "share group {:?} begins at offset {} of {}-{}, which ends at {}: it will skip the records in between",
-        key_.group, stored.start.value(), topic_, key_.id.partition.value(), found->log().log_end().value());
-  }
+  MOLDAU_CO_TRY(co_await rewind_if_truncated(stored, written_in));
   window_.emplace(settings_, stored, now_ms());
   state_epoch_ = stored.state_epoch;
   stored_version_ = 0;
@@ -160,6 +166,8 @@ rt::task<void> share_partition::store([[maybe_unused]] std::shared_ptr<share_par
     const rt::time_point sent = shard_.world().now();
     const errc outcome = (co_await ask_share_coordinator(shard_, request)).error;
     if (generation != generation_) continue;
+    // This broker's own next epoch has overtaken the write.
+    if (outcome == errc::fenced_leader_epoch && request.state.epoch != epoch_) continue;
     if (is_share_coordinator_away(outcome)) {
       // Further deliveries couldn't be acknowledged, and would be repeated.
       is_store_failing_ = true;

@@ -28,6 +28,12 @@ broker_link& share_service::link() {
   return *link_;
 }
 
+broker_link& share_service::lag_link() {
+  if (lag_link_ == nullptr) lag_link_ = std::make_unique<broker_link>(link_to_brokers(shard_, "share-lag"));
+  if (is_stopped_) lag_link_->close();
+  return *lag_link_;
+}
+
 void share_service::spawn(rt::task<void> what) {
   if (!is_stopped_) tasks_.spawn(std::move(what));
 }
@@ -96,7 +102,25 @@ void share_service::remove_partition(const share_partition& which) {
 
 void share_service::end_lead(const replica::partition& partition) {
   close(partition);
-  const auto gone = partitions_.extract(partition.id());
+  if (!reopening_.contains(partition.id())) close_partitions(partition.id());
+}
+
+void share_service::continue_lead(const replica::partition& partition) {
+  const auto groups = partitions_.find(partition.id());
+  if (groups == partitions_.end()) return;
+  for (const auto& [group, one] : groups->second) {
+    if (one->epoch() == partition.epoch()) one->advance_epoch();
+  }
+}
+
+void share_service::end_reopening(const topic_id_partition& id) {
+  reopening_.erase(id);
+  const replica::partition* partition = shard_.find_partition(id);
+  if (partition == nullptr || !partition->leads()) close_partitions(id);
+}
+
+void share_service::close_partitions(const topic_id_partition& id) {
+  const auto gone = partitions_.extract(id);
   if (gone.empty()) return;
   for (const auto& [group, one] : gone.mapped()) one->close();
 }
@@ -169,6 +193,7 @@ rt::task<result<void>> share_service::check_brokers() {
 void share_service::on_publish() {
   refresh();
   if (link_ != nullptr) drop_fenced_brokers(shard_, *link_);
+  if (lag_link_ != nullptr) drop_fenced_brokers(shard_, *lag_link_);
 }
 
 rt::task<void> share_service::shut_down() {
@@ -177,6 +202,7 @@ rt::task<void> share_service::shut_down() {
     for (const auto& [group, one] : groups) one->close();
   }
   if (link_ != nullptr) link_->close();
+  if (lag_link_ != nullptr) lag_link_->close();
   co_await stop();
   co_await tasks_.drained();
 }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -30,6 +31,8 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   [[nodiscard]] share_metrics& metrics() { return metrics_; }
   /// For short requests to other brokers.
   [[nodiscard]] broker_link& link();
+  /// For requests to partitions' leaders, which may wait for requests over `link`.
+  [[nodiscard]] broker_link& lag_link();
   /// Runs a task that `shut_down` waits for; does nothing after that.
   void spawn(rt::task<void> what);
   [[nodiscard]] bool is_stopped() const { return is_stopped_; }
@@ -44,6 +47,11 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   void remove_partition(const share_partition& which);
   /// Call before a partition closes or changes its leader.
   void end_lead(const replica::partition& partition);
+  /// Call before a partition that this broker leads goes on to its very next epoch, with the same leader.
+  void continue_lead(const replica::partition& partition);
+  /// Between these two calls the partition is closed and opened in another log directory, and its locks stay.
+  void begin_reopening(const topic_id_partition& id) { reopening_.insert(id); }
+  void end_reopening(const topic_id_partition& id);
 
   // Sessions. Any core's service carries these to core 0.
   /// A session that is opened here ends with the connection of `peer`. Errors: as `share_sessions::advance`.
@@ -66,16 +74,19 @@ class share_service final : public host_of<coord::share_state_coordinator> {
   std::unique_ptr<coord::coordinator> make_coordinator(partition_id partition,
                                                        coord::runtime::appender appender) override;
   [[nodiscard]] wire::codec codec() const override;
+  void close_partitions(const topic_id_partition& id);
   rt::task<void> prune(std::weak_ptr<slot> of, offset start);
 
   share_metrics metrics_;
   std::map<topic_id_partition, std::map<std::string, std::shared_ptr<share_partition>, std::less<>>> partitions_;
+  std::set<topic_id_partition> reopening_;
   share_sessions sessions_;
   /// The sessions that each of this core's connections has opened, with their ids. It is only ever searched.
   std::map<const peer_info*, std::map<share_session_key, std::uint64_t>> opened_;
   /// The registrations of the brokers that are known to have share groups.
   std::map<broker_id, std::int64_t> capable_brokers_;
   std::unique_ptr<broker_link> link_;
+  std::unique_ptr<broker_link> lag_link_;
   rt::gate tasks_;
   std::uint64_t generation_ = 0;
   bool is_stopped_ = false;

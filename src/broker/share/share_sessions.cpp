@@ -5,6 +5,15 @@
 #include <algorithm>
 
 namespace moldau::broker {
+namespace {
+
+/// Scatters the sessions over the partitions (Fibonacci hashing), for workers that open one for each job.
+std::size_t first_turn(std::uint64_t session_id) {
+  constexpr std::uint64_t golden_ratio = 0x9e3779b97f4a7c15;
+  return (session_id * golden_ratio) >> 40U;
+}
+
+}  // namespace
 
 result<share_sessions::view> share_sessions::advance(const share_session_key& key, const step& next) {
   auto found = sessions_.find(key);
@@ -39,10 +48,12 @@ result<share_sessions::view> share_sessions::advance(const share_session_key& ke
     if (own.current.has_ended) *own.current.has_ended = true;
     own.current.has_ended = std::make_shared<std::atomic<bool>>(false);
     own.current.id = ++last_id_;
-    if (own.current.holder == 0) own.current.holder = own.current.id;
+    if (own.current.holder == 0) {
+      own.current.holder = own.current.id;
+      own.current.turn = std::make_shared<std::atomic<std::size_t>>(first_turn(own.current.id));
+    }
   }
   own.epoch = opens || own.epoch == INT32_MAX ? 1 : own.epoch + 1;
-  ++own.current.turn;
   // The locks in partitions that are dropped here end with their timeout.
   if (own.used.size() > next.partitions_max) own.used.clear();
   if (has_changed || own.used.empty()) own.used.insert(partitions->begin(), partitions->end());

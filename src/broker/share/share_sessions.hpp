@@ -45,8 +45,8 @@ class share_sessions {
     std::shared_ptr<const std::vector<topic_id_partition>> partitions;
     /// Set once the session is closed or replaced; any core may read it.
     std::shared_ptr<std::atomic<bool>> has_ended;
-    /// Rises with each request, so that the partitions take turns at being read first.
-    std::uint32_t turn = 0;
+    /// Modulo their number, the partition that the next fetch reads first. Fetches on any core move it.
+    std::shared_ptr<std::atomic<std::size_t>> turn;
   };
   /// The locks that a closed session leaves.
   struct leftovers {

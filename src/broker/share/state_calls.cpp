@@ -10,6 +10,7 @@
 #include "broker/share/share_service.hpp"
 #include "broker/transactions/transaction_calls.hpp"
 #include "broker/wiring/broker_link.hpp"
+#include "bytes/endian.hpp"
 #include "wire/protocol/delete_share_group_state_request.hpp"
 #include "wire/protocol/delete_share_group_state_response.hpp"
 #include "wire/protocol/initialize_share_group_state_request.hpp"
@@ -49,6 +50,10 @@ rt::task<share_state_result> send_share_request(shard& at, broker_id to, const s
   const std::array rule{static_cast<std::byte>(asked.replace)};
   if (asked.replace != coord::replace_rule::unless_fenced)
     part.unknown_tags.push_back({.tag = replace_rule_tag, .data = rule});
+  std::array<std::byte, sizeof(std::int32_t)> epoch{};
+  bytes::store_be(epoch.data(), asked.state.epoch.value());
+  if (asked.operation == coord::share_operation::initialize && asked.state.epoch > leader_epoch(0))
+    part.unknown_tags.push_back({.tag = initial_leader_epoch_tag, .data = epoch});
 
   const auto response = co_await at.shares().link().ask<Response>(to, request);
   if (!response) co_return share_state_result{.error = response.error().code};

@@ -19,6 +19,8 @@ struct request;
 
 /// The tag of a partition in InitializeShareGroupState that holds a `coord::replace_rule`. Kafka ignores it.
 inline constexpr std::uint32_t replace_rule_tag = 10'000;
+/// The same for the leader epoch in which the start offset was chosen.
+inline constexpr std::uint32_t initial_leader_epoch_tag = 10'001;
 
 /// The partition of `__share_group_state` that holds a `coordinator_key`; nothing before that topic exists.
 [[nodiscard]] std::optional<topic_id_partition> place_of_share_state(shard& at, std::string_view key);

@@ -1,21 +1,34 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
+
 #include "broker/tests/broker_fixture.hpp"
 #include "metadata/image.hpp"
 #include "wire/batch_builder.hpp"
+#include "wire/protocol/add_partitions_to_txn_request.hpp"
+#include "wire/protocol/add_partitions_to_txn_response.hpp"
+#include "wire/protocol/alter_client_quotas_request.hpp"
+#include "wire/protocol/alter_client_quotas_response.hpp"
 #include "wire/protocol/alter_share_group_offsets_request.hpp"
 #include "wire/protocol/alter_share_group_offsets_response.hpp"
 #include "wire/protocol/create_partitions_request.hpp"
 #include "wire/protocol/create_partitions_response.hpp"
 #include "wire/protocol/delete_groups_request.hpp"
 #include "wire/protocol/delete_groups_response.hpp"
+#include "wire/protocol/delete_records_request.hpp"
+#include "wire/protocol/delete_records_response.hpp"
 #include "wire/protocol/describe_share_group_offsets_request.hpp"
 #include "wire/protocol/describe_share_group_offsets_response.hpp"
+#include "wire/protocol/end_txn_request.hpp"
+#include "wire/protocol/end_txn_response.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
 #include "wire/protocol/find_coordinator_request.hpp"
 #include "wire/protocol/find_coordinator_response.hpp"
+#include "wire/protocol/init_producer_id_request.hpp"
+#include "wire/protocol/init_producer_id_response.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
 #include "wire/protocol/share_acknowledge_request.hpp"
@@ -38,7 +51,8 @@ class ShareGroupsTest : public testing::broker_fixture {
   static constexpr std::string_view share_broker =
       "offsets.topic.num.partitions=1\nshare.coordinator.state.topic.num.partitions=1\n"
       "group.share.max.share.sessions=2\nshare.coordinator.state.topic.prune.interval.ms=10000\n"
-      "share.coordinator.snapshot.update.records.per.snapshot=2\n";
+      "share.coordinator.snapshot.update.records.per.snapshot=2\ntransaction.state.log.num.partitions=1\n"
+      "transaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n";
   static constexpr std::int8_t accepted = 1;
   static constexpr std::int8_t released = 2;
   static constexpr std::int8_t rejected = 3;
@@ -119,6 +133,56 @@ class ShareGroupsTest : public testing::broker_fixture {
     return ask<protocol::list_offsets_response>(request, 7).message.topics.at(0).partitions.at(0).offset.value();
   }
 
+  /// One job from any of the first partitions: its partition and offset.
+  std::optional<std::pair<partition_id, offset>> fetch_one_of(member& by, std::int32_t partitions,
+                                                              std::int32_t wait_ms) {
+    protocol::share_fetch_request request{.group_id = "g",
+                                          .member_id = by.id,
+                                          .share_session_epoch = by.epoch++,
+                                          .max_wait_ms = wait_ms,
+                                          .min_bytes = 1,
+                                          .max_records = 1,
+                                          .share_acquire_mode = 1,
+                                          .topics = {{topic_}}};
+    for (std::int32_t i = 0; i < partitions; ++i) request.topics[0].partitions.push_back({partition_id(i)});
+    const auto response = on_client(by.connection.call<protocol::share_fetch_response>(request, 2)).value();
+    for (const auto& topic : response.message.responses) {
+      for (const auto& part : topic.partitions) {
+        if (!part.acquired_records.empty())
+          return std::pair(part.partition_index, part.acquired_records[0].first_offset);
+      }
+    }
+    return std::nullopt;
+  }
+  void produce_in_transaction(std::string_view value, bool commits) {
+    ask<protocol::find_coordinator_response>(protocol::find_coordinator_request{.key = "x", .key_type = 1}, 3);
+    world_.run_for(1s);
+    const auto id =
+        ask<protocol::init_producer_id_response>(
+            protocol::init_producer_id_request{.transactional_id = "x", .transaction_timeout_ms = 60'000}, 1)
+            .message;
+    ASSERT_EQ(id.error_code, errc::none);
+    ask<protocol::add_partitions_to_txn_response>(
+        protocol::add_partitions_to_txn_request{.v3_and_below_transactional_id = "x",
+                                                .v3_and_below_producer_id = id.producer_id,
+                                                .v3_and_below_producer_epoch = id.producer_epoch,
+                                                .v3_and_below_topics = {{"t", {partition_id(0)}}}},
+        3);
+    wire::batch_builder builder;
+    wire::codec_context codecs;
+    builder.begin({.producer_id = id.producer_id,
+                   .producer_epoch = id.producer_epoch,
+                   .base_sequence = 0,
+                   .is_transactional = true});
+    ASSERT_TRUE(builder.append(client_.wall_ms(), std::nullopt, as_bytes(value), {}));
+    const shared_bytes batch = builder.finish(codecs).value();
+    auto request = produce_request("t", batch);
+    request.transactional_id = "x";
+    ASSERT_EQ(produce(request).error, errc::none);
+    ask<protocol::end_txn_response>(protocol::end_txn_request{"x", id.producer_id, id.producer_epoch, commits}, 3);
+    world_.run_for(1s);
+  }
+
   std::string_view subscribed_ = "t";
   topic_id topic_;
 };
@@ -184,6 +248,96 @@ TEST_F(ShareGroupsTest, DeliversABatchAboveMaxBytesUnlessThatIsZero) {
   member first = join("first");
   EXPECT_EQ(fetch(first, 0, 0), "");
   EXPECT_EQ(fetch(first, 0, 1), "0-2/1 ");
+}
+
+TEST_F(ShareGroupsTest, GivesEachPartitionItsTurnAtAnyRhythm) {
+  constexpr std::int32_t partitions = 6;
+  ASSERT_EQ(create_topic("u", partitions), errc::none);
+  subscribed_ = "u";
+  topic_ = node_->shard_of(0).image().find_topic("u")->id;
+  member worker = join("worker");
+  // For each partition, its jobs, and the fetches since it has had any and wasn't served.
+  std::array<int, partitions> jobs{};
+  std::array<int, partitions> waited{};
+  const auto enqueue = [&](std::size_t to) {
+    const shared_bytes batch = testing::batch_of({"job"}, client_.wall_ms());
+    ASSERT_EQ(produce(produce_request("u", batch, -1, static_cast<std::int32_t>(to))).error, errc::none);
+    ++jobs.at(to);
+  };
+  for (const rt::duration job_time : {0ms, 600ms, 1500ms}) {
+    for (const std::int32_t wait_ms : {0, 500}) {
+      const std::size_t busy = world_.random().below(partitions);
+      for (int round = 0; round < 25; ++round) {
+        if (jobs.at(busy) == 0) enqueue(busy);
+        if (world_.random().chance(0.4)) enqueue(world_.random().below(partitions));
+        const auto job = fetch_one_of(worker, partitions, wait_ms);
+        ASSERT_TRUE(job);
+        const auto served = static_cast<std::size_t>(job->first.value());
+        --jobs.at(served);
+        for (std::size_t i = 0; i < jobs.size(); ++i)
+          waited.at(i) = i == served || jobs.at(i) == 0 ? 0 : waited.at(i) + 1;
+        ASSERT_LT(std::ranges::max(waited), partitions);
+        world_.run_for(job_time);
+        worker.partition = job->first;
+        ASSERT_EQ(acknowledge(worker, job->second.value(), job->second.value(), {accepted}), errc::none);
+      }
+    }
+  }
+}
+
+TEST_F(ShareGroupsTest, AcceptsAcknowledgementsAboveTheFetchQuotaButDeliversNothing) {
+  protocol::alter_client_quotas_request quota;
+  quota.entries.push_back({.entity = {{.entity_type = "user", .entity_name = "ANONYMOUS"}},
+                           .ops = {{.key = "consumer_byte_rate", .value = 1000}}});
+  ASSERT_EQ(ask<protocol::alter_client_quotas_response>(quota, 1).message.entries.at(0).error_code, errc::none);
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-2/1 ");
+  for (int i = 0; i < 2; ++i) produce_values("t", {std::string(55'000, 'x')});
+  const auto began = world_.now();
+  EXPECT_EQ(fetch(worker), "3-3/1 ");
+  EXPECT_EQ(fetch(worker), "");
+  EXPECT_EQ(acknowledge(worker, 0, 3, {accepted}), errc::none);
+  EXPECT_LT(world_.now() - began, 1s);
+  // Without locks, the member is paused like any client.
+  EXPECT_EQ(fetch(worker), "");
+  EXPECT_EQ(fetch(worker), "4-4/1 ");
+  EXPECT_GT(world_.now() - began, 40s);
+}
+
+TEST_F(ShareGroupsTest, LimitsAResponseToAPartOfTheMemoryForResponses) {
+  stop();
+  start(fmt::format("{}queued.max.request.bytes=4000000\nsocket.request.max.bytes=1000000\n", share_broker));
+  world_.run_for(1s);
+  for (int i = 0; i < 8; ++i) produce_values("t", {std::string(200'000, 'x')});
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "0-4/1 ");
+  EXPECT_EQ(fetch(worker), "5-6/1 ");
+  world_.run_for(1s);
+  for (unsigned core = 0; core < node_->core_count(); ++core) {
+    EXPECT_EQ(node_->shard_of(core).answers().left_bytes(), node_->shard_of(core).answers().limit_bytes());
+  }
+}
+
+TEST_F(ShareGroupsTest, CountsNeitherMarkersNorDeletedRecordsAsLag) {
+  ASSERT_EQ(reset(0), errc::none);
+  produce_in_transaction("d", true);
+  produce_in_transaction("e", false);
+  produce_in_transaction("f", true);
+  EXPECT_EQ(lag(), 6);
+  configure("share.isolation.level", "read_committed");
+  EXPECT_EQ(lag(), 5);
+  protocol::delete_records_request purge{.timeout_ms = 1000};
+  purge.topics.push_back({.name = "t", .partitions = {{.partition_index = partition_id(0), .offset = offset(5)}}});
+  ask<protocol::delete_records_response>(purge, 2);
+  EXPECT_EQ(lag(), 1);
+}
+
+TEST_F(ShareGroupsTest, RewindsAStartBeyondTheEndOfTheLog) {
+  ASSERT_EQ(reset(50), errc::none);
+  member worker = join("worker");
+  EXPECT_EQ(fetch(worker), "");
+  produce_values("t", {"d"});
+  EXPECT_EQ(fetch(worker), "3-3/1 ");
 }
 
 TEST_F(ShareGroupsTest, StartsByDuration) {

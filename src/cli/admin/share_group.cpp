@@ -74,6 +74,13 @@ result<bool> is_share_group(client::admin& admin, const std::string& id, bool if
   return std::unexpected(group.error());
 }
 
+result<void> require_share_group(client::admin& admin, const std::string& id) {
+  MOLDAU_TRY_ASSIGN(const auto described, admin.describe_groups({id}).get());
+  MOLDAU_TRY_ASSIGN(const auto group, described.at(id));
+  if (group.type == "share") return {};
+  return fail(errc::invalid_argument, fmt::format("group '{}' isn't a share group", id));
+}
+
 result<std::map<topic_partition, client::committed_offset>> share_start_offsets(client::admin& admin,
                                                                                 const std::string& id) {
   std::map<topic_partition, client::committed_offset> out;

@@ -106,6 +106,18 @@ void tree::add_group() {
   repeated(offsets.add_option("-t,--topic", group_.topics,
                               "topic, or topic:partition[,partition]; for a share group only whole topics"))
       ->required();
+
+  CLI::App& jobs = add(group, "jobs", "A share group's jobs that are locked, delayed or await their dead letter",
+                       [this] { return group_jobs(context_, group_); });
+  jobs.add_option("name", group_.names, "Share group")->required()->expected(1);
+
+  CLI::App& redrive = add(group, "redrive",
+                          "Send a share group's dead letters back to their queues; without --execute, only count them",
+                          [this] { return group_redrive(context_, group_); });
+  redrive.add_option("name", group_.names, "Share group")->required()->expected(1);
+  redrive.add_option("--from", group_.dead_letter_topic, "The topic with the dead letters; by default the group's");
+  redrive.add_option("-c,--count", group_.count, "Stop after this many dead letters")->check(CLI::PositiveNumber);
+  redrive.add_flag("--execute", group_.execute, "Carry it out");
 }
 
 void tree::add_config() {

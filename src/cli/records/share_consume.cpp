@@ -8,6 +8,7 @@
 
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
+#include "cli/records/lock_renewer.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/share_consumer.hpp"
 
@@ -38,15 +39,18 @@ result<void> check_share_topics(const context& in, const std::vector<std::string
 result<void> print_shared(client::share_consumer& consumer, const consume_arguments& told, record_text& text,
                           const std::atomic<bool>& interrupted) {
   std::uint64_t left = told.count.value_or(UINT64_MAX);
+  lock_renewer renewer(consumer);
   while (left > 0 && !interrupted) {
     MOLDAU_TRY_ASSIGN(const auto polled, consumer.poll(std::chrono::milliseconds(500)).get());
     const auto records = std::span(polled.records).first(std::min<std::uint64_t>(left, polled.records.size()));
-    std::string lines;
-    for (const client::share_record& record : records) {
-      MOLDAU_TRY(text.append(lines, record.topic, record.partition, record, record.delivery_count));
-    }
-    MOLDAU_TRY(io::write_out(lines));
-    MOLDAU_TRY(io::flush_out());
+    MOLDAU_TRY(renewer.hold_during(polled.records, [&]() -> result<void> {
+      std::string lines;
+      for (const client::share_record& record : records) {
+        MOLDAU_TRY(text.append(lines, record.topic, record.partition, record, record.delivery_count));
+      }
+      MOLDAU_TRY(io::write_out(lines));
+      return io::flush_out();
+    }));
     // Only records that were written are accepted; closing releases the others.
     for (const client::share_record& record : records) consumer.accept(record);
     left -= records.size();

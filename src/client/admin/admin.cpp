@@ -27,6 +27,20 @@ result<admin> admin::make(client_options options) {
   return admin(make_client_state<impl>(thread, std::move(options)));
 }
 
+result<share_backlogs> describe_share_backlogs(client_options options, std::string group) {
+  MOLDAU_TRY(check(options));
+  const std::shared_ptr<io_thread> thread = options.thread;
+  const auto state = make_client_state<admin::impl>(thread, std::move(options));
+  auto out = state->home()
+                 .start<share_backlogs>([state, group = std::move(group)](call_token call) {
+                   return state->share_group_backlogs(std::move(call), group);
+                 })
+                 .get();
+  static_cast<void>(state->home().start<void>([state] { return state->close(); }).get());
+  state->stop();
+  return out;
+}
+
 admin::impl::impl(client_options options)
     : options_(within_a_call(std::move(options))),
       runtime_(options_),

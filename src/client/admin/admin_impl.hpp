@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/admin_share_backlogs.hpp"
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/concurrently.hpp"
@@ -92,6 +93,7 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
   /// Errors: `group_id_not_found` for a group of another type too, and on a broker without share groups.
   rt::task<result<described_group>> describe_share_group(call_token call, std::string id, describe_options with);
   rt::task<result<outcomes<topic_partition, share_offset>>> share_group_offsets(call_token call, std::string group);
+  rt::task<result<share_backlogs>> share_group_backlogs(call_token call, std::string group);
   rt::task<result<outcomes<topic_partition>>> alter_share_group_offsets(call_token call, std::string group,
                                                                         std::map<topic_partition, offset> offsets);
   rt::task<result<outcomes<std::string>>> delete_share_group_offsets(call_token call, std::string group,

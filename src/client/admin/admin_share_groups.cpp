@@ -103,6 +103,31 @@ rt::task<result<outcomes<topic_partition, share_offset>>> admin::impl::share_gro
   co_return out;
 }
 
+rt::task<result<share_backlogs>> admin::impl::share_group_backlogs(call_token call, std::string group) {
+  using response = wire::protocol::describe_share_group_offsets_response;
+  const auto self = shared_from_this();
+  wire::protocol::describe_share_group_offsets_request request;
+  request.groups.push_back({.group_id = group, .topics = std::nullopt});
+  request.unknown_tags.push_back({.tag = wire::share_backlog_tag, .data = {}});
+  auto ask = plainly<response>(std::move(request));
+  MOLDAU_CO_TRY_ASSIGN(const auto got,
+                       co_await ask_coordinator<response>(call, group, std::move(ask), first_group_code));
+  if (got->groups.empty()) co_return fail(errc::malformed, fmt::format("the response lacks group '{}'", group));
+  const auto& found = got->groups.front();
+  MOLDAU_CO_TRY(share_group_outcome(found.error_code, found.error_message, group));
+  share_backlogs out;
+  for (const auto& topic : found.topics) {
+    for (const auto& one : topic.partitions) {
+      MOLDAU_CO_TRY(share_partition_outcome(topic.topic_name, one));
+      if (one.start_offset < offset(0)) continue;
+      auto& backlog = out[{std::string(topic.topic_name), one.partition_index}];
+      const auto field = std::ranges::find(one.unknown_tags, wire::share_backlog_tag, &wire::unknown_tag::tag);
+      if (field != one.unknown_tags.end()) backlog = wire::share_backlog::decode(field->data);
+    }
+  }
+  co_return out;
+}
+
 rt::task<result<outcomes<topic_partition>>> admin::impl::alter_share_group_offsets(
     call_token call, std::string group, std::map<topic_partition, offset> offsets) {
   using response = wire::protocol::alter_share_group_offsets_response;

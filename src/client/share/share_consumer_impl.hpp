@@ -119,6 +119,8 @@ class share_consumer::impl : public std::enable_shared_from_this<share_consumer:
   void take_back_last_poll();
   void accept_last_poll();
   void renew_all();
+  void renew_unpolled();
+  void enqueue_renewal(const share_acquisition& of, offset at);
   void drop_undeliverable();
   void enqueue(const share_acquisition& of, acknowledged_range range, acknowledgement_lane lane);
   void report(const topic_partition& partition, result<void> outcome);

@@ -141,6 +141,11 @@ void share_consumer::impl::acknowledge(const share_record& record, acknowledgeme
   const rt::time_point planned = flush_at_;
   enqueue(of, {record.offset, record.offset, type},
           is_renewal ? acknowledgement_lane::renewals : acknowledgement_lane::outcomes);
+  // The application can't renew the records that no poll has returned yet.
+  if (is_renewal && !ready_.empty()) {
+    const share_acquisition& oldest = *ready_.front().acquisition;
+    if (now() >= oldest.locked_at + oldest.lock_duration / 4) renew_unpolled();
+  }
   if (!poll_) membership_.set_active_until(now());
   if (poll_ || flush_at_ != planned || now() >= flush_at_) wake();
 }
@@ -161,18 +166,23 @@ void share_consumer::impl::finish_handled(const share_record& record, const resu
 /// Otherwise the records behind slow ones would use up their deliveries without ever reaching the handler.
 void share_consumer::impl::renew_all() {
   renew_at_ = rt::time_point::max();
-  const auto renew = [&](const share_acquisition& of, offset at) {
-    if (sessions_.at(of.broker).number != of.session) return;
-    enqueue(of, {at, at, acknowledgement::renew}, acknowledgement_lane::renewals);
-    renew_at_ = std::min(renew_at_, now() + of.lock_duration / 3);
-  };
-  for (const auto& [key, held] : held_) renew(*held.acquisition, key.second);
+  for (const auto& [key, held] : held_) enqueue_renewal(*held.acquisition, key.second);
+  renew_unpolled();
+}
+
+void share_consumer::impl::renew_unpolled() {
   drop_undeliverable();
   for (const share_record& record : ready_) {
-    renew(*record.acquisition, record.offset);
+    enqueue_renewal(*record.acquisition, record.offset);
     record.acquisition->locked_at = now();
   }
   wake();
+}
+
+void share_consumer::impl::enqueue_renewal(const share_acquisition& of, offset at) {
+  if (sessions_.at(of.broker).number != of.session) return;
+  enqueue(of, {at, at, acknowledgement::renew}, acknowledgement_lane::renewals);
+  renew_at_ = std::min(renew_at_, now() + of.lock_duration / 3);
 }
 
 void share_consumer::impl::give_back(const share_record& record) {

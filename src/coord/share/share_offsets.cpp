@@ -48,7 +48,13 @@ result<share_work> group_coordinator::begin_share_work(share_group& group, const
     out.initializations.push_back(
         {share_operation::initialize, {group.id, id}, {.state_epoch = group.epoch, .start = start}, replace});
   };
-  for (const auto& [id, start] : resets) initialize(id, start, replace_rule::if_older);
+  for (const auto& [id, start] : resets) {
+    initialize(id, start, replace_rule::if_older);
+    // A leader rewinds a start that was chosen before an unclean election.
+    const metadata::topic* topic = image().find_topic(id.topic);
+    const metadata::partition* partition = topic == nullptr ? nullptr : topic->find(id.partition);
+    if (partition != nullptr) out.initializations.back().state.epoch = partition->leader_epoch;
+  }
   for (const auto& [id, topic] : next.initializing) {
     // A partition that was added to one of the group's topics is read from its beginning (KAFKA-20742).
     const offset start = next.initialized.contains(id) ? offset(0) : no_offset;

@@ -94,7 +94,7 @@ result<std::optional<record>> share_state_coordinator::record_for(const share_st
     entry fresh = stored == nullptr ? entry() : *stored;
     fresh.created_ms = now_.wall_ms;
     fresh.state = {.state_epoch = asked.state_epoch,
-                   .epoch = fresh.state.epoch,
+                   .epoch = std::max(fresh.state.epoch, asked.epoch),
                    .start = asked.start,
                    .complete_count = asked.start == no_offset ? -1 : 0};
     return snapshot_of(key, fresh);
@@ -113,11 +113,9 @@ result<std::optional<record>> share_state_coordinator::record_for(const share_st
   if (has_old_state_epoch) return fail(errc::fenced_state_epoch);
   // A write that was overtaken must not move the start back.
   const share_state& newer = asked.start < stored->state.start ? stored->state : asked;
-  return share_update(key, stored->snapshot_epoch,
-                      {.epoch = stored->state.epoch,
-                       .start = newer.start,
-                       .complete_count = newer.complete_count,
-                       .ranges = asked.ranges});
+  return share_update(
+      key, stored->snapshot_epoch,
+      {.epoch = asked.epoch, .start = newer.start, .complete_count = newer.complete_count, .ranges = asked.ranges});
 }
 
 record share_state_coordinator::snapshot_of(const share_key& key, const entry& stored) const {

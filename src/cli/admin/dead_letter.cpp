@@ -1,0 +1,95 @@
+#include "cli/admin/dead_letter.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <iterator>
+
+namespace moldau::cli {
+namespace {
+
+constexpr std::string_view letter_header_prefix = "__dlq.errors.";
+/// A job's timestamp may be this much later than its dead letter's, because producers have their own clocks.
+constexpr std::int64_t letter_clock_skew_ms = 60'000;
+
+/// Empty if there is none.
+std::string_view letter_header(const record_view& letter, std::string_view name) {
+  for (const header_view& one : letter.headers) {
+    if (one.value && one.key.starts_with(letter_header_prefix) && one.key.substr(letter_header_prefix.size()) == name) {
+      return as_text(*one.value);
+    }
+  }
+  return {};
+}
+
+template <typename Number>
+std::optional<Number> letter_number(const record_view& letter, std::string_view name) {
+  const std::string_view text = letter_header(letter, name);
+  Number out = 0;
+  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), out);
+  return code == std::errc() && end == text.data() + text.size() && out >= 0 ? std::optional(out) : std::nullopt;
+}
+
+}  // namespace
+
+bool is_dead_letter_of(const record_view& record, std::string_view group) {
+  return letter_header(record, "group") == group;
+}
+
+result<job_origin> origin_of_dead_letter(const record_view& letter) {
+  const std::string_view topic = letter_header(letter, "topic");
+  const auto partition = letter_number<std::int32_t>(letter, "partition");
+  const auto at = letter_number<std::int64_t>(letter, "offset");
+  if (topic.empty() || !partition || !at) return fail(errc::malformed, "its headers don't tell where its job was");
+  return job_origin{{std::string(topic), partition_id(*partition)}, offset(*at)};
+}
+
+bool has_copy_of_job(const record_view& letter) {
+  return letter.key || letter.value || !job_headers(letter).empty();
+}
+
+std::vector<header_view> job_headers(const record_view& record) {
+  std::vector<header_view> out;
+  std::ranges::copy_if(record.headers, std::back_inserter(out),
+                       [](const header_view& one) { return !one.key.starts_with(letter_header_prefix); });
+  return out;
+}
+
+result<record_view> original_job_reader::read(const job_origin& origin, std::int64_t letter_timestamp_ms) {
+  if (find_in_last_poll(origin) == nullptr) MOLDAU_TRY(poll_from(origin));
+  const record_view* job = find_in_last_poll(origin);
+  if (job == nullptr) return fail(errc::not_found, "it has no copy of its job, and the queue no longer has the job");
+  if (job->timestamp_ms > letter_timestamp_ms + letter_clock_skew_ms) {
+    return fail(errc::not_found,
+                "it has no copy of its job, and the record at that offset is newer than the dead letter, as in a "
+                "re-created topic");
+  }
+  return *job;
+}
+
+const record_view* original_job_reader::find_in_last_poll(const job_origin& origin) const {
+  for (const client::record_batch& batch : last_poll_.batches) {
+    if (batch.topic() != origin.partition.topic || batch.partition() != origin.partition.partition) continue;
+    const auto found = std::ranges::lower_bound(batch.records(), origin.at, {}, &record_view::offset);
+    if (found != batch.records().end() && found->offset == origin.at) return &*found;
+  }
+  return nullptr;
+}
+
+result<void> original_job_reader::poll_from(const job_origin& origin) {
+  last_poll_ = {};
+  if (!consumer_) {
+    MOLDAU_TRY_ASSIGN(auto made, client::consumer::make(options_));
+    consumer_.emplace(std::move(made));
+  }
+  MOLDAU_TRY(consumer_->assign(std::vector{origin.partition}).get());
+  MOLDAU_TRY(consumer_->seek(origin.partition, origin.at).get());
+  auto polled = consumer_->poll(std::chrono::milliseconds(options_.client.api_timeout_ms)).get();
+  if (!polled && polled.error().code == errc::offset_out_of_range) return {};
+  MOLDAU_TRY(polled);
+  if (polled->empty()) return fail(errc::timed_out, "the queue of a dead letter can't be read");
+  last_poll_ = *std::move(polled);
+  return {};
+}
+
+}  // namespace moldau::cli
