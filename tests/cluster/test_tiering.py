@@ -137,7 +137,8 @@ class InAFolder(FaultTest):
         self.assertEqual(self.health().code, 0)
 
     def test_a_future_timestamp_does_not_keep_uploaded_segments_on_the_disk(self):
-        self.tool(self.broker, "topic", "create", "orders", "-c", "remote.storage.enable=true", "-c", "local.retention.ms=1")
+        self.tool(self.broker, "topic", "create", "orders", "-c", "remote.storage.enable=true",
+                  "-c", "local.retention.ms=1")
         self.tool(self.broker, "produce", "orders", "--json",
                   stdin=json.dumps({"value": "early", "timestamp": int(time.time() + 1800) * 1000}))
         self.until_local_start("orders", 0)
@@ -237,7 +238,8 @@ class InAFolder(FaultTest):
         self.until("both uploads are refused", lambda: metric(self.broker, "moldau_tiering_failing_replicas") == 2)
         self.until("the log says why", lambda: "its folder is mounted" in self.broker.said())
         self.assertEqual(self.objects(""), [])
-        self.assertRegex(self.health().out, "tiered storage is stuck on broker 1 for .* and 1 more: .*its folder is mounted")
+        self.assertRegex(self.health().out,
+                         "tiered storage is stuck on broker 1 for .* and 1 more: .*its folder is mounted")
         self.store.rmdir()
         (self.folder / "unmounted").rename(self.store)
         self.until_local_start("orders", 5000)

@@ -40,12 +40,14 @@ def undescribed(names, text):
 
 
 # A feature's name, and a word in the names of its properties.
-FEATURES = {"tiered storage": "remote", "share groups": "share", "streams groups": "streams", "dead letters": "deadletterqueue"}
+FEATURES = {"tiered storage": "remote", "share groups": "share", "streams groups": "streams",
+            "dead letters": "deadletterqueue"}
 
 
 def denied_though_honoured(page):
     """The honoured properties, and their features, that the text under the heading "Ignored" names."""
-    honoured, ignored = (re.search(rf"^## {heading}\n(.*?)(?=^## |\Z)", page, re.M | re.S)[1] for heading in ("Honoured", "Ignored"))
+    honoured, ignored = (re.search(rf"^## {heading}\n(.*?)(?=^## |\Z)", page, re.M | re.S)[1]
+                         for heading in ("Honoured", "Ignored"))
     names = rows(honoured).keys()
     prose = " ".join(re.sub(r"<!-- generated:.*?<!-- end -->", "", ignored, flags=re.S).split())
     return sorted({*(names & set(re.findall(r"`([\w.]+)", prose))),
