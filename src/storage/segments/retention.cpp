@@ -18,14 +18,18 @@ constexpr std::int64_t idle_before_roll_ms_max = 60'000;
 struct retention_limits {
   explicit retention_limits(const log_options& options)
       : bytes(options.is_tiered ? options.local_retention_bytes : options.retention_bytes),
-        age_ms(options.is_tiered ? options.local_retention_ms : options.retention_ms) {}
+        age_ms(options.is_tiered ? options.local_retention_ms : options.retention_ms),
+        is_tiered(options.is_tiered) {}
 
   [[nodiscard]] bool is_too_old(const segment& one, std::int64_t now_ms) const {
-    return age_ms >= 0 && now_ms - one.newest_ms() > age_ms;
+    // A timestamp in the future must not keep uploaded segments on the disk.
+    const std::int64_t newest_ms = is_tiered ? std::min(one.newest_ms(), one.modified_ms) : one.newest_ms();
+    return age_ms >= 0 && now_ms - newest_ms > age_ms;
   }
 
   std::int64_t bytes;
   std::int64_t age_ms;
+  bool is_tiered;
 };
 
 }  // namespace
