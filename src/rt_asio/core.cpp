@@ -9,6 +9,7 @@
 
 #include "rt/owning_core.hpp"
 #include "rt_asio/core_borrower.hpp"
+#include "rt_asio/mounts.hpp"
 #include "rt_asio/transport.hpp"
 
 namespace moldau::rt_asio {
@@ -20,13 +21,15 @@ constexpr std::size_t drained_in_a_row = 64;
 
 }  // namespace
 
-core_world::core_world(unsigned index, const core_list& all, worker_pool& workers, const base::logger& log,
-                       bool may_borrow)
+core_world::core_world(unsigned index, const core_list& all, worker_pool& workers, disk_services& disks,
+                       const base::logger& log, bool may_borrow)
     : index_(index),
       all_(all),
       workers_(workers),
+      disks_(disks),
       may_borrow_(may_borrow),
       log_(log),
+      files_(disks.tracker()),
       poller_(*this),
       net_(make_transport(*this)) {}
 
@@ -210,6 +213,16 @@ void core_world::run_on_worker(rt::work what, rt::work then) {
 
 void core_world::run_on_reserved_worker(rt::work what, rt::work then) {
   reserved_.run(std::move(what), *this, std::move(then));
+}
+
+rt::file_system_info core_world::file_system_of(const std::string& path) {
+  const file_call_tracker::call tracked(disks_.tracker().get(), "stat", path);
+  return read_file_system_info(path);
+}
+
+std::optional<rt::inode_count> core_world::inodes_of(const std::string& path) {
+  const file_call_tracker::call tracked(disks_.tracker().get(), "stat", path);
+  return read_inode_count(path);
 }
 
 }  // namespace moldau::rt_asio

@@ -7,9 +7,11 @@
 #include <vector>
 
 #include "bytes/block_cache.hpp"
+#include "rt/host_disks.hpp"
 #include "rt/reserved_world.hpp"
 #include "rt/spawn.hpp"
 #include "rt/world.hpp"
+#include "rt_asio/disk_services.hpp"
 #include "rt_asio/poller.hpp"
 #include "rt_asio/posix_file_system.hpp"
 #include "rt_asio/timer_queue.hpp"
@@ -24,9 +26,10 @@ using core_list = std::vector<std::unique_ptr<core_world>>;
 
 /// One core: an event loop, and the world that work on it sees. Its own thread waits for its events. While that thread
 /// sleeps, another one may borrow the core (`core_borrower`).
-class core_world final : public rt::world, public rt::reserved_workers, private poller::watcher {
+class core_world final : public rt::world, public rt::reserved_workers, public rt::host_disks, private poller::watcher {
  public:
-  core_world(unsigned index, const core_list& all, worker_pool& workers, const base::logger& log, bool may_borrow);
+  core_world(unsigned index, const core_list& all, worker_pool& workers, disk_services& disks, const base::logger& log,
+             bool may_borrow);
   ~core_world() override;
   core_world(const core_world&) = delete;
   core_world& operator=(const core_world&) = delete;
@@ -60,6 +63,10 @@ class core_world final : public rt::world, public rt::reserved_workers, private 
   const base::logger& log() const override { return log_; }
   void run_on_worker(rt::work what, rt::work then) override;
   void run_on_reserved_worker(rt::work what, rt::work then) override;
+  rt::worker_group& add_worker_group() override { return disks_.add_worker_group(); }
+  std::vector<rt::pending_file_call> pending_file_calls() override { return disks_.tracker()->pending(); }
+  rt::file_system_info file_system_of(const std::string& path) override;
+  std::optional<rt::inode_count> inodes_of(const std::string& path) override;
 
  private:
   enum class loop_state : unsigned char {
@@ -81,6 +88,7 @@ class core_world final : public rt::world, public rt::reserved_workers, private 
   const unsigned index_;
   const core_list& all_;
   worker_pool& workers_;
+  disk_services& disks_;
   worker_pool reserved_{rt::reserved_workers::count, false};
   const bool may_borrow_;
   const base::logger log_;

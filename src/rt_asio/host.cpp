@@ -95,7 +95,7 @@ struct host::state {
         log(chosen.log != nullptr ? base::logger(*chosen.log, "rt") : base::logger()) {
     const unsigned count = chosen.cores != 0 ? chosen.cores : usable_cpus();
     for (unsigned i = 0; i < count; ++i) {
-      cores.push_back(std::make_unique<core_world>(i, cores, workers, log, chosen.borrow_cores));
+      cores.push_back(std::make_unique<core_world>(i, cores, workers, disks, log, chosen.borrow_cores));
     }
   }
 
@@ -118,11 +118,13 @@ struct host::state {
   /// Last core first: core 0 usually starts everything, so that what its coroutines own goes last.
   void drop_everything() {
     workers.stop();
+    disks.stop_worker_groups();
     for (auto& each : cores) each->drop_pending();
     for (auto each = cores.rbegin(); each != cores.rend(); ++each) (*each)->drop_coroutines();
   }
 
   worker_pool workers;
+  disk_services disks{workers};
   base::logger log;
   core_list cores;
   std::optional<signal_thread> signals;

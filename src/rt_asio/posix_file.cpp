@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "rt_asio/file_call_tracker.hpp"
 #include "rt_asio/system_error.hpp"
 
 namespace moldau::rt_asio {
@@ -66,9 +67,11 @@ bool all_in_core(int fd, std::uint64_t position, std::uint64_t size) {
 
 }  // namespace
 
-posix_file::posix_file(unique_fd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
+posix_file::posix_file(unique_fd fd, std::string path, std::shared_ptr<file_call_tracker> tracker)
+    : fd_(std::move(fd)), path_(std::move(path)), tracker_(std::move(tracker)) {}
 
 result<std::size_t> posix_file::read_at(std::uint64_t position, mutable_bytes into) {
+  const file_call_tracker::call tracked(tracker_.get(), "read", path_);
   std::size_t done = 0;
   while (done < into.size()) {
     const auto got = retry_interrupted([&] {
@@ -82,6 +85,7 @@ result<std::size_t> posix_file::read_at(std::uint64_t position, mutable_bytes in
 }
 
 result<void> posix_file::write_at(std::uint64_t position, std::span<const bytes_view> parts) {
+  const file_call_tracker::call tracked(tracker_.get(), "write", path_);
   std::array<iovec, max_parts> vectors;
   std::size_t skip = 0;  // Bytes of parts.front() that are written.
   while (true) {
@@ -119,6 +123,7 @@ result<void> posix_file::write_at(std::uint64_t position, std::span<const bytes_
 
 result<void> posix_file::sync_by(int (*call)(int)) {
   const std::lock_guard lock(sync_mutex_);
+  const file_call_tracker::call tracked(tracker_.get(), "sync", path_);
   if (sync_errno_ == 0 && retry_interrupted([&] { return call(fd_.get()); }) != 0) sync_errno_ = errno;
   if (sync_errno_ != 0) return file_error("sync", path_, sync_errno_);
   return {};
@@ -133,6 +138,7 @@ result<void> posix_file::sync() {
 }
 
 result<void> posix_file::truncate(std::uint64_t size) {
+  const file_call_tracker::call tracked(tracker_.get(), "truncate", path_);
   if (retry_interrupted([&] { return ::ftruncate(fd_.get(), static_cast<off_t>(size)); }) != 0) {
     return file_error("truncate", path_, errno);
   }
@@ -140,6 +146,7 @@ result<void> posix_file::truncate(std::uint64_t size) {
 }
 
 result<void> posix_file::reserve(std::uint64_t position, std::uint64_t size) {
+  const file_call_tracker::call tracked(tracker_.get(), "allocate", path_);
   if (size == 0) return {};
   const int failed = retry_interrupted([&] {
     return ::fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(position), static_cast<off_t>(size));
@@ -149,6 +156,7 @@ result<void> posix_file::reserve(std::uint64_t position, std::uint64_t size) {
 }
 
 result<std::uint64_t> posix_file::size() {
+  const file_call_tracker::call tracked(tracker_.get(), "stat", path_);
   struct stat about{};
   if (::fstat(fd_.get(), &about) != 0) return file_error("look at", path_, errno);
   return static_cast<std::uint64_t>(about.st_size);
@@ -170,6 +178,7 @@ bool posix_file::end_direct_writes() {
 }
 
 result<void> posix_file::write_durably(std::uint64_t position, bytes_view bytes) {
+  const file_call_tracker::call tracked(tracker_.get(), "write", path_);
   const iovec vector{.iov_base = const_cast<std::byte*>(bytes.data()), .iov_len = bytes.size()};
   const auto written =
       retry_interrupted([&] { return ::pwritev2(fd_.get(), &vector, 1, static_cast<off_t>(position), RWF_DSYNC); });
@@ -213,7 +222,10 @@ bool posix_file::is_resident(std::uint64_t position, std::uint64_t size) {
 }
 
 void posix_file::make_resident(std::uint64_t position, std::uint64_t size) {
-  ::posix_fadvise(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+  {
+    const file_call_tracker::call tracked(tracker_.get(), "read", path_);
+    ::posix_fadvise(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+  }
   // The advice only starts the reading; waiting for it means reading.
   std::vector<std::byte> scratch(std::min<std::uint64_t>(size, 256 * 1024));
   for (std::uint64_t done = 0; done < size;) {
@@ -225,11 +237,13 @@ void posix_file::make_resident(std::uint64_t position, std::uint64_t size) {
 }
 
 void posix_file::start_writeback(std::uint64_t position, std::uint64_t size) {
+  const file_call_tracker::call tracked(tracker_.get(), "write", path_);
   // Without a flag that waits, this call doesn't take the file's error away from the sync.
   (void)::sync_file_range(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
 }
 
 void posix_file::evict(std::uint64_t position, std::uint64_t size) {
+  const file_call_tracker::call tracked(tracker_.get(), "evict", path_);
   ::posix_fadvise(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), POSIX_FADV_DONTNEED);
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <memory>
 #include <mutex>
 #include <string>
 
@@ -11,10 +12,12 @@
 
 namespace moldau::rt_asio {
 
+class file_call_tracker;
+
 /// `rt::file` over a descriptor. Holds no position, so workers may share it as `rt::file` says.
 class posix_file final : public rt::file, public rt::cache_hints, public rt::direct_writes {
  public:
-  posix_file(unique_fd fd, std::string path);
+  posix_file(unique_fd fd, std::string path, std::shared_ptr<file_call_tracker> tracker = nullptr);
 
   result<std::size_t> read_at(std::uint64_t position, mutable_bytes into) override;
   using rt::file::write_at;
@@ -48,6 +51,7 @@ class posix_file final : public rt::file, public rt::cache_hints, public rt::dir
 
   unique_fd fd_;
   std::string path_;
+  std::shared_ptr<file_call_tracker> tracker_;
   std::atomic<nowait> nowait_{nowait::supported};
   /// Linux reports a failed writeback to only one sync of a descriptor. So syncs take turns, and the error is kept.
   std::mutex sync_mutex_;

@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "rt_asio/file_call_tracker.hpp"
 #include "rt_asio/posix_file.hpp"
 #include "rt_asio/system_error.hpp"
 
@@ -50,6 +51,7 @@ struct close_directory {
 }  // namespace
 
 result<std::unique_ptr<rt::file>> posix_file_system::open(const std::string& path, rt::open_mode mode) {
+  const file_call_tracker::call tracked(tracker_.get(), "open", path);
   unique_fd fd(::open(path.c_str(), flags_of(mode) | O_CLOEXEC, 0666));
   if (!fd) {
     const int number = errno;
@@ -58,18 +60,23 @@ result<std::unique_ptr<rt::file>> posix_file_system::open(const std::string& pat
     if (number == EMFILE || number == ENFILE) failed.error().code = errc::would_block;
     return failed;
   }
-  return std::make_unique<posix_file>(std::move(fd), path);
+  return std::make_unique<posix_file>(std::move(fd), path, tracker_);
 }
 
 bool posix_file_system::exists(const std::string& path) {
+  const file_call_tracker::call tracked(tracker_.get(), "stat", path);
   return ::access(path.c_str(), F_OK) == 0;
 }
 
 result<std::vector<rt::directory_entry>> posix_file_system::list(const std::string& directory) {
-  const std::unique_ptr<DIR, close_directory> opened(::opendir(directory.c_str()));
+  const std::unique_ptr<DIR, close_directory> opened([&] {
+    const file_call_tracker::call tracked(tracker_.get(), "list", directory);
+    return ::opendir(directory.c_str());
+  }());
   if (!opened) return file_error("list", directory, errno);
   std::vector<rt::directory_entry> entries;
   while (true) {
+    const file_call_tracker::call tracked(tracker_.get(), "list", directory);
     errno = 0;
     const dirent* each = ::readdir(opened.get());
     if (each == nullptr) break;
@@ -91,6 +98,7 @@ result<std::vector<rt::directory_entry>> posix_file_system::list(const std::stri
 }
 
 result<void> posix_file_system::make_directories(const std::string& path) {
+  const file_call_tracker::call tracked(tracker_.get(), "mkdir", path);
   std::error_code failed;
   std::filesystem::create_directories(path, failed);
   if (failed) return file_error("create directory", path, failed.value());
@@ -98,6 +106,7 @@ result<void> posix_file_system::make_directories(const std::string& path) {
 }
 
 result<void> posix_file_system::rename(const std::string& from, const std::string& to) {
+  const file_call_tracker::call tracked(tracker_.get(), "rename", from);
   if (::rename(from.c_str(), to.c_str()) != 0) {
     const int number = errno;
     return file_error("rename", fmt::format("{} to {}", from, to), number);
@@ -106,18 +115,29 @@ result<void> posix_file_system::rename(const std::string& from, const std::strin
 }
 
 result<void> posix_file_system::remove(const std::string& path) {
+  const file_call_tracker::call tracked(tracker_.get(), "remove", path);
   if (::remove(path.c_str()) != 0) return file_error("remove", path, errno);
   return {};
 }
 
 result<void> posix_file_system::remove_all(const std::string& path) {
   std::error_code failed;
+  const bool is_folder = [&] {
+    const file_call_tracker::call tracked(tracker_.get(), "stat", path);
+    return std::filesystem::is_directory(std::filesystem::symlink_status(path, failed));
+  }();
+  // One call for each file, so that a large folder isn't taken for a hung disk. The last call reports any failure.
+  if (const auto entries = is_folder ? list(path) : std::vector<rt::directory_entry>()) {
+    for (const rt::directory_entry& entry : *entries) MOLDAU_TRY(remove_all(rt::join_path(path, entry.name)));
+  }
+  const file_call_tracker::call tracked(tracker_.get(), "remove", path);
   std::filesystem::remove_all(path, failed);
   if (failed) return file_error("remove", path, failed.value());
   return {};
 }
 
 result<void> posix_file_system::sync_directory(const std::string& path) {
+  const file_call_tracker::call tracked(tracker_.get(), "sync", path);
   const unique_fd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!fd) return file_error("open directory", path, errno);
   if (::fsync(fd.get()) != 0) return file_error("sync directory", path, errno);
@@ -125,6 +145,7 @@ result<void> posix_file_system::sync_directory(const std::string& path) {
 }
 
 result<std::unique_ptr<rt::file_lock>> posix_file_system::lock(const std::string& path) {
+  const file_call_tracker::call tracked(tracker_.get(), "lock", path);
   unique_fd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
   if (!fd) return file_error("open", path, errno);
   // An open file description lock stands in the same table as the POSIX record locks that Java takes, so each excludes
@@ -143,6 +164,7 @@ result<std::unique_ptr<rt::file_lock>> posix_file_system::lock(const std::string
 }
 
 result<rt::file_system::space> posix_file_system::space_of(const std::string& path) {
+  const file_call_tracker::call tracked(tracker_.get(), "stat", path);
   struct statvfs about{};
   if (::statvfs(path.c_str(), &about) != 0) return file_error("look at the space of", path, errno);
   return space{.total_bytes = static_cast<std::uint64_t>(about.f_blocks) * about.f_frsize,

@@ -1,12 +1,21 @@
 #pragma once
 
+#include <memory>
+#include <utility>
+
 #include "rt/file.hpp"
 
 namespace moldau::rt_asio {
 
-/// `rt::file_system` over the machine's. Stateless, so any thread may use it.
+class file_call_tracker;
+
+/// `rt::file_system` over the machine's. Any thread may use it.
 class posix_file_system final : public rt::file_system {
  public:
+  posix_file_system() = default;
+  /// Its calls, and those of its files, are listed in `tracker` while they run.
+  explicit posix_file_system(std::shared_ptr<file_call_tracker> tracker) : tracker_(std::move(tracker)) {}
+
   result<std::unique_ptr<rt::file>> open(const std::string& path, rt::open_mode mode) override;
   bool exists(const std::string& path) override;
   result<std::vector<rt::directory_entry>> list(const std::string& directory) override;
@@ -19,6 +28,9 @@ class posix_file_system final : public rt::file_system {
   result<std::unique_ptr<rt::file_lock>> lock(const std::string& path) override;
   result<space> space_of(const std::string& path) override;
   open_file_count open_files() override;
+
+ private:
+  std::shared_ptr<file_call_tracker> tracker_;
 };
 
 }  // namespace moldau::rt_asio

@@ -3,7 +3,11 @@
 #include <fmt/format.h>
 
 #include <cerrno>
+#include <string>
 #include <system_error>
+
+#include "rt/file.hpp"
+#include "rt_asio/mounts.hpp"
 
 namespace moldau::rt_asio {
 namespace {
@@ -26,10 +30,17 @@ errc code_of(int number) {
   }
 }
 
+/// Names the exhausted resource where the system's words don't.
+std::string_view name_shortage(std::string_view path, int number) {
+  if (number != ENOSPC) return {};
+  const auto inodes = read_inode_count(rt::parent_path(path));
+  return inodes && inodes->free == 0 ? " (its file system has no inodes left)" : "";
+}
+
 }  // namespace
 
 std::unexpected<error> file_error(std::string_view doing, std::string_view path, int number) {
-  return fail(code_of(number), sentence(doing, path, number));
+  return fail(code_of(number), sentence(doing, path, number).append(name_shortage(path, number)));
 }
 
 std::unexpected<error> socket_error(std::string_view doing, std::string_view peer, int number) {

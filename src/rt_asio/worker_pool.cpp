@@ -42,7 +42,8 @@ class worker_pool::sleeper {
   sem_t semaphore_{};
 };
 
-worker_pool::worker_pool(unsigned bound, bool may_borrow) : bound_(std::max(bound, 1U)), may_borrow_(may_borrow) {}
+worker_pool::worker_pool(unsigned bound, bool may_borrow, const worker_pool* shared)
+    : bound_(std::max(bound, 1U)), may_borrow_(may_borrow), shared_(shared != nullptr ? *shared : *this) {}
 
 worker_pool::~worker_pool() {
   stop();
@@ -106,7 +107,7 @@ void worker_pool::loop() {
   ::sigaddset(&broken_pipe, SIGPIPE);
   ::pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
   sleeper self;
-  core_borrower borrower(*this);
+  core_borrower borrower(shared_);
   for (job next{}; take_job(self, next); next = {}) {
     try {
       next.what();

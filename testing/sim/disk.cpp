@@ -95,6 +95,10 @@ std::uint64_t disk::free_bytes() const {
   return used < faults_.capacity_bytes ? faults_.capacity_bytes - used : 0;
 }
 
+bool disk::is_hung(std::string_view path) const {
+  return !hung_directory_.empty() && (path == hung_directory_ || path.starts_with(hung_directory_ + "/"));
+}
+
 result<bool> disk::begin(disk_op op, std::string_view path, const actor& who) {
   if (who.dead()) return fail(errc::io_error, fmt::format("{}: the process has ended", path));
   queue_.trace(path);
@@ -103,6 +107,9 @@ result<bool> disk::begin(disk_op op, std::string_view path, const actor& who) {
   const bool slow = random_.chance(faults_.slow);
   queue_.charge(random_.within(slow ? faults_.slow_latency : syncs ? faults_.sync_latency : faults_.latency));
 
+  if (!hung_call_ && is_hung(path)) {
+    hung_call_ = {.operation = syncs ? "sync" : op == disk_op::read ? "read" : "write", .path = std::string(path)};
+  }
   if (!dead_directory_.empty() && (path == dead_directory_ || path.starts_with(dead_directory_ + "/"))) {
     return fail(errc::io_error, fmt::format("{}: input/output error", path));
   }

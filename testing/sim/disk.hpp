@@ -5,9 +5,11 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "moldau/core/result.hpp"
+#include "rt/host_disks.hpp"
 #include "testing/sim/disk_image.hpp"
 #include "testing/sim/options.hpp"
 #include "testing/sim/scheduler.hpp"
@@ -41,6 +43,12 @@ class disk {
   void set_read_only(bool on) { read_only_ = on; }
   /// Every operation on this absolute path and below it fails, as on a second disk that has died. Empty: none does.
   void set_dead_directory(std::string path) { dead_directory_ = std::move(path); }
+  /// Every operation on this absolute path and below it hangs, until this is called again. Empty: none does. A worker's
+  /// job can't be interrupted, so all its changes are made; it then keeps its worker, and doesn't complete.
+  void set_hung_directory(std::string path) { hung_directory_ = std::move(path); }
+  [[nodiscard]] bool is_hung(std::string_view path) const;
+  /// The first operation that has hung since the last call.
+  [[nodiscard]] std::optional<rt::pending_file_call> take_hung_call() { return std::exchange(hung_call_, {}); }
   /// The `n`th operation of that kind from now on (1: the next) fails with `code`.
   void fail_nth(disk_op op, std::uint64_t n, errc code = errc::io_error);
   /// How many of those failures haven't come yet; and takes them back.
@@ -93,6 +101,8 @@ class disk {
   disk_image image_;
   bool read_only_ = false;
   std::string dead_directory_;
+  std::string hung_directory_;
+  std::optional<rt::pending_file_call> hung_call_;
   std::uint64_t changes_ = 0;
   std::optional<std::uint64_t> crash_at_;
   ending crash_as_ = ending::power_cut;

@@ -41,6 +41,8 @@ struct disk_options {
   double resident = 1;
   /// Writing past it fails with `disk_full`, after what fits.
   std::uint64_t capacity_bytes = 1ULL << 40U;
+  /// The number of inodes that the disk reports; 0: none. Nothing enforces it.
+  std::uint64_t inodes = 0;
   /// The default of `host::crash` and of crash points.
   sim::power_cut power_cut;
 };
@@ -77,6 +79,8 @@ struct network_options {
 struct options {
   /// What an event costs its core: random, up to this. With 0, code that posts to itself for ever stops time.
   rt::duration event_cost_max = std::chrono::microseconds(2);
+  /// A reading of a clock may take up to this long, so two readings in one event can differ, as real ones do.
+  rt::duration clock_reading_cost_max{0};
   /// Timers fire up to this much late.
   rt::duration timer_slack_max{0};
   /// Every host's wall clock at the start, and how far one host's may be off in either direction.

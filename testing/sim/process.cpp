@@ -41,10 +41,11 @@ core_world::core_world(const machinery& shared, host& on, process& in, unsigned 
 }
 
 rt::time_point core_world::now() const {
-  return rt::time_point(shared_.queue.now() + process_.clock_origin());
+  return rt::time_point(shared_.queue.read_clock(shared_.settings.clock_reading_cost_max) + process_.clock_origin());
 }
 
 std::int64_t core_world::wall_ms() const {
+  static_cast<void>(shared_.queue.read_clock(shared_.settings.clock_reading_cost_max));
   return host_.wall_ms();
 }
 
@@ -87,12 +88,31 @@ void core_world::run_on_reserved_worker(rt::work what, rt::work then) {
   if (!process_.dead()) process_.run_on_worker(*this, true, std::move(what), std::move(then));
 }
 
+rt::worker_group& core_world::add_worker_group() {
+  return process_.add_worker_group();
+}
+
+std::vector<rt::pending_file_call> core_world::pending_file_calls() {
+  return process_.hung_calls();
+}
+
+rt::file_system_info core_world::file_system_of(const std::string& /*path*/) {
+  return {.id = "simulated", .weakness = {}};
+}
+
+std::optional<rt::inode_count> core_world::inodes_of(const std::string& /*path*/) {
+  const std::uint64_t total = host_.disk().faults().inodes;
+  if (total == 0) return std::nullopt;
+  return rt::inode_count{.total = total, .free = total - std::min<std::uint64_t>(total, host_.disk().files().size())};
+}
+
 void core_world::stop_for(rt::duration time) {
   queue_.busy_until = std::max(queue_.busy_until, shared_.queue.now() + time);
 }
 
 process::process(const machinery& shared, host& on, unsigned cores, std::uint64_t number)
     : shared_(shared),
+      disk_(on.disk()),
       clock_origin_(std::chrono::seconds(shared.queue.random().between(1, 1'000'000))),
       files_(on.disk(), *this, [&on] { return on.wall_ms(); }) {
   on.log_sink().set_level(shared.settings.log_level);
@@ -111,7 +131,9 @@ void process::end() {
 void process::bury() {
   if (std::exchange(buried_, true)) return;
   const rt::detached_frames::scope scope(&frames_);
-  for (worker_pool* pool : {&workers_, &reserved_}) {
+  std::vector<worker_pool*> pools{&workers_, &reserved_};
+  for (worker_pool& group : groups_) pools.push_back(&group);
+  for (worker_pool* pool : pools) {
     pool->waiting.clear();
     pool->running.clear();
   }
@@ -120,9 +142,19 @@ void process::bury() {
 }
 
 void process::run_on_worker(core_world& home, bool is_reserved, rt::work what, rt::work then) {
-  worker_pool& pool = is_reserved ? reserved_ : workers_;
-  pool.waiting.push_back({&home, std::move(what), std::move(then)});
-  hand_out_work(pool);
+  (is_reserved ? reserved_ : workers_).run(std::move(what), home, std::move(then));
+}
+
+void process::worker_pool::run(rt::work what, rt::world& home, rt::work then) {
+  if (owner.dead()) return;
+  waiting.push_back({&home, std::move(what), std::move(then)});
+  owner.hand_out_work(*this);
+}
+
+std::vector<rt::pending_file_call> process::hung_calls() const {
+  std::vector<rt::pending_file_call> out;
+  for (const auto& [id, call] : hung_calls_) out.push_back({.id = id, .operation = call.operation, .path = call.path});
+  return out;
 }
 
 void process::hand_out_work(worker_pool& pool) {
@@ -137,14 +169,25 @@ void process::hand_out_work(worker_pool& pool) {
 }
 
 void process::run_job(worker_pool& pool, std::uint64_t id) {
+  // Calls outside of a job can't hang.
+  static_cast<void>(disk_.take_hung_call());
   const rt::duration cost = shared_.queue.run_as(*this, std::move(pool.running.at(id).what));
   if (dead()) return;
+  if (auto call = disk_.take_hung_call()) hung_calls_.emplace(id, *std::move(call));
   const rt::duration delay = shared_.queue.random().within(shared_.settings.worker_delay);
-  shared_.queue.at(shared_.queue.now() + cost + delay, this, [this, &pool, id] {
-    auto done = pool.running.extract(id);
-    done.mapped().home->post(std::move(done.mapped().then));
-    hand_out_work(pool);
-  });
+  shared_.queue.at(shared_.queue.now() + cost + delay, this, [this, &pool, id] { finish_job(pool, id); });
+}
+
+void process::finish_job(worker_pool& pool, std::uint64_t id) {
+  if (const auto call = hung_calls_.find(id); call != hung_calls_.end() && disk_.is_hung(call->second.path)) {
+    constexpr auto poll_interval = std::chrono::milliseconds(100);
+    shared_.queue.at(shared_.queue.now() + poll_interval, this, [this, &pool, id] { finish_job(pool, id); });
+    return;
+  }
+  hung_calls_.erase(id);
+  auto done = pool.running.extract(id);
+  done.mapped().home->post(std::move(done.mapped().then));
+  hand_out_work(pool);
 }
 
 }  // namespace moldau::testing::sim

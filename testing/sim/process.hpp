@@ -6,6 +6,7 @@
 #include <memory>
 #include <vector>
 
+#include "rt/host_disks.hpp"
 #include "rt/reserved_world.hpp"
 #include "rt/world.hpp"
 #include "testing/sim/file_system.hpp"
@@ -29,7 +30,7 @@ struct machinery {
 
 /// One core of a process, as its program sees it. Once the process is dead, calls do nothing and what they are given is
 /// destroyed.
-class core_world final : public rt::world, public rt::reserved_workers {
+class core_world final : public rt::world, public rt::reserved_workers, public rt::host_disks {
  public:
   core_world(const machinery& shared, host& on, process& in, unsigned index, std::uint64_t id);
 
@@ -46,6 +47,10 @@ class core_world final : public rt::world, public rt::reserved_workers {
   [[nodiscard]] const base::logger& log() const override { return log_; }
   void run_on_worker(rt::work what, rt::work then) override;
   void run_on_reserved_worker(rt::work what, rt::work then) override;
+  [[nodiscard]] rt::worker_group& add_worker_group() override;
+  [[nodiscard]] std::vector<rt::pending_file_call> pending_file_calls() override;
+  [[nodiscard]] rt::file_system_info file_system_of(const std::string& path) override;
+  [[nodiscard]] std::optional<rt::inode_count> inodes_of(const std::string& path) override;
 
   void stop_for(rt::duration time);
 
@@ -78,15 +83,22 @@ class process final : public actor {
   void end();
   void bury() override;
   void run_on_worker(core_world& home, bool is_reserved, rt::work what, rt::work then);
+  [[nodiscard]] rt::worker_group& add_worker_group() { return groups_.emplace_back(*this); }
+  /// Only hung calls last beyond an event.
+  [[nodiscard]] std::vector<rt::pending_file_call> hung_calls() const;
 
  private:
   struct job {
-    core_world* home;
+    rt::world* home;
     rt::work what;
     rt::work then;
   };
 
-  struct worker_pool {
+  struct worker_pool final : rt::worker_group {
+    explicit worker_pool(process& of) : owner(of) {}
+    void run(rt::work what, rt::world& home, rt::work then) override;
+
+    process& owner;
     std::deque<job> waiting;
     /// With a worker each; by number.
     std::map<std::uint64_t, job> running;
@@ -94,13 +106,18 @@ class process final : public actor {
 
   void hand_out_work(worker_pool& pool);
   void run_job(worker_pool& pool, std::uint64_t id);
+  void finish_job(worker_pool& pool, std::uint64_t id);
 
   const machinery& shared_;
+  disk& disk_;
   rt::duration clock_origin_;
   simulated_file_system files_;
   std::vector<std::unique_ptr<core_world>> cores_;
-  worker_pool workers_;
-  worker_pool reserved_;
+  worker_pool workers_{*this};
+  worker_pool reserved_{*this};
+  std::deque<worker_pool> groups_;
+  /// By the number of their job.
+  std::map<std::uint64_t, rt::pending_file_call> hung_calls_;
   std::uint64_t jobs_ = 0;
   bool buried_ = false;
 };

@@ -12,6 +12,14 @@ scheduler::event_key scheduler::at(rt::duration when, actor* owner, rt::work wha
   return key;
 }
 
+rt::duration scheduler::read_clock(rt::duration cost_max) {
+  // The test's own readings are free, so that a checker doesn't change a run.
+  if (running_ == nullptr || cost_max == rt::duration::zero()) return now_;
+  const rt::duration drawn = random_.within({.least = {}, .most = cost_max});
+  now_ += random_.chance(0.01) ? drawn : drawn / 1000;
+  return now_;
+}
+
 void scheduler::cancel(event_key key) {
   // The destructor of what is dropped may come back here: take it out first.
   const auto dropped = timed_.extract(key);

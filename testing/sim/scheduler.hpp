@@ -63,6 +63,10 @@ class scheduler {
   [[nodiscard]] rt::duration now() const { return now_; }
   [[nodiscard]] random_source& random() { return random_; }
 
+  /// `now` for a program that reads a clock. Time first moves on by a random part of `cost_max`: mostly by a thousandth
+  /// of it or less, and one time in a hundred by more, as when a thread is preempted.
+  [[nodiscard]] rt::duration read_clock(rt::duration cost_max);
+
   /// Runs `what` at `when` outside of any actor. It goes unrun when `owner`, if given, dies before.
   event_key at(rt::duration when, actor* owner, rt::work what);
   void cancel(event_key key);

@@ -25,13 +25,14 @@ class CoreBorrowerTest : public ::testing::Test {
  protected:
   CoreBorrowerTest() {
     for (unsigned index = 0; index < 2; ++index) {
-      cores_.push_back(std::make_unique<core_world>(index, cores_, workers_, base::logger(), true));
+      cores_.push_back(std::make_unique<core_world>(index, cores_, workers_, disks_, base::logger(), true));
       cores_.back()->run_borrowed(rt::time_point::max());
     }
   }
   core_world& core(unsigned index) { return *cores_[index]; }
 
   worker_pool workers_{1, true};
+  disk_services disks_{workers_};
   core_list cores_;
   core_borrower borrower_{workers_};
   std::vector<int> ran_;

@@ -299,5 +299,24 @@ TEST_F(DiskTest, SparseFilesTakeNoSpace) {
   EXPECT_EQ(f->write_at(1ULL << 60U, as_bytes("x")).error().code, errc::io_error);
 }
 
+TEST_F(DiskTest, AJobOnAHungDirectoryCompletesWhenTheHangEnds) {
+  ASSERT_TRUE(files().make_directories("/hung"));
+  a.disk().set_hung_directory("/hung");
+  std::set<std::string> completed;
+  for (const std::string path : {"/hung", "/"}) {
+    a.core().run_on_worker([this, path] { EXPECT_TRUE(files().sync_directory(path)); },
+                           [&, path] { completed.insert(path); });
+  }
+  s.run_for(std::chrono::minutes(1));
+  EXPECT_EQ(completed, std::set<std::string>{"/"});
+  const auto pending = rt::host_disks::of(a.core()).pending_file_calls();
+  ASSERT_EQ(pending.size(), 1U);
+  EXPECT_EQ(pending[0].path, "/hung");
+  a.disk().set_hung_directory("");
+  s.run_for(std::chrono::seconds(1));
+  EXPECT_EQ(completed.size(), 2U);
+  EXPECT_TRUE(rt::host_disks::of(a.core()).pending_file_calls().empty());
+}
+
 }  // namespace
 }  // namespace moldau::testing::sim

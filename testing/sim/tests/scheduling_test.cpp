@@ -193,5 +193,25 @@ TEST(Scheduling, APausedHostDoesNothingWhileTimeGoesOn) {
   EXPECT_TRUE(ran);
 }
 
+TEST(Clock, ReadingsInOneEventDifferButNeverGoBack) {
+  options settings;
+  settings.clock_reading_cost_max = std::chrono::milliseconds(2);
+  simulator world(1, settings);
+  host& machine = world.add_host("a");
+  std::vector<rt::time_point> readings;
+  std::vector<std::int64_t> wall_readings;
+  machine.core().post([&] {
+    for (int i = 0; i < 1000; ++i) readings.push_back(machine.core().now());
+    for (int i = 0; i < 1000; ++i) wall_readings.push_back(machine.core().wall_ms());
+  });
+  machine.core().post([&] { readings.push_back(machine.core().now()); });
+  world.run_for(std::chrono::seconds(1));
+  ASSERT_EQ(readings.size(), 1001U);
+  EXPECT_TRUE(std::ranges::is_sorted(readings));
+  EXPECT_LT(readings[0], readings[999]);
+  EXPECT_TRUE(std::ranges::is_sorted(wall_readings));
+  EXPECT_LT(wall_readings.front(), wall_readings.back());
+}
+
 }  // namespace
 }  // namespace moldau::testing::sim
