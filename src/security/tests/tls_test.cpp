@@ -171,6 +171,33 @@ TEST(Tls, CarriesMemoryAndFileRangesInBothDirectionsAtOnce) {
   }
 }
 
+TEST(Tls, FewStalledReadersKeepALargeBuffer) {
+  constexpr std::size_t readers = 100;
+  constexpr std::size_t records = 32;
+  sim::options small_buffers = sim::calm();
+  small_buffers.network.send_buffer_bytes = small_buffers.network.receive_buffer_bytes = 4096;
+  tls_pair pair(1, small_buffers);
+  std::vector<std::unique_ptr<connection>> server_ends;
+  std::vector<std::unique_ptr<connection>> client_ends;
+  const std::string text(16 * 1024, 'x');
+  const shared_bytes record = shared_bytes::copy_of(as_bytes(text));
+  for (std::size_t i = 0; i < readers; ++i) {
+    ASSERT_EQ(pair.connect(), "no error");
+    client_ends.push_back(std::move(pair.client_end));
+    pair.server_host.spawn([](connection& to, std::vector<rt::chunk> chunks) -> rt::task<void> {
+      static_cast<void>(co_await to.write(std::move(chunks)));
+    }(*server_ends.emplace_back(std::move(pair.server_end)), std::vector<rt::chunk>(records, record)));
+  }
+  pair.simulator.run_for(std::chrono::seconds(1));
+  // A write lets go of each record that it has encrypted. 16 for each reader would take 25 MiB.
+  const std::size_t encrypted = readers * records - (static_cast<std::size_t>(record.use_count()) - 1);
+  EXPECT_LE(encrypted, (24 + 8 * std::size_t{pair.server_host.core_count()}) * 16 + readers);
+  const auto got = pair.simulator.run(
+      pair.client_host, receive_text(pair.client_host.core(), *client_ends.back(), records * text.size()));
+  EXPECT_TRUE(got == std::string(records * text.size(), 'x')) << problem_of(got);
+  pair.server_host.kill();
+}
+
 TEST(Tls, DestroyingTheConnectionEndsItsRead) {
   tls_pair pair;
   ASSERT_EQ(pair.connect(), "no error");

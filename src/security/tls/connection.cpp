@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstring>
 #include <new>
@@ -43,6 +44,35 @@ shared_bytes take_large_block() {
   thread_local bytes::buffer_pool pool(4 * large_block_bytes);
   return pool.take(large_block_bytes);
 }
+
+/// The right to wait for a socket with a large block. A peer can make that wait last for ever, so a process has only a
+/// few of these, and its other connections move one record at a time.
+class large_block_permit {
+ public:
+  large_block_permit(const rt::world& world, bool is_wanted) {
+    constexpr unsigned permits_base = 24;
+    constexpr unsigned permits_per_core = 8;
+    if (!is_wanted) return;
+    is_granted_ =
+        taken().fetch_add(1, std::memory_order_relaxed) < permits_base + permits_per_core * world.core_count();
+    if (!is_granted_) taken().fetch_sub(1, std::memory_order_relaxed);
+  }
+  large_block_permit(const large_block_permit&) = delete;
+  large_block_permit& operator=(const large_block_permit&) = delete;
+  ~large_block_permit() {
+    if (is_granted_) taken().fetch_sub(1, std::memory_order_relaxed);
+  }
+
+  [[nodiscard]] bool is_granted() const { return is_granted_; }
+
+ private:
+  static std::atomic<unsigned>& taken() {
+    static constinit std::atomic<unsigned> count = 0;
+    return count;
+  }
+
+  bool is_granted_ = false;
+};
 
 std::uint64_t chunk_bytes(const rt::chunk& piece) {
   const auto* memory = std::get_if<shared_bytes>(&piece);
@@ -101,7 +131,7 @@ class connection::session {
 
   rt::task<result<void>> receive(bool expects_much);
   rt::task<result<void>> flush();
-  result<void> encrypt_round();
+  result<void> encrypt_round(std::size_t bytes_max);
   result<void> encrypt(bytes_view plain);
   result<void> copy_plain(mutable_bytes into);
   void advance(std::size_t size);
@@ -194,7 +224,9 @@ rt::task<result<void>> connection::session::flush() {
 rt::task<result<void>> connection::session::receive(bool expects_much) {
   MOLDAU_ASSERT(received_.empty());
   shared_bytes large;
-  if (expects_much) large = take_large_block();
+  const large_block_permit permit(world_, expects_much);
+  if (expects_much)
+    large = permit.is_granted() ? take_large_block() : shared_bytes::allocate(record_bytes_max + record_overhead_max);
   const mutable_bytes space = expects_much ? large.writable() : mutable_bytes(small_input_);
   const auto got = co_await inner->read_some(space);
   if (failure_) co_return std::unexpected(*failure_);
@@ -423,8 +455,8 @@ result<void> connection::session::encrypt(bytes_view plain) {
 
 /// Every record but the last of a write is full. Memory is encrypted from where it is; only small pieces and files are
 /// gathered first.
-result<void> connection::session::encrypt_round() {
-  auto left = static_cast<std::size_t>(std::min<std::uint64_t>(plain_left_, round_bytes));
+result<void> connection::session::encrypt_round(std::size_t bytes_max) {
+  auto left = static_cast<std::size_t>(std::min<std::uint64_t>(plain_left_, bytes_max));
   finish_block();
   block_ = left > record_bytes_max ? take_large_block() : shared_bytes::allocate(left + record_overhead_max);
   shared_bytes gathered;
@@ -451,9 +483,10 @@ rt::task<void> connection::session::write(std::shared_ptr<session> self, rt::com
   result<void> outcome;
   if (self->failure_) outcome = std::unexpected(*self->failure_);
   while (outcome && self->plain_left_ > 0) {
+    const large_block_permit permit(self->world_, self->plain_left_ > record_bytes_max);
     if (self->failure_) {
       outcome = std::unexpected(*self->failure_);
-    } else if (outcome = self->encrypt_round(); outcome) {
+    } else if (outcome = self->encrypt_round(permit.is_granted() ? round_bytes : record_bytes_max); outcome) {
       outcome = co_await self->flush();
     } else {
       // A part of the write is missing from the stream, so nothing may follow.

@@ -23,8 +23,9 @@ inline constexpr errc refused = errc::invalid_config;
 ///     auto secure = std::make_unique<tls::connection>(world, std::move(socket), context);
 ///     MOLDAU_CO_TRY(co_await secure->handshake(10'000));
 ///
-/// File ranges are read and encrypted 128 KiB at a time. An idle connection holds no large buffer. Certificates are
-/// checked against the world's wall clock. Messages speak of "the server" or "the client": the caller adds the address.
+/// Writes are encrypted 256 KiB at a time, or 16 KiB while many connections of the process wait for their peers with
+/// such a buffer. An idle connection holds none. Certificates are checked against the world's wall clock. Messages
+/// speak of "the server" or "the client": the caller adds the address.
 ///
 /// In TLS 1.3 a client's handshake ends before the server has checked its certificate, so the client's first read may
 /// fail with `refused` too.
