@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -164,16 +165,18 @@ class run {
     }
     std::vector<rt::world*> cores;
     for (unsigned i = 0; i < host_.core_count(); ++i) cores.push_back(&host_.core(i));
-    node_ = std::make_unique<broker::node>(broker::node::options{.cores = std::move(cores),
-                                                                 .config = config_,
-                                                                 .host_name = host_name(),
-                                                                 .full_path = full_path,
-                                                                 .on_fatal =
-                                                                     [this](const error&) {
-                                                                       exit_code_ = cli::exit_failed;
-                                                                       host_.core(0).post([this] { end(false); });
-                                                                     },
-                                                                 .make_remote_storage = *std::move(tiering)});
+    node_ =
+        std::make_unique<broker::node>(broker::node::options{.cores = std::move(cores),
+                                                             .config = config_,
+                                                             .host_name = host_name(),
+                                                             .full_path = full_path,
+                                                             .on_fatal =
+                                                                 [this](const error&) {
+                                                                   exit_code_ = cli::exit_failed;
+                                                                   host_.core(0).post([this] { end(false); });
+                                                                 },
+                                                             .make_remote_storage = *std::move(tiering),
+                                                             .on_stop_blocked = [] { std::_Exit(cli::exit_failed); }});
     const config::memory_plan memory = config::plan_memory(*config_, host_.core_count());
     memory_.emplace(host_.core(0), node_->registry(), memory, budget_source_ != budget_source::built_in);
     auto started = co_await node_->start();
@@ -224,6 +227,7 @@ class run {
       return;
     }
     if (std::exchange(stopping_, true)) return;
+    node_->expect_stop();
     rt::spawn([](run& self, bool is_clean) -> rt::task<void> {
       co_await self.rest_.stop();
       co_await self.registry_.stop();

@@ -100,10 +100,14 @@ result<void> check_topics_exist(const cluster& of, std::set<std::string> topics)
 }  // namespace
 
 void broker::add_directory(disk_space directory) {
-  // Two readings of one file system differ by the writes in between.
   const bool is_known = std::ranges::any_of(file_systems, [&](const disk_space& known) {
-    return known.total_bytes == directory.total_bytes &&
-           std::abs(known.usable_bytes - directory.usable_bytes) <= directory.total_bytes / 100'000;
+    const bool has_same_size = known.total_bytes == directory.total_bytes;
+    // Two readings of one file system differ by the writes in between.
+    const bool has_same_room = std::abs(known.usable_bytes - directory.usable_bytes) <= directory.total_bytes / 100'000;
+    // Apache Kafka reports no ids, so its disks are told apart by their numbers.
+    if (known.file_system_id.empty() || directory.file_system_id.empty()) return has_same_size && has_same_room;
+    // Directories with quotas of their own differ in both numbers; the datasets of a ZFS pool only in their size.
+    return known.file_system_id == directory.file_system_id && (has_same_size || has_same_room);
   });
   if (is_known) return;
   file_systems.push_back(directory);

@@ -17,6 +17,8 @@ namespace moldau::balance {
 struct disk_space {
   std::int64_t total_bytes = 0;
   std::int64_t usable_bytes = 0;
+  /// Equal for directories of one broker that lie on one file system. Empty if the broker doesn't report it.
+  std::string file_system_id = {};
 };
 
 struct broker {

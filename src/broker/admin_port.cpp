@@ -162,7 +162,8 @@ rt::task<http::response> admin_port::readyz() const {
   const bool awaits_leader =
       state_ == node_state::starting && is_quorum_started_ && !node_.metadata().quorum().has_live_leader();
   if (state_ != node_state::serving && !awaits_leader) co_return co_await healthz();
-  std::string why = node_.metadata().replica().why_not_ready();
+  std::string why = node_.describe_awaited_disk();
+  if (why.empty()) why = node_.metadata().replica().why_not_ready();
   if (why.empty() && node_.view().config->is_broker() && !node_.is_unfenced()) {
     why = "the controller has fenced this broker, or doesn't know it";
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "balance/plan.hpp"
 #include "broker/acceptor.hpp"
 #include "broker/access/client_quotas.hpp"
 #include "broker/admin_port.hpp"
@@ -24,6 +25,7 @@
 #include "broker/wiring/controller_channel.hpp"
 #include "broker/wiring/directories.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/disk_watchdog.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/producer_ids.hpp"
 #include "config/memory_plan.hpp"
@@ -65,6 +67,10 @@ storage::storage_options budgeted_storage_options(const config::broker_config& c
   storage::storage_options out = to_storage_options(config);
   out.tail_cache_bytes = static_cast<std::uint64_t>(plan.tail_cache_bytes) / cores;
   out.cleaner_dedupe_buffer_bytes = static_cast<std::uint64_t>(plan.cleaner_bytes);
+  out.write_reserve = [configured = config.int64("moldau.log.reserve.bytes")](std::uint64_t total_bytes) {
+    return static_cast<std::uint64_t>(
+        configured >= 0 ? configured : balance::default_write_reserve(static_cast<std::int64_t>(total_bytes)));
+  };
   return out;
 }
 
@@ -169,7 +175,9 @@ std::uint64_t node::connections_refused() const {
 }
 
 rt::task<result<void>> node::start() {
+  start_watchdog();
   auto started = co_await start_all();
+  has_started_ = started.has_value();
   if (!started && started.error().code == errc::disk_full) {
     started.error().message +=
         ". Free a few megabytes on that disk, and start again; 'moldau log strays' may find some";
@@ -422,6 +430,7 @@ storage::manager_options node::manager_options() {
                 return path != options_.config->metadata_log_dir() &&
                        metadata::has_directories(view_.image->metadata_version());
               },
+          .is_stalled = [this](const std::string& path) { return watchdog_->is_stalled(path); },
           .on_directory_failed = [this](const std::string& path, const error& why) { on_directory_failed(path, why); }};
 }
 
@@ -595,6 +604,7 @@ void node::connection_closed(rt::world& from, const std::string& host, const std
 }
 
 void node::give_up() {
+  expect_stop();
   stop_wanted_ = true;
   news_.notify_all();
   // Once it is registered, it goes on to where it can stop cleanly.
@@ -610,6 +620,7 @@ void node::end_waiting() {
 void node::fail_for_good(const error& why) {
   if (failure_) return;
   failure_ = why;
+  expect_stop();
   end_waiting();
   log_.error("{}", why.message);
   admin_->set_state(node_state::failed, why.message);
@@ -640,6 +651,7 @@ rt::task<void> node::end_serving(rt::time_point deadline, bool clean) {
 }
 
 rt::task<void> node::stop() {
+  expect_stop();
   admin_->set_state(node_state::stopping);
   co_await hand_over();
   co_await acceptor_->stop();
@@ -647,14 +659,19 @@ rt::task<void> node::stop() {
   if (logs_ != nullptr) {
     if (auto closed = co_await logs_->stop(broker_epoch_); !closed) log_.error("{}", closed.error().message);
   }
+  if (disks_ != nullptr) co_await disks_->drained();
+  watchdog_->stop();
   // Last, so that /healthz says until the end what goes on.
   co_await admin_->stop();
 }
 
 rt::task<void> node::abandon() {
+  expect_stop();
   if (acceptor_ != nullptr) co_await acceptor_->stop();
   co_await end_serving(main_world().now(), false);
   if (logs_ != nullptr) co_await logs_->abandon();
+  if (disks_ != nullptr) co_await disks_->drained();
+  if (watchdog_ != nullptr) watchdog_->stop();
   co_await admin_->stop();
 }
 

@@ -34,6 +34,9 @@ class log_manager;
 struct log_options;
 struct manager_options;
 }  // namespace moldau::storage
+namespace moldau::wire {
+struct directory_status;
+}  // namespace moldau::wire
 namespace moldau::wire::protocol {
 struct assign_replicas_to_dirs_request;
 struct broker_registration_request;
@@ -48,6 +51,7 @@ class connection_factory;
 class controller_channel;
 class directory_mover;
 class disk_monitor;
+class disk_watchdog;
 class metadata_service;
 class node_security;
 class partition_roles;
@@ -91,6 +95,9 @@ class node {
     std::function<void(const error&)> on_fatal;
     /// Called on each core of a broker whose configuration `has_tiering`.
     std::function<std::unique_ptr<remote_storage>(shard&)> make_remote_storage = {};
+    /// The node is ending, but `start`, `stop` or `abandon` can't return because a disk hangs: called once, on core 0.
+    /// The caller ends the process without running destructors.
+    std::function<void()> on_stop_blocked = {};
   };
 
   explicit node(options options);
@@ -101,6 +108,8 @@ class node {
   [[nodiscard]] rt::task<result<void>> start();
   /// A start that waits for other nodes fails soon.
   void give_up();
+  /// `stop` or `abandon` will follow. From now on a hung disk leads to `on_stop_blocked`.
+  void expect_stop() { is_ending_ = true; }
   /// A clean stop: answers what is in flight, closes the logs, marks the directories clean.
   [[nodiscard]] rt::task<void> stop();
   /// After `on_fatal`: ends everything without writing any more.
@@ -139,6 +148,10 @@ class node {
   [[nodiscard]] const std::vector<std::string>& unusable_directories() const;
   /// Before the start or since.
   [[nodiscard]] std::size_t failed_directories() const;
+  /// Of one of `usable_directories`, once the logs are open.
+  [[nodiscard]] wire::directory_status directory_status(std::size_t directory) const;
+  /// A sentence while the node waits for a hung disk that it can't spare; otherwise empty.
+  [[nodiscard]] std::string describe_awaited_disk() const;
   /// Tells the controller which directories the logs lie in, where the metadata doesn't know; null: of all partitions.
   void tell_directories(const metadata::image_changes* changes);
 
@@ -159,6 +172,7 @@ class node {
   [[nodiscard]] base::metrics& registry() { return registry_; }
   /// For `disk_monitor::admit`, once logs are open.
   [[nodiscard]] disk_monitor& disks() { return *disks_; }
+  [[nodiscard]] const disk_watchdog& watchdog() const { return *watchdog_; }
   [[nodiscard]] node_security& security() { return *security_; }
   [[nodiscard]] broker::refusals& refusals() { return *refusals_; }
   [[nodiscard]] const std::shared_ptr<const connection_factory>& connections() const { return connections_; }
@@ -211,6 +225,13 @@ class node {
   /// Stops the node if it still leads partitions of the failed directory after `log.dir.failure.timeout.ms`.
   rt::task<void> await_new_leaders(std::size_t directory);
 
+  // node_disk_health.cpp
+  void start_watchdog();
+  void on_disk_hung(const std::string& path, const std::string& why);
+  /// Stops the node if the replicas of a hung directory aren't closed after `log.dir.failure.timeout.ms`.
+  rt::task<void> await_offline(std::size_t directory);
+  rt::task<void> create_postponed_logs();
+
   // node_rollback.cpp
   /// Makes the log directories record a change before it takes effect.
   rt::task<void> record_applied(const metadata::image_update& update);
@@ -251,7 +272,13 @@ class node {
   std::unique_ptr<admin_port> admin_;
   std::unique_ptr<prepared_directories> directories_;
   std::unique_ptr<disk_monitor> disks_;
+  std::unique_ptr<disk_watchdog> watchdog_;
+  std::string awaited_directory_;
+  bool has_started_ = false;
+  bool is_ending_ = false;
+  std::optional<rt::time_point> blocked_stop_since_;
   bool is_making_room_ = false;
+  bool is_creating_postponed_ = false;
   /// Null unless this node is a broker.
   std::unique_ptr<applied_metadata> applied_;
   bool has_unrecorded_change_ = false;

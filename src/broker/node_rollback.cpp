@@ -12,6 +12,7 @@
 #include "broker/node.hpp"
 #include "broker/quorum/applied_metadata.hpp"
 #include "broker/wiring/controller_channel.hpp"
+#include "broker/wiring/disk_watchdog.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "metadata/changes.hpp"
 #include "metadata/image.hpp"
@@ -74,15 +75,22 @@ rt::task<void> node::record_applied(const metadata::image_update& update) {
   if (!batch) co_return;
   has_unrecorded_change_ = false;
   applied_->advance(*batch, next_producer_id_of(image));
-  rt::gate saving;
+  std::vector<std::size_t> responsive;
+  std::vector<std::size_t> stalled;
   for (std::size_t i = 0; i < usable_directories().size(); ++i) {
-    if (logs_ == nullptr || !logs_->has_failed(i)) saving.spawn(save_applied(i));
+    if (logs_ != nullptr && logs_->has_failed(i)) continue;
+    (watchdog_->is_stalled(usable_directories()[i]) ? stalled : responsive).push_back(i);
   }
+  // A start goes by the latest record of all directories, so a stalled one can catch up with a later image.
+  if (!responsive.empty() && !stalled.empty()) has_unrecorded_change_ = true;
+  rt::gate saving;
+  for (const std::size_t directory : responsive.empty() ? stalled : responsive) saving.spawn(save_applied(directory));
   co_await saving.drained();
 }
 
 rt::task<void> node::save_applied(std::size_t directory) {
-  const auto saved = co_await applied_->save(directory);
+  const auto save = [this, directory] { return applied_->save(directory); };
+  const auto saved = co_await (logs_loaded_ ? logs_->unless_hung(directory, save) : save());
   if (saved) co_return;
   if (logs_loaded_) co_return logs_->fail_directory(directory, saved.error());
   // Only the log manager can take a directory offline, so a later image tries again.

@@ -12,6 +12,7 @@
 #include "broker/replication/directory_mover.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/disk_watchdog.hpp"
 #include "metadata/image.hpp"
 #include "metadata/partition_change.hpp"
 #include "replica/partition.hpp"
@@ -30,7 +31,7 @@ rt::task<void> apply_retention_on(shard& at) {
   std::ranges::sort(keys);
   for (const topic_id_partition& key : keys) {
     replica::partition* found = at.find_partition(key);
-    if (found == nullptr || at.stopping()) continue;
+    if (found == nullptr || at.stopping() || at.owner().watchdog().is_stalled(found->log().directory())) continue;
     const replica::partition::use held(*found);
     // The log's directory reports a failure.
     [[maybe_unused]] const auto deleted = co_await found->log().apply_retention();

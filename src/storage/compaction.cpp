@@ -28,11 +28,38 @@ bool is_abort(const wire::batch_view& batch) {
   return type && *type == wire::control_record_type::abort;
 }
 
+/// The free space of a log's disk, and how much of it compaction leaves alone.
+struct cleaner_space {
+  std::uint64_t total_bytes = 0;
+  std::uint64_t usable_bytes = 0;
+  std::uint64_t kept_bytes = 0;
+
+  [[nodiscard]] std::uint64_t room_bytes() const { return usable_bytes - std::min(usable_bytes, kept_bytes); }
+};
+
+/// Nothing if the disk doesn't say. Blocks.
+std::optional<cleaner_space> read_cleaner_space(rt::file_system& files, const compaction_plan& plan,
+                                                const std::string& directory) {
+  const auto space = files.space_of(directory);
+  if (!space || space->total_bytes == 0) return std::nullopt;
+  const std::uint64_t reserve = plan.write_reserve ? plan.write_reserve(space->total_bytes) : 0;
+  // Followers pause at half of the reserve, and producers resume a sixteenth above it.
+  const std::uint64_t for_writers = plan.may_use_reserve ? reserve / 8 * 5 : reserve + reserve / 8;
+  // Even without a reserve: an append that fails for lack of space takes the directory offline.
+  constexpr std::uint64_t least_kept_bytes_max = 16U << 20U;
+  return cleaner_space{.total_bytes = space->total_bytes,
+                       .usable_bytes = space->usable_bytes,
+                       .kept_bytes = std::max(for_writers, std::min(space->total_bytes / 64, least_kept_bytes_max))};
+}
+
 /// Writes one `.cleaned` segment.
 class cleaned_writer {
  public:
-  cleaned_writer(rt::file_system& files, const std::string& directory, offset base, std::uint32_t index_interval)
-      : files_(files), out_(std::make_shared<segment>(directory, base)), index_interval_(index_interval) {
+  cleaned_writer(rt::file_system& files, const compaction_plan& plan, const std::string& directory, offset base)
+      : files_(files),
+        plan_(plan),
+        out_(std::make_shared<segment>(directory, base)),
+        index_interval_(plan.options.index_interval_bytes) {
     out_->indexes = std::make_unique<active_indexes>(base);
     out_->largest_time = time_position{};
   }
@@ -80,19 +107,23 @@ class cleaned_writer {
   }
 
  private:
-  /// Compaction gives up before the disk is full: an append that fails for lack of space takes the directory offline.
+  /// Compaction gives up before it takes the room that producers need.
   result<void> check_space(std::uint64_t bytes) {
-    constexpr std::uint64_t kept_bytes_max = 16U << 20U;
+    constexpr std::uint64_t step_bytes_max = 4U << 20U;
     if (out_->size + bytes <= checked_to_) return {};
-    const auto space = files_.space_of(out_->directory());
-    if (!space || space->total_bytes == 0) return {};
-    const std::uint64_t kept = std::min(space->total_bytes / 64, kept_bytes_max);
-    checked_to_ = out_->size + bytes + kept / 4;
-    if (space->usable_bytes >= kept + bytes) return {};
-    return fail(errc::disk_full, "its disk has no room for a compacted segment");
+    const auto space = read_cleaner_space(files_, plan_, out_->directory());
+    if (!space) return {};
+    if (space->room_bytes() < bytes) {
+      return fail(
+          errc::disk_full,
+          fmt::format("its disk has no room for a compacted segment, and must keep {} bytes free", space->kept_bytes));
+    }
+    checked_to_ = out_->size + bytes + std::min((space->room_bytes() - bytes) / 2, step_bytes_max);
+    return {};
   }
 
   rt::file_system& files_;
+  const compaction_plan& plan_;
   std::shared_ptr<segment> out_;
   std::uint64_t checked_to_ = 0;
   std::uint32_t index_interval_;
@@ -115,35 +146,59 @@ class batch_filter {
     if (batch.is_control()) {
       if (!expired_marker || !try_purge()) {
         if (!empty_marker || horizon || expired_marker) return to.write(batch.bytes());
-        return rebuild(batch, to, batch.base_offset(), true);
+        return rebuild(batch, to, batch.base_offset(), true, batch.size_bytes());
       }
       return drop(batch, to);
     }
     if (aborted) return drop(batch, to);
 
-    MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, state_.codecs));
-    record_view record;
-    bool all = true;
-    bool any = false;
-    bool tombstone = false;
-    offset first = batch.base_offset();
-    while (true) {
-      MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
-      if (!more) break;
-      const bool stays = keeps(batch, record);
-      // A compressed message of the formats before 2 tells the last offset inside only.
-      if (batch.is_legacy() && stays && !any) first = record.offset;
-      all &= stays;
-      any |= stays;
-      tombstone |= stays && !record.value;
-    }
-    if (!any) return drop(batch, to);
-    const bool needs_horizon = tombstone && !horizon;
-    if (all && !needs_horizon) return to.write(batch.bytes());
-    return rebuild(batch, to, first, needs_horizon);
+    MOLDAU_TRY_ASSIGN(const survivors kept, find_survivors(batch));
+    if (!kept.any) return drop(batch, to);
+    const bool needs_horizon = kept.tombstone && !horizon;
+    if (kept.all && !needs_horizon) return to.write(batch.bytes());
+    return rebuild(batch, to, kept.first, needs_horizon, kept.size_bytes);
   }
 
  private:
+  /// The records of a batch that stay.
+  struct survivors {
+    bool all = true;
+    bool any = false;
+    bool tombstone = false;
+    offset first;
+    /// Uncompressed, at most.
+    std::size_t size_bytes = 0;
+  };
+
+  result<survivors> find_survivors(const wire::batch_view& batch) {
+    MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, state_.codecs));
+    record_view record;
+    survivors out{.first = batch.base_offset()};
+    while (true) {
+      MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
+      if (!more) return out;
+      const bool stays = keeps(batch, record);
+      // A compressed message of the formats before 2 tells the last offset inside only.
+      if (batch.is_legacy() && stays && !out.any) out.first = record.offset;
+      out.all &= stays;
+      out.any |= stays;
+      out.tombstone |= stays && !record.value;
+      if (stays) out.size_bytes += wire::batch_builder::record_bytes_max(record.key, record.value, record.headers);
+    }
+  }
+
+  result<void> append_survivors(const wire::batch_view& batch) {
+    MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, state_.codecs));
+    record_view record;
+    while (true) {
+      MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
+      if (!more) return {};
+      if (!batch.is_control() && !keeps(batch, record)) continue;
+      MOLDAU_TRY(
+          state_.builder.append_at(record.offset, record.timestamp_ms, record.key, record.value, record.headers));
+    }
+  }
+
   /// Whether an expired tombstone or marker may be removed; notes the outcome.
   [[nodiscard]] bool try_purge() {
     (plan_.may_purge ? state_.has_purged : state_.has_held_purge) = true;
@@ -170,7 +225,8 @@ class batch_filter {
 
   /// The batch with only its surviving records, their offsets, and where wanted a delete horizon (KIP-534). Formats
   /// before 2 can say neither that an offset is gone nor when a tombstone may go, so this makes a batch of magic 2.
-  result<void> rebuild(const wire::batch_view& batch, cleaned_writer& to, offset base, bool set_horizon) {
+  result<void> rebuild(const wire::batch_view& batch, cleaned_writer& to, offset base, bool set_horizon,
+                       std::size_t records_bytes) {
     std::optional<std::int64_t> horizon = batch.delete_horizon_ms();
     // What is to stay longer than time can tell gets none, and so stays for good, as in Kafka.
     if (set_horizon && plan_.options.delete_retention_ms <= std::numeric_limits<std::int64_t>::max() - plan_.now_ms) {
@@ -187,17 +243,13 @@ class batch_filter {
                           .is_transactional = batch.is_transactional(),
                           .is_control = batch.is_control(),
                           .delete_horizon_ms = horizon});
-    MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, state_.codecs));
-    record_view record;
-    while (true) {
-      MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
-      if (!more) break;
-      if (!batch.is_control() && !keeps(batch, record)) continue;
-      MOLDAU_TRY(
-          state_.builder.append_at(record.offset, record.timestamp_ms, record.key, record.value, record.headers));
-    }
+    // A builder that grows would hold its old and its new block at once.
+    state_.builder.reserve(wire::batch_layout::header_size + records_bytes);
+    MOLDAU_TRY(append_survivors(batch));
     state_.builder.set_last_offset(batch.last_offset());
     MOLDAU_TRY_ASSIGN(const shared_bytes built, state_.builder.finish(state_.codecs));
+    constexpr std::size_t kept_builder_bytes_max = 4U << 20U;
+    if (state_.builder.capacity() > kept_builder_bytes_max) state_.builder = wire::batch_builder();
     return to.write(built);
   }
 
@@ -345,7 +397,17 @@ cleaner_job<result<void>> map_expired_tombstones(rt::file_system& files, const c
   co_return result<void>{};
 }
 
-std::vector<segment_group> group_segments(const compaction_plan& plan, offset end) {
+std::vector<segment_group> take_groups(rt::file_system& files, compaction_plan& plan, offset end) {
+  if (plan.segments.empty()) return {};
+  const std::string& directory = plan.segments.front()->directory();
+  if (const auto space = files.space_of(directory); space && plan.write_reserve) {
+    plan.may_use_reserve = space->usable_bytes < plan.write_reserve(space->total_bytes);
+  }
+  std::uint64_t size_max = plan.options.segment_bytes;
+  // Half of the room, since producers go on writing.
+  if (const auto space = read_cleaner_space(files, plan, directory)) {
+    size_max = std::min(size_max, space->room_bytes() / 2);
+  }
   std::vector<segment_group> out;
   std::uint64_t size = 0;
   for (std::size_t i = 0; i < plan.segments.size(); ++i) {
@@ -354,7 +416,7 @@ std::vector<segment_group> group_segments(const compaction_plan& plan, offset en
     // As far as offsets can be told relative to the segment's base.
     const bool in_reach = !out.empty() && (one->size == 0 || plan.end_of(i) - 1 - out.back().front()->base <=
                                                                  std::numeric_limits<std::int32_t>::max());
-    const bool fits = in_reach && size + one->size <= plan.options.segment_bytes;
+    const bool fits = in_reach && size + one->size <= size_max;
     if (!fits) {
       out.emplace_back();
       size = 0;
@@ -362,13 +424,14 @@ std::vector<segment_group> group_segments(const compaction_plan& plan, offset en
     out.back().push_back(one);
     size += one->size;
   }
+  plan.segments.clear();
   return out;
 }
 
 cleaner_job<result<std::shared_ptr<segment>>> clean_group(rt::file_system& files, const compaction_plan& plan,
                                                           const segment_group& group, const offset_map& map,
                                                           offset mapped_end, compaction_state& state) {
-  cleaned_writer writer(files, group.front()->directory(), group.front()->base, plan.options.index_interval_bytes);
+  cleaned_writer writer(files, plan, group.front()->directory(), group.front()->base);
   MOLDAU_CO_TRY(writer.open());
   batch_filter filter(plan, map, mapped_end, state);
   std::int64_t modified_ms = 0;
@@ -420,6 +483,19 @@ result<std::vector<std::string>> swap_in(rt::file_system& files, segment& cleane
   // From now on they are found by their names. Before, a reader would have got the old segment's, or none.
   cleaned.offset_file.close();
   cleaned.time_file.close();
+  return doomed;
+}
+
+result<std::vector<std::string>> replace_group(rt::file_system& files, const compaction_plan& plan,
+                                               const std::shared_ptr<segment>& cleaned, segment_group& group) {
+  MOLDAU_TRY_ASSIGN(std::vector<std::string> doomed, swap_in(files, *cleaned, group));
+  // A file's space is free only when it is closed.
+  group = {cleaned};
+  const auto space = read_cleaner_space(files, plan, cleaned->directory());
+  const bool is_short = space && (space->usable_bytes < space->total_bytes / 2 ||
+                                  space->room_bytes() < 2 * std::uint64_t{plan.options.segment_bytes});
+  // A file that can't be removed now gets its usual turn.
+  if (is_short) std::erase_if(doomed, [&](const std::string& path) { return files.remove(path).has_value(); });
   return doomed;
 }
 

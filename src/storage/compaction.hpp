@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -62,6 +63,10 @@ struct compaction_plan {
   bool may_purge = true;
   /// Once true, what runs ends with `errc::closed` at the next batch. Null: it never ends early.
   const std::atomic<bool>* ended = nullptr;
+  /// `storage_options::write_reserve`.
+  std::function<std::uint64_t(std::uint64_t total_bytes)> write_reserve = {};
+  /// Producers were refused before the first group was written. Then only compaction may be able to make room for them.
+  bool may_use_reserve = false;
 
   /// What every offset of `segments[index]` lies below.
   [[nodiscard]] offset end_of(std::size_t index) const {
@@ -83,8 +88,9 @@ cleaner_job<result<void>> map_expired_tombstones(rt::file_system& files, const c
 
 /// A run of segments that become one.
 using segment_group = std::vector<std::shared_ptr<segment>>;
-/// Groups neighbours below `end` as far as together they are no larger, in bytes and in offsets, than a segment may be.
-[[nodiscard]] std::vector<segment_group> group_segments(const compaction_plan& plan, offset end);
+/// Groups neighbours below `end` as far as together they are no larger, in bytes and in offsets, than a segment may be,
+/// and fit into the disk's free space. Takes the segments out of the plan, which would keep their files open. Blocks.
+[[nodiscard]] std::vector<segment_group> take_groups(rt::file_system& files, compaction_plan& plan, offset end);
 
 /// Carries the transactions and the codecs from one group to the next.
 struct compaction_state {
@@ -109,5 +115,12 @@ cleaner_job<result<std::shared_ptr<segment>>> clean_group(rt::file_system& files
 /// segment's indexes, which readers use meanwhile. Blocks.
 [[nodiscard]] result<std::vector<std::string>> swap_in(rt::file_system& files, segment& cleaned,
                                                        const segment_group& group);
+
+/// `swap_in`, after which the group holds only `cleaned`. If the disk is short of space, the old files are removed at
+/// once instead of being returned: the next group needs their room. Readers that have them open aren't affected.
+/// Blocks.
+[[nodiscard]] result<std::vector<std::string>> replace_group(rt::file_system& files, const compaction_plan& plan,
+                                                             const std::shared_ptr<segment>& cleaned,
+                                                             segment_group& group);
 
 }  // namespace moldau::storage

@@ -60,7 +60,8 @@ rt::task<result<offset>> log::compact(compaction_need need) {
                        .last_of_producer = producers_.last_offsets(),
                        .aborted = {},
                        .may_purge = may_purge(),
-                       .ended = &compacting_ended_};
+                       .ended = &compacting_ended_,
+                       .write_reserve = storage_.write_reserve};
   MOLDAU_CO_TRY(plan.go_on());
   for (const auto& [base, one] : segments_) {
     plan.aborted.insert(plan.aborted.end(), one->aborted.begin(), one->aborted.end());
@@ -75,7 +76,8 @@ rt::task<result<offset>> log::compact(compaction_need need) {
   compaction_state state(plan);
   std::uint64_t before = 0;
   std::uint64_t after = 0;
-  for (const segment_group& group : group_segments(plan, mapped_end)) {
+  auto groups = co_await world_.offload([&] { return take_groups(world_.files(), plan, mapped_end); });
+  for (segment_group& group : groups) {
     plan.may_purge = plan.may_purge && may_purge();
     auto cleaned = co_await throttle.run(clean_group(world_.files(), plan, group, map, mapped_end, state));
     const auto held = co_await changing_.lock();
@@ -107,7 +109,7 @@ rt::task<result<offset>> log::compact(compaction_need need) {
     segments_.emplace((*cleaned)->base, *cleaned);
     // The cache still has what was dropped: aborted records among it, whose index entries may be gone.
     tail_.drop_below(segments_.upper_bound((*cleaned)->base)->first);
-    auto doomed = co_await world_.offload([&] { return swap_in(world_.files(), **cleaned, group); });
+    auto doomed = co_await world_.offload([&] { return replace_group(world_.files(), plan, *cleaned, group); });
     rewritten_from_ = std::min(rewritten_from_, group.front()->base);
     if (!doomed) co_return std::unexpected<error>(fail_directory(doomed.error()));
     doomed_.push_back(

@@ -11,6 +11,7 @@
 #include "base/topic_name.hpp"
 #include "storage/file_names.hpp"
 #include "storage/folder_scan.hpp"
+#include "storage/inode_reserve.hpp"
 #include "storage/journal_replay.hpp"
 #include "storage/log_recovery.hpp"
 #include "storage/manager_internal.hpp"
@@ -62,12 +63,14 @@ unsigned core_of(const topic_id& topic, partition_id partition, unsigned cores) 
 log_manager::log_manager(rt::world& world, manager_options options)
     : world_(world),
       options_(std::move(options)),
-      cold_reads_(options_.storage.cold_read_jobs),
+      move_workers_(rt::host_disks::of(world).add_worker_group()),
       checkpointing_(world),
       deleting_(world) {
   for (std::string& path : options_.directories) {
-    auto state = std::make_unique<directory_state>();
+    auto state = std::make_unique<directory_state>(rt::host_disks::of(world).add_worker_group(),
+                                                   options_.storage.cold_read_jobs);
     state->path = path;
+    state->prefix = rt::join_path(path, "");
     state->index = directories_.size();
     directories_.push_back(std::move(state));
   }
@@ -80,11 +83,11 @@ log_options log_manager::options_of(const std::string& topic) const {
 }
 
 log_context log_manager::context_of(core_storage& on, std::size_t directory) {
-  return {.world = &on.world,
+  return {.world = on.directory_worlds[directory].get(),
           .sync = on.sync[directory].get(),
           .tail = &on.tail,
           .storage = &on.storage,
-          .cold_reads = &cold_reads_,
+          .cold_reads = &directories_[directory]->cold_reads,
           .checkpoint = [this, &on]() -> rt::task<result<void>> {
             return on.world.task_on(world_.core(), [this] { return write_checkpoints(); });
           }};
@@ -98,7 +101,9 @@ rt::task<void> log_manager::make_cores() {
       auto core = std::make_unique<core_storage>(on, options_.storage);
       for (const auto& directory : directories_) {
         const std::size_t index = directory->index;
-        core->sync.push_back(std::make_unique<sync_group>(on, options_.storage, [this, &on, index](const error& why) {
+        rt::world& view =
+            *core->directory_worlds.emplace_back(std::make_unique<rt::worker_group_world>(on, directory->workers));
+        core->sync.push_back(std::make_unique<sync_group>(view, options_.storage, [this, &on, index](const error& why) {
           on.on_core(world_.core()).post([this, index, why] { fail_directory(index, why); });
         }));
         if (const auto size = options_.storage.journal_bytes) core->sync.back()->use_journal(directory->path, size);
@@ -135,10 +140,12 @@ void log_manager::fail_directory(std::size_t index, const error& why) {
   }
   // The system forgets that pages were never written, so the next process has to be told. If the disk doesn't even take
   // this, nobody can.
-  background_.spawn([](rt::world& world, std::string marker) -> rt::task<void> {
-    [[maybe_unused]] const auto noted =
-        co_await world.offload([&] { return world.files().write_file_atomically(marker, {}); });
-  }(world_, rt::join_path(directories_[index]->path, names::distrusted)));
+  background_.spawn([](log_manager& self, std::size_t failed) -> rt::task<void> {
+    [[maybe_unused]] const auto noted = co_await self.run_on_disk(failed, [&self, failed] {
+      return self.world_.files().write_file_atomically(
+          self.directories_[failed]->prefix + std::string(names::distrusted), {});
+    });
+  }(*this, index));
   if (options_.on_directory_failed) options_.on_directory_failed(directories_[index]->path, why);
 }
 
@@ -233,7 +240,7 @@ std::string log_manager::unique_folder_of(std::size_t directory, const topic_par
 }
 
 rt::task<result<void>> log_manager::rename_folder(std::size_t directory, std::string from, std::string to) {
-  co_return co_await world_.offload([&]() -> result<void> {
+  co_return co_await run_on_disk(directory, [=, this]() -> result<void> {
     MOLDAU_TRY(world_.files().rename(from, to));
     return world_.files().sync_directory(directories_[directory]->path);
   });
@@ -440,20 +447,25 @@ void log_manager::forget_log(const topic_id_partition& key) {
 }
 
 rt::task<result<unsigned>> log_manager::create(std::string topic, partition_id partition, topic_id id,
-                                               std::optional<directory_id> directory, log_integrity integrity) {
+                                               std::optional<directory_id> directory, log_integrity integrity,
+                                               bool may_postpone) {
   const topic_id_partition key{.topic = id, .partition = partition};
   if (const auto it = known_.find(key); it != known_.end()) co_return it->second.core;
   const auto rank = [&](std::size_t i) {
     const bool is_cordoned = options_.is_cordoned && options_.is_cordoned(directory_ids_[i]);
-    return std::tuple(!directory || directory_ids_[i] != *directory, is_cordoned, directories_[i]->log_count);
+    const bool is_stalled = options_.is_stalled && options_.is_stalled(directories_[i]->path);
+    return std::tuple(!directory || directory_ids_[i] != *directory, is_cordoned, is_stalled,
+                      directories_[i]->log_count);
   };
   const topic_partition name{.topic = std::move(topic), .partition = partition};
   const unsigned core = core_of(id, partition, world_.core_count());
+  std::set<std::size_t> without_inodes;
+  std::optional<error> shortage;
   // The failure of an idle disk shows here first; the next directory gets the log then.
   while (!directory || std::ranges::find(directory_ids_, *directory) != directory_ids_.end()) {
     std::optional<std::size_t> chosen;
     for (std::size_t i = 0; i < directories_.size(); ++i) {
-      if (!has_failed(i) && (!chosen || rank(i) < rank(*chosen))) chosen = i;
+      if (!has_failed(i) && !without_inodes.contains(i) && (!chosen || rank(i) < rank(*chosen))) chosen = i;
     }
     if (!chosen) break;
     remember_log({.partition = name,
@@ -461,23 +473,48 @@ rt::task<result<unsigned>> log_manager::create(std::string topic, partition_id p
                   .directory = *chosen,
                   .core = core,
                   .began_incomplete = integrity == log_integrity::incomplete});
-    const auto made = co_await create_in(*chosen, key, name, integrity);
+    ++directories_[*chosen]->new_log_count;
+    // A lost log is replaced at once: the evidence of its loss ends with the start.
+    auto made = co_await check_room_for_log(*chosen, may_postpone && !missing_.contains(name));
+    const bool lacks_inodes = !made && made.error().code == errc::would_block;
+    if (made) made = co_await create_in(*chosen, key, name, integrity);
+    --directories_[*chosen]->new_log_count;
     if (made) co_return core;
+    // The log may have reached its core just before the hang was noticed.
+    if (is_hung(*chosen)) co_await drop_log(known_.at(key));
     forget_log(key);
+    if (lacks_inodes) {
+      without_inodes.insert(*chosen);
+      shortage = made.error();
+      continue;
+    }
+    if (made.error().code == errc::would_block && missing_.contains(name))
+      made.error().code = errc::kafka_storage_error;
     if (!has_failed(*chosen) || !can_spare(*chosen)) MOLDAU_CO_TRY(spare_directory(*chosen, made.error()));
   }
+  if (shortage) co_return std::unexpected<error>(*shortage);
   co_return fail(errc::log_dir_not_found,
                  fmt::format("there is no log directory for {}-{}", name.topic, partition.value()));
 }
 
+rt::task<result<void>> log_manager::check_room_for_log(std::size_t directory, bool checks_inodes) {
+  const directory_state& in = *directories_[directory];
+  co_return co_await run_on_disk(
+      directory, [this, &in, checks_inodes, logs = in.log_count, new_logs = in.new_log_count]() -> result<void> {
+        // If the disk was unmounted, the new folder would land below its mount point and be hidden when the disk
+        // returns.
+        const std::string meta = rt::join_path(in.path, names::meta_properties);
+        if (in.meta.directory_id && !world_.files().exists(meta)) {
+          return fail(errc::io_error, fmt::format("{} is gone (is its disk mounted?)", meta));
+        }
+        const auto inodes = checks_inodes ? rt::host_disks::of(world_).inodes_of(in.path) : std::nullopt;
+        if (!inodes || inodes->free >= inodes_for_new_logs(inodes->total, logs, new_logs)) return {};
+        return fail(errc::would_block, fmt::format("{} has only {} free inodes", in.path, inodes->free));
+      });
+}
+
 rt::task<result<void>> log_manager::create_in(std::size_t directory, topic_id_partition key, topic_partition name,
                                               log_integrity integrity) {
-  // If the disk was unmounted, the new folder would land below its mount point and be hidden when the disk returns.
-  if (const directory_state& in = *directories_[directory]; in.meta.directory_id) {
-    const std::string meta = rt::join_path(in.path, names::meta_properties);
-    const bool is_mounted = co_await world_.offload([&] { return world_.files().exists(meta); });
-    if (!is_mounted) co_return fail(errc::io_error, fmt::format("{} is gone (is its disk mounted?)", meta));
-  }
   MOLDAU_CO_TRY(co_await forget_older(directory, name));
   if (has_failed(directory)) co_return fail(errc::kafka_storage_error, "its log directory has failed");
   const std::string path = folder_of(directory, name);
@@ -498,12 +535,26 @@ rt::task<result<void>> log_manager::create_in(std::size_t directory, topic_id_pa
                               .replicated = replicated,
                               .integrity = integrity,
                               .checks_segments = true};
-  const unsigned core = core_of(key.topic, key.partition, world_.core_count());
-  co_return co_await world_.call_on(core, [&]() -> rt::task<result<void>> {
-    core_storage& on = *cores_[core];
-    MOLDAU_CO_TRY_ASSIGN(auto opened, co_await log::open(context_of(on, directory), open));
-    on.logs[key] = std::move(opened);
-    co_return result<void>{};
+  co_return co_await open_on_core(directory, open, offset(0));
+}
+
+rt::task<result<void>> log_manager::open_on_core(std::size_t directory, log_open_options options,
+                                                 offset high_watermark) {
+  co_return co_await unless_hung(directory, [=, this]() -> rt::task<result<void>> {
+    const topic_id_partition key{.topic = options.topic_id, .partition = options.partition.partition};
+    const unsigned core = core_of(key.topic, key.partition, world_.core_count());
+    co_return co_await world_.call_on(core, [&]() -> rt::task<result<void>> {
+      core_storage& on = *cores_[core];
+      MOLDAU_CO_TRY_ASSIGN(auto opened, co_await log::open(context_of(on, directory), options));
+      if (is_hung(directory)) {
+        // Another directory may have the partition by now.
+        co_await on.leaving.emplace_back(std::move(opened))->abandon();
+        co_return fail(errc::kafka_storage_error, "its log directory has failed");
+      }
+      opened->set_high_watermark(high_watermark);
+      on.logs[key] = std::move(opened);
+      co_return result<void>{};
+    });
   });
 }
 
@@ -513,18 +564,25 @@ log* log_manager::find(unsigned on, const topic_id_partition& partition) const {
   return it == logs.end() ? nullptr : it->second.get();
 }
 
-rt::task<std::optional<std::int64_t>> log_manager::drop_log(unsigned core, topic_id_partition key) {
-  co_return co_await world_.call_on(core, [&]() -> rt::task<std::optional<std::int64_t>> {
-    core_storage& on = *cores_[core];
-    on.checkpointed.erase(key);
-    auto node = on.logs.extract(key);
-    if (node.empty()) co_return std::nullopt;
-    log* const leaving = on.leaving.emplace_back(std::move(node.mapped())).get();
-    const std::int64_t delay_ms = leaving->options().file_delete_delay_ms;
-    co_await leaving->abandon();
-    std::erase_if(on.leaving, [&](const auto& one) { return one.get() == leaving; });
-    co_return delay_ms;
+rt::task<std::optional<std::int64_t>> log_manager::drop_log(known_log which) {
+  const auto delay_ms = std::make_shared<std::optional<std::int64_t>>();
+  const auto dropped = co_await unless_hung(which.directory, [this, which, delay_ms]() -> rt::task<result<void>> {
+    co_await world_.call_on(which.core, [&]() -> rt::task<void> {
+      core_storage& on = *cores_[which.core];
+      const topic_id_partition key{.topic = which.topic_id, .partition = which.partition.partition};
+      on.checkpointed.erase(key);
+      auto node = on.logs.extract(key);
+      if (node.empty()) co_return;
+      log* const leaving = on.leaving.emplace_back(std::move(node.mapped())).get();
+      *delay_ms = leaving->options().file_delete_delay_ms;
+      co_await leaving->abandon();
+      // Blocked readers may still use it, and closing its files could block this core.
+      if (is_hung(which.directory)) co_return;
+      std::erase_if(on.leaving, [&](const auto& one) { return one.get() == leaving; });
+    });
+    co_return result<void>{};
   });
+  co_return dropped ? *delay_ms : std::nullopt;
 }
 
 rt::task<result<void>> log_manager::remove(topic_id_partition partition) {
@@ -532,7 +590,7 @@ rt::task<result<void>> log_manager::remove(topic_id_partition partition) {
   co_await cancel_move(partition);
   const known_log gone = known_.at(partition);
   forget_log(partition);
-  const auto delay_ms = co_await drop_log(gone.core, partition);
+  const auto delay_ms = co_await drop_log(gone);
   // In a failed directory the folder stays, and a later start puts it aside.
   if (!delay_ms || has_failed(gone.directory)) co_return result<void>{};
   const std::string to = unique_folder_of(gone.directory, gone.partition, names::delete_dir);
@@ -551,11 +609,11 @@ rt::task<void> log_manager::close_failed(std::size_t index) {
   for (const future_log& future : futures()) {
     if (future.directory == index || known_.at(future.key).directory == index) co_await cancel_move(future.key);
   }
-  std::map<topic_id_partition, unsigned> offline;
+  std::map<topic_id_partition, known_log> offline;
   for (const auto& [key, one] : known_) {
-    if (one.directory == index) offline.emplace(key, one.core);
+    if (one.directory == index) offline.emplace(key, one);
   }
-  for (const auto& [key, core] : offline) co_await drop_log(core, key);
+  for (const auto& [key, one] : offline) co_await drop_log(one);
 }
 
 rt::task<void> log_manager::remove_later(std::string path, std::int64_t delay_ms) {
@@ -563,9 +621,11 @@ rt::task<void> log_manager::remove_later(std::string path, std::int64_t delay_ms
   // One after another, as in Kafka: a large topic's partitions would keep all workers from writing for as long.
   const auto alone = co_await deleting_.lock();
   if (stopping_) co_return;
-  const auto gone = co_await world_.offload([&] { return world_.files().remove_all(path); });
+  const auto in = std::ranges::find_if(directories_, [&](const auto& one) { return one->holds_folder(path); });
+  MOLDAU_ASSERT(in != directories_.end());
+  const auto gone = co_await run_on_disk((*in)->index, [this, path] { return world_.files().remove_all(path); });
   // It is out of use; the next start tries again.
-  if (!gone) world_.log().warn("{}", gone.error().message);
+  if (!gone && !(*in)->hung) world_.log().warn("{}", gone.error().message);
 }
 
 rt::task<std::vector<directory_status>> log_manager::directories() {
@@ -576,15 +636,18 @@ rt::task<std::vector<directory_status>> log_manager::directories() {
                    .broker_epoch = one->broker_epoch,
                    .has_failed = one->failed});
   }
-  co_await world_.offload([&] {
-    for (directory_status& one : out) {
-      if (one.has_failed) continue;
-      if (const auto space = world_.files().space_of(one.path)) {
-        one.total_bytes = space->total_bytes;
-        one.usable_bytes = space->usable_bytes;
-      }
-    }
-  });
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    if (out[i].has_failed || (options_.is_stalled && options_.is_stalled(out[i].path))) continue;
+    const auto space = std::make_shared<rt::file_system::space>();
+    const auto read = co_await run_on_disk(i, [this, i, space]() -> result<void> {
+      MOLDAU_TRY_ASSIGN(*space, world_.files().space_of(directories_[i]->path));
+      return {};
+    });
+    out[i].has_failed = has_failed(i);
+    if (!read) continue;
+    out[i].total_bytes = space->total_bytes;
+    out[i].usable_bytes = space->usable_bytes;
+  }
   co_return out;
 }
 

@@ -15,11 +15,12 @@
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
 #include "rt/event.hpp"
+#include "rt/host_disks.hpp"
 #include "rt/spawn.hpp"
 #include "rt/task.hpp"
 #include "rt/world.hpp"
 #include "storage/checkpoint_file.hpp"
-#include "storage/cold_read_limit.hpp"
+#include "storage/directory_checkpoints.hpp"
 #include "storage/log.hpp"
 #include "storage/log_options.hpp"
 #include "storage/sync_group.hpp"
@@ -49,10 +50,11 @@ struct core_storage {
   rt::world& world;
   storage_options storage;
   tail_budget tail;
-  /// One for each log directory, by its index.
+  /// One for each log directory, by its index: `world` with the directory's own workers, and its sync group.
+  std::vector<std::unique_ptr<rt::world>> directory_worlds;
   std::vector<std::unique_ptr<sync_group>> sync;
   std::unordered_map<topic_id_partition, std::unique_ptr<log>> logs;
-  /// Found by nobody any more, but still used by those who had found them.
+  /// Found by nobody any more, but still used by those who had found them. The logs of a hung directory stay here.
   std::vector<std::unique_ptr<log>> leaving;
   /// As the manager has last collected them.
   std::unordered_map<topic_id_partition, checkpoint_row> checkpointed;
@@ -82,6 +84,8 @@ struct manager_options {
   std::function<bool(const directory_id& directory)> is_cordoned;
   /// Whether the broker can go on without that directory while it has another; null: never.
   std::function<bool(const std::string& directory)> is_dispensable;
+  /// Whether a directory's disk is slow to respond at present; null: none. Called on the manager's core.
+  std::function<bool(const std::string& directory)> is_stalled;
   /// A directory has failed: nothing of it is answered any more. Called once a directory, on the manager's core.
   std::function<void(const std::string& directory, const error& why)> on_directory_failed;
 };
@@ -122,10 +126,13 @@ class log_manager {
 
   /// Makes the partition's log, in `directory` or in the directory with the fewest logs that isn't cordoned; what is
   /// there already is fine. Returns the core it lives on. `incomplete`: the partition may have committed records
-  /// already. Errors: `inconsistent_topic_id`, `log_dir_not_found`, `kafka_storage_error`.
+  /// already. Errors: `inconsistent_topic_id`, `log_dir_not_found`, `kafka_storage_error`; `would_block` if
+  /// descriptors are short, or with `may_postpone` inodes, and the log isn't known to have had records: call it again
+  /// later.
   [[nodiscard]] rt::task<result<unsigned>> create(std::string topic, partition_id partition, topic_id id,
                                                   std::optional<directory_id> directory = std::nullopt,
-                                                  log_integrity integrity = log_integrity::intact);
+                                                  log_integrity integrity = log_integrity::intact,
+                                                  bool may_postpone = false);
   /// The log of that partition if it lives on this core and is open. Call it on the core `on`, by that core's index.
   [[nodiscard]] log* find(unsigned on, const topic_id_partition& partition) const;
   /// The storage of that core, to be used there only.
@@ -151,7 +158,7 @@ class log_manager {
   };
   /// Those of failed directories too.
   [[nodiscard]] const std::unordered_map<topic_id_partition, known_log>& logs() const { return known_; }
-  /// Asks the file system for its space as well.
+  /// Asks the file system for its space as well, unless the directory has failed or is stalled.
   [[nodiscard]] rt::task<std::vector<directory_status>> directories();
   [[nodiscard]] const std::vector<directory_id>& directory_ids() const { return directory_ids_; }
 
@@ -163,6 +170,19 @@ class log_manager {
   /// Closes the logs of a failed directory, and cancels the moves from and to it. The caller has made sure that nobody
   /// uses those logs any more.
   [[nodiscard]] rt::task<void> close_failed(std::size_t index);
+
+  // Hung disks (manager_hangs.cpp). A blocked file call can't be cancelled, so its callers stop waiting for it instead.
+  /// These own everything that they use, because they may outlive their callers. `stop` and `abandon` wait for them.
+  using disk_task = std::move_only_function<rt::task<result<void>>()>;
+  using disk_job = std::move_only_function<result<void>()>;
+  /// Fails a directory that can be spared, and ends all waits for it.
+  void mark_hung(std::size_t index, const error& why);
+  [[nodiscard]] bool is_hung(std::size_t index) const;
+  /// Starts `work`, and returns its result, or `kafka_storage_error` as soon as one of the directories is hung.
+  [[nodiscard]] rt::task<result<void>> unless_hung(std::size_t directory, disk_task work,
+                                                   std::optional<std::size_t> other = std::nullopt);
+  /// The same for a blocking job, which runs on the directory's workers. It doesn't start if the directory is hung.
+  [[nodiscard]] rt::task<result<void>> run_on_disk(std::size_t directory, disk_job job);
 
   // Moves between directories (manager_moves.cpp). Only `continue_move` may overlap with the others, or with `remove`
   // and `close_failed`.
@@ -193,6 +213,7 @@ class log_manager {
  private:
   struct closed_log;
   struct directory_state;
+  struct disk_wait;
   struct found_log;
   struct move_state;
 
@@ -211,8 +232,9 @@ class log_manager {
   [[nodiscard]] result<void> spare_directory(std::size_t index, const error& why);
   void remember_log(known_log log);
   void forget_log(const topic_id_partition& key);
-  /// Takes the log from its core and abandons it. Returns its `file.delete.delay.ms`; nothing if it wasn't open.
-  rt::task<std::optional<std::int64_t>> drop_log(unsigned core, topic_id_partition key);
+  /// Takes the log from its core and abandons it. Returns its `file.delete.delay.ms`; nothing if it wasn't open, or
+  /// if its directory is hung.
+  rt::task<std::optional<std::int64_t>> drop_log(known_log which);
   [[nodiscard]] std::string folder_of(std::size_t directory, const topic_partition& name) const;
   /// A new name that ends in `-delete`, `-stray` or `-future`.
   [[nodiscard]] std::string unique_folder_of(std::size_t directory, const topic_partition& name,
@@ -220,13 +242,22 @@ class log_manager {
   rt::task<result<void>> rename_folder(std::size_t directory, std::string from, std::string to);
   rt::task<result<void>> create_in(std::size_t directory, topic_id_partition key, topic_partition name,
                                    log_integrity integrity);
+  /// Errors: `io_error` if the disk is unmounted, `would_block` if it is short of inodes.
+  rt::task<result<void>> check_room_for_log(std::size_t directory, bool checks_inodes);
+  /// Opens a log and hands it to its core.
+  rt::task<result<void>> open_on_core(std::size_t directory, log_open_options options, offset high_watermark);
+  rt::task<result<void>> run_on_workers(rt::worker_group& workers, disk_job job);
+  /// Writes the directory's changed checkpoints, and keeps them. The caller holds `checkpointing_`.
+  rt::task<result<void>> replace_checkpoints(directory_state& in, directory_checkpoints now);
 
   rt::task<result<void>> resume_moves(std::vector<found_log> futures);
   void add_move(const topic_id_partition& key, std::size_t directory, std::string path);
   rt::task<void> cancel_move(topic_id_partition key);
   rt::task<void> discard_copy(move_state& move, topic_partition name);
-  void check_copy_error(const move_state& move, std::size_t source, const error& why);
-  rt::task<result<std::uint64_t>> complete_copy(move_state& move, const known_log& source, const closed_log& closed);
+  /// Runs a blocking step of a move, and fails the directory that it finds broken.
+  rt::task<result<void>> run_copy_job(std::shared_ptr<move_state> move, std::size_t source, disk_job job);
+  rt::task<result<std::uint64_t>> complete_copy(std::shared_ptr<move_state> move, const known_log& source,
+                                                const closed_log& closed);
   /// The caller holds `checkpointing_`.
   rt::task<result<void>> promote_copy(move_state& move, const known_log& source, const closed_log& closed);
   rt::task<result<void>> reopen(topic_id_partition key, const closed_log& closed);
@@ -244,10 +275,12 @@ class log_manager {
   rt::task<result<void>> write_checkpoints_held();
   /// Before a log is made: takes out of the directory's checkpoints what they say of a removed one of its name.
   rt::task<result<void>> forget_older(std::size_t directory, topic_partition name);
-  /// Runs `work` for each log (that `which` picks), each on its core, `at_once` of a core's at a time. Returns the
-  /// first error.
+  /// Runs `work` for each log (that `which` picks), each on its core, `at_once` of a core and directory at a
+  /// time. Returns the first error. Hung directories are left out, so both functions own what they use.
   rt::task<result<void>> for_each_log(std::function<rt::task<result<void>>(log&)> work, unsigned at_once,
                                       std::function<bool(const log&)> which = nullptr);
+  rt::task<result<void>> for_each_log_in(const directory_state& in, std::function<rt::task<result<void>>(log&)> work,
+                                         unsigned at_once, std::function<bool(const log&)> which);
   rt::task<void> compact_all();
   /// False once none is due. Those that it couldn't compact join `left_out`.
   rt::task<bool> compact_dirtiest(std::size_t directory, std::set<topic_id_partition>& left_out);
@@ -265,7 +298,8 @@ class log_manager {
   manager_options options_;
   std::vector<std::unique_ptr<directory_state>> directories_;
   std::vector<directory_id> directory_ids_;
-  cold_read_limit cold_reads_;
+  /// A move waits for two disks, so it takes the workers of neither.
+  rt::worker_group& move_workers_;
   std::vector<std::unique_ptr<core_storage>> cores_;
   std::unordered_map<topic_id_partition, known_log> known_;
   std::map<topic_id_partition, std::shared_ptr<move_state>> moves_;
@@ -275,7 +309,12 @@ class log_manager {
   offset_checkpoint missing_;
   std::vector<rt::event*> ticks_;
   bool stopping_ = false;
+  bool is_destroying_cores_ = false;
   rt::gate background_;
+  /// The work of `unless_hung`, and its waits in the order of their start.
+  rt::gate disk_tasks_;
+  std::map<std::uint64_t, std::shared_ptr<disk_wait>> disk_waits_;
+  std::uint64_t next_disk_wait_ = 0;
   async_mutex checkpointing_;
   async_mutex deleting_;
 };

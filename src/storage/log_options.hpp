@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <limits>
 
 namespace moldau::storage {
@@ -80,14 +81,17 @@ struct storage_options {
   std::uint64_t reserve_step_bytes = 0;
   /// How many worker jobs one sync round may use: one a dirty segment, up to this.
   unsigned sync_jobs = 4;
-  /// How many workers may bring in cold data for readers at once, for all cores together: half of those that a broker
-  /// has, so that writes and syncs always find some.
+  /// How many workers may bring in cold data for readers at once, for all cores together: half of those that a
+  /// directory has, so that writes and syncs always find some.
   unsigned cold_read_jobs = 4;
   /// Whether what was appended is written while an earlier round still syncs: for `log.flush.ack=false`, where the
   /// written bytes are what is answered.
   bool write_while_syncing = false;
   /// `moldau.log.journal.bytes`: how large each core's lane of a directory's journal may grow; 0: no journal.
   std::uint64_t journal_bytes = 0;
+
+  /// The free bytes below which producers are refused on a disk of this size; null: none. Any thread may call it.
+  std::function<std::uint64_t(std::uint64_t total_bytes)> write_reserve = {};
 
   /// `log.cleaner.enable`.
   bool cleaner_enable = true;

@@ -12,9 +12,14 @@ namespace moldau::storage {
 
 rt::task<void> log_manager::compact_all() {
   for (const auto& directory : directories_) {
-    std::set<topic_id_partition> left_out = directory->uncompactable;
-    while (!stopping_ && !directory->failed && co_await compact_dirtiest(directory->index, left_out)) {
-    }
+    // Failures are handled for each log.
+    [[maybe_unused]] const auto done =
+        co_await unless_hung(directory->index, [this, &in = *directory]() -> rt::task<result<void>> {
+          std::set<topic_id_partition> left_out = in.uncompactable;
+          while (!stopping_ && !in.failed && co_await compact_dirtiest(in.index, left_out)) {
+          }
+          co_return result<void>{};
+        });
   }
 }
 
@@ -86,10 +91,8 @@ rt::task<bool> log_manager::compact_dirtiest(std::size_t directory, std::set<top
   if (known == known_.end() || known->second.directory != directory) co_return true;
   directory_checkpoints now = in.checkpoints;
   now.cleaner_offsets[dirtiest->partition] = *reached;
-  const auto written =
-      co_await world_.offload([&] { return storage::write_checkpoints(world_.files(), in.path, now, in.checkpoints); });
+  const auto written = co_await replace_checkpoints(in, std::move(now));
   if (!written) fail_directory(directory, written.error());
-  in.checkpoints = std::move(now);
   co_return true;
 }
 

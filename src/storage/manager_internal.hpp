@@ -1,11 +1,13 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
+#include "storage/cold_read_limit.hpp"
 #include "storage/directory_checkpoints.hpp"
 #include "storage/log_copy.hpp"
 #include "storage/log_manager.hpp"
@@ -15,17 +17,33 @@ namespace moldau::storage {
 
 /// One of `log.dirs`.
 struct log_manager::directory_state {
+  directory_state(rt::worker_group& own_workers, unsigned cold_read_jobs)
+      : workers(own_workers), cold_reads(cold_read_jobs) {}
+
+  /// Whether `folder` lies directly in this directory. Any core.
+  [[nodiscard]] bool holds_folder(std::string_view folder) const {
+    return folder.substr(0, folder.rfind('/') + 1) == prefix;
+  }
+
+  rt::worker_group& workers;
+  cold_read_limit cold_reads;
   std::string path;
+  /// The path with a trailing slash.
+  std::string prefix;
   std::size_t index = 0;
   std::size_t log_count = 0;
+  /// How many of them are being created.
+  std::size_t new_log_count = 0;
   meta_properties meta;
   bool clean = false;
   std::int64_t broker_epoch = -1;
   bool failed = false;
+  /// Other cores read it.
+  std::atomic<bool> hung = false;
   bool distrusted = false;
   /// Whether the marker `names::synced_acks` is there.
   bool synced_acks = false;
-  /// As the files are; changed under `checkpointing_`.
+  /// As the files are; changed under `checkpointing_`, but not after a failure: a hung job may still read them.
   directory_checkpoints checkpoints;
   /// Logs whose compaction has failed in a way that a retry wouldn't mend.
   std::set<topic_id_partition> uncompactable;

@@ -54,7 +54,7 @@ rt::task<result<void>> log_manager::begin_move(topic_id_partition key, std::size
   const known_log source = known_.at(key);
   if (source.directory == directory) co_return result<void>{};
   const std::string path = unique_folder_of(directory, source.partition, names::future_dir);
-  const auto made = co_await world_.offload([&]() -> result<void> {
+  const auto made = co_await run_on_disk(directory, [=, this]() -> result<void> {
     // If the disk was unmounted, the copy would land below its mount point and be hidden when the disk returns.
     const directory_state& to = *directories_[directory];
     const std::string meta = rt::join_path(to.path, names::meta_properties);
@@ -94,9 +94,15 @@ rt::task<void> log_manager::discard_copy(move_state& move, topic_partition name)
   if (!stopping_) background_.spawn(remove_later(doomed, 0));
 }
 
-void log_manager::check_copy_error(const move_state& move, std::size_t source, const error& why) {
+rt::task<result<void>> log_manager::run_copy_job(std::shared_ptr<move_state> move, std::size_t source, disk_job job) {
+  const std::size_t target = move->status.directory;
+  auto done = co_await unless_hung(
+      source, [this, owned = std::move(job)]() mutable { return run_on_workers(move_workers_, std::move(owned)); },
+      target);
   // A target without room stays online: only the copy has failed there.
-  if (why.code == errc::io_error) fail_directory(move.copy.has_source_failed() ? source : move.status.directory, why);
+  if (!done && done.error().code == errc::io_error)
+    fail_directory(move->copy.has_source_failed() ? source : target, done.error());
+  co_return done;
 }
 
 rt::task<result<std::uint64_t>> log_manager::continue_move(topic_id_partition key, std::uint64_t max_bytes) {
@@ -120,21 +126,22 @@ rt::task<result<std::uint64_t>> log_manager::continue_move(topic_id_partition ke
   });
   if (segments.empty()) co_return 0;
   move->status.is_caught_up = false;
-  const auto done = co_await world_.offload([&] { return move->copy.advance(world_.files(), segments, max_bytes); });
-  if (!done) {
-    check_copy_error(*move, source.directory, done.error());
-    co_return std::unexpected<error>(done.error());
-  }
+  const auto done = std::make_shared<log_copy::progress>();
+  MOLDAU_CO_TRY(
+      co_await run_copy_job(move, source.directory, [this, move, segments, max_bytes, done]() -> result<void> {
+        MOLDAU_TRY_ASSIGN(*done, move->copy.advance(world_.files(), segments, max_bytes));
+        return {};
+      }));
   move->status.size_bytes = done->size_bytes;
   move->status.is_caught_up = done->incomplete_from == no_offset;
   move->status.copied_to = move->status.is_caught_up ? end : done->incomplete_from;
   co_return done->copied_bytes;
 }
 
-rt::task<result<std::uint64_t>> log_manager::complete_copy(move_state& move, const known_log& source,
+rt::task<result<std::uint64_t>> log_manager::complete_copy(std::shared_ptr<move_state> move, const known_log& source,
                                                            const closed_log& closed) {
-  move.copy.invalidate_from(closed.rewritten_from);
-  const log_open_options open{.directory = move.copy.target(),
+  move->copy.invalidate_from(closed.rewritten_from);
+  const log_open_options open{.directory = move->copy.target(),
                               .partition = source.partition,
                               .topic_id = source.topic_id,
                               .options = closed.options,
@@ -142,18 +149,17 @@ rt::task<result<std::uint64_t>> log_manager::complete_copy(move_state& move, con
                               .log_start = closed.row.log_start};
   const storage_options storage = options_.storage;
   const std::int64_t now_ms = world_.wall_ms();
-  auto done = co_await world_.offload([&]() -> result<std::uint64_t> {
-    MOLDAU_TRY_ASSIGN(const std::uint64_t bytes, move.copy.complete(world_.files()));
+  const auto bytes = std::make_shared<std::uint64_t>();
+  MOLDAU_CO_TRY(co_await run_copy_job(move, source.directory, [=, this]() -> result<void> {
+    MOLDAU_TRY_ASSIGN(*bytes, move->copy.complete(world_.files()));
     MOLDAU_TRY_ASSIGN(const loaded_log copy, load_log(world_.files(), open, storage, now_ms, world_.log()));
     if (copy.log_end != closed.end) {
       return fail(errc::corrupt_message,
                   fmt::format("the copy ends at offset {} instead of {}", copy.log_end.value(), closed.end.value()));
     }
-    MOLDAU_TRY(world_.files().write_file_atomically(rt::join_path(open.directory, names::unused_copy), {}));
-    return bytes;
-  });
-  if (!done) check_copy_error(move, source.directory, done.error());
-  co_return done;
+    return world_.files().write_file_atomically(rt::join_path(open.directory, names::unused_copy), {});
+  }));
+  co_return *bytes;
 }
 
 rt::task<result<void>> log_manager::promote_copy(move_state& move, const known_log& source, const closed_log& closed) {
@@ -165,9 +171,7 @@ rt::task<result<void>> log_manager::promote_copy(move_state& move, const known_l
   const offset_checkpoint& cleaned = directories_[source.directory]->checkpoints.cleaner_offsets;
   if (const auto row = cleaned.find(source.partition); row != cleaned.end()) now.cleaner_offsets.insert(*row);
   must_rebuild_checkpoints_ = true;
-  auto done =
-      co_await world_.offload([&] { return storage::write_checkpoints(world_.files(), to.path, now, to.checkpoints); });
-  to.checkpoints = std::move(now);
+  auto done = co_await replace_checkpoints(to, std::move(now));
   if (done) done = co_await rename_folder(to.index, move.copy.target(), folder_of(to.index, source.partition));
   if (!done) fail_directory(to.index, done.error());
   co_return done;
@@ -184,13 +188,7 @@ rt::task<result<void>> log_manager::reopen(topic_id_partition key, const closed_
                               .replicated = is_replicated(key.topic, key.partition),
                               .recorded_end = closed.end,
                               .checks_segments = true};
-  auto done = co_await world_.call_on(at.core, [&]() -> rt::task<result<void>> {
-    core_storage& on = *cores_[at.core];
-    MOLDAU_CO_TRY_ASSIGN(auto opened, co_await log::open(context_of(on, at.directory), open));
-    opened->set_high_watermark(closed.row.high_watermark);
-    on.logs[key] = std::move(opened);
-    co_return result<void>{};
-  });
+  auto done = co_await open_on_core(at.directory, open, closed.row.high_watermark);
   if (!done) fail_directory(at.directory, done.error());
   co_return done;
 }
@@ -200,19 +198,24 @@ rt::task<result<std::uint64_t>> log_manager::finish_move(topic_id_partition key)
   const auto busy = co_await move->busy.lock();
   const known_log source = known_.at(key);
   // The closed log stays in its place until it is replaced, so that the checkpoints keep its rows.
-  const auto closed = co_await world_.call_on(source.core, [&]() -> rt::task<result<closed_log>> {
-    log& one = *find(source.core, key);
-    MOLDAU_CO_TRY(co_await one.close());
-    co_return closed_log{.row = checkpoint_row_of(one),
-                         .end = one.log_end(),
-                         .rewritten_from = one.take_rewritten_from(),
-                         .options = one.options()};
-  });
-  if (!closed) {
-    fail_directory(source.directory, closed.error());
-    co_return std::unexpected<error>(closed.error());
+  const auto closed = std::make_shared<closed_log>();
+  const auto has_closed =
+      co_await unless_hung(source.directory, [this, key, core = source.core, closed]() -> rt::task<result<void>> {
+        co_return co_await world_.call_on(core, [&]() -> rt::task<result<void>> {
+          log& one = *find(core, key);
+          MOLDAU_CO_TRY(co_await one.close());
+          *closed = {.row = checkpoint_row_of(one),
+                     .end = one.log_end(),
+                     .rewritten_from = one.take_rewritten_from(),
+                     .options = one.options()};
+          co_return result<void>{};
+        });
+      });
+  if (!has_closed) {
+    fail_directory(source.directory, has_closed.error());
+    co_return std::unexpected<error>(has_closed.error());
   }
-  auto copied = co_await complete_copy(*move, source, *closed);
+  auto copied = co_await complete_copy(move, source, *closed);
   const auto held = co_await checkpointing_.lock();
   if (copied) {
     if (const auto promoted = co_await promote_copy(*move, source, *closed); !promoted) {

@@ -76,30 +76,46 @@ void set_checkpoint_row(directory_checkpoints& in, const topic_partition& name, 
 rt::task<result<void>> log_manager::for_each_log(std::function<rt::task<result<void>>(log&)> work, unsigned at_once,
                                                  std::function<bool(const log&)> which) {
   result<void> first_failure;
+  rt::gate all;
+  for (const auto& in : directories_) {
+    if (in->hung) continue;
+    all.spawn([](log_manager& self, std::size_t index, disk_task of_directory, result<void>& failed) -> rt::task<void> {
+      auto done = co_await self.unless_hung(index, std::move(of_directory));
+      if (!done && failed && !self.is_hung(index)) failed = std::move(done);
+    }(*this, in->index, [=, this, &one = *in] { return for_each_log_in(one, work, at_once, which); }, first_failure));
+  }
+  co_await all.drained();
+  co_return first_failure;
+}
+
+rt::task<result<void>> log_manager::for_each_log_in(const directory_state& in,
+                                                    std::function<rt::task<result<void>>(log&)> work, unsigned at_once,
+                                                    std::function<bool(const log&)> which) {
+  result<void> first_failure;
   for (unsigned i = 0; i < cores_.size(); ++i) {
     auto done = co_await world_.call_on(i, [&, i]() -> rt::task<result<void>> {
       core_storage& on = *cores_[i];
       std::vector<topic_id_partition> left;
       for (const auto& one : on.logs) {
-        if (!which || which(*one.second)) left.push_back(one.first);
+        if (in.holds_folder(one.second->directory()) && (!which || which(*one.second))) left.push_back(one.first);
       }
       // In an order that doesn't depend on where things lie in memory.
       std::ranges::sort(left);
       result<void> failure;
       rt::gate lanes;
       for (unsigned lane = 0; lane < at_once; ++lane) {
-        lanes.spawn([](core_storage& core, std::vector<topic_id_partition>& rest,
+        lanes.spawn([](core_storage& core, const directory_state& of, std::vector<topic_id_partition>& rest,
                        std::function<rt::task<result<void>>(log&)>& each, result<void>& failed) -> rt::task<void> {
           while (!rest.empty()) {
             const topic_id_partition next = rest.back();
             rest.pop_back();
-            // It may have been deleted while others were worked on.
+            // It may have been deleted or moved while others were worked on.
             const auto it = core.logs.find(next);
-            if (it == core.logs.end()) continue;
+            if (it == core.logs.end() || !of.holds_folder(it->second->directory())) continue;
             auto one = co_await each(*it->second);
             if (!one && failed) failed = std::move(one);
           }
-        }(on, left, work, failure));
+        }(on, in, left, work, failure));
       }
       co_await lanes.drained();
       co_return failure;
@@ -122,6 +138,15 @@ rt::task<result<void>> log_manager::forget_older(std::size_t directory, topic_pa
   co_return co_await write_checkpoints_held();
 }
 
+rt::task<result<void>> log_manager::replace_checkpoints(directory_state& in, directory_checkpoints now) {
+  const auto shared = std::make_shared<directory_checkpoints>(std::move(now));
+  auto done = co_await run_on_disk(in.index, [this, &in, shared] {
+    return storage::write_checkpoints(world_.files(), in.path, *shared, in.checkpoints);
+  });
+  if (done) in.checkpoints = std::move(*shared);
+  co_return done;
+}
+
 rt::task<result<void>> log_manager::write_checkpoints_held() {
   const bool rebuilds = std::exchange(must_rebuild_checkpoints_, false);
   std::vector<directory_checkpoints> rebuilt(directories_.size());
@@ -135,6 +160,7 @@ rt::task<result<void>> log_manager::write_checkpoints_held() {
       if (known == known_.end()) continue;
       const topic_partition& name = known->second.partition;
       directory_state& in = *directories_[known->second.directory];
+      if (in.failed) continue;
       if (!rebuilds) {
         outdated[in.index].update(in.checkpoints, name, row);
         continue;
@@ -148,16 +174,14 @@ rt::task<result<void>> log_manager::write_checkpoints_held() {
   for (const auto& directory : directories_) {
     directory_state& in = *directory;
     if (in.failed || (!rebuilds && !outdated[in.index].any())) continue;
-    const auto done = co_await world_.offload([&] {
-      return rebuilds ? storage::write_checkpoints(world_.files(), in.path, rebuilt[in.index], in.checkpoints)
-                      : outdated[in.index].write(world_.files(), in.path, in.checkpoints);
-    });
-    if (!done) {
-      fail_directory(in.index, done.error());
-      if (!can_spare(in.index)) out = fail(errc::kafka_storage_error, done.error().message);
-    } else if (rebuilds) {
-      in.checkpoints = std::move(rebuilt[in.index]);
-    }
+    const auto write_outdated = [this, &in, which = outdated[in.index]] {
+      return which.write(world_.files(), in.path, in.checkpoints);
+    };
+    const auto done = co_await (rebuilds ? replace_checkpoints(in, std::move(rebuilt[in.index]))
+                                         : run_on_disk(in.index, write_outdated));
+    if (done) continue;
+    fail_directory(in.index, done.error());
+    if (!can_spare(in.index)) out = fail(errc::kafka_storage_error, done.error().message);
   }
   co_return out;
 }
@@ -255,26 +279,27 @@ rt::task<result<void>> log_manager::stop(std::int64_t broker_epoch) {
   }
   auto closed = co_await for_each_log([](log& one) { return one.close(); }, closes_at_once);
   // A lane that is being created would outlast the removal of the journal.
-  for (unsigned i = 0; i < cores_.size(); ++i) {
-    co_await world_.call_on(i, [&, i]() -> rt::task<void> {
-      for (const auto& group : cores_[i]->sync) co_await group->drained();
-    });
+  for (const auto& directory : directories_) {
+    [[maybe_unused]] const auto drained =
+        co_await unless_hung(directory->index, [this, index = directory->index]() -> rt::task<result<void>> {
+          for (unsigned i = 0; i < cores_.size(); ++i)
+            co_await world_.call_on(i, [&] { return cores_[i]->sync[index]->drained(); });
+          co_return result<void>{};
+        });
   }
   auto written = co_await write_checkpoints();
-  if (closed && written) {
-    closed = co_await world_.offload([&]() -> result<void> {
-      for (const auto& directory : directories_) {
-        if (directory->failed) continue;
-        MOLDAU_TRY(remove_journal(world_.files(), directory->path));
-        MOLDAU_TRY(world_.files().write_file_atomically(rt::join_path(directory->path, names::clean_shutdown),
-                                                        as_bytes(encode_clean_shutdown(broker_epoch))));
-        // The next process may be another program, which wouldn't keep this marker true.
-        if (!directory->synced_acks) continue;
-        MOLDAU_TRY(world_.files().remove(rt::join_path(directory->path, names::synced_acks)));
-        MOLDAU_TRY(world_.files().sync_directory(directory->path));
-      }
-      return {};
+  for (const auto& directory : directories_) {
+    if (!closed || !written || directory->failed) continue;
+    auto marked = co_await run_on_disk(directory->index, [this, &in = *directory, broker_epoch]() -> result<void> {
+      MOLDAU_TRY(remove_journal(world_.files(), in.path));
+      MOLDAU_TRY(world_.files().write_file_atomically(rt::join_path(in.path, names::clean_shutdown),
+                                                      as_bytes(encode_clean_shutdown(broker_epoch))));
+      // The next process may be another program, which wouldn't keep this marker true.
+      if (!in.synced_acks) return {};
+      MOLDAU_TRY(world_.files().remove(rt::join_path(in.path, names::synced_acks)));
+      return world_.files().sync_directory(in.path);
     });
+    if (!directory->hung) closed = std::move(marked);
   }
   co_await destroy_cores();
   co_return closed ? written : closed;
@@ -293,8 +318,13 @@ rt::task<void> log_manager::abandon() {
 }
 
 rt::task<void> log_manager::destroy_cores() {
+  is_destroying_cores_ = true;
+  for (const auto& directory : directories_) {
+    if (directory->hung) co_await close_failed(directory->index);
+  }
   // A directory may have failed during the stop.
   co_await background_.drained();
+  co_await disk_tasks_.drained();
   for (unsigned i = 0; i < cores_.size(); ++i) {
     co_await world_.call_on(i, [&, i]() -> rt::task<void> {
       core_storage& on = *cores_[i];

@@ -169,7 +169,15 @@ result<bool> record_reader::refill(std::size_t at_least) {
       s.from = 0;
     }
     // A record may claim any size: the window only doubles what has really come out.
-    if (s.to == s.window->size()) s.window->resize(std::max(step_bytes, s.window->size() * 2));
+    if (s.to == s.window->size()) {
+      // Halving the record's size finds steps that end at it, and not at up to twice as much.
+      const std::size_t size_max = std::max(step_bytes, s.window->size() * 2);
+      std::size_t size = at_least + step_bytes;
+      while (size > size_max) size = (size + 1) / 2;
+      if (size_max <= stream::kept_window_bytes_max) size = size_max;
+      s.window->reserve(size);
+      s.window->resize(size);
+    }
     const mutable_bytes room(s.window->data() + s.to, s.window->size() - s.to);
     MOLDAU_TRY_ASSIGN(const std::size_t got, s.source.read(room));
     s.ended = got < room.size();

@@ -50,6 +50,7 @@ rt::task<void> broker_process::run(testing::sim::host& on) {
     failure_ = why;
     on.core().post([this] { wake_->notify_all(); });
   };
+  options.on_stop_blocked = [&on] { on.kill(); };
   broker::node node(std::move(options));
   const auto started = co_await node.start();
   if (!started) {

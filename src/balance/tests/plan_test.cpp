@@ -234,6 +234,19 @@ TEST(ThrottleLists, NameOldReplicasAsLeadersAndNewOnesAsFollowers) {
   EXPECT_EQ(join_throttle_lists("7:1,0:2", "7:1,7:3"), "0:2,7:1,7:3");
 }
 
+TEST(PlanDrain, TellsEqualDisksApartByTheirFileSystems) {
+  const auto fits_on = [](const std::vector<disk_space>& directories) {
+    cluster of = with_brokers(2);
+    for (int i = 0; i < 4; ++i) add_partition(of, {1}, 300 * mib);
+    for (const disk_space& directory : directories) of.brokers[1].add_directory(directory);
+    return plan_drain(of, {broker_id(1)}, {}).has_value();
+  };
+  EXPECT_TRUE(fits_on({{1000 * mib, 1000 * mib, "8:1"}, {1000 * mib, 1000 * mib, "8:17"}}));
+  EXPECT_FALSE(fits_on({{1000 * mib, 1000 * mib, "8:1"}, {1000 * mib, 990 * mib, "8:1"}})) << "one busy disk";
+  EXPECT_FALSE(fits_on({{1000 * mib, 1000 * mib, "zfs:a"}, {1100 * mib, 1000 * mib, "zfs:a"}})) << "one pool";
+  EXPECT_FALSE(fits_on({{1000 * mib, 1000 * mib, ""}, {1000 * mib, 1000 * mib, ""}})) << "without ids";
+}
+
 TEST(PlanDrain, RefusesAReplicaThatFitsOnNoSingleDisk) {
   cluster of = with_brokers(2);
   add_partition(of, {1}, 500 * mib);

@@ -12,6 +12,7 @@
 #include "broker/shard.hpp"
 #include "replica/partition.hpp"
 #include "storage/log_manager.hpp"
+#include "wire/directory_status.hpp"
 #include "wire/protocol/describe_log_dirs_request.hpp"
 #include "wire/protocol/describe_log_dirs_response.hpp"
 
@@ -20,6 +21,8 @@ namespace {
 
 using wire::protocol::describe_log_dirs_request;
 using wire::protocol::describe_log_dirs_response;
+
+constexpr std::int16_t first_log_dirs_version_with_tags = 2;
 
 struct measured_log {
   std::uint64_t size_bytes = 0;
@@ -60,12 +63,19 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
     for (const storage::directory_status& directory : co_await owner.logs().directories()) {
       auto& to = out.results.emplace_back();
       to.log_dir = what.arena.store(owner.full_path(directory.path));
+      if (what.api_version >= first_log_dirs_version_with_tags) {
+        const std::string status = owner.directory_status(out.results.size() - 1).encode();
+        to.unknown_tags.push_back({.tag = wire::directory_status_tag, .data = what.arena.store(as_bytes(status))});
+      }
       if (directory.has_failed) {
         to.error_code = errc::kafka_storage_error;
         continue;
       }
-      to.total_bytes = static_cast<std::int64_t>(directory.total_bytes);
-      to.usable_bytes = static_cast<std::int64_t>(directory.usable_bytes);
+      // A disk that wasn't read keeps -1, which means unknown.
+      if (directory.total_bytes > 0) {
+        to.total_bytes = static_cast<std::int64_t>(directory.total_bytes);
+        to.usable_bytes = static_cast<std::int64_t>(directory.usable_bytes);
+      }
       to.is_cordoned = owner.is_cordoned(directory.id);
     }
     for (const std::string& path : owner.unusable_directories()) {
@@ -86,8 +96,7 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
       }
       sorted[{known.directory, known.partition}] = {.partition_index = id.partition,
                                                     .partition_size = static_cast<std::int64_t>(current.size_bytes)};
-      constexpr std::int16_t first_version_with_tags = 2;
-      if (current.tiering && what.api_version >= first_version_with_tags) {
+      if (current.tiering && what.api_version >= first_log_dirs_version_with_tags) {
         sorted[{known.directory, known.partition}].unknown_tags.push_back(
             {.tag = wire::tiering_status_tag, .data = what.arena.store(as_bytes(current.tiering->encode()))});
       }

@@ -15,6 +15,7 @@
 #include "metadata/reassignment.hpp"
 #include "metadata/resource_config.hpp"
 #include "wire/arena.hpp"
+#include "wire/directory_status.hpp"
 #include "wire/protocol/alter_partition_reassignments_request.hpp"
 #include "wire/protocol/alter_partition_reassignments_response.hpp"
 #include "wire/protocol/describe_log_dirs_request.hpp"
@@ -249,7 +250,9 @@ rt::task<result<balance::plan>> auto_balancer::make_plan(const image_ptr& image,
     }
     for (const auto& directory : (*told)->results) {
       if (directory.error_code == errc::none && directory.total_bytes > 0 && !directory.is_cordoned) {
-        to.add_directory({.total_bytes = directory.total_bytes, .usable_bytes = directory.usable_bytes});
+        to.add_directory({.total_bytes = directory.total_bytes,
+                          .usable_bytes = directory.usable_bytes,
+                          .file_system_id = wire::directory_status::find(directory.unknown_tags).file_system_id});
       }
       for (const auto& topic : directory.topics) {
         for (const auto& one : topic.partitions) {

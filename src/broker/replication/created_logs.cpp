@@ -73,7 +73,9 @@ rt::task<result<void>> created_logs::save() {
     }
     one.exists = true;
     one.size_bytes = content.size();
-    auto written = co_await world_.offload([&] { return world_.files().write_file_atomically(one.path, content); });
+    auto written = co_await logs_.run_on_disk(index, [&files = world_.files(), path = one.path, content] {
+      return files.write_file_atomically(path, content);
+    });
     MOLDAU_CO_TRY(co_await check_write(one, std::move(written)));
   }
   co_return result<void>{};
@@ -83,12 +85,13 @@ rt::task<result<void>> created_logs::add(topic_id_partition log) {
   list& to = lists_.at(logs_.logs().at(log).directory);
   if (!to.exists || !to.logs.insert(log).second) co_return result<void>{};
   const std::uint64_t position = std::exchange(to.size_bytes, to.size_bytes + created_entry_bytes);
-  auto written = co_await world_.offload([&]() -> result<void> {
-    MOLDAU_TRY_ASSIGN(const auto file, world_.files().open(to.path, rt::open_mode::write));
-    const auto entry = encode_created_log(log);
-    MOLDAU_TRY(file->write_at(position, bytes_view(entry)));
-    return file->sync_data();
-  });
+  auto written = co_await logs_.run_on_disk(
+      to.directory, [&files = world_.files(), path = to.path, log, position]() -> result<void> {
+        MOLDAU_TRY_ASSIGN(const auto file, files.open(path, rt::open_mode::write));
+        const auto entry = encode_created_log(log);
+        MOLDAU_TRY(file->write_at(position, bytes_view(entry)));
+        return file->sync_data();
+      });
   co_return co_await check_write(to, std::move(written));
 }
 
@@ -105,11 +108,12 @@ rt::task<result<void>> created_logs::check_write(list& of, result<void> written)
 
 rt::task<result<void>> created_logs::discard(list& which) {
   which.exists = false;
-  const auto done = co_await world_.offload([&]() -> result<void> {
-    auto removed = world_.files().remove(which.path);
-    if (!removed && removed.error().code != errc::not_found) return removed;
-    return world_.files().sync_directory(rt::parent_path(which.path));
-  });
+  const auto done =
+      co_await logs_.run_on_disk(which.directory, [&files = world_.files(), path = which.path]() -> result<void> {
+        auto removed = files.remove(path);
+        if (!removed && removed.error().code != errc::not_found) return removed;
+        return files.sync_directory(rt::parent_path(path));
+      });
   co_return done ? done : fail_directory(which, done.error());
 }
 

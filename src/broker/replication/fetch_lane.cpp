@@ -16,6 +16,7 @@
 #include "broker/topic_view.hpp"
 #include "broker/wiring/broker_link.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/disk_watchdog.hpp"
 #include "config/memory_plan.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
@@ -45,6 +46,8 @@ constexpr std::int32_t lane_fetch_bytes_min = 4096;
 constexpr int lane_fetch_halvings_max = 12;
 
 constexpr auto throttled_rest = std::chrono::milliseconds(100);
+
+constexpr auto stalled_disk_rest = std::chrono::seconds(1);
 
 constexpr auto lasting_failure = std::chrono::seconds(5);
 
@@ -255,6 +258,7 @@ bool fetch_lane::add_to_request(fetch_request& out, const topic_id_partition& id
   const storage::log& log = one.partition->log();
   const offset kept = budget.acks_synced ? log.synced_end() : log.written_end();
   if (!at || kept < log.log_end()) one.rests_until = now + std::chrono::milliseconds(first_rest_ms);
+  if (shard_.owner().watchdog().is_stalled(log.directory())) one.rests_until = now + stalled_disk_rest;
   std::int32_t max_bytes = budget.partition_bytes_max;
   if (one.rests_until <= now && is_throttled(one)) {
     if (!budget.allowance) budget.allowance = shard_.owner().roles().throttle().follower.allowance(now);
@@ -351,7 +355,7 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer) {
     session_id_ = answer->session_id;
     session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
   }
-  rt::gate taking;
+  const auto pending = std::make_shared<std::size_t>(0);
   for (const auto& topic : answer->responses) {
     for (const auto& one : topic.partitions) {
       const topic_id_partition id{topic.topic_id, one.partition_index};
@@ -366,10 +370,31 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer) {
       if (one.diverging_epoch.end_offset != no_offset) {
         got.diverging = {.epoch = one.diverging_epoch.epoch, .end_offset = one.diverging_epoch.end_offset};
       }
-      taking.spawn(take_one(id, *known->second.sent, one.error_code, std::move(got)));
+      known->second.is_taking = true;
+      ++*pending;
+      running_.spawn([](fetch_lane& self, topic_id_partition key, rt::task<void> taking,
+                        std::shared_ptr<std::size_t> left) -> rt::task<void> {
+        co_await std::move(taking);
+        if (const auto still = self.partitions_.find(key); still != self.partitions_.end())
+          still->second.is_taking = false;
+        if (--*left == 0) self.wake_.notify_all();
+      }(*this, id, take_one(id, *known->second.sent, one.error_code, std::move(got)), pending));
     }
   }
-  co_await taking.drained();
+  rt::time_point check_at = world_.now() + stalled_disk_rest;
+  while (*pending > 0) {
+    if (world_.now() >= check_at) {
+      if (waits_only_for_stalled_disks()) co_return;
+      check_at = world_.now() + stalled_disk_rest;
+    }
+    co_await sleep_until(check_at);
+  }
+}
+
+bool fetch_lane::waits_only_for_stalled_disks() const {
+  return std::ranges::all_of(partitions_, [&](const auto& entry) {
+    return !entry.second.is_taking || shard_.owner().watchdog().is_stalled(entry.second.partition->log().directory());
+  });
 }
 
 rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_position asked, errc error,

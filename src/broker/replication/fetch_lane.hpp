@@ -29,7 +29,8 @@ class shard;
 /// other, in a session (KIP-227).
 ///
 /// A fetch from offset N confirms everything below N, so the next one waits until what the last one brought is on the
-/// disk. What keeps the leader sending meanwhile is that its other partitions come over other lanes.
+/// disk. What keeps the leader sending meanwhile is that its other partitions come over other lanes. Partitions on
+/// a stalled disk are left behind, so that the lane's others stay in sync.
 ///
 /// A request looks only at the partitions that the last response named, or that have changed here or are waiting.
 class fetch_lane {
@@ -67,6 +68,8 @@ class fetch_lane {
     failure_streak failures;
     /// When it last had all that the leader had committed.
     std::optional<rt::time_point> caught_up;
+    /// Its part of a response is on its way to the disk.
+    bool is_taking = false;
     /// Makes it due when the replica changes.
     std::optional<rt::callback> on_change;
   };
@@ -93,6 +96,8 @@ class fetch_lane {
   /// The leader has no session: the next request names every partition.
   void make_all_due();
   rt::task<void> take(peer::reply<wire::protocol::fetch_response> answer);
+  /// Whether the partitions that are still being taken all lie on stalled disks.
+  [[nodiscard]] bool waits_only_for_stalled_disks() const;
   rt::task<void> take_one(topic_id_partition id, replica::follower_position asked, errc error,
                           replica::fetched_records got);
   /// After OFFSET_OUT_OF_RANGE: finds out where the leader's log lies.

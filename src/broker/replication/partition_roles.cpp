@@ -150,7 +150,11 @@ rt::task<void> partition_roles::apply_partitions(const metadata::image& image, c
 
 rt::task<void> partition_roles::close(topic_id_partition key) {
   const unsigned core = storage::core_of(key.topic, key.partition, world_.core_count());
-  co_await world_.call_on(core, [&] { return around_.shard_of(core).close_partition(key); });
+  [[maybe_unused]] const auto closed =
+      co_await logs_.unless_hung(logs_.logs().at(key).directory, [this, core, key]() -> rt::task<result<void>> {
+        co_await world_.call_on(core, [&] { return around_.shard_of(core).close_partition(key); });
+        co_return result<void>{};
+      });
 }
 
 rt::task<void> partition_roles::remove(std::vector<topic_id_partition> gone) {
@@ -172,6 +176,32 @@ rt::task<void> partition_roles::take_offline(std::size_t directory) {
   }
   for (const topic_id_partition& key : offline) co_await close(key);
   co_await logs_.close_failed(directory);
+  offline_directories_.insert(directory);
+}
+
+std::string partition_roles::describe_postponed() const {
+  if (postponed_.empty()) return {};
+  return fmt::format("{} new replica(s) wait for their logs, because {}", postponed_.size(), postponed_reason_);
+}
+
+rt::task<bool> partition_roles::create_postponed(const metadata::image& image) {
+  const auto alone = co_await changing_.lock();
+  // A few at a time, so that changes of the metadata get their turn.
+  constexpr int creations_max = 64;
+  int created = 0;
+  while (!postponed_.empty() && !has_failed_ && created < creations_max) {
+    const topic_id_partition key = *postponed_.begin();
+    const metadata::topic* topic = image.find_topic(key.topic);
+    const metadata::partition* partition = topic == nullptr ? nullptr : topic->find(key.partition);
+    if (partition == nullptr || !is_replica(*partition) || logs_.logs().contains(key)) {
+      postponed_.erase(key);
+      continue;
+    }
+    co_await open(image, *topic, *partition);
+    if (postponed_.contains(key)) break;
+    ++created;
+  }
+  co_return created > 0;
 }
 
 rt::task<errc> partition_roles::begin_move(topic_id_partition key, std::size_t directory, bool is_cordoned) {
@@ -237,7 +267,22 @@ rt::task<bool> partition_roles::create_log(const metadata::topic& topic, const m
   const auto integrity = is_new(key, partition) ? storage::log_integrity::intact : storage::log_integrity::incomplete;
   const auto requested = requested_directories_.extract(key);
   const auto directory = requested ? requested.mapped() : directory_wanted(partition, around_.self, logs_);
-  const auto made = co_await logs_.create(topic.name, partition.id, topic.id, directory, integrity);
+  // The controller might elect a candidate that has lost records, if no open log reports the loss.
+  const bool is_candidate = partition.leader == no_broker || metadata::has_replica(partition.isr, around_.self) ||
+                            metadata::has_replica(partition.eligible_leader_replicas, around_.self) ||
+                            metadata::has_replica(partition.last_known_eligible_leader_replicas, around_.self);
+  const bool may_wait = integrity == storage::log_integrity::intact || !is_candidate || partition.replicas.size() == 1;
+  const auto made = co_await logs_.create(topic.name, partition.id, topic.id, directory, integrity, may_wait);
+  if (!made && made.error().code == errc::would_block && may_wait) {
+    postponed_reason_ = made.error().message;
+    if (postponed_.empty()) {
+      world_.log().named("broker").error("{}-{} and other new replicas wait for their logs: {}", topic.name,
+                                         partition.id.value(), postponed_reason_);
+    }
+    postponed_.insert(key);
+    co_return false;
+  }
+  postponed_.erase(key);
   // A file system may not tell "orders" from "Orders". Whoever stopped for that would stop at every start.
   if (!made && made.error().code == errc::inconsistent_topic_id) {
     world_.log().named("broker").error("{}-{} can't be served: {}", topic.name, partition.id.value(),
@@ -261,20 +306,23 @@ rt::task<void> partition_roles::open(const metadata::image& image, const metadat
     if (logs_.has_failed(directory)) co_return;
   }
   const unsigned core = storage::core_of(topic.id, partition.id, world_.core_count());
-  co_await world_.call_on(core, [&]() -> rt::task<void> {
-    if (storage::log* log = logs_.find(core, key)) {
-      co_await around_.shard_of(core).open_partition(*log, key,
-                                                     {.leader = partition.leader,
-                                                      .epoch = partition.leader_epoch,
-                                                      .partition_epoch = partition.partition_epoch,
-                                                      .replicas = partition.replicas,
-                                                      .in_sync = partition.isr,
-                                                      .eligible = partition.eligible_leader_replicas,
-                                                      .unclean_epoch = partition.unclean_epoch,
-                                                      .adding = partition.adding_replicas,
-                                                      .remote = image.find_remote_log(key)});
-    }
-  });
+  replica::assignment role{.leader = partition.leader,
+                           .epoch = partition.leader_epoch,
+                           .partition_epoch = partition.partition_epoch,
+                           .replicas = partition.replicas,
+                           .in_sync = partition.isr,
+                           .eligible = partition.eligible_leader_replicas,
+                           .unclean_epoch = partition.unclean_epoch,
+                           .adding = partition.adding_replicas,
+                           .remote = image.find_remote_log(key)};
+  [[maybe_unused]] const auto opened = co_await logs_.unless_hung(
+      directory, [this, core, key, owned = std::move(role)]() mutable -> rt::task<result<void>> {
+        co_await world_.call_on(core, [&]() -> rt::task<void> {
+          if (storage::log* log = logs_.find(core, key))
+            co_await around_.shard_of(core).open_partition(*log, key, std::move(owned));
+        });
+        co_return result<void>{};
+      });
   if (partition.leader == no_broker && partition.replicas.size() > 1) is_report_due_ = true;
 }
 

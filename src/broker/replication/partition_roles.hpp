@@ -54,6 +54,14 @@ class partition_roles {
   [[nodiscard]] rt::task<void> apply(const metadata::image& image, const metadata::image_changes* changes);
   /// Closes the replicas of a failed directory. They stay closed until the next start.
   [[nodiscard]] rt::task<void> take_offline(std::size_t directory);
+  /// Whether `take_offline` has ended for it.
+  [[nodiscard]] bool is_offline(std::size_t directory) const { return offline_directories_.contains(directory); }
+  /// Whether replicas wait for inodes or descriptors to get their logs.
+  [[nodiscard]] bool has_postponed() const { return !postponed_.empty(); }
+  /// A sentence; empty if none waits.
+  [[nodiscard]] std::string describe_postponed() const;
+  /// Tries again to create their logs. Returns whether any was created.
+  [[nodiscard]] rt::task<bool> create_postponed(const metadata::image& image);
   /// The replicas without a log that may have one in a directory that couldn't be read at the start.
   [[nodiscard]] const std::set<topic_id_partition>& unreachable_replicas() const { return unreachable_; }
   /// Begins or cancels a move between log directories, with the error codes of AlterReplicaLogDirs. For a replica that
@@ -81,6 +89,7 @@ class partition_roles {
   void find_unreachable(const metadata::image& image);
   /// False if the replica stays offline.
   rt::task<bool> create_log(const metadata::topic& topic, const metadata::partition& partition);
+  /// Doesn't wait for readers that a hung disk blocks.
   rt::task<void> close(topic_id_partition key);
   rt::task<void> open(const metadata::image& image, const metadata::topic& topic, const metadata::partition& partition);
   [[nodiscard]] bool is_replica(const metadata::partition& of) const;
@@ -99,6 +108,9 @@ class partition_roles {
   replication_throttle throttle_;
   storage::async_mutex changing_;
   std::set<topic_id_partition> unreachable_;
+  std::set<std::size_t> offline_directories_;
+  std::set<topic_id_partition> postponed_;
+  std::string postponed_reason_;
   std::map<topic_id_partition, directory_id> requested_directories_;
   bool has_failed_ = false;
   bool is_report_due_ = false;

@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <optional>
 #include <utility>
 
 #include "balance/plan.hpp"
 #include "rt/file.hpp"
+#include "rt/host_disks.hpp"
+#include "storage/inode_reserve.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -23,6 +26,11 @@ constexpr std::int64_t unknown_free_bytes = std::numeric_limits<std::int64_t>::m
 
 std::int64_t spare_file_bytes(std::int64_t total_bytes) {
   return std::min(balance::default_write_reserve(total_bytes) / 4, spare_file_bytes_max);
+}
+
+std::string inode_shortage_sentence(const std::string& path, std::uint64_t free) {
+  return fmt::format(
+      "{} has only {} free inodes, so producers are refused. Delete a topic, or other files on that disk", path, free);
 }
 
 std::int64_t share_of_reserve(disk_monitor::writer who, std::int64_t reserve) {
@@ -45,7 +53,13 @@ struct disk_monitor::directory_state {
   std::shared_ptr<traffic> bytes = std::make_shared<traffic>();
   std::int64_t total_bytes = 0;
   std::int64_t usable_bytes = unknown_free_bytes;
+  rt::file_system_info file_system;
+  /// Nothing while there are enough.
+  std::optional<std::uint64_t> scarce_inodes;
   bool has_spare_file = false;
+  bool is_refreshing = false;
+  /// Another reading was asked for during this one.
+  bool is_outdated = false;
   std::unique_ptr<base::gauge> usable_gauge;
   std::unique_ptr<base::gauge> total_gauge;
   std::unique_ptr<base::gauge> full_gauge;
@@ -76,7 +90,12 @@ disk_monitor::disk_monitor(rt::world& world, base::metrics& registry, options ch
 disk_monitor::~disk_monitor() = default;
 
 rt::task<void> disk_monitor::start() {
-  co_await measure();
+  for (std::size_t i = 0; i < directories_.size(); ++i) {
+    directory_state& one = *directories_[i];
+    one.file_system = co_await world_.offload([&] { return rt::host_disks::of(world_).file_system_of(one.path); });
+    if (!one.file_system.weakness.empty()) world_.log().warn("{}", describe_weakness(i));
+    co_await measure(one);
+  }
   for (const auto& one : directories_) {
     // Separate disks of one size count together too, which only makes the readings more frequent.
     const auto has_same_size = [&](const auto& other) { return other->total_bytes == one->total_bytes; };
@@ -87,8 +106,8 @@ rt::task<void> disk_monitor::start() {
       world_.log().warn("the disk is full, so the space of {} is released for this start", path);
     }
   }
-  co_await keep_spare_files();
-  co_await measure();
+  for (const auto& one : directories_) co_await keep_spare_file(*one);
+  for (const auto& one : directories_) co_await measure(*one);
   running_.spawn(run());
 }
 
@@ -99,7 +118,6 @@ rt::task<void> disk_monitor::stop() {
 }
 
 rt::task<void> disk_monitor::run() {
-  rt::time_point low_space_due{};
   while (!stopping_) {
     if (!is_reading_due_) {
       const auto timer = world_.post_at(world_.now() + disk_reading_interval, [this] { wake_.notify_all(); });
@@ -107,63 +125,79 @@ rt::task<void> disk_monitor::run() {
       if (stopping_) co_return;
     }
     is_reading_due_ = false;
-    co_await measure();
-    co_await keep_spare_files();
-    bool is_low = false;
-    for (std::size_t i = 0; i < directories_.size(); ++i) is_low = is_low || is_full(i) || room_for_copies(i) <= 0;
-    if (!is_low || world_.now() < low_space_due) continue;
-    low_space_due = world_.now() + low_space_interval;
-    options_.on_low_space();
+    for (const auto& one : directories_) {
+      one->is_outdated = true;
+      if (!one->is_refreshing) refreshing_.spawn(refresh(*one));
+    }
   }
 }
 
-rt::task<void> disk_monitor::measure() {
-  for (const auto& one : directories_) {
-    // Before the reading, which includes at least these bytes.
-    const std::int64_t written = one->bytes->written;
-    const auto space = co_await world_.offload([&] { return world_.files().space_of(one->path); });
-    const bool is_known = space && space->total_bytes > 0;
-    const auto bounded = [](std::uint64_t bytes) {
-      return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, unknown_free_bytes));
-    };
-    one->total_bytes = is_known ? bounded(space->total_bytes) : 0;
-    one->usable_bytes = is_known ? bounded(space->usable_bytes) : unknown_free_bytes;
-    const std::int64_t configured = std::min(options_.reserve_bytes(), unknown_free_bytes);
-    one->reserve = configured >= 0 ? configured : balance::default_write_reserve(one->total_bytes);
-    one->exhausted_at = written + one->usable_bytes;
-    const std::int64_t room = std::max(one->usable_bytes - one->reserve, one->usable_bytes / disk_reading_share);
-    one->reading_due_at = one->bytes->admitted + room / disk_reading_share;
-    one->total_gauge->set(static_cast<double>(one->total_bytes));
-    one->usable_gauge->set(is_known ? static_cast<double>(one->usable_bytes) : 0);
-    update_full(*one);
+rt::task<void> disk_monitor::refresh(directory_state& one) {
+  one.is_refreshing = true;
+  while (!stopping_ && std::exchange(one.is_outdated, false)) {
+    co_await measure(one);
+    co_await keep_spare_file(one);
   }
+  one.is_refreshing = false;
+  bool is_low = false;
+  for (std::size_t i = 0; i < directories_.size(); ++i) is_low = is_low || is_full(i) || room_for_copies(i) <= 0;
+  if (stopping_ || !is_low || world_.now() < low_space_due_) co_return;
+  low_space_due_ = world_.now() + low_space_interval;
+  options_.on_low_space();
+}
+
+rt::task<void> disk_monitor::measure(directory_state& one) {
+  // Before the reading, which includes at least these bytes.
+  const std::int64_t written = one.bytes->written;
+  std::optional<rt::inode_count> inodes;
+  const auto space = co_await world_.offload([&] {
+    inodes = rt::host_disks::of(world_).inodes_of(one.path);
+    return world_.files().space_of(one.path);
+  });
+  const bool is_known = space && space->total_bytes > 0;
+  const auto bounded = [](std::uint64_t bytes) {
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, unknown_free_bytes));
+  };
+  one.total_bytes = is_known ? bounded(space->total_bytes) : 0;
+  one.usable_bytes = is_known ? bounded(space->usable_bytes) : unknown_free_bytes;
+  const std::int64_t configured = std::min(options_.reserve_bytes(), unknown_free_bytes);
+  one.reserve = configured >= 0 ? configured : balance::default_write_reserve(one.total_bytes);
+  // XFS counts the inodes that its free blocks could hold, so a lack of bytes is named first.
+  const bool lacks_inodes = one.reserve > 0 && one.usable_bytes >= one.reserve && inodes &&
+                            inodes->free < storage::inode_reserve(inodes->total);
+  one.scarce_inodes = lacks_inodes ? std::optional(inodes->free) : std::nullopt;
+  one.exhausted_at = written + one.usable_bytes;
+  const std::int64_t room = std::max(one.usable_bytes - one.reserve, one.usable_bytes / disk_reading_share);
+  one.reading_due_at = one.bytes->admitted + room / disk_reading_share;
+  one.total_gauge->set(static_cast<double>(one.total_bytes));
+  one.usable_gauge->set(is_known ? static_cast<double>(one.usable_bytes) : 0);
+  update_full(one);
 }
 
 void disk_monitor::update_full(directory_state& of) {
   // Writes resume a little above the reserve, so that the state doesn't change with every batch.
   const std::int64_t needed = of.is_full ? of.reserve + of.reserve / 16 : of.reserve.load();
-  const bool is_full_now = of.usable_bytes < needed;
+  const bool is_full_now = of.usable_bytes < needed || of.scarce_inodes.has_value();
   if (of.is_full.exchange(is_full_now) == is_full_now) return;
   of.full_gauge->set(is_full_now ? 1 : 0);
   if (!is_full_now) return world_.log().warn("{} has space again, and takes writes", of.path);
+  if (of.scarce_inodes) return world_.log().error("{}", inode_shortage_sentence(of.path, *of.scarce_inodes));
   world_.log().error(
       "{} has {} free, less than its reserve of {} (moldau.log.reserve.bytes): producers are refused until there is "
       "space. Lower a topic's retention, delete a topic, or check 'moldau log strays {}'",
       of.path, balance::format_bytes(of.usable_bytes), balance::format_bytes(of.reserve), of.path);
 }
 
-rt::task<void> disk_monitor::keep_spare_files() {
-  for (const auto& one : directories_) {
-    const std::int64_t bytes = spare_file_bytes(one->total_bytes);
-    if (one->has_spare_file || one->reserve == 0 || one->usable_bytes < 2 * (one->reserve + bytes)) continue;
-    one->has_spare_file = true;
-    const auto made = co_await world_.offload([&]() -> result<void> {
-      const std::string path = rt::join_path(one->path, spare_file_name);
-      MOLDAU_TRY_ASSIGN(const auto file, world_.files().open(path, rt::open_mode::create));
-      return file->reserve(0, static_cast<std::uint64_t>(bytes));
-    });
-    if (!made) world_.log().warn("{}: this node may not start on a full disk", made.error().message);
-  }
+rt::task<void> disk_monitor::keep_spare_file(directory_state& one) {
+  const std::int64_t bytes = spare_file_bytes(one.total_bytes);
+  if (one.has_spare_file || one.reserve == 0 || one.usable_bytes < 2 * (one.reserve + bytes)) co_return;
+  one.has_spare_file = true;
+  const auto made = co_await world_.offload([&]() -> result<void> {
+    const std::string path = rt::join_path(one.path, spare_file_name);
+    MOLDAU_TRY_ASSIGN(const auto file, world_.files().open(path, rt::open_mode::create));
+    return file->reserve(0, static_cast<std::uint64_t>(bytes));
+  });
+  if (!made) world_.log().warn("{}: this node may not start on a full disk", made.error().message);
 }
 
 result<disk_monitor::pending_write> disk_monitor::admit(std::string_view folder, writer who, std::size_t bytes) {
@@ -193,6 +227,22 @@ std::int64_t disk_monitor::room_for_copies(std::size_t directory) const {
   const directory_state& of = *directories_.at(directory);
   const std::int64_t kept = std::max(balance::reserved_bytes(of.total_bytes), of.reserve.load());
   return of.usable_bytes - kept - balance::copy_step_bytes;
+}
+
+const std::string& disk_monitor::file_system_id(std::size_t directory) const {
+  return directories_.at(directory)->file_system.id;
+}
+
+std::string disk_monitor::describe_weakness(std::size_t directory) const {
+  const directory_state& of = *directories_.at(directory);
+  if (of.file_system.weakness.empty()) return {};
+  return fmt::format("a power cut may lose acknowledged records in {}: it is on {}. Use XFS, or ext4 with its journal",
+                     of.path, of.file_system.weakness);
+}
+
+std::string disk_monitor::describe_inode_shortage(std::size_t directory) const {
+  const directory_state& of = *directories_.at(directory);
+  return of.scarce_inodes ? inode_shortage_sentence(of.path, *of.scarce_inodes) : std::string();
 }
 
 bool disk_monitor::is_half_empty(std::size_t directory) const {

@@ -20,8 +20,8 @@ namespace moldau::broker {
 
 /// Keeps a node's disks from filling up, since a failed write takes its directory offline.
 ///
-/// It reads the free space once a second, and sooner when much is written. In between it counts the admitted bytes.
-/// Each directory also holds a file with allocated space, which a start on a full disk releases.
+/// It reads the free space and inodes once a second, and sooner when much is written. In between it counts the admitted
+/// bytes. Each directory also holds a file with allocated space, which a start on a full disk releases.
 ///
 /// Lives on core 0; `admit` may be called on any core.
 class disk_monitor {
@@ -62,6 +62,8 @@ class disk_monitor {
   /// Call it before anything else is written.
   [[nodiscard]] rt::task<void> start();
   [[nodiscard]] rt::task<void> stop();
+  /// Waits for the readings in progress, which a hung disk may block. Call it after `stop`.
+  [[nodiscard]] rt::task<void> drained() { return refreshing_.drained(); }
 
   /// Asks for room for a write to the log in `folder`. Errors: `kafka_storage_error`, which clients retry.
   [[nodiscard]] result<pending_write> admit(std::string_view folder, writer who, std::size_t bytes);
@@ -71,22 +73,31 @@ class disk_monitor {
   /// How many more bytes of new replicas the directory takes; may be negative.
   [[nodiscard]] std::int64_t room_for_copies(std::size_t directory) const;
   [[nodiscard]] bool is_half_empty(std::size_t directory) const;
+  /// As `rt::file_system_info::id`.
+  [[nodiscard]] const std::string& file_system_id(std::size_t directory) const;
+  /// Sentences; empty if the file system is safe, and if it has enough inodes.
+  [[nodiscard]] std::string describe_weakness(std::size_t directory) const;
+  [[nodiscard]] std::string describe_inode_shortage(std::size_t directory) const;
 
  private:
   struct traffic;
   struct directory_state;
 
   rt::task<void> run();
-  rt::task<void> measure();
+  /// Reads one directory and keeps its spare file. Each has its own, so that a hung disk delays no other.
+  rt::task<void> refresh(directory_state& one);
+  rt::task<void> measure(directory_state& one);
   void update_full(directory_state& of);
-  rt::task<void> keep_spare_files();
+  rt::task<void> keep_spare_file(directory_state& one);
 
   rt::world& world_;
   options options_;
   std::vector<std::unique_ptr<directory_state>> directories_;
   std::atomic<bool> is_reading_due_ = false;
   rt::event wake_;
+  rt::time_point low_space_due_{};
   rt::gate running_;
+  rt::gate refreshing_;
   bool stopping_ = false;
 };
 

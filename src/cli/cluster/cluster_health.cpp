@@ -16,6 +16,7 @@
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "client/admin/log_dir_reports.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -34,6 +35,8 @@ struct health_report {
   std::vector<std::string> offline;
   std::vector<std::string> under_replicated;
   std::vector<std::string> problems;
+  /// Risks that don't make the cluster unhealthy.
+  std::vector<std::string> warnings;
 };
 
 std::string name_some(const std::vector<std::string>& partitions) {
@@ -109,12 +112,24 @@ std::optional<std::int64_t> find_write_reserve(const std::vector<client::config_
   return bytes;
 }
 
+void add_directory_findings(broker_id broker, const client::log_dir_report& directory, health_report& out) {
+  if (directory.state != errc::none) {
+    out.problems.push_back(
+        fmt::format("broker {}: the log directory {} is offline. Repair or replace its disk, and restart the broker",
+                    broker.value(), directory.path));
+  }
+  for (const std::string& text : directory.status.problems)
+    out.problems.push_back(fmt::format("broker {}: {}", broker.value(), text));
+  for (const std::string& text : directory.status.warnings)
+    out.warnings.push_back(fmt::format("broker {}: {}", broker.value(), text));
+}
+
 /// Skips brokers that don't respond, or whose configuration this user may not read.
 void check_disk_health(client::admin& admin, const std::vector<client::cluster_node>& nodes, health_report& out) {
   struct disk_probe {
     broker_id broker;
     decltype(admin.describe_configs({})) configs;
-    decltype(admin.describe_log_dirs()) directories;
+    decltype(client::report_log_dirs(admin, {})) directories;
   };
   // One call for each broker, so that a timeout doesn't discard the others' responses.
   std::vector<disk_probe> probes;
@@ -124,13 +139,15 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
                                          .name = std::to_string(node.id.value())};
     probes.push_back({.broker = node.id,
                       .configs = admin.describe_configs({broker}).within(disk_probe_timeout),
-                      .directories = admin.describe_log_dirs({node.id}).within(disk_probe_timeout)});
+                      .directories = client::report_log_dirs(admin, {node.id}).within(disk_probe_timeout)});
   }
   for (disk_probe& probe : probes) {
     const auto configs = std::move(probe.configs).get();
     const auto directories = std::move(probe.directories).get();
-    if (!configs || configs->empty() || !configs->begin()->second) continue;
     if (!directories || directories->empty() || !directories->begin()->second) continue;
+    for (const client::log_dir_report& directory : *directories->begin()->second)
+      add_directory_findings(probe.broker, directory, out);
+    if (!configs || configs->empty() || !configs->begin()->second) continue;
     const auto configured = find_write_reserve(*configs->begin()->second);
     if (!configured) continue;
     for (const client::described_log_dir& directory : *directories->begin()->second) {
@@ -181,7 +198,8 @@ void print_health_json(const health_report& health) {
               {"single_replica_partitions", health.single_replica_partitions},
               {"offline_partitions", health.offline},
               {"under_replicated_partitions", health.under_replicated},
-              {"problems", health.problems}});
+              {"problems", health.problems},
+              {"warnings", health.warnings}});
 }
 
 void print_health_text(const health_report& health) {
@@ -200,6 +218,7 @@ void print_health_text(const health_report& health) {
                health.single_replica_partitions);
   }
   for (const std::string& problem : health.problems) fmt::print("- {}\n", printable(problem));
+  for (const std::string& warning : health.warnings) fmt::print("warning: {}\n", printable(warning));
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <iterator>
+
 #include "base/release.hpp"
 #include "base/topic_name.hpp"
 #include "client/admin/admin_impl.hpp"
@@ -125,6 +127,29 @@ rt::task<result<outcomes<std::string>>> admin::impl::update_features(call_token 
 
 rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::impl::describe_log_dirs(
     call_token call, std::vector<broker_id> of) {
+  MOLDAU_CO_TRY_ASSIGN(auto reports, co_await report_log_dirs(std::move(call), std::move(of)));
+  outcomes<broker_id, std::vector<described_log_dir>> out;
+  for (auto& [id, reported] : reports) {
+    if (reported) {
+      out[id] = std::vector<described_log_dir>(std::make_move_iterator(reported->begin()),
+                                               std::make_move_iterator(reported->end()));
+    } else {
+      out[id] = std::unexpected(reported.error());
+    }
+  }
+  co_return out;
+}
+
+async<outcomes<broker_id, std::vector<log_dir_report>>> report_log_dirs(admin& with, std::vector<broker_id> of) {
+  const auto& body = admin::impl::behind(with);
+  return body->home().start<outcomes<broker_id, std::vector<log_dir_report>>>(
+      [self = body, of = std::move(of)](call_token call) mutable {
+        return self->report_log_dirs(std::move(call), std::move(of));
+      });
+}
+
+rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> admin::impl::report_log_dirs(
+    call_token call, std::vector<broker_id> of) {
   const auto self = shared_from_this();
   MOLDAU_CO_TRY(co_await learn_brokers(call));
   if (of.empty()) {
@@ -143,7 +168,7 @@ rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::imp
       if (call.is_cancelled() || !co_await timer.wait()) co_return answer;
     }
   };
-  outcomes<broker_id, std::vector<described_log_dir>> out;
+  outcomes<broker_id, std::vector<log_dir_report>> out;
   co_await for_each_concurrently(of, [&](broker_id id) -> rt::task<void> {
     const auto answer = co_await ask(id);
     if (!answer) {
@@ -155,7 +180,7 @@ rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::imp
       out[id] = std::unexpected(outcome.error());
       co_return;
     }
-    std::vector<described_log_dir> directories;
+    std::vector<log_dir_report> directories;
     for (const auto& found : (*answer)->results) {
       described_log_dir directory{.path = std::string(found.log_dir),
                                   .state = found.error_code,
@@ -177,7 +202,7 @@ rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::imp
           directory.replicas.back().tiering_error = std::move(tiering->error);
         }
       }
-      directories.push_back(std::move(directory));
+      directories.push_back({std::move(directory), wire::directory_status::find(found.unknown_tags)});
     }
     out[id] = std::move(directories);
   });

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/admin/log_dir_reports.hpp"
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/concurrently.hpp"
@@ -22,6 +23,7 @@ namespace moldau::client {
 class admin::impl : public std::enable_shared_from_this<admin::impl> {
  public:
   explicit impl(client_options options);
+  [[nodiscard]] static const std::shared_ptr<impl>& behind(const admin& handle) { return handle.impl_; }
 
   // admin_topics.cpp
   rt::task<result<std::vector<listed_topic>>> list_topics(call_token call);
@@ -116,6 +118,8 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
                                                           bool validate_only);
   rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> describe_log_dirs(call_token call,
                                                                                           std::vector<broker_id> of);
+  rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> report_log_dirs(call_token call,
+                                                                                     std::vector<broker_id> of);
 
   // admin_members.cpp
   rt::task<result<void>> unregister_broker(call_token call, broker_id id);

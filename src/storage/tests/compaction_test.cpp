@@ -425,6 +425,68 @@ TEST_F(compacted_log, CleansInSeveralRoundsWhenTheMapIsFull) {
   EXPECT_GT(cleaned, offset(180));
 }
 
+/// Twenty segments of 100 kB, of which little can go, on a disk with a reserve of 400 kB.
+class compacted_log_on_small_disk : public compacted_log {
+ protected:
+  static constexpr std::uint64_t reserve_bytes = 400'000;
+
+  void fill(std::uint64_t free_bytes, std::uint32_t later_segment_bytes = 100'000) {
+    rig.storage.write_reserve = [](std::uint64_t) { return reserve_bytes; };
+    log_options options = rig.options.options;
+    options.segment_bytes = 100'000;
+    options.file_delete_delay_ms = 60'000;
+    rig.log->set_options(options);
+    for (int i = 0; i < 200; ++i) put("key-" + std::to_string(i % 190), std::string(9'900, 'v'));
+    roll(rig);
+    settle();
+    options.segment_bytes = later_segment_bytes;
+    rig.log->set_options(options);
+    rig.host.disk().faults().capacity_bytes = rig.host.disk().image().allocated() + free_bytes;
+  }
+  /// Returns the least free space that the disk had meanwhile.
+  std::uint64_t compact_and_watch() {
+    const auto need = rig.run(rig.log->compaction_needed(offset(0)));
+    rig.host.spawn([](log& of, log::compaction_need due, std::optional<result<offset>>& out) -> rt::task<void> {
+      out = co_await of.compact(due);
+    }(*rig.log, *need, outcome));
+    std::uint64_t least = rig.host.disk().free_bytes();
+    EXPECT_TRUE(rig.simulator.run_until([&] {
+      least = std::min(least, rig.host.disk().free_bytes());
+      return outcome.has_value();
+    }));
+    EXPECT_EQ(state(), expected);
+    return least;
+  }
+
+  std::optional<result<offset>> outcome;
+};
+
+TEST_F(compacted_log_on_small_disk, NeedsRoomForOneSegmentAboveTheReserve) {
+  fill(700'000);
+  EXPECT_GE(compact_and_watch(), reserve_bytes);
+  EXPECT_EQ(outcome, offset(200));
+}
+
+TEST_F(compacted_log_on_small_disk, MergesOnlyAsManySegmentsAsFit) {
+  fill(700'000, 1U << 30U);
+  EXPECT_GE(compact_and_watch(), reserve_bytes);
+  EXPECT_EQ(outcome, offset(200));
+}
+
+TEST_F(compacted_log_on_small_disk, GivesUpRatherThanTakeTheProducersRoom) {
+  fill(reserve_bytes + 20'000);
+  EXPECT_GE(compact_and_watch(), reserve_bytes);
+  ASSERT_FALSE(*outcome);
+  EXPECT_EQ(outcome->error().code, errc::disk_full);
+}
+
+TEST_F(compacted_log_on_small_disk, MakesRoomWhenProducersAreRefusedAlready) {
+  fill(reserve_bytes - 10'000);
+  EXPECT_GE(compact_and_watch(), reserve_bytes / 2);
+  EXPECT_EQ(outcome, offset(200));
+  EXPECT_GT(rig.host.disk().free_bytes(), reserve_bytes);
+}
+
 TEST_F(compacted_log, IsNotDueBelowItsDirtyRatio) {
   for (int i = 0; i < 200; ++i) put("key-" + std::to_string(i % 7), "value-" + std::to_string(i));
   settle();

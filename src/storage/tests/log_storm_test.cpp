@@ -68,6 +68,7 @@ TEST(LogStorm, LosesNothingThatItAcknowledged) {
   sim::for_each_seed({.count = 60, .failed = failed}, [](sim::simulator& of) {
     sim::options settings = sim::rough(of.seed());
     settings.disk.slow = 0;
+    settings.clock_reading_cost_max = std::chrono::milliseconds(2);
     log_rig rig(of.seed(), settings);
     rig.options.options.segment_bytes = 400 + of.random().next() % 3000;
     rig.options.options.index_interval_bytes = 100;

@@ -22,6 +22,8 @@ from testbed.ports import free_ports
 from testbed.process import Server, write_properties
 
 READY_SECONDS = 60
+# Whether a node logs this depends on the machine that runs the tests.
+UNSAFE_FILE_SYSTEM = "a power cut may lose acknowledged records"
 
 PROPERTIES = {
     "process.roles": "broker,controller",
@@ -181,9 +183,9 @@ class Node(Server):
             return response.status, response.read().decode()
 
     def said(self) -> str:
-        """The log since the last start, without the notes on properties that have no effect."""
+        """The log since the last start, without the notes on properties that have no effect, or on the file system."""
         lines = self.log_text().rpartition(f"--- start of {self.kind} ---\n")[2].splitlines()
-        return "\n".join(line for line in lines if "has no effect yet" not in line)
+        return "\n".join(line for line in lines if "has no effect yet" not in line and UNSAFE_FILE_SYSTEM not in line)
 
     def log_tail(self, lines: int = 60) -> str:
         return "\n".join(f"  {self.kind}| {line[:400]}" for line in self.log_text().splitlines()[-lines:])

@@ -17,6 +17,7 @@
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
 #include "tests/sim/replica_checker.hpp"
+#include "wire/directory_status.hpp"
 
 namespace moldau::scenarios {
 namespace {
@@ -100,6 +101,60 @@ TEST_F(ThreeNodes, AFollowerWithAFullDiskPausesAndCatchesUpLater) {
   expect_all_in_sync();
 }
 
+TEST_F(ThreeNodes, ANodeWhoseOnlyDiskHangsStopsSoThatOthersLead) {
+  start("");
+  create("t");
+  brokers_->live(200ms);
+  ASSERT_EQ(write(), errc::none);
+  disk(0).set_hung_directory("/data");
+  EXPECT_FALSE(world_.run_until([&] { return !brokers_->at(0).host().running(); }, 25s));
+  ASSERT_TRUE(world_.run_until([&] { return !brokers_->at(0).host().running(); }, 15s));
+  EXPECT_THAT(brokers_->at(0).failure()->message, HasSubstr("the disk of /data hangs"));
+  ASSERT_TRUE(world_.run_until([&] { return state().leader == broker_id(2); }, 15s));
+  disk(0).set_hung_directory("");
+  expect_all_in_sync();
+  EXPECT_EQ(write(), errc::none);
+}
+
+TEST_F(ThreeNodes, TheOnlyControllerWaitsForItsHungDisk) {
+  brokers_.emplace(world_, 1, "min.insync.replicas=1\n", found_);
+  operator_.emplace(world_, *brokers_, found_);
+  brokers_->start();
+  create("t", {0});
+  disk(0).set_hung_directory("/data");
+  brokers_->live(2min);
+  ASSERT_TRUE(brokers_->at(0).ready());
+  EXPECT_THAT(brokers_->at(0).node()->describe_awaited_disk(), HasSubstr("the disk of /data hangs"));
+  disk(0).set_hung_directory("");
+  brokers_->live(15s);
+  EXPECT_EQ(brokers_->at(0).node()->describe_awaited_disk(), "");
+  EXPECT_EQ(write(), errc::none);
+  disk(0).set_hung_directory("/data");
+  brokers_->at(0).stop();
+  EXPECT_TRUE(world_.run_until([&] { return !brokers_->at(0).host().running(); }, 40s));
+}
+
+TEST_F(ThreeNodes, NewReplicasAndProducersWaitForInodes) {
+  start("");
+  create("t");
+  brokers_->live(200ms);
+  ASSERT_EQ(write(), errc::none);
+  disk(0).faults().inodes = disk(0).files().size();
+  brokers_->live(2s);
+  EXPECT_EQ(write(), errc::kafka_storage_error);
+  create("new", {0});
+  brokers_->live(5s);
+  EXPECT_EQ(brokers_->find_replica(0, "new", partition_id(0)), nullptr);
+  EXPECT_THAT(
+      brokers_->at(0).node()->directory_status(0).problems,
+      ::testing::ElementsAre(HasSubstr("free inodes, so producers are refused"), HasSubstr("1 new replica(s) wait")));
+  disk(0).faults().inodes = 100'000;
+  brokers_->live(3s);
+  EXPECT_EQ(write(), errc::none);
+  EXPECT_EQ(write("new"), errc::none);
+  EXPECT_THAT(brokers_->at(0).node()->directory_status(0).problems, ::testing::IsEmpty());
+}
+
 /// The first node leads "t" on /disk-a and "other" on /disk-b. Each has 100 kB.
 class SeveralDisks : public ThreeNodes {
  protected:
@@ -158,6 +213,98 @@ TEST_F(SeveralDisks, AFailedDiskLosesItsLeadersWhileTheNodeServesTheOthers) {
   restart();
   expect_all_in_sync();
   EXPECT_EQ(folder(), "/disk-a/t-0");
+}
+
+TEST_F(SeveralDisks, AHungDiskLosesItsLeadersWhileTheNodeServesTheOthers) {
+  disk(0).set_hung_directory("/disk-a");
+  EXPECT_NE(write(), errc::none);
+  const rt::duration deadline = world_.now() + 35s;
+  while (state().leader == broker_id(1) && world_.now() < deadline) {
+    ASSERT_EQ(write("other"), errc::none);
+    brokers_->live(1s);
+  }
+  EXPECT_EQ(state().leader, broker_id(2));
+  brokers_->live(1s);
+  EXPECT_EQ(write(), errc::none);
+  EXPECT_THAT(brokers_->at(0).node()->directory_status(1).problems,
+              ::testing::ElementsAre(HasSubstr("the disk of /disk-a hangs")));
+  // Work that all directories share goes on: the metadata, new and deleted logs, and checkpoints.
+  create("new", {0});
+  brokers_->live(200ms);
+  EXPECT_EQ(write("new"), errc::none);
+  const auto checkpoint = disk(0).content_of("/disk-b/recovery-point-offset-checkpoint");
+  EXPECT_EQ(write("other"), errc::none);
+  brokers_->live(70s);
+  EXPECT_NE(disk(0).content_of("/disk-b/recovery-point-offset-checkpoint"), checkpoint);
+  EXPECT_EQ(state("other").leader, broker_id(1));
+
+  brokers_->at(0).stop();
+  ASSERT_TRUE(world_.run_until([&] { return !brokers_->at(0).host().running(); }, 20s));
+  EXPECT_TRUE(disk(0).content_of("/disk-b/.kafka_cleanshutdown"));
+  EXPECT_FALSE(disk(0).content_of("/disk-a/.kafka_cleanshutdown"));
+  disk(0).set_hung_directory("");
+  expect_all_in_sync();
+}
+
+TEST_F(SeveralDisks, AFollowersHungDiskDoesNotHoldUpItsOtherDisks) {
+  // Enough of them that some share a connection with a replica on the hung disk.
+  const auto topic = [](int number) { return fmt::format("followed-{}", number); };
+  constexpr int topics = 12;
+  for (int i = 0; i < topics; ++i) {
+    create(topic(i), {1, 0, 2});
+    brokers_->live(200ms);
+    ASSERT_EQ(move(i % 2 == 0 ? "/disk-a" : "/disk-b", topic(i)), errc::none);
+  }
+  brokers_->live(2s);
+  disk(0).set_hung_directory("/disk-a");
+  for (int i = 0; i < topics; i += 2) {
+    EXPECT_EQ(operator_->perform(operator_->write(topic(i), "key", "value", 100)), errc::request_timed_out);
+  }
+  brokers_->live(8s);
+  for (int i = 1; i < topics; i += 2) {
+    EXPECT_EQ(operator_->perform(operator_->write(topic(i), "key", "value", 1000)), errc::none) << i;
+  }
+  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+}
+
+TEST_F(SeveralDisks, AShortHangFailsNothing) {
+  disk(0).set_hung_directory("/disk-a");
+  brokers_->live(20s);
+  EXPECT_TRUE(world_.logs().contains("broker-1", "the disk of /disk-a hangs"));
+  create("elsewhere", {1});
+  create("new", {0});
+  brokers_->live(200ms);
+  EXPECT_NE(brokers_->at(0).node()->view().image->find_topic("new"), nullptr) << "the metadata has waited for the disk";
+  disk(0).set_hung_directory("");
+  brokers_->live(1min);
+  EXPECT_EQ(write("new"), errc::none);
+  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+  EXPECT_EQ(state().leader, broker_id(1));
+  EXPECT_EQ(write(), errc::none);
+}
+
+TEST_F(SeveralDisks, ADiskThatRespondsAfterItsFailureStaysOfflineAndLetsTheNodeStopCleanly) {
+  throttle("20000");
+  ASSERT_EQ(move("/disk-b"), errc::none);
+  disk(0).set_hung_directory("/disk-a");
+  for (int i = 0; i < 3; ++i) create(fmt::format("new-{}", i), {0});
+  brokers_->live(40s);
+  disk(0).set_hung_directory("");
+  brokers_->live(5s);
+  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 1U);
+  EXPECT_EQ(state().leader, broker_id(2));
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(write(fmt::format("new-{}", i)), errc::none) << i;
+  brokers_->at(0).stop();
+  ASSERT_TRUE(world_.run_until([&] { return !brokers_->at(0).host().running(); }, 20s));
+  EXPECT_EQ(brokers_->at(0).host().ended(), testing::sim::ending::exited);
+  expect_all_in_sync();
+}
+
+TEST_F(SeveralDisks, AStartWithAHungDiskEndsAndNamesIt) {
+  disk(0).set_hung_directory("/disk-a");
+  brokers_->at(0).restart();
+  ASSERT_TRUE(world_.run_until([&] { return !brokers_->at(0).host().running(); }, 40s));
+  EXPECT_THAT(brokers_->at(0).failure()->message, HasSubstr("the disk of /disk-a hangs"));
 }
 
 TEST_F(SeveralDisks, AStartWithAFailedDiskLeavesItsReplicasOfflineAndANewDiskIsFilled) {
