@@ -10,6 +10,9 @@ set(common KIND faults PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault
 if(NOT MOLDAU_SANITIZE)
   moldau_test(faults.idle_memory UNITTEST test_network.Network.test_ten_thousand_idle_connections ${common}
               ENVIRONMENT MOLDAU_OPTIMISED=1)
+  # Real file systems on loop devices; these need root.
+  moldau_test(faults.power_cuts SLOW UNITTEST test_power_cuts.PowerCuts PACKAGES test_disks ${common})
+  moldau_test(faults.real_disks SLOW UNITTEST test_power_cuts.Shortages PACKAGES test_disks ${common})
 endif()
 moldau_test(faults.kills UNITTEST test_kills ${common})
 moldau_test(faults.journal UNITTEST test_journal ${common})

@@ -1,0 +1,149 @@
+"""Real file systems on disks that lose their power or hang. These tests need root, loop devices and FUSE.
+
+MOLDAU_POWER_CUTS says how often each file system loses its power (6 without it).
+"""
+
+import os
+import time
+import unittest
+
+from testbed.cases import FaultTest
+from testbed.load import Load, check_records
+from testbed.mounts import enter_mount_namespace
+from testbed.ports import free_ports
+from testbed.tool import run
+from testbed.volatile_disk import VolatileDisk
+
+POWER_CUTS = int(os.environ.get("MOLDAU_POWER_CUTS") or 6)
+# Small files and short intervals, so that the cuts meet rolls, compaction, checkpoints and a journal that wraps.
+TOPICS = {
+    "plain": ["-c", "segment.bytes=1048576"],
+    # No key comes twice, so compaction may take nothing away.
+    "compacted": ["-c", "cleanup.policy=compact", "-c", "segment.bytes=1048576", "-c", "segment.index.bytes=160",
+                  "-c", "min.cleanable.dirty.ratio=0.01"],
+}
+PARTITIONS = 3
+PROPERTIES = {
+    "log.flush.offset.checkpoint.interval.ms": "1500",
+    "moldau.log.journal.bytes": "1048576",
+    "log.cleaner.backoff.ms": "500",
+}
+
+
+def setUpModule():
+    enter_mount_namespace()
+
+
+class WithDisks(FaultTest):
+    def disk(self, name, kind, **options):
+        made = VolatileDisk(self.folder / name, kind, **options)
+        self.addCleanup(made.remove)
+        return made
+
+    def start_on(self, disks, properties):
+        self.broker = self.broker_on(self.folder / "broker",
+                                     {"log.dirs": ",".join(str(disk.path / "data") for disk in disks), **properties})
+        self.addCleanup(self.broker.kill)
+        self.broker.serve_admin_port(free_ports(1)[0])
+        self.broker.start()
+
+    def health(self):
+        return run("--output", "json", "cluster", "health", bootstrap=self.broker.bootstrap).json
+
+
+class PowerCuts(WithDisks):
+    def test_the_disk_keeps_only_flushed_writes(self):
+        disk = self.disk("disk", "ext4")
+        with open(disk.path / "file", "wb", buffering=0) as file:
+            file.write(b"a" * 4096)
+            os.fsync(file.fileno())
+        # Past the page cache, so that the disk has these bytes, but without a flush.
+        with open(disk.device, "r+b", buffering=0) as device:
+            last_sector = device.seek(-512, os.SEEK_END)
+            device.write(b"b" * 512)
+        disk.cut_power(0, self.seed)
+        disk.restore_power()
+        self.assertEqual((disk.path / "file").read_bytes(), b"a" * 4096)
+        with open(disk.device, "rb", buffering=0) as device:
+            self.assertEqual(os.pread(device.fileno(), 512, last_sector), bytes(512))
+
+    def journaled_writes(self):
+        _, text = self.broker.http_get("/metrics")
+        return next(float(line.split()[1]) for line in text.splitlines() if line.startswith("moldau_journal_writes_total"))
+
+    def cut_under_load(self, kind):
+        disk = self.disk("disk", kind)
+        self.start_on([disk], PROPERTIES)
+        self.assertEqual(self.health()["warnings"], [])
+        for topic, configs in TOPICS.items():
+            self.tool(self.broker, "topic", "create", topic, "-p", PARTITIONS, *configs)
+        load = Load.produce(self, self.broker, dict.fromkeys(TOPICS, PARTITIONS))
+        for cut in range(POWER_CUTS):
+            load.goes_on()
+            if cut % 3 != 2:
+                self.until("the journal takes writes", self.journaled_writes)
+            # Chooses the moment of the cut.
+            time.sleep(self.random.uniform(0, 2))
+            disk.cut_power(0 if cut % 2 == 0 else self.random.random(), self.random.randrange(1 << 32))
+            self.broker.kill()
+            disk.restore_power()
+            self.broker.start()
+        load.goes_on()
+        load.finish()
+        check_records(self, self.broker, load)
+        self.broker.stop()
+        verified = run("log", "verify", disk.path / "data")
+        self.assertEqual(verified.code, 0, verified.out + verified.err)
+
+    def test_ext4_keeps_every_acknowledged_record(self):
+        self.cut_under_load("ext4")
+
+    def test_xfs_keeps_every_acknowledged_record(self):
+        self.cut_under_load("xfs")
+
+    def test_ext4_without_its_journal_gets_a_warning(self):
+        self.start_on([self.disk("disk", "ext4", format_options=("-O", "^has_journal"))], {})
+        self.assertIn("ext4 without a journal", self.broker.log_text())
+        health = self.health()
+        self.assertTrue(health["healthy"], health)
+        self.assertIn("ext4 without a journal", health["warnings"][0])
+
+
+class Shortages(WithDisks):
+    def test_a_lack_of_inodes_is_named_and_survived(self):
+        disk = self.disk("disk", "ext4", format_options=("-N", "1024"))
+        self.start_on([disk], {})
+        self.tool(self.broker, "topic", "create", "kept", "-p", 1)
+        self.tool(self.broker, "topic", "create", "wide", "-p", 400)
+        self.until("the shortage is named", lambda: "free inodes" in str(self.health()["problems"]))
+        self.tool(self.broker, "produce", "kept", stdin="before\n")
+        self.broker.restart(hard=True)
+        self.tool(self.broker, "topic", "delete", "wide")
+        self.until("the cluster is healthy", lambda: self.health()["healthy"])
+        self.assertEqual(self.tool(self.broker, "consume", "kept", "-o", "beginning", "-e").lines, ["before"])
+
+    def test_a_hung_disk_stays_alone(self):
+        healthy, hung = self.disk("healthy", "ext4"), self.disk("hung", "ext4")
+        self.start_on([healthy, hung], {"moldau.log.dir.hang.timeout.ms": 10_000, "moldau.cores": 8})
+        self.addCleanup(hung.resume)
+        self.tool(self.broker, "topic", "create", "data", "-p", 32)
+        partition = next(number for number in range(32) if (healthy.path / "data" / f"data-{number}").exists())
+        load = Load.produce(self, self.broker, {"data": 32})
+        load.goes_on()
+        hung.hang()
+        self.until("the hang is logged", lambda: f"the disk of {hung.path}/data hangs" in self.broker.said())
+        load.kill()
+        self.tool(self.broker, "produce", "data", "-p", partition, stdin="during\n")
+        self.until("the directory is offline", lambda: f"{hung.path}/data is offline" in str(self.health()["problems"]))
+        self.assertIn(f"the disk of {hung.path}/data hangs", str(self.health()["problems"]))
+        self.tool(self.broker, "produce", "new", stdin="after\n")
+        self.broker.process.terminate()
+        self.until("the process ends", lambda: "ends without waiting for the disk" in self.broker.said())
+        self.assertTrue((healthy.path / "data" / ".kafka_cleanshutdown").exists())
+        # The kernel keeps a process until its last blocked call has returned.
+        hung.resume()
+        self.assertEqual(self.broker.wait_for_exit(), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
