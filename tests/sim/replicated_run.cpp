@@ -56,7 +56,9 @@ struct cluster_shape {
 
 cluster_shape draw_shape(const scenario& what, sim::random_source& random) {
   cluster_shape out{.nodes = what.brokers, .properties = std::string(what.properties)};
-  if (what.several_disks) out.properties += several_directories_property;
+  if (what.several_disks) {
+    out.properties += fmt::format("{}moldau.log.dir.hang.timeout.ms=8000\n", several_directories_property);
+  }
   if (!what.operations) return out;
   const bool is_dedicated = random.chance(0.4);
   out.roles = is_dedicated ? controller_roles::dedicated : controller_roles::combined;
@@ -609,16 +611,23 @@ void replicated_run::lose_log_directory(std::size_t node) {
           fmt::format("node {} leads {} from a failed disk", node + 1, find_leader_on_failed_disk(brokers_, node)));
     }
   };
-  note(fmt::format("{} of node {} dies", directory, node + 1));
-  disk.set_dead_directory(directory);
+  const bool hangs = random.chance(0.5);
+  note(fmt::format("{} of node {} {}", directory, node + 1, hangs ? "hangs" : "dies"));
+  hangs ? disk.set_hung_directory(directory) : disk.set_dead_directory(directory);
   expect_no_leader_there();
   if (random.chance(0.5)) {
-    take_down(node);
-    heal();
+    if (hangs) {
+      // Its blocked jobs go on, before or after the directory's failure.
+      disk.set_hung_directory({});
+    } else {
+      take_down(node);
+      heal();
+    }
     expect_no_leader_there();
   }
   take_down(node);
   disk.set_dead_directory({});
+  disk.set_hung_directory({});
   if (random.chance(0.5) && disk.image().find(directory) != nullptr) {
     note(fmt::format("{} of node {} is replaced", directory, node + 1));
     disk.image().unlink(directory);

@@ -114,9 +114,16 @@ const std::vector<scenario>& all_scenarios() {
        .operations = true,
        .moves = true},
       {.name = "disks",
-       .about = "the same with three log directories: logs move between them, and a disk dies while its broker serves",
+       .about = "the same with three log directories: logs move between them, and a disk dies or hangs while its "
+                "broker serves",
        .faults = {fault::kill, fault::power_cut, fault::stop, fault::pause, fault::cut, fault::slow_disk},
        .strikes = 3,
+       .settings =
+           [](std::uint64_t seed) {
+             sim::options out = sim::rough(seed);
+             if (seed % 2 == 0) out.clock_reading_cost_max = std::chrono::microseconds(100);
+             return out;
+           },
        .brokers = 4,
        .operations = true,
        .moves = true,
