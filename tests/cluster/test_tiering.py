@@ -108,7 +108,8 @@ class InAFolder(FaultTest):
         self.broker.start()
         self.upload_past(earlier)
         self.assertEqual(len(set(range(4000)) - self.uploaded_numbers()), 0)
-        self.assertRegex(self.broker.said(), "orders-0 has . uploaded segment.* that the metadata doesn't list")
+        # The first start after the rollback reports it. The last one may be stopped in the middle of its sweep.
+        self.assertRegex(self.broker.log_text(), "orders-0 has . uploaded segment.* that the metadata doesn't list")
 
     def test_objects_outlast_the_restore_of_an_older_disk(self):
         self.fill("orders", 3000)

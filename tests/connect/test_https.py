@@ -181,7 +181,9 @@ class Guard(FaultTest):
             return int(response.readline().split()[1])
 
     def check_port(self, port: int, path: str) -> None:
-        get, post = f"GET {path}", f"POST {path}"
+        # The route decides how a body is checked. The admin port has no POST route.
+        routes = {"/metrics": "GET /metrics", "/subjects": "POST /subjects/a", "/": "POST /api/records"}
+        get, post = f"GET {path}", routes.get(path, f"POST {path}")
         self.until("the hashed password is accepted", lambda: self.status(port, get) == 200)
         self.assertEqual(401, self.status(port, get, f"alice:{self.hashed}"))
         self.assertEqual(401, self.status(port, post, "", announced=1_000_000))

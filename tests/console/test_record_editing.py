@@ -88,22 +88,22 @@ class RecordEditingTest(BrowserTest):
                                                      (3, b"\xff\r", None, [["h", "1"]])])
 
     def test_an_export_gives_the_same_bytes_again_unless_it_is_edited(self) -> None:
-        avro = self.prefix("mixed-a", "AVRO", '"double"')
-        document = self.prefix("mixed-j", "JSON", '{"type": "object"}')
-        message = self.prefix("mixed-p", "PROTOBUF", 'syntax = "proto3"; message A {} message B { int32 n = 1; }')
+        avro = self.prefix("decoded-a", "AVRO", '"double"')
+        document = self.prefix("decoded-j", "JSON", '{"type": "object"}')
+        message = self.prefix("decoded-p", "PROTOBUF", 'syntax = "proto3"; message A {} message B { int32 n = 1; }')
         values = [avro + bytes(8), avro + b"\1" * 6 + b"\xff\xff", document + b'{"price": 1.10}', message + b"\2\2\x08\1",
                   message + b"\2\2\x08\1\x10\7", b"\0\0\0\x10\0unknown", b'{"base64": "AA=="}']
         records = [json.dumps({"key": as_json(bytes([number]) * 4), "value": as_json(value)})
                    for number, value in enumerate(values)]
-        self.cluster.produce("mixed", records, "--json")
-        self.open("topic", name="mixed", key_format="int32")
+        self.cluster.produce("decoded", records, "--json")
+        self.open("topic", name="decoded", key_format="int32")
         self.button("Export").click()
         with self.page.expect_download() as download:
             self.dialog().get_by_role("button", name="Export").click()
         lines = Path(download.value.path()).read_text().splitlines()
         self.assertEqual([json.loads(line)["value"] for line in lines[2:4]], ['{"price":1.1}', '{"n":1}'])
         options = ("--json", "--schema-registry", self.cluster.registry_url)
-        self.cluster.produce("mixed-again", lines, *options)
-        self.assertEqual(self.stored("mixed-again"), self.stored("mixed"))
-        self.cluster.produce("mixed-edited", [lines[2].replace(":1.1}", ":2}")], *options)
-        self.assertEqual(self.stored("mixed-edited")[0][2], document + b'{"price":2}')
+        self.cluster.produce("decoded-again", lines, *options)
+        self.assertEqual(self.stored("decoded-again"), self.stored("decoded"))
+        self.cluster.produce("decoded-edited", [lines[2].replace(":1.1}", ":2}")], *options)
+        self.assertEqual(self.stored("decoded-edited")[0][2], document + b'{"price":2}')

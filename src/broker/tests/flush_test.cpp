@@ -61,7 +61,8 @@ TEST_F(FlushTest, TheEndOffsetOfASingleReplicaIncludesEveryAcknowledgedRecord) {
   auto& topic = request.topics.emplace_back();
   topic.name = "orders";
   topic.partitions.emplace_back().timestamp = -1;
-  EXPECT_EQ(ask<protocol::list_offsets_response>(request, 7)->topics.at(0).partitions.at(0).offset, written.base + 1);
+  const auto reply = ask<protocol::list_offsets_response>(request, 7);
+  EXPECT_EQ(reply.message.topics.at(0).partitions.at(0).offset, written.base + 1);
 }
 
 using PreallocateTest = testing::broker_fixture;
