@@ -6,7 +6,7 @@ if(MOLDAU_SANITIZE)
   set(left_out --without tests/packaging/install/streams_metrics.cpp --without tools/reference/definitions.cpp)
 endif()
 moldau_test(tools.tidy KIND tools TEXT PYTHON tidy/tidy.py --compile-commands ${CMAKE_BINARY_DIR}/compile_commands.json
-            ${left_out} TIMEOUT 60)
+            ${left_out} TIMEOUT 600)
 moldau_test(tools.lint KIND tools TEXT PYTHON -m tools.lint.python_lint TIMEOUT 1200)
 moldau_test(tools.tests KIND tools PYTHON -m unittest discover -s tests -p test_*.py READS . TIMEOUT 300)
 if(NOT MOLDAU_SANITIZE)

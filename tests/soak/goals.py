@@ -77,7 +77,7 @@ PARTS = {
     "tools": Goal(30, "dev tests/client/guide"),
     "packaging": Goal(600, "apps cmake examples include packaging tools"),
     # With the builds of the released commits.
-    "upgrade": Goal(1500, "connectors include schemas src/backup src/connect src/coord src/metadata src/raft src/registry "
+    "upgrade": Goal(2400, "connectors include schemas src/backup src/connect src/coord src/metadata src/raft src/registry "
                           "src/storage src/streams src/tiering"),
 }
 

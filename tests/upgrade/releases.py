@@ -11,7 +11,7 @@ from pathlib import Path
 from testbed import ROOT, install
 
 COMPILER = "clang++-19"
-# These builds only have to write their data. Without optimisation they take less than half of the time.
+# These builds only have to write their data, so they save the optimiser's time.
 UNOPTIMISED = ("-DCMAKE_CXX_FLAGS_RELEASE=-O0", "-DCMAKE_EXE_LINKER_FLAGS_RELEASE=", "-DMOLDAU_PRECOMPILE=ON")
 LIBRARIES = ("moldau_client_shared", "moldau_streams_shared")
 WORD_COUNT = "tests/streams/word_count.cpp"
