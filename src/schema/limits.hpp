@@ -20,8 +20,9 @@ inline constexpr std::size_t schema_values_max = 400'000;
 inline constexpr std::size_t schema_tokens_max = 150'000;
 /// Each name inside a namespace holds a copy of that namespace.
 inline constexpr std::size_t full_names_bytes_max = 8 * schema_bytes_max;
-/// Of a regular expression in a JSON Schema. Three bytes such as \pL take kilobytes when they are parsed.
+/// Of a regular expression in a JSON Schema. A Unicode class such as \pL takes about 30 kB when it is parsed.
 inline constexpr std::size_t pattern_bytes_max = std::size_t{16} << 10U;
+inline constexpr std::size_t pattern_unicode_classes_max = 200;
 /// Levels of a record's data, and of types that are reached through names.
 inline constexpr int data_depth_max = 200;
 /// Steps of one compatibility check. Names let a small schema describe a huge tree.

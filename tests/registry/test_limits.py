@@ -101,12 +101,15 @@ class Limits(RegistryTest):
         self.assertIn("tokens", body["message"])
 
     def test_no_record_takes_the_nodes_memory(self):
-        unused_letters = "(?:" + r"\pL" * 5000 + "){0}|"
-        patterns = {"allOf": [{"pattern": f"{unused_letters}{number}"} for number in range(20)]}
+        def patterns(classes):
+            unused_letters = "(?:" + r"\pL" * classes + "){0}|"
+            return json.dumps({"allOf": [{"pattern": f"{unused_letters}{number}"} for number in range(50)]})
+
         for number, (kind, schema, value, expected) in enumerate((
                 ("protobuf", f"{PROTO} {wide_message('M')}", {"a": [{}] * 20_000}, 422),
                 ("jsonschema", json.dumps({"pattern": r"\pL" * 200_000}), "text", 422),
-                ("jsonschema", json.dumps(patterns), "text", 200))):
+                ("jsonschema", patterns(5000), "text", 422),
+                ("jsonschema", patterns(200), "text", 200))):
             connection = http.client.HTTPConnection("127.0.0.1", self.rest_port, timeout=120)
             self.addCleanup(connection.close)
             body = json.dumps({"value_schema": schema, "records": [{"value": value}]})

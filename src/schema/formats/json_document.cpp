@@ -70,6 +70,15 @@ value with_whole_numbers(const value& json) {
   return is_whole ? value(static_cast<std::int64_t>(json.number())) : json;
 }
 
+/// Counts \p and \P.
+std::size_t count_unicode_classes(std::string_view pattern) {
+  std::size_t count = 0;
+  for (std::size_t at = pattern.find('\\'); at < pattern.size() - 1; at = pattern.find('\\', at + 2)) {
+    if (pattern[at + 1] == 'p' || pattern[at + 1] == 'P') ++count;
+  }
+  return count;
+}
+
 }  // namespace
 
 std::optional<long double> number_of(const value& json) {
@@ -255,12 +264,19 @@ result<void> document::check(const node& schema) const {
 result<bool> document::matches(std::string_view pattern, std::string_view text) const {
   auto found = patterns_.find(pattern);
   if (found == patterns_.end()) {
-    if (pattern.size() > pattern_bytes_max) {
-      return invalid_schema(fmt::format("a pattern has more than {} bytes", pattern_bytes_max));
+    std::size_t bytes = pattern.size();
+    std::size_t classes = count_unicode_classes(pattern);
+    const auto is_too_large = [&] { return bytes > pattern_bytes_max || classes > pattern_unicode_classes_max; };
+    if (is_too_large()) {
+      return invalid_schema(fmt::format("a pattern has more than {} bytes or {} Unicode classes", pattern_bytes_max,
+                                        pattern_unicode_classes_max));
     }
-    std::size_t cached_bytes = pattern.size();
-    for (const auto& [source, compiled] : patterns_) cached_bytes += source.size();
-    if (patterns_.size() >= cached_patterns_max || cached_bytes > pattern_bytes_max) patterns_.clear();
+    // The cached patterns share the limits of one.
+    for (const auto& [source, compiled] : patterns_) {
+      bytes += source.size();
+      classes += count_unicode_classes(source);
+    }
+    if (patterns_.size() >= cached_patterns_max || is_too_large()) patterns_.clear();
     re2::RE2::Options options(re2::RE2::Quiet);
     options.set_max_mem(1 << 20);
     found = patterns_.emplace(pattern, std::make_unique<re2::RE2>(std::string(pattern), options)).first;
