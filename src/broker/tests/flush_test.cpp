@@ -56,12 +56,12 @@ TEST_F(FlushTest, TheEndOffsetOfASingleReplicaIncludesEveryAcknowledgedRecord) {
   slow_down_syncs();
   const produced written = produce_values("orders", {"value"}, 1);
   ASSERT_EQ(written.error, errc::none);
-  protocol::list_offsets_request request;
+  wire::protocol::list_offsets_request request;
   request.replica_id = no_broker;
   auto& topic = request.topics.emplace_back();
   topic.name = "orders";
   topic.partitions.emplace_back().timestamp = -1;
-  const auto reply = ask<protocol::list_offsets_response>(request, 7);
+  const auto reply = ask<wire::protocol::list_offsets_response>(request, 7);
   EXPECT_EQ(reply.message.topics.at(0).partitions.at(0).offset, written.base + 1);
 }
 
