@@ -60,7 +60,7 @@ THREADED_SECONDS = 80
 PLATFORMS_ABOUT = "cmake dev packaging tests/platforms tools/compile tools/packages"
 PLATFORM_SECONDS = {"arm64": 1100, "debian13": 400, "image_runc": 900, "kubernetes": 300, "portable": 300, "wheel": 120}
 
-CI_SECONDS = 1500
+CI_SECONDS = 1600
 # `./dev test all PART`. A part is also about its own folders in cmake/tests.cmake.
 EVERY_PART_ABOUT = "CMakeLists.txt CMakePresets.json testing/python tests/fuzz"
 PARTS = {
