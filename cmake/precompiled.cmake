@@ -37,19 +37,29 @@ if(MOLDAU_PRECOMPILE)
     string(JOIN "" headers ${headers})
     file(WRITE ${PROJECT_BINARY_DIR}/${each}.hpp "${headers}")
     execute_process(COMMAND ${CMAKE_CXX_COMPILER} ${MOLDAU_TOOLCHAIN_FLAGS} -std=c++23
-                            -E -P -x c++ ${PROJECT_BINARY_DIR}/${each}.hpp
+                            -E -P -MD -MF ${PROJECT_BINARY_DIR}/${each}.d -x c++ ${PROJECT_BINARY_DIR}/${each}.hpp
                     OUTPUT_VARIABLE text COMMAND_ERROR_IS_FATAL ANY)
     string(SHA256 sum "${text}")
     set(pch ${PROJECT_BINARY_DIR}/CMakeFiles/${each}.dir/cmake_pch.hxx.pch)
+    # The compiler also refuses it if only a header's comments have changed its size.
+    file(READ ${PROJECT_BINARY_DIR}/${each}.d included)
+    string(REGEX MATCHALL " /usr/[^ \n]+" included "${included}")
+    set(state "${sum}")
+    foreach(header IN LISTS included)
+      string(STRIP "${header}" header)
+      file(SIZE "${header}" size)
+      string(APPEND state " ${size}")
+    endforeach()
     set(before "")
-    if(EXISTS ${pch}.sum)
-      file(READ ${pch}.sum before)
+    if(EXISTS ${pch}.state AND EXISTS ${pch}.sum)
+      file(READ ${pch}.state before)
     endif()
-    if(NOT before STREQUAL "${sum}\n")
+    if(NOT before STREQUAL state)
       # A new package's headers are older than what was built of the former ones: ninja wouldn't build it again, and the
       # compiler refuses it.
       file(REMOVE ${pch})
       file(WRITE ${pch}.sum "${sum}\n")
+      file(WRITE ${pch}.state "${state}")
     endif()
   endforeach()
 endif()
