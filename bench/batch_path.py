@@ -36,7 +36,7 @@ SYSTEM_EVENTS = {"system calls": "raw_syscalls:sys_enter",
 # Patterns of mangled names. A call's coroutine is destroyed once, and unlike its start that is never inlined.
 PROBED_FUNCTIONS = {"posts": r"_ZN6moldau7rt_asio10core_world4postE[^.]*",
                     "  calls on another core": r"_ZN6moldau2rt14core_call_base8run_awayE.*\.destroy",
-                    "worker jobs": r"_ZN6moldau7rt_asio10core_world13run_on_workerE[^.]*"}
+                    "worker jobs": r"_ZN6moldau7rt_asio11worker_pool3runE[^.]*"}
 
 
 def output_of(*command: object) -> str:
