@@ -235,7 +235,9 @@ class node {
   // node_rollback.cpp
   /// Makes the log directories record a change before it takes effect.
   rt::task<void> record_applied(const metadata::image_update& update);
-  rt::task<void> save_applied(std::size_t directory);
+  /// Returns whether some directory has the record.
+  rt::task<bool> save_applied_everywhere(bool awaits_stalled);
+  rt::task<result<void>> save_applied(std::size_t directory);
   /// Call it before the logs are opened. Errors: they don't fit the metadata.
   rt::task<result<void>> check_metadata_age();
   /// Has the controller skip the producer ids and leader epochs that the logs have used. Call it before they get roles.

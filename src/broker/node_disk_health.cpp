@@ -37,6 +37,7 @@ void node::start_watchdog() {
           .on_hung = [this](const std::string& path, const std::string& why) { on_disk_hung(path, why); },
           .on_checked =
               [this] {
+                if (logs_loaded_) logs_->end_blocked_waits();
                 if (!logs_loaded_ || stopping_ || is_creating_postponed_ || !roles_->has_postponed()) return;
                 running_.spawn(create_postponed_logs());
               }});

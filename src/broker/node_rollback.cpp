@@ -75,26 +75,37 @@ rt::task<void> node::record_applied(const metadata::image_update& update) {
   if (!batch) co_return;
   has_unrecorded_change_ = false;
   applied_->advance(*batch, next_producer_id_of(image));
-  std::vector<std::size_t> responsive;
-  std::vector<std::size_t> stalled;
-  for (std::size_t i = 0; i < usable_directories().size(); ++i) {
-    if (logs_ != nullptr && logs_->has_failed(i)) continue;
-    (watchdog_->is_stalled(usable_directories()[i]) ? stalled : responsive).push_back(i);
-  }
   // A start goes by the latest record of all directories, so a stalled one can catch up with a later image.
-  if (!responsive.empty() && !stalled.empty()) has_unrecorded_change_ = true;
-  rt::gate saving;
-  for (const std::size_t directory : responsive.empty() ? stalled : responsive) saving.spawn(save_applied(directory));
-  co_await saving.drained();
+  if (!co_await save_applied_everywhere(/*awaits_stalled=*/false))
+    co_await save_applied_everywhere(/*awaits_stalled=*/true);
 }
 
-rt::task<void> node::save_applied(std::size_t directory) {
-  const auto save = [this, directory] { return applied_->save(directory); };
-  const auto saved = co_await (logs_loaded_ ? logs_->unless_hung(directory, save) : save());
-  if (saved) co_return;
-  if (logs_loaded_) co_return logs_->fail_directory(directory, saved.error());
-  // Only the log manager can take a directory offline, so a later image tries again.
-  has_unrecorded_change_ = true;
+rt::task<bool> node::save_applied_everywhere(bool awaits_stalled) {
+  bool is_saved = false;
+  rt::gate saving;
+  for (std::size_t i = 0; i < usable_directories().size(); ++i) {
+    if (logs_ != nullptr && logs_->has_failed(i)) continue;
+    if (!awaits_stalled && watchdog_->is_stalled(usable_directories()[i])) {
+      has_unrecorded_change_ = true;
+      continue;
+    }
+    saving.spawn([](node& self, std::size_t directory, bool awaits, bool& saved) -> rt::task<void> {
+      const auto save = [&self, directory] { return self.save_applied(directory); };
+      const auto done = co_await (!self.logs_loaded_ ? save()
+                                  : awaits           ? self.logs_->unless_hung(directory, save)
+                                                     : self.logs_->unless_stalled(directory, save));
+      (done ? saved : self.has_unrecorded_change_) = true;
+    }(*this, i, awaits_stalled, is_saved));
+  }
+  co_await saving.drained();
+  co_return is_saved;
+}
+
+rt::task<result<void>> node::save_applied(std::size_t directory) {
+  auto saved = co_await applied_->save(directory);
+  // Only the log manager can take a directory offline. Before that, a later image tries again.
+  if (!saved && logs_loaded_) logs_->fail_directory(directory, saved.error());
+  co_return saved;
 }
 
 rt::task<result<void>> node::check_metadata_age() {

@@ -137,8 +137,10 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
     // With a larger step, another broker may have led in between.
     shares_->continue_lead(*partition);
   }
+  const leader_epoch epoch = role.epoch;
   co_await partition->assume(std::move(role));
-  if (partition->closed()) co_return;
+  // On a stalled disk, a later role may have come meanwhile. Its own call does the rest.
+  if (partition->closed() || (!led && partition->leads() && partition->epoch() > epoch)) co_return;
   // What an unregistered broker leads by the metadata is what it led before it was stopped: it is elected anew soon.
   if (!led && partition->leads() && node_.broker_epoch() >= 0) {
     groups_->open(*partition);

@@ -186,6 +186,8 @@ class log final {
   ~log();
 
   [[nodiscard]] const std::string& directory() const { return directory_; }
+  /// Its workers serve only this log's disk. Every blocking call on the log's files belongs there.
+  [[nodiscard]] rt::world& disk_world() const { return world_; }
   [[nodiscard]] const topic_partition& partition() const { return partition_; }
   [[nodiscard]] const moldau::topic_id& topic_id() const { return topic_id_; }
   [[nodiscard]] const log_options& options() const { return options_; }

@@ -62,13 +62,9 @@ unsigned core_of(const topic_id& topic, partition_id partition, unsigned cores) 
 }
 
 log_manager::log_manager(rt::world& world, manager_options options)
-    : world_(world),
-      options_(std::move(options)),
-      move_workers_(rt::host_disks::of(world).add_worker_group()),
-      checkpointing_(world),
-      deleting_(world) {
+    : world_(world), options_(std::move(options)), deleting_(world) {
   for (std::string& path : options_.directories) {
-    auto state = std::make_unique<directory_state>(rt::host_disks::of(world).add_worker_group(),
+    auto state = std::make_unique<directory_state>(world, rt::host_disks::of(world).add_worker_group(),
                                                    options_.storage.cold_read_jobs);
     state->path = path;
     state->prefix = rt::join_path(path, "");
@@ -89,8 +85,9 @@ log_context log_manager::context_of(core_storage& on, std::size_t directory) {
           .tail = &on.tail,
           .storage = &on.storage,
           .cold_reads = &directories_[directory]->cold_reads,
-          .checkpoint = [this, &on]() -> rt::task<result<void>> {
-            return on.world.task_on(world_.core(), [this] { return write_checkpoints(); });
+          .checkpoint = [this, &on, directory]() -> rt::task<result<void>> {
+            return on.world.task_on(world_.core(),
+                                    [this, directory] { return write_checkpoints_in(*directories_[directory]); });
           }};
 }
 
@@ -459,9 +456,10 @@ void log_manager::remember_log(known_log log) {
 }
 
 void log_manager::forget_log(const topic_id_partition& key) {
-  --directories_[known_.at(key).directory]->log_count;
+  directory_state& in = *directories_[known_.at(key).directory];
+  --in.log_count;
+  in.must_rebuild_checkpoints = true;
   known_.erase(key);
-  must_rebuild_checkpoints_ = true;
 }
 
 rt::task<result<unsigned>> log_manager::create(std::string topic, partition_id partition, topic_id id,
@@ -471,9 +469,8 @@ rt::task<result<unsigned>> log_manager::create(std::string topic, partition_id p
   if (const auto it = known_.find(key); it != known_.end()) co_return it->second.core;
   const auto rank = [&](std::size_t i) {
     const bool is_cordoned = options_.is_cordoned && options_.is_cordoned(directory_ids_[i]);
-    const bool is_stalled = options_.is_stalled && options_.is_stalled(directories_[i]->path);
-    return std::tuple(!directory || directory_ids_[i] != *directory, is_cordoned, is_stalled,
-                      directories_[i]->log_count);
+    const bool is_wanted = directory == directory_ids_[i];
+    return std::tuple(is_cordoned && !is_wanted, is_stalled(i), !is_wanted, directories_[i]->log_count);
   };
   const topic_partition name{.topic = std::move(topic), .partition = partition};
   const unsigned core = core_of(id, partition, world_.core_count());
@@ -655,7 +652,7 @@ rt::task<std::vector<directory_status>> log_manager::directories() {
                    .has_failed = one->failed});
   }
   for (std::size_t i = 0; i < out.size(); ++i) {
-    if (out[i].has_failed || (options_.is_stalled && options_.is_stalled(out[i].path))) continue;
+    if (out[i].has_failed || is_stalled(i)) continue;
     const auto space = std::make_shared<rt::file_system::space>();
     const auto read = co_await run_on_disk(i, [this, i, space]() -> result<void> {
       MOLDAU_TRY_ASSIGN(*space, world_.files().space_of(directories_[i]->path));

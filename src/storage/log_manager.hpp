@@ -145,8 +145,11 @@ class log_manager {
   /// change at run time counts from its next use on: the cleaner's bounds and the intervals.
   [[nodiscard]] rt::task<void> refresh_options(manager_options changed);
 
-  /// Writes all checkpoint files. `flush` also syncs all indexes, which moves the recovery points.
+  /// Writes the checkpoint files of all directories, but doesn't wait for stalled ones. `flush` also syncs all indexes,
+  /// which moves the recovery points.
   [[nodiscard]] rt::task<result<void>> checkpoint(bool flush);
+  /// Returns once the checkpoints of these logs' directories are durable, or those directories have failed.
+  [[nodiscard]] rt::task<result<void>> checkpoint_logs(std::vector<topic_id_partition> keys);
 
   struct known_log {
     topic_partition partition;
@@ -181,7 +184,14 @@ class log_manager {
   /// Starts `work`, and returns its result, or `kafka_storage_error` as soon as one of the directories is hung.
   [[nodiscard]] rt::task<result<void>> unless_hung(std::size_t directory, disk_task work,
                                                    std::optional<std::size_t> other = std::nullopt);
-  /// The same for a blocking job, which runs on the directory's workers. It doesn't start if the directory is hung.
+  /// As `unless_hung`, but the wait also ends with `would_block` when the directory is stalled. `work` then goes on by
+  /// itself, so it must handle its own failure.
+  [[nodiscard]] rt::task<result<void>> unless_stalled(std::size_t directory, disk_task work);
+  /// Ends the waits that a hung or stalled directory blocks. Call it when `manager_options::is_stalled` may have
+  /// changed.
+  void end_blocked_waits();
+  /// As `unless_hung` for a blocking job, which runs on the directory's workers. It doesn't start if the directory is
+  /// hung.
   [[nodiscard]] rt::task<result<void>> run_on_disk(std::size_t directory, disk_job job);
 
   // Moves between directories (manager_moves.cpp). Only `continue_move` may overlap with the others, or with `remove`
@@ -247,8 +257,12 @@ class log_manager {
   rt::task<result<void>> check_room_for_log(std::size_t directory, bool checks_inodes);
   /// Opens a log and hands it to its core.
   rt::task<result<void>> open_on_core(std::size_t directory, log_open_options options, offset high_watermark);
+  [[nodiscard]] bool is_stalled(std::size_t index) const;
+  rt::task<result<void>> await_disk(std::shared_ptr<disk_wait> wait, disk_task work);
+  /// An error if the wait must end.
+  [[nodiscard]] result<void> check_wait(const disk_wait& wait) const;
   rt::task<result<void>> run_on_workers(rt::worker_group& workers, disk_job job);
-  /// Writes the directory's changed checkpoints, and keeps them. The caller holds `checkpointing_`.
+  /// Writes the directory's changed checkpoints, and keeps them. The caller holds its `checkpointing`.
   rt::task<result<void>> replace_checkpoints(directory_state& in, directory_checkpoints now);
 
   rt::task<result<void>> resume_moves(std::vector<found_log> futures);
@@ -259,7 +273,7 @@ class log_manager {
   rt::task<result<void>> run_copy_job(std::shared_ptr<move_state> move, std::size_t source, disk_job job);
   rt::task<result<std::uint64_t>> complete_copy(std::shared_ptr<move_state> move, const known_log& source,
                                                 const closed_log& closed);
-  /// The caller holds `checkpointing_`.
+  /// The caller holds `checkpointing` of both directories.
   rt::task<result<void>> promote_copy(move_state& move, const known_log& source, const closed_log& closed);
   rt::task<result<void>> reopen(topic_id_partition key, const closed_log& closed);
 
@@ -271,9 +285,12 @@ class log_manager {
   rt::task<void> make_cores();
   [[nodiscard]] log_context context_of(core_storage& on, std::size_t directory);
   [[nodiscard]] log_options options_of(const std::string& topic) const;
-  rt::task<result<void>> write_checkpoints();
-  /// `write_checkpoints` for who holds `checkpointing_`.
-  rt::task<result<void>> write_checkpoints_held();
+  enum class stalled_disks : std::uint8_t { awaited, skipped };
+  /// Of all directories, side by side.
+  rt::task<result<void>> write_checkpoints(stalled_disks stalled = stalled_disks::awaited);
+  rt::task<result<void>> write_checkpoints_in(directory_state& in);
+  /// The caller holds the directory's `checkpointing`.
+  rt::task<result<void>> write_checkpoints_held(directory_state& in);
   /// Before a log is made: takes out of the directory's checkpoints what they say of a removed one of its name.
   rt::task<result<void>> forget_older(std::size_t directory, topic_partition name);
   /// Runs `work` for each log (that `which` picks), each on its core, `at_once` of a core and directory at a
@@ -299,13 +316,11 @@ class log_manager {
   manager_options options_;
   std::vector<std::unique_ptr<directory_state>> directories_;
   std::vector<directory_id> directory_ids_;
-  /// A move waits for two disks, so it takes the workers of neither.
-  rt::worker_group& move_workers_;
+  /// By source and target. A move waits for two disks, so it takes the workers of neither, nor those of other moves.
+  std::map<std::pair<std::size_t, std::size_t>, rt::worker_group*> move_workers_;
   std::vector<std::unique_ptr<core_storage>> cores_;
   std::unordered_map<topic_id_partition, known_log> known_;
   std::map<topic_id_partition, std::shared_ptr<move_state>> moves_;
-  /// The checkpoints may have rows of logs that aren't in their directory. Otherwise only changed rows are collected.
-  bool must_rebuild_checkpoints_ = true;
   /// Until `start`: where logs ended of which the checkpoints tell, but no folder is there.
   offset_checkpoint missing_;
   std::vector<rt::event*> ticks_;
@@ -316,7 +331,6 @@ class log_manager {
   rt::gate disk_tasks_;
   std::map<std::uint64_t, std::shared_ptr<disk_wait>> disk_waits_;
   std::uint64_t next_disk_wait_ = 0;
-  async_mutex checkpointing_;
   async_mutex deleting_;
 };
 

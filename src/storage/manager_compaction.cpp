@@ -85,7 +85,7 @@ rt::task<bool> log_manager::compact_dirtiest(std::size_t directory, std::set<top
                       dirtiest->partition.partition.value(), reached.error().message);
     co_return true;
   }
-  const auto held = co_await checkpointing_.lock();
+  const auto held = co_await in.checkpointing.lock();
   // It may have moved meanwhile, or its topic was deleted and made again.
   const auto known = known_.find(dirtiest->key);
   if (known == known_.end() || known->second.directory != directory) co_return true;

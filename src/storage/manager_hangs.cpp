@@ -16,6 +16,7 @@ namespace moldau::storage {
 struct log_manager::disk_wait {
   std::size_t directory = 0;
   std::optional<std::size_t> other;
+  bool ends_when_stalled = false;
   rt::completion<result<void>> done;
 };
 
@@ -31,32 +32,51 @@ bool log_manager::is_hung(std::size_t index) const {
   return directories_[index]->hung;
 }
 
+bool log_manager::is_stalled(std::size_t index) const {
+  return options_.is_stalled && options_.is_stalled(directories_[index]->path);
+}
+
 void log_manager::mark_hung(std::size_t index, const error& why) {
   MOLDAU_ASSERT(can_spare(index));
   if (is_destroying_cores_) return;
   fail_directory(index, why);
-  if (directories_[index]->hung.exchange(true)) return;
+  if (!directories_[index]->hung.exchange(true)) end_blocked_waits();
+}
+
+result<void> log_manager::check_wait(const disk_wait& wait) const {
+  if (is_hung(wait.directory) || (wait.other && is_hung(*wait.other))) return hung_disk_error();
+  if (wait.ends_when_stalled && is_stalled(wait.directory)) return fail(errc::would_block, "its disk is stalled");
+  return {};
+}
+
+void log_manager::end_blocked_waits() {
   std::vector<std::shared_ptr<disk_wait>> ended;
   std::erase_if(disk_waits_, [&](const auto& entry) {
-    if (entry.second->directory != index && entry.second->other != index) return false;
+    if (check_wait(*entry.second)) return false;
     ended.push_back(entry.second);
     return true;
   });
-  for (const auto& wait : ended) wait->done.set(hung_disk_error());
+  for (const auto& wait : ended) wait->done.set(check_wait(*wait));
 }
 
 rt::task<result<void>> log_manager::unless_hung(std::size_t directory, disk_task work,
                                                 std::optional<std::size_t> other) {
   // The only directory can't be spared.
   if (directories_.size() == 1) co_return co_await work();
+  co_return co_await await_disk(std::make_shared<disk_wait>(directory, other, false), std::move(work));
+}
+
+rt::task<result<void>> log_manager::unless_stalled(std::size_t directory, disk_task work) {
+  if (directories_.size() == 1) co_return co_await work();
+  co_return co_await await_disk(std::make_shared<disk_wait>(directory, std::nullopt, true), std::move(work));
+}
+
+rt::task<result<void>> log_manager::await_disk(std::shared_ptr<disk_wait> wait, disk_task work) {
   const std::uint64_t id = next_disk_wait_++;
-  const auto wait = std::make_shared<disk_wait>();
-  wait->directory = directory;
-  wait->other = other;
-  if (is_hung(directory) || (other && is_hung(*other))) {
-    wait->done.set(hung_disk_error());
-  } else {
+  if (auto may_wait = check_wait(*wait); may_wait) {
     disk_waits_.emplace(id, wait);
+  } else {
+    wait->done.set(std::move(may_wait));
   }
   disk_tasks_.spawn([](log_manager& self, std::uint64_t wait_id, disk_task owned) -> rt::task<void> {
     auto outcome = co_await owned();

@@ -17,8 +17,8 @@ namespace moldau::storage {
 
 /// One of `log.dirs`.
 struct log_manager::directory_state {
-  directory_state(rt::worker_group& own_workers, unsigned cold_read_jobs)
-      : workers(own_workers), cold_reads(cold_read_jobs) {}
+  directory_state(rt::world& world, rt::worker_group& own_workers, unsigned cold_read_jobs)
+      : workers(own_workers), cold_reads(cold_read_jobs), checkpointing(world) {}
 
   /// Whether `folder` lies directly in this directory. Any core.
   [[nodiscard]] bool holds_folder(std::string_view folder) const {
@@ -45,8 +45,11 @@ struct log_manager::directory_state {
   bool is_replayed = false;
   /// Whether the marker `names::synced_acks` is there.
   bool synced_acks = false;
-  /// As the files are; changed under `checkpointing_`, but not after a failure: a hung job may still read them.
+  /// As the files are; changed under `checkpointing`, but not after a failure: a hung job may still read them.
   directory_checkpoints checkpoints;
+  /// The checkpoints may have rows of logs that aren't in this directory. Otherwise only changed rows are collected.
+  bool must_rebuild_checkpoints = true;
+  async_mutex checkpointing;
   /// Logs whose compaction has failed in a way that a retry wouldn't mend.
   std::set<topic_id_partition> uncompactable;
 };

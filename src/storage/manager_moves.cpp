@@ -96,8 +96,10 @@ rt::task<void> log_manager::discard_copy(move_state& move, topic_partition name)
 
 rt::task<result<void>> log_manager::run_copy_job(std::shared_ptr<move_state> move, std::size_t source, disk_job job) {
   const std::size_t target = move->status.directory;
+  rt::worker_group*& workers = move_workers_[{source, target}];
+  if (workers == nullptr) workers = &rt::host_disks::of(world_).add_worker_group();
   auto done = co_await unless_hung(
-      source, [this, owned = std::move(job)]() mutable { return run_on_workers(move_workers_, std::move(owned)); },
+      source, [this, workers, owned = std::move(job)]() mutable { return run_on_workers(*workers, std::move(owned)); },
       target);
   // A target without room stays online: only the copy has failed there.
   if (!done && done.error().code == errc::io_error)
@@ -170,7 +172,7 @@ rt::task<result<void>> log_manager::promote_copy(move_state& move, const known_l
   now.cleaner_offsets.erase(source.partition);
   const offset_checkpoint& cleaned = directories_[source.directory]->checkpoints.cleaner_offsets;
   if (const auto row = cleaned.find(source.partition); row != cleaned.end()) now.cleaner_offsets.insert(*row);
-  must_rebuild_checkpoints_ = true;
+  to.must_rebuild_checkpoints = true;
   auto done = co_await replace_checkpoints(to, std::move(now));
   if (done) done = co_await rename_folder(to.index, move.copy.target(), folder_of(to.index, source.partition));
   if (!done) fail_directory(to.index, done.error());
@@ -216,7 +218,9 @@ rt::task<result<std::uint64_t>> log_manager::finish_move(topic_id_partition key)
     co_return std::unexpected<error>(has_closed.error());
   }
   auto copied = co_await complete_copy(move, source, *closed);
-  const auto held = co_await checkpointing_.lock();
+  const std::size_t target = move->status.directory;
+  const auto first_held = co_await directories_[std::min(source.directory, target)]->checkpointing.lock();
+  const auto second_held = co_await directories_[std::max(source.directory, target)]->checkpointing.lock();
   if (copied) {
     if (const auto promoted = co_await promote_copy(*move, source, *closed); !promoted) {
       copied = std::unexpected<error>(promoted.error());

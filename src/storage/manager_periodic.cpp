@@ -42,10 +42,12 @@ struct outdated_checkpoints {
 
 using checkpoint_rows = std::vector<std::pair<topic_id_partition, checkpoint_row>>;
 
-/// The rows of a core's logs: all, or those that have changed since the last call.
-checkpoint_rows collect_checkpoint_rows(core_storage& on, bool all) {
+/// The rows of a core's logs in one directory: all, or those that have changed since the last call.
+template <typename Directory>
+checkpoint_rows collect_checkpoint_rows(core_storage& on, const Directory& in, bool all) {
   checkpoint_rows out;
   for (const auto& [key, one] : on.logs) {
+    if (!in.holds_folder(one->directory())) continue;
     const checkpoint_row now = checkpoint_row_of(*one);
     const auto [before, is_new] = on.checkpointed.try_emplace(key, now);
     if (std::exchange(before->second, now) != now || is_new || all) out.emplace_back(key, now);
@@ -125,17 +127,43 @@ rt::task<result<void>> log_manager::for_each_log_in(const directory_state& in,
   co_return first_failure;
 }
 
-rt::task<result<void>> log_manager::write_checkpoints() {
-  const auto held = co_await checkpointing_.lock();
-  co_return co_await write_checkpoints_held();
+rt::task<result<void>> log_manager::write_checkpoints(stalled_disks stalled) {
+  result<void> out;
+  rt::gate all;
+  for (const auto& directory : directories_) {
+    if (stalled == stalled_disks::skipped && is_stalled(directory->index)) continue;
+    all.spawn([](log_manager& self, directory_state& in, stalled_disks how, result<void>& failed) -> rt::task<void> {
+      const auto write = [&self, &in] { return self.write_checkpoints_in(in); };
+      auto done = co_await (how == stalled_disks::skipped ? self.unless_stalled(in.index, write) : write());
+      if (!done && done.error().code != errc::would_block && !self.is_hung(in.index)) failed = std::move(done);
+    }(*this, *directory, stalled, out));
+  }
+  co_await all.drained();
+  co_return out;
+}
+
+rt::task<result<void>> log_manager::write_checkpoints_in(directory_state& in) {
+  const auto held = co_await in.checkpointing.lock();
+  co_return co_await write_checkpoints_held(in);
+}
+
+rt::task<result<void>> log_manager::checkpoint_logs(std::vector<topic_id_partition> keys) {
+  std::set<std::size_t> directories;
+  for (const topic_id_partition& key : keys) {
+    if (const auto known = known_.find(key); known != known_.end()) directories.insert(known->second.directory);
+  }
+  for (const std::size_t directory : directories)
+    MOLDAU_CO_TRY(co_await write_checkpoints_in(*directories_[directory]));
+  co_return result<void>{};
 }
 
 rt::task<result<void>> log_manager::forget_older(std::size_t directory, topic_partition name) {
-  const auto held = co_await checkpointing_.lock();
-  if (!directories_[directory]->checkpoints.mention(name)) co_return result<void>{};
+  directory_state& in = *directories_[directory];
+  const auto held = co_await in.checkpointing.lock();
+  if (!in.checkpoints.mention(name)) co_return result<void>{};
   // Its rows go with those of all logs that have gone, so a topic's partitions do this once.
-  must_rebuild_checkpoints_ = true;
-  co_return co_await write_checkpoints_held();
+  in.must_rebuild_checkpoints = true;
+  co_return co_await write_checkpoints_held(in);
 }
 
 rt::task<result<void>> log_manager::replace_checkpoints(directory_state& in, directory_checkpoints now) {
@@ -147,43 +175,36 @@ rt::task<result<void>> log_manager::replace_checkpoints(directory_state& in, dir
   co_return done;
 }
 
-rt::task<result<void>> log_manager::write_checkpoints_held() {
-  const bool rebuilds = std::exchange(must_rebuild_checkpoints_, false);
-  std::vector<directory_checkpoints> rebuilt(directories_.size());
-  std::vector<outdated_checkpoints> outdated(directories_.size());
+rt::task<result<void>> log_manager::write_checkpoints_held(directory_state& in) {
+  const bool rebuilds = std::exchange(in.must_rebuild_checkpoints, false);
+  directory_checkpoints rebuilt;
+  outdated_checkpoints outdated;
   for (unsigned i = 0; i < cores_.size(); ++i) {
     const auto rows = co_await world_.call_on(
-        i, [&, i]() -> rt::task<checkpoint_rows> { co_return collect_checkpoint_rows(*cores_[i], rebuilds); });
+        i, [&, i]() -> rt::task<checkpoint_rows> { co_return collect_checkpoint_rows(*cores_[i], in, rebuilds); });
+    if (in.failed) co_return result<void>{};
     for (const auto& [key, row] : rows) {
       const auto known = known_.find(key);
       // It is being removed.
       if (known == known_.end()) continue;
       const topic_partition& name = known->second.partition;
-      directory_state& in = *directories_[known->second.directory];
-      if (in.failed) continue;
       if (!rebuilds) {
-        outdated[in.index].update(in.checkpoints, name, row);
+        outdated.update(in.checkpoints, name, row);
         continue;
       }
-      set_checkpoint_row(rebuilt[in.index], name, row);
+      set_checkpoint_row(rebuilt, name, row);
       const offset_checkpoint& cleaned = in.checkpoints.cleaner_offsets;
-      if (const auto to = cleaned.find(name); to != cleaned.end()) rebuilt[in.index].cleaner_offsets.insert(*to);
+      if (const auto to = cleaned.find(name); to != cleaned.end()) rebuilt.cleaner_offsets.insert(*to);
     }
   }
-  result<void> out;
-  for (const auto& directory : directories_) {
-    directory_state& in = *directory;
-    if (in.failed || (!rebuilds && !outdated[in.index].any())) continue;
-    const auto write_outdated = [this, &in, which = outdated[in.index]] {
-      return which.write(world_.files(), in.path, in.checkpoints);
-    };
-    const auto done = co_await (rebuilds ? replace_checkpoints(in, std::move(rebuilt[in.index]))
-                                         : run_on_disk(in.index, write_outdated));
-    if (done) continue;
-    fail_directory(in.index, done.error());
-    if (!can_spare(in.index)) out = fail(errc::kafka_storage_error, done.error().message);
-  }
-  co_return out;
+  if (!rebuilds && !outdated.any()) co_return result<void>{};
+  const auto write_outdated = [this, &in, outdated] { return outdated.write(world_.files(), in.path, in.checkpoints); };
+  const auto done =
+      co_await (rebuilds ? replace_checkpoints(in, std::move(rebuilt)) : run_on_disk(in.index, write_outdated));
+  if (done) co_return done;
+  fail_directory(in.index, done.error());
+  if (can_spare(in.index)) co_return result<void>{};
+  co_return fail(errc::kafka_storage_error, done.error().message);
 }
 
 rt::task<result<void>> log_manager::checkpoint(bool flush) {
@@ -191,7 +212,7 @@ rt::task<result<void>> log_manager::checkpoint(bool flush) {
   result<void> flushed;
   if (flush) flushed = co_await for_each_log([](log& one) { return one.flush(); }, flushes_at_once);
   // One directory's failure doesn't keep the others from their checkpoints.
-  const auto written = co_await write_checkpoints();
+  const auto written = co_await write_checkpoints(stalled_disks::skipped);
   co_return flushed ? written : flushed;
 }
 
@@ -239,7 +260,7 @@ void log_manager::start() {
                                [[maybe_unused]] const auto done = co_await checkpoint(true);
                              }));
   // Apart, for writing out many logs takes a while.
-  background_.spawn(whenever_much_was_written([this] { return write_checkpoints(); }));
+  background_.spawn(whenever_much_was_written([this] { return write_checkpoints(stalled_disks::skipped); }));
   background_.spawn(whenever_much_was_written([this] {
     return for_each_log([](log& one) { return one.write_out(); }, 1,
                         [](const log& one) { return one.has_much_unsaved(); });

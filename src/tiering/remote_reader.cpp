@@ -134,7 +134,7 @@ rt::task<result<storage::read_result>> remote_reader::read(replica::partition& p
   }
   // The topic was compacted once, and the last remote segment ends with a gap.
   wanted.from = std::max(wanted.from, partition.log().log_start());
-  const auto local = co_await broker::read_log(core_.world(), partition.log(), wanted);
+  const auto local = co_await broker::read_log(partition.log(), wanted);
   if (wanted.from < partition.log().log_start()) co_return fail(errc::would_block);
   MOLDAU_CO_TRY(local);
   storage::read_result out{.chunks = {}, .size_bytes = local->size()};

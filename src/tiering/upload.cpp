@@ -27,6 +27,7 @@ class segment_upload {
  public:
   segment_upload(core_context& core, const replica::partition& partition)
       : core_(core),
+        disk_(partition.log().disk_world()),
         change_{.id = partition.id(), .current_epoch = partition.epoch()},
         folder_(core.folder_of(partition)) {}
 
@@ -83,7 +84,7 @@ class segment_upload {
   rt::task<result<void>> scan() {
     segment_scan scan(*source_, from_, index_interval_bytes_);
     for (result<bool> has_more = true; *has_more;) {
-      has_more = co_await core_.world().offload([&] { return scan.step(); });
+      has_more = co_await disk_.offload([&] { return scan.step(); });
       // A replica that has lost the lead may have cut the file.
       MOLDAU_CO_TRY(check_leader());
       if (!has_more && has_more.error().code == errc::corrupt_message) {
@@ -102,7 +103,7 @@ class segment_upload {
     shared_bytes out =
         shared_bytes::allocate(std::min(object_store::part_bytes, scanned_.segment.size_bytes - position));
     MOLDAU_CO_TRY(co_await core_.pace_upload(change_.id, out.size()));
-    MOLDAU_CO_TRY_ASSIGN(const std::size_t count, co_await core_.world().offload([&] {
+    MOLDAU_CO_TRY_ASSIGN(const std::size_t count, co_await disk_.offload([&] {
       return source_->file->read_at(scanned_.position + position, out.writable());
     }));
     MOLDAU_CO_TRY(check_leader());
@@ -190,6 +191,8 @@ class segment_upload {
   }
 
   core_context& core_;
+  /// Reads the local segment.
+  rt::world& disk_;
   metadata::remote_change change_;
   std::string folder_;
   bool has_entry_ = false;

@@ -31,6 +31,10 @@ bool host::running() const {
   return !processes_.back()->dead();
 }
 
+std::string host::path_blocking_shared_worker() const {
+  return processes_.back()->path_blocking_shared_worker();
+}
+
 std::uint64_t host::incarnation() const {
   return processes_.size();
 }

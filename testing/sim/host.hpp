@@ -55,6 +55,9 @@ class host {
   /// Counts the processes, from 1.
   [[nodiscard]] std::uint64_t incarnation() const;
 
+  /// The path of a hung call that occupies a worker of the shared pool; empty if there is none.
+  [[nodiscard]] std::string path_blocking_shared_worker() const;
+
   /// SIGKILL: files keep what was written, peers see their connections closed or reset.
   void kill() { end(ending::killed); }
   /// The power goes: `disk().faults().power_cut`, or `how`, says what becomes of what wasn't synced; peers hear

@@ -157,6 +157,13 @@ std::vector<rt::pending_file_call> process::hung_calls() const {
   return out;
 }
 
+std::string process::path_blocking_shared_worker() const {
+  for (const auto& [id, call] : hung_calls_) {
+    if (workers_.running.contains(id)) return call.path;
+  }
+  return {};
+}
+
 void process::hand_out_work(worker_pool& pool) {
   const unsigned bound = &pool == &reserved_ ? rt::reserved_workers::count : shared_.settings.workers_per_host;
   while (!pool.waiting.empty() && pool.running.size() < bound) {

@@ -86,6 +86,8 @@ class process final : public actor {
   [[nodiscard]] rt::worker_group& add_worker_group() { return groups_.emplace_back(*this); }
   /// Only hung calls last beyond an event.
   [[nodiscard]] std::vector<rt::pending_file_call> hung_calls() const;
+  /// The path of a hung call that occupies a worker of the shared pool; empty if there is none.
+  [[nodiscard]] std::string path_blocking_shared_worker() const;
 
  private:
   struct job {

@@ -46,11 +46,11 @@ log.cleaner.min.cleanable.ratio=0
 log.cleaner.delete.retention.ms=500
 )";
 
-rt::task<result<key_table>> read_replica(broker_group& brokers, std::size_t node, std::string topic, unsigned core) {
+rt::task<result<key_table>> read_replica(broker_group& brokers, std::size_t node, std::string topic) {
   replica::partition* found = brokers.find_replica(node, topic, partition_id(0));
   if (found == nullptr) co_return fail(errc::would_block);
   const replica::partition::use held(*found);
-  co_return co_await read_served_table(brokers.at(node).host().core(core), held->log());
+  co_return co_await read_served_table(held->log());
 }
 
 class absence_run {
@@ -230,7 +230,7 @@ class absence_run {
       const bool is_blocked = replica->log().producers().has_open_transactions();
       const unsigned core =
           storage::core_of(replica->id().topic, partition_id(0), brokers_.at(node).node()->core_count());
-      const auto served = world_.run(brokers_.at(node).host(), read_replica(brokers_, node, topic, core), core);
+      const auto served = world_.run(brokers_.at(node).host(), read_replica(brokers_, node, topic), core);
       std::string wrong =
           served ? describe_difference(*served, writer_.expected()) : "error: " + served.error().message;
       if (is_blocked) wrong = "a transaction that has ended is still open there";

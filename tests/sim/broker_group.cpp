@@ -278,10 +278,10 @@ std::optional<broker_group::replica_end> broker_group::end_of(std::size_t broker
 std::string broker_group::contents_of(std::size_t broker, storage::log& log, unsigned core, offset from, offset to) {
   return world_.run(
       brokers_[broker]->host(),
-      [](rt::world& on, storage::log& of, offset begin, offset end) -> rt::task<std::string> {
+      [](storage::log& of, offset begin, offset end) -> rt::task<std::string> {
         std::string all;
         while (begin < end) {
-          const auto part = co_await broker::read_log(on, of, {.from = begin, .upper_bound = end});
+          const auto part = co_await broker::read_log(of, {.from = begin, .upper_bound = end});
           if (!part || part->empty()) break;
           wire::batch_iterator batches(*part);
           while (const auto batch = *batches.next()) {
@@ -290,7 +290,7 @@ std::string broker_group::contents_of(std::size_t broker, storage::log& log, uns
           }
         }
         co_return all;
-      }(brokers_[broker]->host().core(core), log, from, to),
+      }(log, from, to),
       core);
 }
 

@@ -610,6 +610,9 @@ void replicated_run::lose_log_directory(std::size_t node) {
       found_.fail(
           fmt::format("node {} leads {} from a failed disk", node + 1, find_leader_on_failed_disk(brokers_, node)));
     }
+    if (const std::string path = brokers_.at(node).host().path_blocking_shared_worker(); !path.empty()) {
+      found_.fail(fmt::format("a call to {} blocks a worker that all disks of node {} share", path, node + 1));
+    }
   };
   const bool hangs = random.chance(0.5);
   note(fmt::format("{} of node {} {}", directory, node + 1, hangs ? "hangs" : "dies"));

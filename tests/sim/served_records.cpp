@@ -54,11 +54,11 @@ rt::task<result<void>> check_time_search(storage::log& log, std::int64_t timesta
 
 }  // namespace
 
-rt::task<result<key_table>> read_served_table(rt::world& world, storage::log& log) {
+rt::task<result<key_table>> read_served_table(storage::log& log) {
   key_table out;
   const offset end = log.last_stable_offset();
   for (offset at = log.log_start(); at < end;) {
-    MOLDAU_CO_TRY_ASSIGN(const auto part, co_await broker::read_log(world, log, {.from = at, .upper_bound = end}));
+    MOLDAU_CO_TRY_ASSIGN(const auto part, co_await broker::read_log(log, {.from = at, .upper_bound = end}));
     if (part.empty()) break;
     MOLDAU_CO_TRY_ASSIGN(const auto aborted, co_await log.aborted_transactions(at, end));
     committed_filter filter;

@@ -57,9 +57,15 @@ rt::task<void> delete_before(shard& at, replica::partition* partition, trimmed_p
 /// Until its checkpoint is written, a crash would bring back the records before a log start inside a segment.
 rt::task<void> save_log_starts(shard& at, delete_records_response& out) {
   const auto is_trimmed = [](const auto& partition) { return partition.error_code == errc::none; };
-  const auto has_trimmed = [&](const auto& topic) { return std::ranges::any_of(topic.partitions, is_trimmed); };
-  if (std::ranges::none_of(out.topics, has_trimmed)) co_return;
-  const auto saved = co_await at.world().call_on(0, [&] { return at.owner().logs().checkpoint(false); });
+  std::vector<topic_id_partition> trimmed;
+  for (const auto& topic : out.topics) {
+    const metadata::topic* known = at.view().image->find_topic(topic.name);
+    for (const auto& partition : topic.partitions) {
+      if (known != nullptr && is_trimmed(partition)) trimmed.push_back({known->id, partition.partition_index});
+    }
+  }
+  if (trimmed.empty()) co_return;
+  const auto saved = co_await at.world().call_on(0, [&] { return at.owner().logs().checkpoint_logs(trimmed); });
   if (saved) co_return;
   for (auto& topic : out.topics) {
     for (auto& partition : topic.partitions) {

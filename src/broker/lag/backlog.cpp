@@ -53,8 +53,8 @@ rt::task<result<header_bytes>> copy_header(rt::world& world, const rt::chunk& fr
 }
 
 /// The first batch that reaches `at` and ends below `end`.
-rt::task<result<std::optional<batch_summary>>> summarize_batch(rt::world& world, storage::log& log, offset at,
-                                                               offset end) {
+rt::task<result<std::optional<batch_summary>>> summarize_batch(storage::log& log, offset at, offset end) {
+  rt::world& world = log.disk_world();
   MOLDAU_CO_TRY_ASSIGN(const auto found, co_await log.read({.from = at, .max_bytes = 1, .upper_bound = end}));
   if (found.chunks.empty()) co_return std::nullopt;
   MOLDAU_CO_TRY_ASSIGN(const header_bytes bytes, co_await copy_header(world, found.chunks.front()));
@@ -83,7 +83,8 @@ rt::task<result<std::optional<batch_summary>>> summarize_batch(rt::world& world,
 }
 
 /// Reads the whole batch for the timestamp of its first record from `at` on.
-rt::task<result<std::int64_t>> read_record_time(rt::world& world, storage::log& log, batch_summary of, offset at) {
+rt::task<result<std::int64_t>> read_record_time(storage::log& log, batch_summary of, offset at) {
+  rt::world& world = log.disk_world();
   MOLDAU_CO_TRY_ASSIGN(const auto found,
                        co_await log.read({.from = at, .max_bytes = of.size_bytes, .upper_bound = of.next}));
   co_return co_await world.offload([&]() -> result<std::int64_t> {
@@ -124,7 +125,7 @@ rt::task<std::int64_t> count_records(rt::world& world, replica::partition& of, o
   for (unsigned read = 1; read <= batches_max && plain < plain_batches_max && from < end; ++read) {
     if (read % backlog_reads_per_turn == 0) co_await world.sleep_for(rt::duration::zero());
     if (world.now() >= deadline) break;
-    const auto found = co_await summarize_batch(world, of.log(), from, end);
+    const auto found = co_await summarize_batch(of.log(), from, end);
     if (!found) break;
     // Compaction has left nothing up to the end.
     if (!*found) co_return count;
@@ -159,7 +160,7 @@ rt::task<backlog_finder::empty_range> backlog_finder::search_back(rt::world& wor
   for (int step = 0; step < backlog_search_steps_max; ++step) {
     if (out.from > known.from && out.from <= known.to) out.from = known.from;
     if (out.from <= lowest || world.now() >= deadline) break;
-    const auto batch = co_await summarize_batch(world, of.log(), out.from - 1, out.from);
+    const auto batch = co_await summarize_batch(of.log(), out.from - 1, out.from);
     if (!batch) break;
     // Without a batch, compaction has left a gap here.
     out.is_exact = !*batch || (*batch)->has_records;
@@ -178,13 +179,13 @@ rt::task<backlog_finder::empty_range> backlog_finder::search_forward(rt::world& 
   for (int step = 0; step < backlog_search_steps_max && known.to < end && world.now() < deadline; ++step) {
     co_await count_read(world);
     const offset stable_end = of.log().last_stable_offset();
-    const auto batch = co_await summarize_batch(world, of.log(), known.to, end);
+    const auto batch = co_await summarize_batch(of.log(), known.to, end);
     if (!batch) break;
     if (*batch && (*batch)->has_records) {
       known.to = std::max(known.to, (*batch)->base);
       known.next_ms = (*batch)->timestamp_ms;
       if ((*batch)->is_time_vague)
-        known.next_ms = (co_await read_record_time(world, of.log(), **batch, known.to)).value_or(-1);
+        known.next_ms = (co_await read_record_time(of.log(), **batch, known.to)).value_or(-1);
       // An open transaction may still be aborted.
       known.is_exact = (*batch)->next <= stable_end;
       break;

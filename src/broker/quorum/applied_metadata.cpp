@@ -25,7 +25,9 @@ applied_metadata::applied_metadata(rt::world& world, const std::vector<std::stri
     : world_(world) {
   MOLDAU_ASSERT(directories.size() == ids.size());
   for (std::size_t i = 0; i < directories.size(); ++i) {
-    files_.push_back({.directory = directories[i], .owner = bytes::crc32c(ids[i].bytes())});
+    files_.push_back({.directory = directories[i],
+                      .owner = bytes::crc32c(ids[i].bytes()),
+                      .saving = std::make_unique<storage::async_mutex>(world)});
   }
 }
 
@@ -74,6 +76,9 @@ void applied_metadata::advance(const committed_batch& batch, producer_id next_pr
 rt::task<result<void>> applied_metadata::save(std::size_t directory) {
   directory_file& file = files_.at(directory);
   if (!batch_) co_return result<void>{};
+  const auto alone = co_await file.saving->lock();
+  if (file.workers == nullptr) file.workers = &rt::host_disks::of(world_).add_worker_group();
+  rt::worker_group_world disk(world_, *file.workers);
   const std::int64_t sequence = file.sequence + 1;
   const std::array<std::int64_t, applied_slot_numbers> numbers{
       file.owner, sequence, batch_->last.value(), batch_->epoch.value(), batch_->crc, next_producer_id_.value()};
@@ -81,7 +86,7 @@ rt::task<result<void>> applied_metadata::save(std::size_t directory) {
   slot.resize(applied_slot_bytes, ' ');
   const std::string path = rt::join_path(file.directory, file_name);
   const bool is_new = file.sequence == 0;
-  const auto written = co_await world_.offload([&]() -> result<void> {
+  const auto written = co_await disk.offload([&]() -> result<void> {
     if (is_new) return world_.files().write_file_atomically(path, as_bytes(slot + slot));
     MOLDAU_TRY_ASSIGN(const auto opened, world_.files().open(path, rt::open_mode::write));
     MOLDAU_TRY(opened->write_at(static_cast<std::uint64_t>(sequence % 2) * applied_slot_bytes, as_bytes(slot)));

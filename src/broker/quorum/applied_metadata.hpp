@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,8 +10,10 @@
 
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
+#include "rt/host_disks.hpp"
 #include "rt/task.hpp"
 #include "rt/world.hpp"
+#include "storage/async_mutex.hpp"
 
 namespace moldau::broker {
 
@@ -51,8 +54,7 @@ class applied_metadata {
 
   /// Notes a later batch, which `save` writes.
   void advance(const committed_batch& batch, producer_id next_producer_id);
-  /// Durably writes one directory's file. Calls for one directory must not overlap. A full disk that has no file yet
-  /// causes only a warning.
+  /// Durably writes one directory's file. A full disk that has no file yet causes only a warning.
   [[nodiscard]] rt::task<result<void>> save(std::size_t directory);
 
   [[nodiscard]] bool accepts_older() const { return !acceptance_files_.empty(); }
@@ -70,6 +72,9 @@ class applied_metadata {
     /// Of the latest slot; 0 while there is no valid file.
     std::int64_t sequence = 0;
     bool has_warned = false;
+    /// Its own, so that a hung disk blocks no others. Null before the first `save`.
+    rt::worker_group* workers = nullptr;
+    std::unique_ptr<storage::async_mutex> saving;
   };
 
   void load_slots(directory_file& file, std::string_view content);

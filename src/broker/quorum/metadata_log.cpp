@@ -111,9 +111,8 @@ rt::task<result<void>> metadata_log::open() {
   }
   const offset end = log_->log_end();
   for (offset at = std::max(snapshot_end, log_->log_start()); at < end;) {
-    MOLDAU_CO_TRY_ASSIGN(
-        const shared_bytes bytes,
-        co_await read_log(disk_world_, *log_, {.from = at, .max_bytes = control_read_bytes, .upper_bound = end}));
+    MOLDAU_CO_TRY_ASSIGN(const shared_bytes bytes,
+                         co_await read_log(*log_, {.from = at, .max_bytes = control_read_bytes, .upper_bound = end}));
     wire::batch_iterator batches(bytes);
     const offset before = at;
     for (;;) {

@@ -209,9 +209,8 @@ rt::task<result<void>> metadata_log::truncate_to_common(raft::log_request reques
   raft::log_end to{.end = std::min(own.end_offset == no_offset ? offset(0) : own.end_offset, diverging.end)};
   if (to.end > log_->log_start() && to.end < log_->log_end()) {
     // The leader's epoch may end inside a batch of an earlier epoch here, and the log drops whole batches only.
-    MOLDAU_CO_TRY_ASSIGN(
-        const shared_bytes bytes,
-        co_await read_log(disk_world_, *log_, {.from = to.end, .max_bytes = 1, .upper_bound = log_->log_end()}));
+    MOLDAU_CO_TRY_ASSIGN(const shared_bytes bytes,
+                         co_await read_log(*log_, {.from = to.end, .max_bytes = 1, .upper_bound = log_->log_end()}));
     MOLDAU_CO_TRY_ASSIGN(const auto batch, wire::batch_iterator(bytes).next());
     if (stopping_ || failed_) co_return fail(errc::closed, "this node is stopping");
     if (!quorum_.follows(request)) co_return result<void>{};

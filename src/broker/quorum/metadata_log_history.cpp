@@ -57,8 +57,7 @@ rt::task<result<void>> metadata_log::load_committed_batch() {
 
 rt::task<std::optional<committed_batch>> metadata_log::read_committed_batch(offset last) {
   if (last < log_->log_start() || last >= log_->log_end()) co_return std::nullopt;
-  const auto bytes =
-      co_await read_log(disk_world_, *log_, {.from = last, .max_bytes = one_batch_bytes, .upper_bound = last + 1});
+  const auto bytes = co_await read_log(*log_, {.from = last, .max_bytes = one_batch_bytes, .upper_bound = last + 1});
   // The metadata loader reads the same batch, and reports any damage.
   const auto batch = bytes ? find_sound_batch(*bytes, last) : std::nullopt;
   if (!batch) co_return std::nullopt;

@@ -93,9 +93,14 @@ rt::task<void> directory_mover::run_steps() {
 
 rt::task<result<void>> directory_mover::check_space(std::size_t directory) {
   const std::string path = node_.usable_directories()[directory];
-  const auto space = co_await world_.offload([&] { return world_.files().space_of(path); });
+  const auto space = std::make_shared<rt::file_system::space>();
+  const auto read =
+      co_await node_.logs().run_on_disk(directory, [&files = world_.files(), path, space]() -> result<void> {
+        MOLDAU_TRY_ASSIGN(*space, files.space_of(path));
+        return {};
+      });
   // A disk that can't be asked shows its faults when it is written to.
-  if (!space) co_return result<void>{};
+  if (!read) co_return result<void>{};
   const std::int64_t reserved = balance::reserved_bytes(static_cast<std::int64_t>(space->total_bytes));
   if (space->usable_bytes >= static_cast<std::uint64_t>(reserved + directory_move_step_bytes)) co_return result<void>{};
   co_return fail(errc::disk_full, fmt::format("{} must keep {} free. Free some space, or cancel the move", path,

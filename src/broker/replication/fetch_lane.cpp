@@ -337,7 +337,7 @@ bool fetch_lane::is_throttled(const followed& one) const {
 
 rt::task<result<void>> fetch_lane::check_space(const replica::partition& partition, std::size_t bytes) {
   const std::string directory = partition.log().directory();
-  const auto space = co_await world_.offload([&] { return world_.files().space_of(directory); });
+  const auto space = co_await partition.log().disk_world().offload([&] { return world_.files().space_of(directory); });
   // A disk that can't be asked shows its faults when it is written to.
   if (!space) co_return result<void>{};
   const std::int64_t reserved = balance::reserved_bytes(static_cast<std::int64_t>(space->total_bytes));

@@ -319,7 +319,7 @@ rt::task<void> partition_roles::open(const metadata::image& image, const metadat
                            .unclean_epoch = partition.unclean_epoch,
                            .adding = partition.adding_replicas,
                            .remote = image.find_remote_log(key)};
-  [[maybe_unused]] const auto opened = co_await logs_.unless_hung(
+  [[maybe_unused]] const auto opened = co_await logs_.unless_stalled(
       directory, [this, core, key, owned = std::move(role)]() mutable -> rt::task<result<void>> {
         co_await world_.call_on(core, [&]() -> rt::task<void> {
           if (storage::log* log = logs_.find(core, key))

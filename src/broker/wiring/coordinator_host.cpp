@@ -125,7 +125,7 @@ rt::task<result<void>> coordinator_host::replay(slot& one) {
   const auto step = static_cast<std::uint32_t>(shard_.config().int32(options_.load_buffer_property));
   const offset end = log.log_end();
   for (offset at = log.log_start(); at < end && !one.closing;) {
-    auto bytes = co_await read_log(world_, log, {.from = at, .max_bytes = step, .upper_bound = end});
+    auto bytes = co_await read_log(log, {.from = at, .max_bytes = step, .upper_bound = end});
     if (!bytes && bytes.error().code == errc::kafka_storage_error) {
       // There was no descriptor left to read with. If it is the disk, the node stops.
       co_await world_.sleep_for(std::chrono::seconds(1));

@@ -50,6 +50,8 @@ struct disk_monitor::directory_state {
   std::string path;
   /// The path with a trailing slash.
   std::string prefix;
+  /// With workers of its own: a reading neither waits behind the logs' writes nor blocks other disks.
+  std::optional<rt::worker_group_world> disk;
   std::shared_ptr<traffic> bytes = std::make_shared<traffic>();
   std::int64_t total_bytes = 0;
   std::int64_t usable_bytes = unknown_free_bytes;
@@ -77,6 +79,7 @@ disk_monitor::disk_monitor(rt::world& world, base::metrics& registry, options ch
   for (const std::string& path : options_.directories) {
     directory_state& one = *directories_.emplace_back(std::make_unique<directory_state>());
     one.path = path;
+    one.disk.emplace(world, rt::host_disks::of(world).add_worker_group());
     one.prefix = rt::join_path(path, "x");
     one.prefix.pop_back();
     const base::labels of{{"directory", path}};
@@ -150,7 +153,7 @@ rt::task<void> disk_monitor::measure(directory_state& one) {
   // Before the reading, which includes at least these bytes.
   const std::int64_t written = one.bytes->written;
   std::optional<rt::inode_count> inodes;
-  const auto space = co_await world_.offload([&] {
+  const auto space = co_await one.disk->offload([&] {
     inodes = rt::host_disks::of(world_).inodes_of(one.path);
     return world_.files().space_of(one.path);
   });
@@ -192,7 +195,7 @@ rt::task<void> disk_monitor::keep_spare_file(directory_state& one) {
   const std::int64_t bytes = spare_file_bytes(one.total_bytes);
   if (one.has_spare_file || one.reserve == 0 || one.usable_bytes < 2 * (one.reserve + bytes)) co_return;
   one.has_spare_file = true;
-  const auto made = co_await world_.offload([&]() -> result<void> {
+  const auto made = co_await one.disk->offload([&]() -> result<void> {
     const std::string path = rt::join_path(one.path, spare_file_name);
     MOLDAU_TRY_ASSIGN(const auto file, world_.files().open(path, rt::open_mode::create));
     return file->reserve(0, static_cast<std::uint64_t>(bytes));

@@ -77,7 +77,7 @@ rt::task<result<void>> metadata_service::load_snapshot() {
 
 rt::task<result<void>> metadata_service::load_until(offset end) {
   for (offset at = std::max(loader_.next_offset(), log().log_start()); at < end;) {
-    auto bytes = co_await read_log(world_, log(), {.from = at, .max_bytes = load_read_bytes, .upper_bound = end});
+    auto bytes = co_await read_log(log(), {.from = at, .max_bytes = load_read_bytes, .upper_bound = end});
     if (!bytes) co_return std::unexpected<error>(std::move(bytes).error());
     wire::batch_iterator batches(*bytes);
     const offset before = at;

@@ -5,7 +5,8 @@
 
 namespace moldau::broker {
 
-rt::task<result<shared_bytes>> read_log(rt::world& world, storage::log& from, storage::read_options options) {
+rt::task<result<shared_bytes>> read_log(storage::log& from, storage::read_options options) {
+  rt::world& world = from.disk_world();
   auto found = co_await from.read(options);
   if (!found) co_return std::unexpected<error>(std::move(found).error());
   if (found->chunks.size() == 1) {

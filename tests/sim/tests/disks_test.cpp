@@ -267,6 +267,27 @@ TEST_F(SeveralDisks, AFollowersHungDiskDoesNotHoldUpItsOtherDisks) {
   EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
 }
 
+TEST_F(SeveralDisks, AHangThatHasJustBegunHoldsUpOtherWorkOnlyUntilItIsNoticed) {
+  // The first checkpoint with this write, and the record of the next change of the metadata, both meet the hang.
+  ASSERT_EQ(write(), errc::none);
+  disk(0).set_hung_directory("/disk-a");
+  create("elsewhere", {1});
+  brokers_->live(8s);
+  EXPECT_EQ(brokers_->at(0).host().path_blocking_shared_worker(), "");
+  const rt::duration begun = world_.now();
+  create("new", {0});
+  brokers_->live(200ms);
+  EXPECT_EQ(write("new"), errc::none);
+  EXPECT_LT(world_.now() - begun, 2s);
+  const auto checkpoint = disk(0).content_of("/disk-b/replication-offset-checkpoint");
+  EXPECT_EQ(write("other"), errc::none);
+  brokers_->live(7s);
+  EXPECT_NE(disk(0).content_of("/disk-b/replication-offset-checkpoint"), checkpoint);
+  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+  disk(0).set_hung_directory("");
+  expect_all_in_sync();
+}
+
 TEST_F(SeveralDisks, AShortHangFailsNothing) {
   disk(0).set_hung_directory("/disk-a");
   brokers_->live(20s);
