@@ -181,6 +181,7 @@ class log_manager {
   /// Fails a directory that can be spared, and ends all waits for it.
   void mark_hung(std::size_t index, const error& why);
   [[nodiscard]] bool is_hung(std::size_t index) const;
+  [[nodiscard]] bool is_stalled(std::size_t index) const;
   /// Starts `work`, and returns its result, or `kafka_storage_error` as soon as one of the directories is hung.
   [[nodiscard]] rt::task<result<void>> unless_hung(std::size_t directory, disk_task work,
                                                    std::optional<std::size_t> other = std::nullopt);
@@ -257,7 +258,6 @@ class log_manager {
   rt::task<result<void>> check_room_for_log(std::size_t directory, bool checks_inodes);
   /// Opens a log and hands it to its core.
   rt::task<result<void>> open_on_core(std::size_t directory, log_open_options options, offset high_watermark);
-  [[nodiscard]] bool is_stalled(std::size_t index) const;
   rt::task<result<void>> await_disk(std::shared_ptr<disk_wait> wait, disk_task work);
   /// An error if the wait must end.
   [[nodiscard]] result<void> check_wait(const disk_wait& wait) const;

@@ -128,7 +128,7 @@ std::vector<topic_id_partition> partition_roles::find_removed(const metadata::im
 
 rt::task<void> partition_roles::apply_partitions(const metadata::image& image, const metadata::image_changes* changes) {
   // What goes comes first: a topic may have been deleted and made again under its name.
-  co_await remove(find_removed(image, changes));
+  co_await remove(image, find_removed(image, changes));
   // Side by side: each new log takes several syncs, which the workers overlap, and an election of many partitions
   // doesn't wait for another core's response to each.
   rt::gate opening;
@@ -149,19 +149,43 @@ rt::task<void> partition_roles::apply_partitions(const metadata::image& image, c
   co_await opening.drained();
 }
 
-rt::task<void> partition_roles::close(topic_id_partition key) {
-  const unsigned core = storage::core_of(key.topic, key.partition, world_.core_count());
-  [[maybe_unused]] const auto closed =
-      co_await logs_.unless_hung(logs_.logs().at(key).directory, [this, core, key]() -> rt::task<result<void>> {
-        co_await world_.call_on(core, [&] { return around_.shard_of(core).close_partition(key); });
-        co_return result<void>{};
-      });
+storage::log_manager::disk_task partition_roles::closing_task(const topic_id_partition& key) {
+  const auto postponed = postponed_removals_.find(key);
+  auto closing =
+      postponed == postponed_removals_.end() ? std::make_shared<storage::async_mutex>(world_) : postponed->second;
+  return [this, key, closing = std::move(closing)]() -> rt::task<result<void>> {
+    const auto alone = co_await closing->lock();
+    const unsigned core = storage::core_of(key.topic, key.partition, world_.core_count());
+    co_await world_.call_on(core, [&] { return around_.shard_of(core).close_partition(key); });
+    co_return result<void>{};
+  };
 }
 
-rt::task<void> partition_roles::remove(std::vector<topic_id_partition> gone) {
+rt::task<void> partition_roles::close(topic_id_partition key) {
+  [[maybe_unused]] const auto closed = co_await logs_.unless_hung(logs_.logs().at(key).directory, closing_task(key));
+}
+
+bool partition_roles::touches_stalled_disk(const topic_id_partition& key) const {
+  const auto blocks = [&](std::size_t directory) { return logs_.is_stalled(directory) && !logs_.is_hung(directory); };
+  const storage::log_manager::future_log* future = logs_.find_future(key);
+  return blocks(logs_.logs().at(key).directory) || (future != nullptr && blocks(future->directory));
+}
+
+rt::task<void> partition_roles::remove(const metadata::image& image, std::vector<topic_id_partition> gone) {
+  for (const auto& [key, closing] : postponed_removals_) gone.push_back(key);
   std::ranges::sort(gone);
+  gone.erase(std::ranges::unique(gone).begin(), gone.end());
   for (const topic_id_partition& key : gone) {
+    const storage::log_manager::known_log known = logs_.logs().at(key);
+    const metadata::partition* successor = image.find_partition(known.partition.topic, key.partition);
+    if (touches_stalled_disk(key) && (successor == nullptr || !is_replica(*successor))) {
+      if (postponed_removals_.try_emplace(key, std::make_shared<storage::async_mutex>(world_)).second) {
+        [[maybe_unused]] const auto closed = co_await logs_.unless_stalled(known.directory, closing_task(key));
+      }
+      continue;
+    }
     co_await close(key);
+    postponed_removals_.erase(key);
     if (auto removed = co_await logs_.remove(key); !removed) {
       fail_for_good(removed.error());
       co_return;
@@ -187,6 +211,7 @@ std::string partition_roles::describe_postponed() const {
 
 rt::task<bool> partition_roles::create_postponed(const metadata::image& image) {
   const auto alone = co_await changing_.lock();
+  co_await remove(image, {});
   // A few at a time, so that changes of the metadata get their turn.
   constexpr int creations_max = 64;
   int created = 0;
@@ -213,6 +238,8 @@ rt::task<errc> partition_roles::begin_move(topic_id_partition key, std::size_t d
       (is_here && logs_.has_failed(known->second.directory))) {
     co_return errc::kafka_storage_error;
   }
+  // It would wait for that disk, and every change of the metadata behind it.
+  if (logs_.is_stalled(directory) || (is_here && touches_stalled_disk(key))) co_return errc::kafka_storage_error;
   // A move out of a cordoned directory can still be cancelled.
   if (is_cordoned && (!is_here || known->second.directory != directory)) co_return errc::invalid_replica_assignment;
   if (!is_here) {
@@ -229,7 +256,7 @@ rt::task<result<std::uint64_t>> partition_roles::finish_move(topic_id_partition 
   const auto alone = co_await changing_.lock();
   const storage::log_manager::future_log* future = logs_.find_future(key);
   if (future == nullptr) co_return fail(errc::closed);
-  if (!future->is_caught_up || logs_.has_failed(future->directory) ||
+  if (!future->is_caught_up || touches_stalled_disk(key) || logs_.has_failed(future->directory) ||
       logs_.has_failed(logs_.logs().at(key).directory)) {
     co_return fail(errc::would_block, "its copy isn't ready");
   }

@@ -56,11 +56,11 @@ class partition_roles {
   [[nodiscard]] rt::task<void> take_offline(std::size_t directory);
   /// Whether `take_offline` has ended for it.
   [[nodiscard]] bool is_offline(std::size_t directory) const { return offline_directories_.contains(directory); }
-  /// Whether replicas wait for inodes or descriptors to get their logs.
-  [[nodiscard]] bool has_postponed() const { return !postponed_.empty(); }
+  /// Whether replicas wait for inodes or descriptors to get their logs, or for a stalled disk to lose them.
+  [[nodiscard]] bool has_postponed() const { return !postponed_.empty() || !postponed_removals_.empty(); }
   /// A sentence; empty if none waits.
   [[nodiscard]] std::string describe_postponed() const;
-  /// Tries again to create their logs. Returns whether any was created.
+  /// Tries again to remove and create their logs. Returns whether any was created.
   [[nodiscard]] rt::task<bool> create_postponed(const metadata::image& image);
   /// The replicas without a log that may have one in a directory that couldn't be read at the start.
   [[nodiscard]] const std::set<topic_id_partition>& unreachable_replicas() const { return unreachable_; }
@@ -83,7 +83,10 @@ class partition_roles {
 
  private:
   rt::task<void> apply_partitions(const metadata::image& image, const metadata::image_changes* changes);
-  rt::task<void> remove(std::vector<topic_id_partition> gone);
+  /// Also retries the postponed removals. A log on a stalled disk is only closed, unless `image` needs its name.
+  rt::task<void> remove(const metadata::image& image, std::vector<topic_id_partition> gone);
+  /// Whether the log's disk, or the target of its move, is stalled and hasn't failed yet.
+  [[nodiscard]] bool touches_stalled_disk(const topic_id_partition& key) const;
   [[nodiscard]] std::vector<topic_id_partition> find_removed(const metadata::image& image,
                                                              const metadata::image_changes* changes);
   void find_unreachable(const metadata::image& image);
@@ -91,6 +94,8 @@ class partition_roles {
   rt::task<bool> create_log(const metadata::topic& topic, const metadata::partition& partition);
   /// Doesn't wait for readers that a hung disk blocks.
   rt::task<void> close(topic_id_partition key);
+  /// Ends when the replica's last user has left, also if an earlier call has closed it.
+  [[nodiscard]] storage::log_manager::disk_task closing_task(const topic_id_partition& key);
   rt::task<void> open(const metadata::image& image, const metadata::topic& topic, const metadata::partition& partition);
   [[nodiscard]] bool is_replica(const metadata::partition& of) const;
   /// Whether an empty log holds all that this replica has ever confirmed, and it counts as having all that is
@@ -111,6 +116,8 @@ class partition_roles {
   std::set<std::size_t> offline_directories_;
   std::set<topic_id_partition> postponed_;
   std::string postponed_reason_;
+  /// Each with the lock that the closing of its replica holds.
+  std::map<topic_id_partition, std::shared_ptr<storage::async_mutex>> postponed_removals_;
   std::map<topic_id_partition, directory_id> requested_directories_;
   bool has_failed_ = false;
   bool is_report_due_ = false;

@@ -288,6 +288,23 @@ TEST_F(SeveralDisks, AHangThatHasJustBegunHoldsUpOtherWorkOnlyUntilItIsNoticed) 
   expect_all_in_sync();
 }
 
+TEST_F(SeveralDisks, ARemovalWaitsForItsStalledDiskWithoutHoldingUpTheMetadata) {
+  disk(0).set_hung_directory("/disk-a");
+  brokers_->live(8s);
+  EXPECT_EQ(move("/disk-a", "other"), errc::kafka_storage_error);
+  const rt::duration begun = world_.now();
+  EXPECT_EQ(operator_->perform(operator_->delete_topic("t")), errc::none);
+  create("new", {0});
+  brokers_->live(200ms);
+  EXPECT_EQ(write("new"), errc::none);
+  EXPECT_LT(world_.now() - begun, 2s);
+  EXPECT_EQ(folder(), "");
+  disk(0).set_hung_directory("");
+  brokers_->live(5s);
+  EXPECT_EQ(disk(0).image().find("/disk-a/t-0"), nullptr);
+  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+}
+
 TEST_F(SeveralDisks, AShortHangFailsNothing) {
   disk(0).set_hung_directory("/disk-a");
   brokers_->live(20s);
