@@ -37,6 +37,7 @@ struct broker_config_builder {
   void require(bool condition, std::initializer_list<std::string_view> names, std::string message);
 
   void resolve_references(const provider_sources& sources);
+  void raise_small_segment_size();
   void check_each_setting();
   void check_required();
 

@@ -49,8 +49,8 @@ void broker_config_builder::check_roles() {
   const auto& voters = out.voters_;
   require(!voters.empty() || !out.bootstrap_servers_.empty(),
           {"controller.quorum.bootstrap.servers", "controller.quorum.voters"},
-          "Say how the controllers are found: set controller.quorum.bootstrap.servers, or controller.quorum.voters for "
-          "a quorum that never changes.");
+          "The controller quorum is missing: set controller.quorum.bootstrap.servers, or controller.quorum.voters for "
+          "a static quorum.");
   const bool is_voter = std::ranges::any_of(voters, [&](const voter& v) { return v.id == out.node_id(); });
   const auto& controllers = out.list("controller.listener.names");
   if (out.controller_role_) {
@@ -86,8 +86,7 @@ void broker_config_builder::check_advertised() {
   for (const auto* list : {&out.advertised_listeners_, &out.advertised_controller_listeners_}) {
     for (const endpoint& e : *list) {
       require(e.host != "0.0.0.0", {"advertised.listeners", "listeners"},
-              fmt::format("Nobody can connect to 0.0.0.0: give {} an address in advertised.listeners that clients "
-                          "reach.",
+              fmt::format("Clients can't connect to 0.0.0.0: give {} a routable address in advertised.listeners.",
                           e.listener));
     }
   }

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <set>
 #include <tuple>
 
@@ -83,6 +84,22 @@ void broker_config_builder::resolve_references(const provider_sources& sources) 
   }
 }
 
+// Kafka 3 allowed segments from 14 bytes. Larger ones only keep records a little longer.
+void broker_config_builder::raise_small_segment_size() {
+  constexpr std::int64_t old_minimum = 14;
+  constexpr std::int64_t minimum = 1024 * 1024;
+  const auto setting = out.static_.find("log.segment.bytes");
+  if (setting == out.static_.end()) return;
+  const std::string_view text = trimmed(setting->second.text);
+  std::int64_t bytes = 0;
+  const char* end = std::from_chars(text.data(), text.data() + text.size(), bytes).ptr;
+  if (end != text.data() + text.size() || bytes < old_minimum || bytes >= minimum) return;
+  warnings.push_back(
+      {setting->second.line, setting->first,
+       fmt::format("log.segment.bytes is raised from {} to {}, the minimum since Kafka 4.", bytes, minimum)});
+  setting->second.text = std::to_string(minimum);
+}
+
 void broker_config_builder::check_each_setting() {
   const auto store_prefix = out.static_.find("remote.log.storage.manager.impl.prefix");
   const auto is_for_store = [&](std::string_view name) {
@@ -155,6 +172,7 @@ loaded_broker_config broker_config_builder::finish(const provider_sources& sourc
   check_required();
   read_environment(sources);
   resolve_references(sources);
+  raise_small_segment_size();
   check_each_setting();
   out.compute_effective();
   derive();
@@ -200,6 +218,13 @@ loaded_broker_config broker_config::default_standalone(const settings& overrides
   // It would win over log.dir.
   if (overrides.contains("log.dir")) builder.out.static_.erase("log.dirs");
   for (const auto& [name, text] : overrides) builder.set(name, text, static_origin::command_line, 0);
+  // A user who only moves the clients' port needn't know of the controller's. It gets a free one.
+  if (std::string& listeners = builder.out.static_.at("listeners").text;
+      !upper_case(listeners).contains("CONTROLLER://") && !overrides.contains("process.roles") &&
+      std::ranges::none_of(overrides, [](const auto& one) { return one.first.starts_with("controller."); })) {
+    listeners += ",CONTROLLER://127.0.0.1:0";
+    builder.set("controller.quorum.bootstrap.servers", "127.0.0.1:0", static_origin::standalone, 0);
+  }
   return builder.finish(sources);
 }
 

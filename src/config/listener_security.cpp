@@ -131,7 +131,13 @@ void broker_config_builder::check_security() {
     const listener_override parts = split_listener_override(name);
     const std::string_view base = parts.base.empty() ? std::string_view(name) : parts.base;
     if (std::string why = misplaced_security_property(out, name); !why.empty()) {
-      wrong(name, std::move(why));
+      // It may be meant for a listener that exists, but only if one uses TLS or SASL.
+      const bool matters = name.contains(".sasl.") ? has_sasl : name.contains(".ssl.") ? has_tls : has_sasl;
+      if (matters) {
+        wrong(name, std::move(why));
+      } else {
+        warnings.push_back({setting.line, name, fmt::format("{:.200} has no effect: no listener uses it.", name)});
+      }
       continue;
     }
     if (is_for_http_security(name) && find_broker_definition(name) == nullptr) {

@@ -160,6 +160,18 @@ TEST(BrokerConfig, ReportsAllMistakesAtOnceInOrder) {
   EXPECT_THAT(text, HasSubstr("f:13: "));
 }
 
+TEST(BrokerConfig, RaisesASegmentSizeThatOnlyKafka3Allowed) {
+  EXPECT_EQ(good(with("log.segment.bytes=16384\n")).int32("log.segment.bytes"), 1048576);
+  EXPECT_THAT(warnings(with("log.segment.bytes=16384\n")), HasSubstr("f:10: log.segment.bytes is raised from 16384"));
+}
+
+TEST(BrokerConfig, AStandaloneNodeAddsTheControllersListener) {
+  const auto loaded = broker_config::default_standalone({{"listeners", "PLAINTEXT://localhost:9093"}});
+  ASSERT_TRUE(loaded.config) << to_text(loaded.errors, "f");
+  EXPECT_EQ(loaded.config->advertised_listeners().at(0).port, 9093);
+  EXPECT_EQ(loaded.config->controller_listeners().at(0).host, "127.0.0.1");
+}
+
 TEST(BrokerConfig, WarnsOfUnknownNamesWithTheNearest) {
   EXPECT_THAT(warnings(with("num.partitons=3\n")),
               HasSubstr("f:10: num.partitons is not a known property and has no effect. Did you mean num.partitions?"));
@@ -269,7 +281,7 @@ TEST(BrokerConfig, RefusesASecureListenerBesideOneWithoutAProtocol) {
 }
 
 TEST(BrokerConfig, WantsAWayToFindTheControllers) {
-  EXPECT_THAT(errors(with("controller.quorum.bootstrap.servers=\n")), HasSubstr("how the controllers are found"));
+  EXPECT_THAT(errors(with("controller.quorum.bootstrap.servers=\n")), HasSubstr("The controller quorum is missing"));
 }
 
 TEST(BrokerConfig, WantsOneListenerAPort) {

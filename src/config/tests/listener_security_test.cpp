@@ -64,6 +64,14 @@ TEST(ListenerSecurity, AMisspeltListenerOrPrefixStopsTheStart) {
   }
 }
 
+TEST(ListenerSecurity, LeftoversOfARemovedListenerAreIgnoredWithoutTlsAndSasl) {
+  for (const std::string name : {"listener.name.out.ssl.client.auth", "listener.name.out.plain.sasl.jaas.config"}) {
+    const auto loaded = broker_config::default_standalone({{name, "required"}});
+    EXPECT_TRUE(loaded.config);
+    EXPECT_THAT(to_text(loaded.warnings, "f"), ::testing::HasSubstr(name + " has no effect"));
+  }
+}
+
 TEST(ListenerSecurity, AKeyWithoutBackslashesStaysOutOfTheLog) {
   const auto loaded = secured("ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMIIsecret\n-----END PRIVATE KEY-----\n");
   EXPECT_THAT(to_text(loaded.errors, "f"), ::testing::HasSubstr("ends in the middle of its PEM text"));
