@@ -177,11 +177,11 @@ std::string_view advice(errc code) {
     case errc::topic_already_exists:
       return "'moldau topic describe' shows it, 'moldau topic alter' changes it";
     case errc::unknown_topic_or_partition:
-      return "'moldau topic list' shows what there is";
+      return "'moldau topic list' shows the existing topics";
     case errc::invalid_replication_factor:
       return "there must be as many brokers as replicas: see 'moldau cluster describe'";
     case errc::group_id_not_found:
-      return "'moldau group list' shows what there is";
+      return "'moldau group list' shows the existing groups";
     case errc::topic_authorization_failed:
     case errc::group_authorization_failed:
     case errc::cluster_authorization_failed:

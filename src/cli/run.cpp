@@ -111,7 +111,7 @@ int wrong(CLI::App& root, const CLI::ParseError& why) {
   }
   std::string path = at.get_name();
   for (const CLI::App* up = at.get_parent(); up != nullptr; up = up->get_parent()) path = up->get_name() + " " + path;
-  io::tell(fmt::format("moldau: {}\n  '{} --help' shows what there is\n", nearer.empty() ? why.what() : nearer, path));
+  io::tell(fmt::format("moldau: {}\n  '{} --help' shows the usage\n", nearer.empty() ? why.what() : nearer, path));
   return exit_usage;
 }
 

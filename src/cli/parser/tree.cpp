@@ -41,17 +41,16 @@ tree::tree(const hooks& given)
   app_.require_subcommand(1);
   app_.fallthrough();
   app_.set_version_flag("--version", "moldau " + given.version);
-  app_.add_option("-b,--bootstrap-server", context_.bootstrap, "Brokers to connect to first, host:port[,host:port]")
+  app_.add_option("-b,--bootstrap-server", context_.bootstrap, "Bootstrap brokers, host:port[,host:port]")
       ->envname("MOLDAU_BOOTSTRAP_SERVER")
       ->each([this](const std::string&) { context_.is_bootstrap_given = true; })
       ->capture_default_str();
-  app_.add_option("--command-config", context_.config_file, "A client.properties, for TLS and SASL above all")
+  app_.add_option("--command-config", context_.config_file,
+                  "A file of client properties, such as those for TLS and SASL")
       ->envname("MOLDAU_COMMAND_CONFIG");
   repeated(app_.add_option("-X,--property", context_.properties, "A client property, with Kafka's name: name=value"));
-  app_.add_option("--output", output_, "How answers are printed")
-      ->check(CLI::IsMember({"table", "json"}))
-      ->capture_default_str();
-  app_.add_option("--timeout", context_.timeout_ms, "The longest that a call may take, in ms")
+  app_.add_option("--output", output_, "Output format")->check(CLI::IsMember({"table", "json"}))->capture_default_str();
+  app_.add_option("--timeout", context_.timeout_ms, "Timeout of each request, in ms")
       ->check(CLI::Range(std::int64_t{1}, std::int64_t{86'400'000}))
       ->each([this](const std::string&) { context_.is_timeout_given = true; })
       ->capture_default_str();

@@ -8,12 +8,12 @@
 namespace moldau::cli {
 
 void tree::add_acl() {
-  CLI::App& acl = add_folder("acl", "List, add and remove access control rules");
+  CLI::App& acl = add_folder("acl", "List, add and remove ACLs");
   const auto told = std::make_shared<acl_arguments>();
   CLI::App& list = add(acl, "list", "All ACLs, or those of a principal, or those that apply to a resource",
                        [this, told] { return acl_list(context_, *told); });
   CLI::App& grant = add(acl, "add", "Allow or deny operations", [this, told] { return acl_add(context_, *told); });
-  CLI::App& revoke = add(acl, "remove", "Remove the ACLs that 'add' makes of the same arguments",
+  CLI::App& revoke = add(acl, "remove", "Remove the ACLs that 'add' creates with the same arguments",
                          [this, told] { return acl_remove(context_, *told); });
   for (CLI::App* command : {&list, &grant, &revoke}) {
     command->add_option("principal", told->principal, "A user's name, or Type:name; '*' is every user")

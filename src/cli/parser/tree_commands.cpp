@@ -41,18 +41,18 @@ void tree::add_commands() {
 }
 
 void tree::add_topic() {
-  CLI::App& topic = add_folder("topic", "List, make, describe, change and delete topics");
+  CLI::App& topic = add_folder("topic", "List, create, describe, alter and delete topics");
   CLI::App& list = add(topic, "list", "Names of all topics", [this] { return topic_list(context_, topic_); });
   list.add_flag("--internal", topic_.internal, "Internal topics too");
 
-  CLI::App& create = add(topic, "create", "Make topics", [this] { return topic_create(context_, topic_); });
+  CLI::App& create = add(topic, "create", "Create topics", [this] { return topic_create(context_, topic_); });
   create.add_option("name", topic_.names, "Topics")->required();
   create.add_option("-p,--partitions", topic_.partitions,
-                    "How many partitions; by default the broker's num.partitions");
-  create.add_option("-r,--replication-factor", topic_.replication_factor, "Copies of each partition");
+                    "Number of partitions; by default the broker's num.partitions");
+  create.add_option("-r,--replication-factor", topic_.replication_factor, "Replicas of each partition");
   repeated(create.add_option("-c,--config", topic_.configs, "A topic property, name=value"));
   create.add_flag("--if-not-exists", topic_.if_missing, "Succeed if the topic exists already");
-  create.add_flag("--dry-run", topic_.validate_only, "Check the request without carrying it out");
+  create.add_flag("--dry-run", topic_.validate_only, "Only validate the request");
 
   CLI::App& remove =
       add(topic, "delete", "Delete topics and their records", [this] { return topic_delete(context_, topic_); });
@@ -70,8 +70,8 @@ void tree::add_topic() {
   alter.add_option("name", topic_.names, "Topics")->required();
   alter.add_option("-p,--partitions", topic_.partitions, "The new number of partitions");
   repeated(alter.add_option("-c,--config", topic_.configs, "A topic property, name=value"));
-  repeated(alter.add_option("--delete-config", topic_.removed_configs, "A property to put back to its default"));
-  alter.add_flag("--dry-run", topic_.validate_only, "Check the request without carrying it out");
+  repeated(alter.add_option("--delete-config", topic_.removed_configs, "A property to reset to its default"));
+  alter.add_flag("--dry-run", topic_.validate_only, "Only validate the request");
 
   CLI::App& records = add(topic, "delete-records", "Delete a topic's oldest records",
                           [this] { return topic_delete_records(context_, records_topic_, records_before_); });
@@ -80,7 +80,7 @@ void tree::add_topic() {
 }
 
 void tree::add_group() {
-  CLI::App& group = add_folder("group", "Consumer and share groups: members, progress, offsets");
+  CLI::App& group = add_folder("group", "Consumer and share groups: members, lag, offsets");
   add(group, "list", "Names and states of all groups", [this] { return group_list(context_); });
 
   CLI::App& describe = add(group, "describe", "Committed offsets, lag and members of groups",
@@ -92,14 +92,14 @@ void tree::add_group() {
       add(group, "delete", "Delete groups that have no members", [this] { return group_delete(context_, group_); });
   remove.add_option("name", group_.names, "Groups")->required();
 
-  CLI::App& reset = add(group, "reset", "Change a group's offsets; without --execute, only show the changes",
+  CLI::App& reset = add(group, "reset", "Reset a group's offsets; without --execute, only show the changes",
                         [this] { return group_reset(context_, group_); });
   reset.add_option("name", group_.names, "Group")->required()->expected(1);
   reset.add_option("--to", group_.to, "earliest, latest, an offset, +n, -n, or @time")->required();
   repeated(reset.add_option("-t,--topic", group_.topics,
                             "topic, or topic:partition[,partition]; by default all that have a committed offset"));
   reset.add_flag("--share", group_.share, "If the group doesn't exist yet, create it as a share group");
-  reset.add_flag("--execute", group_.execute, "Carry it out");
+  reset.add_flag("--execute", group_.execute, "Apply the changes");
 
   CLI::App& offsets = add(group, "delete-offsets", "Delete a group's offsets of some topics",
                           [this] { return group_delete_offsets(context_, group_); });
@@ -118,13 +118,13 @@ void tree::add_group() {
   redrive.add_option("name", group_.names, "Share group")->required()->expected(1);
   redrive.add_option("--from", group_.dead_letter_topic, "The topic with the dead letters; by default the group's");
   redrive.add_option("-c,--count", group_.count, "Stop after this many dead letters")->check(CLI::PositiveNumber);
-  redrive.add_flag("--execute", group_.execute, "Carry it out");
+  redrive.add_flag("--execute", group_.execute, "Apply the changes");
 }
 
 void tree::add_config() {
   CLI::App& config = add_folder("config", "Properties of topics, brokers and groups");
   const auto of = [this](CLI::App& to) {
-    to.add_option("kind", config_.kind, "What they belong to: topic, broker, cluster or group")
+    to.add_option("kind", config_.kind, "The entity type: topic, broker, cluster or group")
         ->required()
         ->check(CLI::IsMember({"topic", "broker", "cluster", "group"}));
     return to.add_option("name", config_.name, "The topic, broker id or group; for cluster write -")->required();
@@ -138,15 +138,15 @@ void tree::add_config() {
   CLI::App& describe = add(config, "describe", "Values and where they come from", run(&config_describe));
   of(describe)->required(false);
   describe.add_flag("-a,--all", config_.all, "Defaults too");
-  describe.add_flag("--docs", config_.docs, "What each property means");
+  describe.add_flag("--docs", config_.docs, "Show the documentation of each property");
 
   CLI::App& set = add(config, "set", "Change properties", run(&config_set));
   of(set);
   set.add_option("property", config_.values, "name=value");
   repeated(set.add_option("--append", config_.append, "Add to a list, name=value"));
-  repeated(set.add_option("--subtract", config_.subtract, "Take from a list, name=value"));
+  repeated(set.add_option("--subtract", config_.subtract, "Remove from a list, name=value"));
 
-  CLI::App& remove = add(config, "delete", "Put properties back to their defaults", run(&config_delete));
+  CLI::App& remove = add(config, "delete", "Reset properties to their defaults", run(&config_delete));
   of(remove);
   remove.add_option("property", config_.values, "Names")->required();
 
@@ -154,22 +154,22 @@ void tree::add_config() {
                        [this] { return config_show(context_, config_); });
   show.add_option("file", config_.file, "A server.properties; by default the configuration of 'moldau start'");
   show.add_flag("-a,--all", config_.all, "Defaults too");
-  repeated(show.add_option("--override", config_.overrides, "A property that replaces the file's, name=value"));
+  repeated(show.add_option("--override", config_.overrides, "Override a property of the file, name=value"));
 }
 
 void tree::add_cluster() {
   CLI::App& cluster =
-      add_folder("cluster", "Brokers, moves of partitions, controller quorum, features, log directories");
+      add_folder("cluster", "Brokers, partition reassignment, controller quorum, features, log directories");
   add(cluster, "describe", "Brokers and the controller", [this] { return cluster_describe(context_); });
   add(cluster, "quorum", "The controllers' quorum and its replicas' lag", [this] { return cluster_quorum(context_); });
-  add(cluster, "health", "Check quorum, brokers and partitions; exits with 1 if anything is amiss",
+  add(cluster, "health", "Check quorum, brokers and partitions; exits with 1 if any is unhealthy",
       [this] { return cluster_health(context_); });
-  CLI::App& elect = add(cluster, "elect", "Move leaderships back to the preferred replicas",
-                        [this] { return cluster_elect(context_, cluster_); });
+  CLI::App& elect =
+      add(cluster, "elect", "Run a preferred leader election", [this] { return cluster_elect(context_, cluster_); });
   elect.add_option("topic", cluster_.topics, "By default all");
   repeated(elect.add_option("-p,--partition", cluster_.partitions, "Only this partition"));
   elect.add_flag("--unclean", cluster_.unclean,
-                 "Instead, let any running replica lead an offline partition; acknowledged records may be lost");
+                 "Run an unclean election for offline partitions instead; acknowledged records may be lost");
   add_cluster_moves(cluster);
   const auto of_node = [this, &cluster](const std::string& name, const std::string& what,
                                         int (*body_of)(const context&, const cluster_arguments&)) -> CLI::App& {
@@ -177,11 +177,11 @@ void tree::add_cluster() {
     command.add_option("node", cluster_.node, "Its node.id")->required()->check(CLI::NonNegativeNumber);
     return command;
   };
-  of_node("unregister", "Forget a broker that is gone for good", &cluster_unregister);
+  of_node("unregister", "Unregister a broker that was shut down permanently", &cluster_unregister);
   repeated(
-      of_node("add-voter", "Give a running controller a vote in the quorum", &cluster_add_voter)
+      of_node("add-voter", "Add a running controller to the quorum as a voter", &cluster_add_voter)
           .add_option("--listener", cluster_.listeners, "NAME://host:port; by default those that it has registered"));
-  of_node("remove-voter", "Take a controller's vote away", &cluster_remove_voter);
+  of_node("remove-voter", "Remove a voter from the quorum", &cluster_remove_voter);
   add(cluster, "features", "Feature levels", [this] { return cluster_features(context_); });
   CLI::App& update = add(cluster, "update-features", "Change feature levels",
                          [this] { return cluster_update_features(context_, feature_changes_, downgrade_, unsafe_); });
@@ -220,12 +220,13 @@ void tree::add_perf() {
   CLI::App& perf = add_folder("perf", "Measure throughput and latency");
   const auto load = [this](CLI::App& to) {
     to.add_option("-t,--topic", perf_.topics, "Topic")->required()->expected(1);
-    to.add_option("-n,--records", perf_.records, "How many records")->check(positive_count());
+    to.add_option("-n,--records", perf_.records, "Number of records")->check(positive_count());
     to.add_option("--duration", perf_.duration, "Stop after this many seconds")->check(positive());
     to.add_option("--record-size", perf_.record_size, "Bytes of a record's value")
         ->check(CLI::Range(std::size_t{0}, std::size_t{1} << 30U))
         ->capture_default_str();
-    to.add_option("-z,--codec", perf_.codec, "Codec")->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
+    to.add_option("-z,--codec", perf_.codec, "Compression codec")
+        ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
     to.add_option("--acks", perf_.acks,
                   "Which replicas must have a record before it counts as sent: all, 1 for the leader, 0 for none")
         ->check(CLI::IsMember({"all", "1", "0"}));
@@ -238,11 +239,11 @@ void tree::add_perf() {
     return perf_produce(context_, perf_);
   });
   load(produce);
-  produce.add_option("--throughput", perf_.throughput, "Records a second; by default, or with -1, as fast as possible")
+  produce
+      .add_option("--throughput", perf_.throughput, "Records per second; by default, or with -1, as fast as possible")
       ->check(positive() | CLI::IsMember({"-1"}));
-  produce.add_option("--warm-up", perf_.warm_up, "Records at the beginning to leave out of the figures")
-      ->check(count());
-  produce.add_option("--payload-file", perf_.payload_file, "Send the lines of this file as values, again and again");
+  produce.add_option("--warm-up", perf_.warm_up, "Warm-up records to exclude from the results")->check(count());
+  produce.add_option("--payload-file", perf_.payload_file, "Send the lines of this file as values, repeatedly");
   produce.add_option("--payload-delimiter", perf_.payload_delimiter, "The byte that ends a value in that file")
       ->capture_default_str();
   produce.add_option("--keys", perf_.keys, "Number of different keys; by default records have none")->check(count());
@@ -250,10 +251,9 @@ void tree::add_perf() {
   CLI::App& consume = add(perf, "consume", "Measure consuming: read a number of records, for a time, or to the end",
                           [this] { return perf_consume(context_, perf_); });
   repeated(consume.add_option("-t,--topic", perf_.topics, "Topics"))->required();
-  consume.add_option("-n,--records", perf_.records, "How many records")->check(positive_count());
+  consume.add_option("-n,--records", perf_.records, "Number of records")->check(positive_count());
   consume.add_option("--duration", perf_.duration, "Stop after this many seconds")->check(positive());
-  consume.add_option("--warm-up", perf_.warm_up, "Records at the beginning to leave out of the figures")
-      ->check(count());
+  consume.add_option("--warm-up", perf_.warm_up, "Warm-up records to exclude from the results")->check(count());
   consume.add_option("-g,--group", perf_.group, "Read as a member of this group");
   consume.add_flag("--from-end", perf_.from_end, "Read only new records");
   consume.add_option("--idle", perf_.idle_ms, "Give up after this many ms without a record")
@@ -263,10 +263,10 @@ void tree::add_perf() {
   CLI::App& latency = add(perf, "latency", "Measure latency: send records at a fixed rate",
                           [this] { return perf_latency(context_, perf_); });
   load(latency);
-  latency.add_option("--throughput", perf_.throughput, "Records a second; by default 1000")->check(positive());
+  latency.add_option("--throughput", perf_.throughput, "Records per second; by default 1000")->check(positive());
   latency
       .add_option("--warm-up", perf_.warm_up,
-                  "Records at the beginning to leave out of the figures; by default those of one second, at most a "
+                  "Warm-up records to exclude from the results; by default those of one second, at most a "
                   "fifth of all")
       ->check(count());
   latency
@@ -286,7 +286,7 @@ void tree::add_mirror() {
                           "Topics whose whole name matches this regular expression, also those created later"));
   repeated(app.add_option("--exclude", mirror_.excluded, "Leave out topics that match this regular expression"));
   app.add_option("--prefix", mirror_.prefix, "A prefix for the names of the copies");
-  app.add_option("-g,--group", mirror_.group, "The group at the destination that stores the positions")
+  app.add_option("-g,--group", mirror_.group, "The group at the destination that stores the offsets")
       ->capture_default_str();
   app.add_option("-o,--offset", mirror_.from,
                  "Where to start partitions that have no copy yet: beginning, end, or @time")
@@ -297,17 +297,18 @@ void tree::add_mirror() {
   app.add_option(
       "-r,--replication-factor", mirror_.replication_factor,
       "Replicas of the topics that it creates; by default as many as at the source, if there are enough brokers");
-  app.add_option("-z,--codec", mirror_.codec, "Codec at the destination")
+  app.add_option("-z,--codec", mirror_.codec, "Compression codec at the destination")
       ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
   app.add_option("--source-config", mirror_.source_config, "Like --command-config, for the source only");
   app.add_option("--destination-config", mirror_.destination_config, "Like --command-config, for the destination only");
   repeated(app.add_option("--source-property", mirror_.source_properties, "Like -X, for the source only"));
   repeated(
       app.add_option("--destination-property", mirror_.destination_properties, "Like -X, for the destination only"));
-  app.add_option("--commit-interval", mirror_.commit_ms, "Time between saving the positions, in ms")
+  app.add_option("--commit-interval", mirror_.commit_ms, "Interval between offset commits, in ms")
       ->check(positive_count())
       ->capture_default_str();
-  app.add_option("--refresh-interval", mirror_.refresh_ms, "Time between looking for new topics and partitions, in ms")
+  app.add_option("--refresh-interval", mirror_.refresh_ms,
+                 "Interval between checks for new topics and partitions, in ms")
       ->check(positive_count())
       ->capture_default_str();
 }

@@ -10,7 +10,7 @@
 namespace moldau::cli {
 
 void tree::add_connect() {
-  CLI::App& connect = add_folder("connect", "Run Kafka Connect's workers, and look after their connectors");
+  CLI::App& connect = add_folder("connect", "Run Kafka Connect's workers, and manage their connectors");
   const auto run_worker = [this] {
     const auto pairs = parse_pairs(connect_overrides_);
     if (!pairs) return report(pairs.error());
@@ -34,7 +34,7 @@ void tree::add_connect() {
     return given_.connect(connect_);
   };
   const auto add_overrides = [this](CLI::App& to) {
-    repeated(to.add_option("--override", connect_overrides_, "A property that wins over the file's, name=value"));
+    repeated(to.add_option("--override", connect_overrides_, "Override a property of the file, name=value"));
   };
   // Without a subcommand: a worker that shares its work with others, for a broker on this machine.
   connect.require_subcommand(0, 1);
@@ -45,16 +45,15 @@ void tree::add_connect() {
   });
 
   CLI::App& standalone =
-      add(connect, "standalone", "Run connectors in this process alone, its state in files", run_worker);
+      add(connect, "standalone", "Run a standalone worker, which stores its offsets in files", run_worker);
   standalone.add_option("worker", connect_.worker_file, "The worker's properties")->required();
   standalone.add_option("connector", connect_.connector_files, "A connector's properties, or its JSON");
   add_overrides(standalone);
 
-  CLI::App& distributed =
-      add(connect, "distributed", "Run a worker that shares connectors with others", [this, run_worker] {
-        connect_.distributed = true;
-        return run_worker();
-      });
+  CLI::App& distributed = add(connect, "distributed", "Run a distributed worker", [this, run_worker] {
+    connect_.distributed = true;
+    return run_worker();
+  });
   distributed.add_option("worker", connect_.worker_file,
                          "The worker's properties; by default for a broker on this machine");
   add_overrides(distributed);
@@ -83,7 +82,7 @@ void tree::add_connect() {
   const auto told = std::make_shared<connector_arguments>();
   const auto add_call = [&](const std::string& name, const std::string& what, body run) -> CLI::App& {
     CLI::App& out = add(connect, name, what, std::move(run));
-    out.add_option("-w,--worker", told->worker, "Where a worker's REST is")
+    out.add_option("-w,--worker", told->worker, "The URL of a worker's REST API")
         ->envname("MOLDAU_CONNECT_URL")
         ->capture_default_str();
     out.add_option("-u,--user", told->user, "name:password, if the worker asks for one")
@@ -95,13 +94,13 @@ void tree::add_connect() {
         ->required(is_required);
   };
   add_call("list", "Names of all connectors", [this, told] { return connect_list(context_, *told); });
-  add_names(add_call("status", "How connectors and their tasks are doing",
+  add_names(add_call("status", "Show the status of connectors and their tasks",
                      [this, told] { return connect_status(context_, *told); }),
             false);
   CLI::App& create = add_call("create", "Create a connector, or update its configuration",
                               [this, told] { return connect_create(context_, *told); });
   create.add_option("file", told->file, "Its configuration, as properties or JSON; - is standard input")->required();
-  create.add_option("--name", told->name, "Its name, if the file's isn't right");
+  create.add_option("--name", told->name, "Override the name in the file");
   for (const char* what : {"pause", "resume", "stop"}) {
     const std::string text = std::string(what) == "pause" ? "Pause connectors; their tasks stay assigned"
                              : std::string(what) == "resume"
@@ -110,10 +109,10 @@ void tree::add_connect() {
     add_names(add_call(what, text, [this, told, what] { return connect_steer(context_, *told, what); }), true);
   }
   CLI::App& restart =
-      add_call("restart", "Start connectors anew", [this, told] { return connect_restart(context_, *told); });
+      add_call("restart", "Restart connectors", [this, told] { return connect_restart(context_, *told); });
   add_names(restart, true);
   restart.add_flag("--tasks", told->include_tasks, "Their tasks too");
-  restart.add_flag("--failed", told->only_failed, "Only what has failed");
+  restart.add_flag("--failed", told->only_failed, "Only failed connectors and tasks");
   add_names(add_call("delete", "Delete connectors", [this, told] { return connect_delete(context_, *told); }), true);
 }
 

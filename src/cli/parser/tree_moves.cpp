@@ -24,7 +24,7 @@ void tree::add_cluster_moves(CLI::App& cluster) {
   const auto add_plan_options = [&](CLI::App& to) {
     to.add_flag("--dry-run", told->dry_run, "Show the plan, and move nothing");
     add_throttle(to);
-    to.add_option("--parallel", told->parallel, "Partitions that move at once")
+    to.add_option("--parallel", told->parallel, "Maximum number of concurrent reassignments")
         ->check(CLI::Range(1, 500))
         ->capture_default_str();
     to.add_option("--keep-free", told->keep_free_percent, "Percent of each disk that the plan leaves free")
@@ -32,7 +32,7 @@ void tree::add_cluster_moves(CLI::App& cluster) {
         ->capture_default_str();
   };
 
-  CLI::App& even = command("balance", "Even out bytes, replicas and leaders over the brokers", &cluster_balance);
+  CLI::App& even = command("balance", "Balance bytes, replicas and leaders across the brokers", &cluster_balance);
   add_plan_options(even);
   even.add_option("--tolerance", told->tolerance_percent, "Percent by which the brokers' bytes may differ")
       ->check(CLI::Range(1, 100))
@@ -43,16 +43,16 @@ void tree::add_cluster_moves(CLI::App& cluster) {
   add_plan_options(drain);
 
   CLI::App& replicate = command("replicate", "Raise or lower the replication factor of topics", &cluster_replicate);
-  replicate.add_option("factor", told->factor, "Replicas that each partition shall have at least")
+  replicate.add_option("factor", told->factor, "The minimum replication factor")
       ->required()
       ->check(CLI::Range(1, 32767));
   CLI::Option* topics = replicate.add_option("topic", told->topics, "By default all, with the internal ones");
   replicate.add_flag("--lower", told->lower, "Remove the replicas beyond the factor instead")->needs(topics);
   add_plan_options(replicate);
 
-  CLI::App& moves = command("moves", "List the moves in progress", &cluster_moves);
+  CLI::App& moves = command("moves", "List the reassignments in progress", &cluster_moves);
   CLI::Option* wait = moves.add_flag("--wait", told->wait, "Wait for them, then remove the throttles");
-  moves.add_flag("--cancel", told->cancel, "Take them back, then remove the throttles")->excludes(wait);
+  moves.add_flag("--cancel", told->cancel, "Cancel them, then remove the throttles")->excludes(wait);
   add_throttle(moves)->needs(wait);
 }
 

@@ -26,7 +26,7 @@ void tree::add_produce() {
   repeated(produce_app.add_option("-H,--header", produce_.headers, "A header of every record, name=value"));
   produce_app.add_option("-p,--partition", produce_.partition, "The partition; by default chosen by the key")
       ->check(count());
-  produce_app.add_option("-z,--compression", produce_.codec, "Codec; by default none")
+  produce_app.add_option("-z,--compression", produce_.codec, "Compression codec; by default none")
       ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
   produce_app
       .add_option(
@@ -39,7 +39,7 @@ void tree::add_produce() {
                 "array. Bytes that aren't UTF-8 are {\"base64\": ...}")
       ->excludes(key_delimiter);
   produce_app.add_flag("--raw", produce_.raw,
-                       "Keep the carriage returns of Windows' line ends, and a file's UTF-8 mark, in the records");
+                       "Keep the carriage returns of Windows' line ends, and a file's byte-order mark, in the records");
   produce_app.add_flag("-Z,--null", produce_.empty_is_null, "Send empty keys and values as null");
   for (auto [role, to] : {std::pair("key", &produce_.key_schema), std::pair("value", &produce_.value_schema)}) {
     CLI::Option* const source = produce_app.add_option(
@@ -89,7 +89,7 @@ void tree::add_consume() {
       ->check(types)
       ->capture_default_str();
   consume_app.add_flag("--committed", consume_.committed_only,
-                       "Leave out records of transactions that aren't committed");
+                       "Read only committed records (isolation.level=read_committed)");
   add_registry_option(consume_app);
 }
 

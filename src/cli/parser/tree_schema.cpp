@@ -21,8 +21,8 @@ void tree::add_schema() {
     to.add_option("file", told->file, "A .avsc, .proto or .json file; - is standard input")->required();
     to.add_option("--type", told->type, "By default by the file's name")
         ->check(CLI::IsMember({"avro", "protobuf", "json"}));
-    repeated(to.add_option("--reference", told->references, "A schema that it uses: name=subject:version"));
-    to.add_flag("--normalize", told->normalize, "Let the registry order what has no order");
+    repeated(to.add_option("--reference", told->references, "A schema reference: name=subject:version"));
+    to.add_flag("--normalize", told->normalize, "Normalize the schema");
   };
   const auto add_setting = [&](CLI::App& to, const std::string& choices) {
     to.add_option("subject", told->subject, "By default the whole registry");
@@ -40,13 +40,14 @@ void tree::add_schema() {
   get.add_option("--id", told->id, "The schema with this id instead")->excludes(subject);
   get.add_flag("--deleted", told->deleted, "Soft-deleted ones too");
 
-  add_file(command("register", "Add a schema to a subject, and print its id", schema_register));
-  add_file(command("check", "Test whether a subject would take a schema; exits with 1 if not", schema_check));
+  add_file(command("register", "Register a schema under a subject, and print its id", schema_register));
+  add_file(command("check", "Test whether a schema is compatible with a subject; exits with 1 if not", schema_check));
 
   CLI::App& remove = command("delete", "Soft-delete a subject or a version; its records stay readable", schema_delete);
   remove.add_option("subject", told->subject, "Subject")->required();
   remove.add_option("number", told->version, "The version; by default all");
-  remove.add_flag("--permanent", told->permanent, "Remove what is soft-deleted; its records can't be read any more");
+  remove.add_flag("--permanent", told->permanent,
+                  "Permanently delete a soft-deleted subject or version; its records can't be read any more");
 
   add_setting(command("compatibility", "Show or set the compatibility level", schema_compatibility),
               "NONE, or BACKWARD, FORWARD or FULL, each also with _TRANSITIVE");

@@ -16,7 +16,7 @@ void tree::add_transaction() {
                            "Only in this state: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit or "
                            "CompleteAbort"));
   repeated(list.add_option("--producer-id", told->producer_ids, "Only with this producer id"));
-  list.add_option("--longer-than-ms", told->longer_than_ms, "Only transactions that began more than so many ms ago")
+  list.add_option("--longer-than-ms", told->longer_than_ms, "Only transactions that began more than this many ms ago")
       ->check(CLI::NonNegativeNumber);
   list.add_option("--pattern", told->pattern, "Only ids that match this regular expression");
 
@@ -26,11 +26,11 @@ void tree::add_transaction() {
                         [this, told] { return transaction_fence(context_, *told); });
   for (CLI::App* command : {&describe, &fence}) command->add_option("ids", told->ids, "Transactional ids")->required();
 
-  CLI::App& find = add(folder, "find-hanging", "Open transactions that no coordinator will end",
+  CLI::App& find = add(folder, "find-hanging", "Find hanging transactions, which no coordinator will end",
                        [this, told] { return transaction_find_hanging(context_, *told); });
   CLI::Option* searched = find.add_option("-t,--topic", told->topic, "Only in this topic");
   find.add_option("-p,--partition", told->partition, "Only in this partition")->needs(searched);
-  find.add_option("--idle-ms", told->idle_ms, "Only those without a record for so many ms")
+  find.add_option("--idle-ms", told->idle_ms, "Only those without a record for this many ms")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
 

@@ -23,7 +23,7 @@ void tree::add_user() {
   set.add_option("name", told->names, "User")->required()->expected(1)->allow_extra_args(false);
   set.add_option("--password-file", told->password_file, "Read the password from this file instead");
   add_mechanism(set);
-  set.add_option("--iterations", told->iterations, "Rounds of hashing")
+  set.add_option("--iterations", told->iterations, "SCRAM iterations")
       ->check(CLI::Range(4096, 16384))
       ->capture_default_str();
 
