@@ -29,7 +29,8 @@ list(REMOVE_ITEM sources ${shared} cpu_check.cpp)
 add_executable(moldau ${sources})
 moldau_group_sources(moldau COLD .)
 target_link_libraries(moldau PRIVATE moldau_app_start moldau_cli moldau_client_factory moldau_connect moldau_registry
-                                     moldau_rest moldau_tiering moldau_cpu_check nlohmann_json::nlohmann_json)
+                                     moldau_kafka_tools moldau_rest moldau_tiering moldau_cpu_check
+                                     nlohmann_json::nlohmann_json)
 set(record_path broker replica storage wire rt_asio)
 moldau_link_hot_code_first(moldau ${record_path} client_first cli_first connect)
 add_subdirectory(first)

@@ -1,7 +1,12 @@
+#include <cstdint>
+#include <random>
+#include <span>
+
 #include "archive_environment.hpp"
 #include "cli/run.hpp"
 #include "connect.hpp"
 #include "demo.hpp"
+#include "kafka_tools/run.hpp"
 #include "process.hpp"
 #include "rt_asio/posix_file_system.hpp"
 #include "start.hpp"
@@ -11,6 +16,14 @@ int main(int argc, char** argv) {
   moldau::app::set_archive_environment();
   moldau::app::prepare_process();
   moldau::rt_asio::posix_file_system files;
+  const auto random = [] {
+    std::random_device device;
+    return std::uniform_int_distribution<std::uint64_t>()(device);
+  };
+  if (argc > 1) {
+    const std::span<const char* const> words(argv + 1, argv + argc);
+    if (const auto code = moldau::kafka_tools::run(words, {files, random, moldau::app::version()})) return *code;
+  }
   const moldau::cli::hooks given{
       .start = [](const moldau::cli::start_arguments& told) { return moldau::app::start(told); },
       .connect =
