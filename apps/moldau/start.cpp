@@ -218,6 +218,7 @@ class run {
     // The image sets this variable, because Testcontainers and many scripts wait for these lines of Kafka's log.
     if (std::getenv("MOLDAU_KAFKA_READY_LINES") != nullptr) {
       told += "moldau: Transitioning from RECOVERY to RUNNING.\nmoldau: Kafka Server started\n";
+      told += fmt::format("moldau: [KafkaServer id={}] started\n", config_->node_id().value());
     }
     // The terminal may have been closed while the logs were opened: no reason not to serve, nor to fail at the end.
     if (!cli::io::write_out(told) || !cli::io::flush_out()) std::clearerr(stdout);

@@ -16,6 +16,7 @@ set(common KIND interop PROGRAM REQUIRES interop_peers)
 foreach(suite java confluent aiokafka franz sarama kafkajs kcat tools directory share_groups access)
   moldau_test(interop.${suite} PYTHON run.py --broker moldau ${suite} TIMEOUT 300 ${common})
 endforeach()
+moldau_test(interop.image_tools PYTHON image_tools_test.py -v TIMEOUT 600 ${common})
 moldau_test(interop.secure_clients PYTHON secure_clients_test.py -v TIMEOUT 600 ${common})
 
 # Our client against both brokers, alone, in groups with other clients, and while leaders change.

@@ -95,14 +95,19 @@ map_bitnami_variable() {
   esac
 }
 
-map_bitnami_quorum() {
-  local name initial servers
+choose_bitnami_cluster_id() {
+  local name
   for name in KAFKA_KRAFT_CLUSTER_ID KAFKA_CLUSTER_ID; do
     [ -n "${variables[$name]:-}" ] || continue
     [ "${variables[$cluster_id_variable]:-${variables[$name]}}" = "${variables[$name]}" ] ||
       refuse "$cluster_id_variable and $name differ."
     cluster_id_variable=$name
   done
+}
+
+map_bitnami_quorum() {
+  local initial servers
+  choose_bitnami_cluster_id
   has_property process.roles "$broker_file" || return 0
   if ! has_property controller.quorum.voters "$broker_file"; then
     [ "${variables[KAFKA_KRAFT_VERSION]:-1}" = 1 ] || refuse "KAFKA_KRAFT_VERSION needs KAFKA_CFG_CONTROLLER_QUORUM_VOTERS."

@@ -17,17 +17,57 @@ empty_node_obstacle=''
 declare -A effective=() is_configured=()
 
 has_broker_settings() {
-  [[ -n ${variables[KAFKA_PROCESS_ROLES]:-} || -e $broker_file ]] || has_bitnami_settings
+  [[ -n ${variables[KAFKA_PROCESS_ROLES]:-} || -e $broker_file ]] || has_bitnami_settings || has_debezium_broker_settings
+}
+
+# may_use_protocol WORD: whether a listener may have SSL or SASL in its protocol, in either image's spelling.
+may_use_protocol() {
+  local prefix entries entry listeners='' map=''
+  if [ -e "$broker_file" ]; then return 0; fi
+  for prefix in KAFKA KAFKA_CFG; do
+    for entry in LISTENERS ADVERTISED_LISTENERS CONTROLLER_LISTENER_NAMES; do listeners+=,${variables[${prefix}_$entry]:-}; done
+    map+=,${variables[${prefix}_LISTENER_SECURITY_PROTOCOL_MAP]:-}
+  done
+  listeners=${listeners^^}
+  if [[ $listeners == *$1* ]]; then return 0; fi
+  IFS=', ' read -r -d '' -a entries <<<"${map^^}" || true
+  for entry in "${entries[@]}"; do
+    if [[ ${entry#*:} == *$1* && $listeners == *"${entry%%:*}"* ]]; then return 0; fi
+  done
+  return 1
+}
+
+# guards_data_or_access NAME COUNTERPART: honouring a retention that had no effect so far would delete records, and
+# ignoring a security setting is as bad.
+guards_data_or_access() {
+  local name=${1^^}
+  name=${name#KAFKA_}
+  name=${name#CFG_}
+  case $name=${variables[$1]} in
+    # Kafka's defaults.
+    LOG_RETENTION_HOURS=168 | LOG_RETENTION_BYTES=-1 | LOG_CLEANUP_POLICY=delete | MIN_INSYNC_REPLICAS=1 | \
+      UNCLEAN_LEADER_ELECTION_ENABLE=false)
+      [ -n "${variables[$2]:-}" ]
+      return
+      ;;
+  esac
+  case $name in
+    LOG_RETENTION_CHECK_INTERVAL_MS | NUM_RECOVERY_THREADS_PER_DATA_DIR) return 1 ;;
+    # Roles select KRaft, in which no image uses ZooKeeper.
+    ZOOKEEPER_*) [ -z "${variables[KAFKA_PROCESS_ROLES]:-}${variables[KAFKA_CFG_PROCESS_ROLES]:-}" ] ;;
+    LISTENER_SECURITY_PROTOCOL_MAP) may_use_protocol SSL || may_use_protocol SASL ;;
+    SSL_* | TLS_* | LISTENER_NAME_*_SSL_*) may_use_protocol SSL || { [[ $name == *SASL* ]] && may_use_protocol SASL; } ;;
+    SASL_* | LISTENER_NAME_*_SASL_*) may_use_protocol SASL ;;
+    SECURITY_*PROTOCOL) [ "${variables[$1]}" != PLAINTEXT ] ;;
+    *) [[ $name =~ SSL|TLS|SASL|SECUR|AUTH|ACL|USER|PASSWORD|PRINCIPAL|RETENTION|CLEAN|DIR|INSYNC ]] ;;
+  esac
 }
 
 # ignore_stray_variable NAME COUNTERPART IMAGES: NAME has the other image's form, and the chosen image ignores it.
 ignore_stray_variable() {
   [[ -n ${variables[$1]} && ${variables[$1]} != "${variables[$2]:-}" ]] || return 0
   local advice="Remove it, or rename it to $2 if it is a property."
-  # Honouring a retention that had no effect so far would delete records. Ignoring a security setting is as bad.
-  if [[ ${1^^} =~ SSL|TLS|SASL|SECUR|AUTH|ACL|USER|PASSWORD|PRINCIPAL|RETENTION|CLEAN|DIR|INSYNC|ZOOKEEPER ]]; then
-    refuse "$1 can't be combined with $3 variables. $advice"
-  fi
+  if guards_data_or_access "$1" "$2"; then refuse "$1 can't be combined with $3 variables. $advice"; fi
   warn "$1 has no effect beside $3 variables. $advice"
 }
 
@@ -56,6 +96,7 @@ map_broker_variables() {
     map_bitnami_variables
   else
     for variable in "${!variables[@]}"; do map_broker_variable "$variable"; done
+    if has_debezium_broker_settings; then map_debezium_broker_variables; fi
   fi
   refuse_properties enable.fips 'confluent.authorizer.*' 'confluent.security.*' 'tls.*' client.users client.passwords \
     {inter.broker,controller}.{user,password} certificate.password
@@ -94,10 +135,31 @@ is_single_node() {
   [ ! -e "$broker_file" ]
 }
 
+# add_controller_listener PORT: completes listeners that are only for clients, and advertises them.
+add_controller_listener() {
+  local listeners=${properties[listeners]:-} map=${properties[listener.security.protocol.map]:-}
+  [[ -n $listeners && ${listeners^^} != *CONTROLLER://* && -z ${properties[controller.listener.names]:-} ]] || return 0
+  default_property advertised.listeners "$(sed -E 's#://(0\.0\.0\.0|\[::\])?:#://localhost:#g' <<<"$listeners")" "$broker_file"
+  properties[listeners]+=,CONTROLLER://localhost:$1
+  # Beside secure listeners, the controller's protocol is the user's choice.
+  if [[ -n $map && ! ${map^^} =~ CONTROLLER:|SSL|SASL ]]; then
+    properties[listener.security.protocol.map]+=,CONTROLLER:PLAINTEXT
+  fi
+}
+
 add_single_node_defaults() {
-  local pair id=${properties[node.id]:-${properties[broker.id]:-1}}
-  derive_listeners ,CONTROLLER://localhost:9093
-  for pair in process.roles=broker,controller "node.id=$id" "controller.quorum.voters=$id@localhost:9093" \
+  local pair id=${properties[node.id]:-${properties[broker.id]:-1}} port=9093
+  local listeners=${properties[listeners]:-${properties[advertised.listeners]:-}}
+  if [[ ${listeners^^} != *CONTROLLER://* && -z ${properties[controller.listener.names]:-} ]]; then
+    while [[ $listeners, == *":$port,"* ]]; do port=$((port + 1)); done
+  fi
+  if [ -z "${properties[listeners]:-}" ] && [ -n "${properties[controller.listener.names]:-}" ]; then
+    derive_listeners ,CONTROLLER://localhost:9093
+  else
+    derive_listeners
+  fi
+  add_controller_listener $port
+  for pair in process.roles=broker,controller "node.id=$id" "controller.quorum.voters=$id@localhost:$port" \
     listeners=PLAINTEXT://:9092,CONTROLLER://localhost:9093 advertised.listeners=PLAINTEXT://localhost:9092 \
     controller.listener.names=CONTROLLER offsets.topic.replication.factor=1 \
     transaction.state.log.replication.factor=1 transaction.state.log.min.isr=1; do
@@ -124,7 +186,7 @@ load_effective() {
     [[ $line =~ $pattern ]] || continue
     [ "${BASH_REMATCH[2]}" = '(null)' ] || effective[${BASH_REMATCH[1]}]=${BASH_REMATCH[2]}
     [ "${BASH_REMATCH[3]}" = default ] || is_configured[${BASH_REMATCH[1]}]=true
-  done <<<"$(grep -E '^(node|process|log\.dir|metadata\.log\.dir|listener|controller|moldau\.admin)' <<<"$table")"
+  done <<<"$(grep -E '^(node|process|log\.dir|metadata\.log\.dir|listener|advertised|controller|moldau\.admin)' <<<"$table")"
   [ -n "${effective[node.id]:-}" ] || refuse "internal error: 'moldau config show' printed no node.id."
 }
 
@@ -170,11 +232,38 @@ warn_unless_on_volume() {
   fi
 }
 
-# apply_cluster_id METADATA-FOLDER FOLDER...: checks formatted folders against CLUSTER_ID, and formats an empty node as
-# kafka-storage does. The node formats its other folders by itself.
+# Sets `folders` to the node's data folders. The metadata's comes first.
+list_data_folders() {
+  local folder listed
+  folders=()
+  IFS=, read -r -a listed <<<"${effective[metadata.log.dir]:-},${effective[log.dirs]:-${effective[log.dir]}}"
+  for folder in "${listed[@]}"; do
+    read -r folder <<<"$folder"
+    if [ -n "$folder" ]; then folders+=("$folder"); fi
+  done
+}
+
+# Whether the quorum's only bootstrap server is this node's controller listener.
+is_only_controller() {
+  local server=${effective[controller.quorum.bootstrap.servers]:-} listener=${effective[controller.listener.names]%%,*} host
+  local own=",${effective[listeners]// /},${effective[advertised.listeners]:-},"
+  [[ $server != *,* ]] || return 1
+  if [[ $own == *",$listener://$server,"* ]]; then return 0; fi
+  [[ $own =~ ,"$listener"://(0\.0\.0\.0|\[::\])?:"${server##*:}", ]] || return 1
+  for host in localhost 127.0.0.1 "$HOSTNAME"; do
+    if [ "${server%:*}" = "$host" ]; then return 0; fi
+  done
+  # A compose service's name resolves to its container.
+  host=$(getent hosts "${server%:*}" | cut -d ' ' -f 1) && [[ " $(hostname -i) " == *" $host "* ]]
+}
+
+# apply_cluster_id FILE: checks formatted folders against CLUSTER_ID, and formats an empty node as kafka-storage does.
+# The node formats its other folders by itself.
 apply_cluster_id() {
-  local id=${variables[$cluster_id_variable]:-} folder stored is_formatted=false obstacle=''
+  local id=${variables[$cluster_id_variable]:-} file=$1 folder folders stored is_formatted=false obstacle=''
   [ -n "$id" ] || return 0
+  list_data_folders
+  set -- "${folders[@]}"
   [[ $id =~ ^[A-Za-z0-9_.+/=-]+$ ]] || refuse "$cluster_id_variable may have only letters, digits and _ . + / = -"
   for folder in "$@"; do
     if [[ ! -r $folder || ! -x $folder ]]; then obstacle="$folder can't be read"; fi
@@ -189,40 +278,38 @@ apply_cluster_id() {
   if $is_formatted; then return; fi
   [ -z "$obstacle" ] || refuse "this node can't be formatted with $cluster_id_variable: $obstacle."
   if [[ ${effective[process.roles]} == *controller* && -z ${effective[controller.quorum.voters]:-} ]]; then
-    refuse "an empty controller can take $cluster_id_variable only with controller.quorum.voters." \
-      "Remove $cluster_id_variable: the nodes agree on an id by themselves."
+    is_only_controller ||
+      refuse "an empty controller can take $cluster_id_variable only with controller.quorum.voters, or as the only one." \
+        "Remove $cluster_id_variable: the nodes agree on an id by themselves."
+    moldau kafka-storage format --standalone "--cluster-id=$id" "--config=$file" >/dev/null
+  else
+    printf 'version=1\ncluster.id=%s\nnode.id=%s\n' "$id" "${effective[node.id]}" >"$1/meta.properties.new"
+    sync "$1/meta.properties.new"
+    mv "$1/meta.properties.new" "$1/meta.properties"
   fi
-  printf 'version=1\ncluster.id=%s\nnode.id=%s\n' "$id" "${effective[node.id]}" >"$1/meta.properties.new"
-  sync "$1/meta.properties.new"
-  mv "$1/meta.properties.new" "$1/meta.properties"
   sync "$1" "$1/.."
   echo "moldau: $1 was empty, and is now formatted for the cluster $id"
 }
 
 # prepare_data_folders FILE
 prepare_data_folders() {
-  local folder folders=() listed
+  local folder folders
   if [ -z "${is_configured[log.dirs]:-}${is_configured[log.dir]:-}" ]; then
     effective[log.dirs]=$(choose_data_folder)
     echo "log.dirs=${effective[log.dirs]}" >>"$1"
   fi
-  # The metadata's folder comes first.
-  IFS=, read -r -a listed <<<"${effective[metadata.log.dir]:-},${effective[log.dirs]:-${effective[log.dir]}}"
-  for folder in "${listed[@]}"; do
-    read -r folder <<<"$folder"
-    [ -n "$folder" ] || continue
-    folders+=("$folder")
+  list_data_folders
+  for folder in "${folders[@]}"; do
     if mkdir -p "$folder" 2>/dev/null; then warn_unless_on_volume "$folder"; fi
   done
   [[ -d ${folders[0]} && -w ${folders[0]} ]] ||
     refuse "user $UID can't write to ${folders[0]}. Change the volume's owner, or run the container as its owner."
   [[ -z $empty_node_obstacle || -e ${folders[0]}/meta.properties ]] ||
     refuse "${folders[0]} is empty, but $empty_node_obstacle"
-  apply_cluster_id "${folders[@]}"
 }
 
-run_broker() {
-  local file
+# Writes the properties, and sets `file` to their path.
+configure_broker() {
   check_jvm_options
   map_broker_variables
   check_mounted_file "$broker_file"
@@ -242,5 +329,17 @@ run_broker() {
   load_effective "$file"
   check_listener_names "${effective[listener.security.protocol.map]}"
   prepare_data_folders "$file"
-  MOLDAU_KAFKA_READY_LINES=1 exec moldau start "$file"
+}
+
+# start_broker FILE
+start_broker() {
+  if [ -n "${variables[CREATE_TOPICS]:-}" ] && has_debezium_broker_settings; then create_topics "$1" & fi
+  MOLDAU_KAFKA_READY_LINES=1 exec moldau start "$1"
+}
+
+run_broker() {
+  local file
+  configure_broker
+  apply_cluster_id "$file"
+  start_broker "$file"
 }

@@ -9,6 +9,9 @@ declare -A properties=()
 declare -A origins=()
 # In memory, so that passwords reach no disk and the root may be read-only.
 properties_folder=/dev/shm
+# The stand-in for zookeeper-server-start creates it.
+# shellcheck disable=SC2034
+zookeeper_marker=/dev/shm/moldau-replaces-zookeeper
 # The OAuth URLs that Kafka's option allows. It is unset without that option.
 declare allowed_urls
 
@@ -197,6 +200,8 @@ check_allowed_urls() {
 refuse_properties() {
   local name pattern
   for name in "${!origins[@]}"; do
+    # Confluent's audit log grants and denies nothing. moldau warns that it doesn't know these.
+    [[ $name != confluent.security.event.* ]] || continue
     for pattern in "$@"; do
       # shellcheck disable=SC2053 # It is a pattern.
       if [[ $name == $pattern && ! ${properties[$name],,} =~ ^(false|none|)$ ]]; then

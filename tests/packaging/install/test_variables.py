@@ -10,9 +10,9 @@ from pathlib import Path
 from testbed import ROOT
 
 SCRIPTS = ROOT / "packaging/container/scripts"
-# It stands in for the program: `config show` is the real one, and other commands print their words.
+# It stands in for the program: `config show` and Kafka's tools are the real ones, and other commands print their words.
 RECORDER = f"""#!/bin/sh
-[ "$1" != config ] || exec '{os.environ["MOLDAU_BIN"]}' "$@"
+case $1 in config | kafka-*) exec '{os.environ["MOLDAU_BIN"]}' "$@" ;; esac
 printf '%s\\n' "$@"
 """
 NODE = {"KAFKA_PROCESS_ROLES": "broker,controller", "KAFKA_NODE_ID": "1", "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
@@ -40,7 +40,8 @@ class Scripts(unittest.TestCase):
     def start(self, variables, *words):
         paths = ("properties_folder=$PWD broker_file=$PWD/mounted worker_file=$PWD/mounted-worker "
                  "secrets_folder=$PWD/secrets broker_fallback_file=$PWD/fallback data_folders=($PWD/data $PWD/other-data) "
-                 "bitnami_volume=$PWD/volume bitnami_config_folders=($PWD/config) bitnami_init_folder=$PWD/init")
+                 "bitnami_volume=$PWD/volume bitnami_config_folders=($PWD/config) bitnami_init_folder=$PWD/init "
+                 "debezium_home=$PWD/debezium")
         script = f'source {SCRIPTS}/moldau-container; {paths}; main "$@"'
         return self.call(["bash", "-c", script, "test", *words], variables)
 
@@ -162,9 +163,44 @@ class Broker(Scripts):
         self.properties(node)
         self.assertEqual(list((self.folder / "first").iterdir()), [])
 
-    def test_a_dynamic_quorum_cannot_be_formatted(self):
-        self.assert_refused({**NODE, "KAFKA_CONTROLLER_QUORUM_VOTERS": "", "CLUSTER_ID": "x",
-                             "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "localhost:9093"}, "Remove CLUSTER_ID")
+    def test_a_dynamic_quorum_is_formatted_only_by_its_single_controller(self):
+        node = {**NODE, "KAFKA_CONTROLLER_QUORUM_VOTERS": "", "CLUSTER_ID": "x"}
+        for others in ("localhost:9093,localhost:9094", "localhost:9094", "192.0.2.1:9093"):
+            self.write("getent", "#!/bin/sh\necho $2\n").chmod(0o755)
+            self.write("hostname", "#!/bin/sh\necho 192.0.2.2\n").chmod(0o755)
+            self.assert_refused({**node, "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": others}, "Remove CLUSTER_ID")
+        self.properties({**node, "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS": "192.0.2.2:9093"})
+        self.assertIn("cluster.id=x\n", (self.folder / "data/meta.properties").read_text())
+
+    def test_one_variable_moves_a_single_node_to_another_port(self):
+        self.assert_has({"KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9093"}, {
+            "listeners": "PLAINTEXT://0.0.0.0:9093,CONTROLLER://localhost:9094",
+            "advertised.listeners": "PLAINTEXT://localhost:9093", "controller.quorum.voters": "1@localhost:9094"})
+
+    def test_confluents_audit_log_is_ignored_but_its_authorizer_is_not(self):
+        self.properties({**NODE, "KAFKA_CONFLUENT_SECURITY_EVENT_LOGGER_EXPORTER_KAFKA_TOPIC_REPLICAS": "1"})
+        self.assert_refused({**NODE, "KAFKA_CONFLUENT_AUTHORIZER_ACCESS_RULE_PROVIDERS": "CONFLUENT"}, "RULE_PROVIDERS")
+
+
+class DebeziumBroker(Scripts):
+    def test_roles_listeners_and_the_id(self):
+        self.assert_has({"NODE_ROLE": "combined", "NODE_ID": "4", "ADVERTISED_HOST_NAME": "outside", "PORT": "1000",
+                         "ADVERTISED_PORT": "2000", "LOG_LEVEL": "WARN"}, {
+            "process.roles": "broker,controller", "node.id": "4", "listeners": "PLAINTEXT://:1000,CONTROLLER://:9093",
+            "advertised.listeners": "PLAINTEXT://outside:2000", "moldau.log.level": "warn",
+            "controller.quorum.bootstrap.servers": "localhost:9093", "offsets.topic.replication.factor": "1"})
+        self.assert_has({"NODE_ROLE": "broker", "BROKER_ID": "2", "KAFKA_HOST_NAME": "b",
+                         "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093"},
+                        {"node.id": "2", "listeners": "PLAINTEXT://b:9092", "host.name": None})
+        self.assert_refused({"NODE_ROLE": "both"}, "NODE_ROLE must be")
+
+    def test_the_data_that_its_image_has_left_is_used(self):
+        node = {"NODE_ID": "1", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:9093", "HOST_NAME": "a"}
+        self.write("debezium/data/1/meta.properties", "")
+        for more in ({}, {"KAFKA_LOG_DIRS": f"{self.folder}/ignored"}):
+            self.assert_has({**node, **more}, {"log.dirs": f"{self.folder}/debezium/data/1"})
+        self.write("debezium/config/server.properties", "")
+        self.assert_refused(node, "server.properties isn't read")
 
 
 class Bitnami(Scripts):
@@ -187,7 +223,7 @@ class Bitnami(Scripts):
 
     def test_variables_that_cannot_be_honoured_are_refused(self):
         for name, value in {"KAFKA_LOG_RETENTION_MS": "1", "KAFKA_SUPER_USERS": "hunter2", "KAFKA_NODE_ID": "2",
-                            "KAFKA_ENABLE_KRAFT": "no", "KAFKA_ZOOKEEPER_PASSWORD": "hunter2",
+                            "KAFKA_ENABLE_KRAFT": "no",
                             "ALLOW_PLAINTEXT_LISTENER": "no",
                             "KAFKA_CLIENT_PASSWORDS": "hunter2", "KAFKA_CLIENT_PASSWORDS_FILE": "missing",
                             "KAFKA_TLS_PLAINTEXT_CLIENT_AUTH": "required", "KAFKA_SKIP_KRAFT_STORAGE_INIT": "true",
@@ -199,8 +235,21 @@ class Bitnami(Scripts):
             expected = self.properties(base)
             self.assertEqual(self.properties({**base, f"{prefix}COMPRESSION_TYPE": "lz4"}), expected)
             self.assertIn(f"{prefix}COMPRESSION_TYPE has no effect", self.output)
-            for name in ("AUTHORIZER_CLASS_NAME", "SSL_CLIENT_AUTH", "LOG_RETENTION_MS", "MIN_INSYNC_REPLICAS"):
+            for name in ("AUTHORIZER_CLASS_NAME", "LOG_RETENTION_MS", "MIN_INSYNC_REPLICAS"):
                 self.assert_refused({**base, prefix + name: "hunter2"}, prefix + name)
+
+    def test_leftovers_that_no_listener_uses_or_that_repeat_a_default_are_ignored(self):
+        harmless = {"SSL_CLIENT_AUTH": "required", "SASL_ENABLED_MECHANISMS": "PLAIN", "MIN_INSYNC_REPLICAS": "1",
+                    "ZOOKEEPER_PASSWORD": "hunter2", "LISTENER_NAME_OUT_PLAIN_SASL_JAAS_CONFIG": "hunter2"}
+        for base, prefix in ((BITNAMI, "KAFKA_"), (NODE, "KAFKA_CFG_")):
+            expected = self.properties(base)
+            self.assertEqual(self.properties(base | {prefix + name: value for name, value in harmless.items()}), expected)
+            for name in harmless:
+                self.assertIn(f"{prefix}{name} has no effect", self.output)
+        secure = {**NODE, "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT"}
+        for name in ("SSL_CLIENT_AUTH", "SASL_ENABLED_MECHANISMS", "LISTENER_NAME_OUT_PLAIN_SASL_JAAS_CONFIG"):
+            self.assert_refused({**secure, f"KAFKA_CFG_{name}": "hunter2"}, name)
+        self.assert_refused({**NODE, "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:SSL"}, "PROTOCOL_MAP")
 
     def test_files_that_would_be_ignored_are_refused(self):
         self.write("init/acls.sh", "")
@@ -330,31 +379,39 @@ class Tools(Scripts):
 
     def test_options_are_translated(self):
         for kafka, moldau in {
-            "kafka-topics.sh --create --topic=t --config a=b --if-not-exists --bootstrap-server PLAINTEXT://a:1,b:2":
-                "--bootstrap-server=a:1,b:2 topic create t --if-not-exists --config=a=b",
-            "kafka-console-consumer --topic t --group g --consumer.config f --isolation-level read_committed":
-                "--command-config=f consume t --offset=end --group=g --committed",
-            "kafka-console-producer -topic t --broker-list :9092": "--bootstrap-server=localhost:9092 produce t",
+            "kafka-broker-api-versions.sh -bootstrap-server PLAINTEXT://a:1,:2 --command-config=f":
+                "--bootstrap-server=a:1,localhost:2 --command-config=f cluster describe",
             "connect-standalone.sh w c": "connect standalone w c",
         }.items():
             self.assertEqual(self.tool(kafka).stdout.split(), moldau.split())
 
-    def test_a_line_without_a_key_stops_the_producer(self):
-        self.write("moldau", "#!/bin/sh\nexec cat\n")
-        done = self.tool("kafka-console-producer --topic t --property parse.key=true", "a\t1\nb\nc\t3\n")
-        self.assertEqual((done.returncode, done.stdout, done.stderr), (1, "a\t1\n", "line 2 has no key separator\n"))
-
-    def test_listing_one_topic(self):
-        self.write("moldau", """#!/bin/sh\nprintf '    "name": "%s",\\n' a ab\n""")
-        for option, names in (("", "a\nab\n"), ("--topic a", "a\n"), ("--topic c", "")):
-            done = self.tool(f"kafka-topics --list {option}")
-            self.assertEqual((done.returncode, done.stdout), (0, names))
-
-    def test_other_options_are_refused(self):
-        for line in ("kafka-topics --list --zookeeper z", "kafka-topics --delete --topic a.*",
-                     "kafka-topics --list --partitions 1", "kafka-topics --create --topic a --topic b",
-                     "kafka-console-consumer --topic t --timeout-ms 1",
-                     "kafka-console-producer --topic t --property parse.headers=true", "cub zk-ready z 1"):
+    def test_other_options_are_refused_by_name(self):
+        for line, name in {"kafka-topics --list --zookeeper z": "--zookeeper", "cub zk-ready z 1": "zk-ready",
+                           "kafka-topics.sh --create --topic a --topic b": "--topic twice",
+                           "kafka-acls --list --bootstrap-controller=a:1": "--bootstrap-controller",
+                           "kafka-configs --describe --entity-type ips": "ips", "kafka-storage info": "info",
+                           "kafka-storage format --initial-controllers hunter2": "--initial-controllers",
+                           "kafka-console-consumer --topic t --formatter my.Own": "my.Own",
+                           "kafka-console-producer --topic t --property no.such=hunter2": "no.such"}.items():
             done = self.tool(line)
             self.assertEqual((done.returncode, done.stdout), (2, ""), line)
-            self.assertIn("doesn't support", done.stderr)
+            self.assertRegex(done.stderr, f"doesn't support .*{name}")
+            self.assertNotIn("hunter2", done.stderr)
+
+    def test_an_empty_name_selects_nothing(self):
+        for line in ("kafka-topics --delete --topic=", "kafka-configs --alter --user= --add-config producer_byte_rate=1"):
+            done = self.tool(line)
+            self.assertEqual(done.returncode, 1, line)
+            self.assertRegex(done.stderr, "Missing required argument|can't be empty")
+
+    def test_storage_is_formatted_once_and_never_over_logs(self):
+        self.write("server", f"process.roles=broker\nnode.id=2\nlog.dirs={self.folder}/data\n"
+                             "controller.listener.names=C\ncontroller.quorum.voters=1@a:1\n")
+        cluster = self.tool("kafka-storage random-uuid").stdout.strip()
+        self.assertRegex(cluster, r"^\w[\w-]{21}$")
+        for options, code in ((f"-t {cluster}", 0), (f"-t {cluster}", 1), (f"-t {cluster} -g", 0), ("-t other -g", 1)):
+            self.assertEqual(self.tool(f"kafka-storage.sh format -c server {options}").returncode, code, options)
+            self.assertIn(f"cluster.id={cluster}\n", (self.folder / "data/meta.properties").read_text())
+        (self.folder / "data/meta.properties").unlink()
+        self.write("data/orders-0/00000000000000000000.log", "x")
+        self.assertIn("holds logs", self.tool(f"kafka-storage format -c server -t {cluster}").stderr)
