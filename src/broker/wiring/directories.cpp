@@ -11,6 +11,7 @@
 #include "broker/quorum/applied_metadata.hpp"
 #include "broker/quorum/founding.hpp"
 #include "broker/quorum/metadata_files.hpp"
+#include "broker/wiring/kafka_tiering.hpp"
 #include "broker/wiring/random_uuid.hpp"
 #include "metadata/format.hpp"
 #include "storage/checkpoint_file.hpp"
@@ -277,8 +278,10 @@ rt::task<result<prepared_directories>> prepare_log_directories(rt::world& world,
     out.founded = how == first_start::founds;
     out.joins_as_voter = how == first_start::joins_as_voter;
   } else {
-    MOLDAU_CO_TRY_ASSIGN(metadata_loss, co_await world.offload(
-                                            [&] { return find_metadata_loss(files, all, config.metadata_log_dir()); }));
+    MOLDAU_CO_TRY_ASSIGN(metadata_loss, co_await world.offload([&]() -> result<std::string> {
+      MOLDAU_TRY(check_no_kafka_tiering_on_disk(files, out.usable, config.metadata_log_dir()));
+      return find_metadata_loss(files, all, config.metadata_log_dir());
+    }));
   }
   if (failed.empty()) {
     MOLDAU_CO_TRY_ASSIGN(out.previous_broker_epoch,

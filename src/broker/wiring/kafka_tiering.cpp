@@ -4,10 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 
+#include "base/topic_name.hpp"
 #include "config/text.hpp"
+#include "metadata/loader.hpp"
+#include "storage/batch_walk.hpp"
 #include "storage/epoch_cache.hpp"
 #include "storage/file_names.hpp"
 
@@ -30,6 +34,39 @@ bool has_kafka_remote_segments(rt::file_system& files, const std::string& folder
   if (!local_start || !checkpoint) return false;
   const auto epochs = storage::epoch_cache::parse(as_text(checkpoint->view()));
   return epochs && !epochs->entries().empty() && epochs->entries().front().start_offset < *local_start;
+}
+
+bool has_any_kafka_remote_segments(rt::file_system& files, const std::string& directory) {
+  const auto entries = files.list(directory);
+  return entries && std::ranges::any_of(*entries, [&](const rt::directory_entry& one) {
+           const auto partition = one.is_directory ? storage::parse_partition_directory_name(one.name) : std::nullopt;
+           return partition && partition->topic != base::metadata_topic &&
+                  has_kafka_remote_segments(files, rt::join_path(directory, one.name));
+         });
+}
+
+/// Loads the newest snapshot and the log behind it, without opening the log: that would write to it.
+result<void> load_stored_metadata(rt::file_system& files, const std::string& folder, metadata::loader& into) {
+  MOLDAU_TRY_ASSIGN(const auto entries, files.list(folder));
+  std::optional<raft::snapshot_id> newest;
+  std::map<offset, rt::directory_entry> segments;
+  for (const rt::directory_entry& one : entries) {
+    newest = std::max(newest, raft::parse_snapshot_file_name(one.name));
+    if (const auto base = storage::parse_segment_file_name(one.name, storage::names::log)) segments[*base] = one;
+  }
+  if (newest) {
+    MOLDAU_TRY_ASSIGN(const auto content, files.read_file(rt::join_path(folder, raft::snapshot_file_name(*newest))));
+    MOLDAU_TRY(into.load_snapshot(*newest, content));
+  }
+  for (const auto& [base, segment] : segments) {
+    MOLDAU_TRY_ASSIGN(const auto file, files.open(rt::join_path(folder, segment.name), rt::open_mode::read));
+    storage::batch_walk walk(*file, 0, segment.size_bytes);
+    // A crash may have left a torn batch at the end.
+    for (auto batch = walk.next(); batch && *batch && (*batch)->is_crc_ok(); batch = walk.next()) {
+      MOLDAU_TRY(into.load_batch((*batch)->bytes()));
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -56,6 +93,18 @@ result<void> check_no_kafka_tiering(rt::file_system& files, std::span<const std:
                           "topics. Then delete them, or give up their remote records with remote.storage.enable=false "
                           "and remote.log.delete.on.disable=true",
                           fmt::join(topics, ", ")));
+}
+
+result<void> check_no_kafka_tiering_on_disk(rt::file_system& files, std::span<const std::string> directories,
+                                            const std::string& metadata_directory) {
+  const auto is_suspect = [&](const std::string& one) { return has_any_kafka_remote_segments(files, one); };
+  if (std::ranges::none_of(directories, is_suspect)) return {};
+  const std::string name = storage::partition_directory_name(base::metadata_topic, partition_id(0));
+  metadata::loader stored;
+  if (!load_stored_metadata(files, rt::join_path(metadata_directory, name), stored) || !stored.publish()) return {};
+  // Once moldau's tiering is in use, this copy may only lag behind a partition's first upload.
+  if (!stored.current()->remote_topics->empty()) return {};
+  return check_no_kafka_tiering(files, directories, *stored.current());
 }
 
 }  // namespace moldau::broker

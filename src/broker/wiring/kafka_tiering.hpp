@@ -16,4 +16,10 @@ namespace moldau::broker {
 [[nodiscard]] result<void> check_no_kafka_tiering(rt::file_system& files, std::span<const std::string> directories,
                                                   const metadata::image& image);
 
+/// The same before the node has written anything, by the copy of the metadata that is on its disk. It passes if that
+/// copy can't be read, so the check has to be repeated with the cluster's metadata.
+[[nodiscard]] result<void> check_no_kafka_tiering_on_disk(rt::file_system& files,
+                                                          std::span<const std::string> directories,
+                                                          const std::string& metadata_directory);
+
 }  // namespace moldau::broker
