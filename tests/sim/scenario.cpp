@@ -8,6 +8,7 @@
 #include "tests/sim/replicated_run.hpp"
 #include "tests/sim/share_run.hpp"
 #include "tests/sim/transaction_run.hpp"
+#include "tests/sim/turn_run.hpp"
 
 namespace moldau::scenarios {
 
@@ -149,6 +150,11 @@ const std::vector<scenario>& all_scenarios() {
        .strikes = 3,
        .settings = [](std::uint64_t seed) { return seed % 4 == 0 ? sim::rough(seed) : sim::calm(); },
        .own_run = run_shares},
+      {.name = "share_turns",
+       .about = "workers with all rhythms of polls and acknowledgements, and a bound on each job's wait",
+       .faults = {},
+       .settings = [](std::uint64_t) { return sim::calm(); },
+       .own_run = run_share_turns},
       {.name = "absences",
        .about = "compaction and transactions while replicas are away or copy slowly, and derived files are damaged",
        .faults = {fault::kill, fault::power_cut, fault::stop},

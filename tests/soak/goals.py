@@ -39,6 +39,7 @@ SEEDS = {
     "tiering": Goal(0.58, TIERING, 2000),
     "backups": Goal(0.37, "src/backup src/object_store", 500),
     "shares": Goal(0.27, "src/coord/share src/broker/share src/client/share", 1000),
+    "share_turns": Goal(0.15, "src/coord/share src/broker/share src/broker/handlers src/client/share", 500),
     "calm": Goal(0.09, "src/broker", 200),
     "three_calm": Goal(0.07, REPLICATION, 200),
     "network": Goal(0.4, "src/broker src/peer", 400),
