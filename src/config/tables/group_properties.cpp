@@ -32,10 +32,9 @@ constexpr definition group_properties_table[] = {
     {"share.record.lock.duration.ms", int32, "30000", at_least(1000), medium, cluster_wide, built,
      "Milliseconds for which a member of this share group holds a record."},
     {"share.redelivery.backoff.max.ms", int32, "60000", between(0, 86400000), medium, cluster_wide, built,
-     "The longest delay before a redelivery to this share group, in milliseconds. Only moldau has it."},
+     "The longest delay before a redelivery to this share group, in milliseconds."},
     {"share.redelivery.backoff.ms", int32, "0", between(0, 86400000), medium, cluster_wide, built,
-     "Milliseconds before a record's second delivery to this share group; each further delay doubles. Only moldau has "
-     "it."},
+     "Milliseconds before a record's second delivery to this share group; each further delay doubles."},
     {"share.renew.acknowledge.enable", boolean, "true", any, medium, cluster_wide, built,
      "Whether members of this share group may hold a record for longer."},
     {"share.session.timeout.ms", int32, "45000", at_least(1), medium, cluster_wide, built,
