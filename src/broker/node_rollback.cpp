@@ -32,6 +32,8 @@ namespace {
 constexpr auto producer_block_timeout = std::chrono::seconds(3);
 constexpr auto epoch_repair_timeout = std::chrono::minutes(1);
 constexpr auto rollback_poll_interval = std::chrono::milliseconds(200);
+/// Far more elections than a partition has between a copy of the metadata and its use.
+constexpr std::int32_t unknown_epochs_max = 10'000;
 
 producer_id next_producer_id_of(const metadata::image& image) {
   return image.next_producer_id.value_or(producer_id(0));
@@ -54,6 +56,27 @@ std::vector<std::string> find_missing_folders(rt::file_system& files, const std:
   });
   std::ranges::sort(out);
   return out;
+}
+
+/// A log whose records are all deleted has forgotten their epochs, but uploaded segments and committed offsets still
+/// have them. Returns an upper bound for each such log.
+rt::task<std::vector<metadata::replica_report>> bound_epochs_of_emptied_logs(
+    rt::world& world, storage::log_manager& logs, std::shared_ptr<const metadata::image> image) {
+  std::vector<metadata::replica_report> out;
+  for (unsigned core = 0; core < world.core_count(); ++core) {
+    co_await world.call_on(core, [&]() -> rt::task<void> {
+      for (const auto& [key, log] : logs.core(core).logs) {
+        const metadata::topic* topic = image->find_topic(key.topic);
+        const metadata::partition* partition = topic == nullptr ? nullptr : topic->find(key.partition);
+        if (partition == nullptr || log->latest_epoch() || log->log_end() == offset(0)) continue;
+        out.push_back({.partition = key,
+                       .current_epoch = no_leader_epoch,
+                       .last_epoch = partition->leader_epoch + unknown_epochs_max});
+      }
+      co_return;
+    });
+  }
+  co_return out;
 }
 
 }  // namespace
@@ -144,8 +167,17 @@ rt::task<result<void>> node::adopt_older_metadata() {
     if (!co_await allocate_producer_ids()) co_await pause(rollback_poll_interval);
   }
   const rt::time_point deadline = main_world().now() + epoch_repair_timeout;
+  auto emptied = co_await bound_epochs_of_emptied_logs(main_world(), *logs_, view_.image);
   for (;;) {
-    const std::vector<metadata::replica_report> later = co_await report_later_epochs();
+    std::vector<metadata::replica_report> later = co_await report_later_epochs();
+    std::erase_if(emptied, [&](const metadata::replica_report& one) {
+      const metadata::topic* topic = view_.image->find_topic(one.partition.topic);
+      const metadata::partition* partition = topic == nullptr ? nullptr : topic->find(one.partition.partition);
+      return partition == nullptr || !metadata::has_replica(partition->replicas, id()) ||
+             partition->leader_epoch >= one.last_epoch;
+    });
+    later.insert(later.end(), emptied.begin(), emptied.end());
+    std::ranges::sort(later, {}, &metadata::replica_report::partition);
     later_epochs_ = metadata::encode_replica_reports(later);
     if (later.empty()) break;
     MOLDAU_CO_TRY(check_waiting());

@@ -40,6 +40,12 @@ result<manifest> manifest::decode(bytes_view content, const metadata::remote_seg
   if (content.size() != of.manifest_bytes || bytes::crc32c(content) != of.manifest_crc) {
     return fail(errc::corrupt_message, "its checksum is wrong");
   }
+  auto out = parse(content, of.base);
+  if (out && out->size_bytes() != of.size_bytes) return fail(errc::corrupt_message, "it doesn't fit its segment");
+  return out;
+}
+
+result<manifest> manifest::parse(bytes_view content, offset base) {
   wire::reader in(content);
   if (in.i8() != manifest_version) return fail(errc::corrupt_message, "a newer moldau wrote it");
   manifest out;
@@ -47,7 +53,7 @@ result<manifest> manifest::decode(bytes_view content, const metadata::remote_seg
   out.producers_crc = in.u32();
   out.chunks.resize(in.array_count(false, chunk_row_bytes));
   std::uint64_t position = 0;
-  offset end = of.base;
+  offset end = base;
   for (chunk& one : out.chunks) {
     one = {.position = static_cast<std::uint32_t>(position),
            .size_bytes = in.u32(),
@@ -59,7 +65,7 @@ result<manifest> manifest::decode(bytes_view content, const metadata::remote_seg
     if (one.size_bytes == 0 || one.end <= std::exchange(end, one.end)) in.fail("a chunk is empty or out of order");
   }
   out.aborted = storage::parse_txn_index(in.bytes(false));
-  if (!in.ok() || position != of.size_bytes) return fail(errc::corrupt_message, "it doesn't fit its segment");
+  if (!in.ok() || position > UINT32_MAX) return fail(errc::corrupt_message, "it doesn't fit its segment");
   return out;
 }
 

@@ -35,6 +35,12 @@ struct manifest {
   [[nodiscard]] shared_bytes encode() const;
   /// Errors: `corrupt_message` unless these are the bytes that `of` describes.
   [[nodiscard]] static result<manifest> decode(bytes_view content, const metadata::remote_segment& of);
+  /// For a segment that the metadata doesn't describe, so no checksum is compared. Errors: `corrupt_message`.
+  [[nodiscard]] static result<manifest> parse(bytes_view content, offset base);
+  /// Of the segment's batches.
+  [[nodiscard]] std::uint32_t size_bytes() const {
+    return chunks.empty() ? 0 : chunks.back().position + chunks.back().size_bytes;
+  }
   friend bool operator==(const manifest&, const manifest&) = default;
 };
 

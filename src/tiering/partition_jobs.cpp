@@ -130,14 +130,34 @@ void partition_jobs::update_gauges() {
   }
   remote_bytes_gauge_->set(static_cast<double>(remote_bytes_));
   lag_bytes_gauge_->set(static_cast<double>(lag_bytes_));
-  failing_gauge_->set(status().error.empty() ? 0 : 1);
+  failing_gauge_->set(describe_failure().empty() ? 0 : 1);
+}
+
+std::string partition_jobs::describe_failure() const {
+  const auto* const failed = std::ranges::find_if(jobs_, [](const job& one) { return !one.error.empty(); });
+  return failed == jobs_.end() ? core_.long_wait_of(id_) : failed->error;
+}
+
+std::string partition_jobs::describe_unserved_records() const {
+  const replica::partition* partition = core_.shard().find_partition(id_);
+  if (partition == nullptr || !partition->leads()) return {};
+  const bool is_checked = (partition->remote() == nullptr ? checked_in_ : swept_in_) == partition->epoch();
+  if (!is_checked && has_gap_between_tiers(*partition)) {
+    return fmt::format("the store is being searched for unlisted records below offset {}. Keep its consumers stopped",
+                       partition->log().log_start().value());
+  }
+  if (!is_checked || kept_segments_ == 0) return {};
+  return fmt::format(
+      "it has {} uploaded segment(s) that the metadata doesn't list, as after a rollback or an unclean election. "
+      "Consumers don't get their records. They are under {}, in the folders with an object '{}'. Move those folders "
+      "out of the store; 'moldau log dump --records' reads their .log files",
+      kept_segments_, folder_, keep_marker_name);
 }
 
 wire::tiering_status partition_jobs::status() const {
-  const auto* const failed = std::ranges::find_if(jobs_, [](const job& one) { return !one.error.empty(); });
-  return {.remote_bytes = remote_bytes_,
-          .lag_bytes = lag_bytes_,
-          .error = failed == jobs_.end() ? core_.long_wait_of(id_) : failed->error};
+  std::string problem = describe_failure();
+  if (problem.empty()) problem = describe_unserved_records();
+  return {.remote_bytes = remote_bytes_, .lag_bytes = lag_bytes_, .error = std::move(problem)};
 }
 
 rt::task<result<bool>> partition_jobs::restart() {
@@ -214,6 +234,7 @@ rt::task<result<bool>> partition_jobs::upload() {
   if (!find()->leads() || (!is_tiered && find()->remote() == nullptr)) co_return false;
   const leader_epoch epoch = find()->epoch();
   if (checked_in_ != epoch) {
+    MOLDAU_CO_TRY(co_await relist_forgotten_segments(core_, id_, epoch));
     MOLDAU_CO_TRY(co_await keep_forgotten_segments(core_, id_, epoch));
     checked_in_ = epoch;
     start(deletion_job);
@@ -261,15 +282,16 @@ rt::task<result<bool>> partition_jobs::delete_objects() {
     }
     if (!swept) next_sweep_ = std::min(before, core_.world().now());
     MOLDAU_CO_TRY(swept);
-    if (swept->kept_segments > 0) {
-      core_.log().error(
-          "{} has {} uploaded segment(s) that the metadata doesn't list, as after a rollback or an unclean election. "
-          "Consumers don't get their records. They stay under {}, in the folders with an object '{}', until you "
-          "delete them",
-          name_, swept->kept_segments, folder_, keep_marker_name);
-    }
     abandoned_number_ = swept->has_next_number ? remote->next_number : -1;
+    const bool is_news = swept_in_ != epoch || kept_segments_ != swept->kept_segments;
     swept_in_ = epoch;
+    kept_segments_ = swept->kept_segments;
+    if (kept_segments_ > 0) {
+      // The report must end soon after the folders are deleted.
+      next_sweep_ = std::min(next_sweep_, core_.after_rounds(rounds_before_second_sweep));
+      const std::string report = describe_unserved_records();
+      if (is_news && !report.empty()) core_.log().error("{}: {}", name_, report);
+    }
     cleaned_ = remote;
   }
   for (const metadata::remote_segment& one : cleaned_->segments) {

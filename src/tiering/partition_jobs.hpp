@@ -51,6 +51,9 @@ class partition_jobs : public std::enable_shared_from_this<partition_jobs> {
   rt::task<void> run(std::shared_ptr<partition_jobs> self, job& which);
   [[nodiscard]] replica::partition* find() { return core_.is_stopping() ? nullptr : core_.shard().find_partition(id_); }
   void update_gauges();
+  /// These are empty if there is nothing to report.
+  [[nodiscard]] std::string describe_failure() const;
+  [[nodiscard]] std::string describe_unserved_records() const;
 
   rt::task<result<bool>> restart();
   rt::task<result<bool>> apply_retention();
@@ -67,10 +70,12 @@ class partition_jobs : public std::enable_shared_from_this<partition_jobs> {
 
   /// The remote log whose dropped segments have been deleted.
   std::shared_ptr<const metadata::remote_log> cleaned_;
-  /// In this epoch, `keep_forgotten_segments` has run. Uploads and deletions wait for that.
+  /// In this epoch, the forgotten segments have been listed or marked. Uploads and deletions wait for that.
   leader_epoch checked_in_ = no_leader_epoch;
   leader_epoch swept_in_ = no_leader_epoch;
   rt::time_point next_sweep_{};
+  /// The marked segments that the last sweep found.
+  std::size_t kept_segments_ = 0;
   /// Objects with this number belong to an upload that was given up.
   std::int64_t abandoned_number_ = -1;
 

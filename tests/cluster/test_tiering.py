@@ -92,7 +92,8 @@ class InAFolder(FaultTest):
         self.until("the sweep has run", lambda: not garbage.exists(), details=self.broker.log_tail)
         self.broker.stop()
 
-    def test_objects_outlast_a_rollback_to_metadata_without_segments(self):
+    def roll_back_the_metadata_of_4000_records(self):
+        """Leaves the broker stopped."""
         self.tool(self.broker, "topic", "create", "orders", *tiered())
         metadata = self.broker.data / "__cluster_metadata-0"
         self.broker.stop()
@@ -101,15 +102,36 @@ class InAFolder(FaultTest):
         self.tool(self.broker, "produce", "orders", stdin=lines(0, 4000))
         self.until_local_start("orders", 1500)
         self.broker.stop()
-        earlier = self.objects()
         shutil.rmtree(metadata)
         shutil.copytree(self.folder / "older", metadata)
         (self.broker.data / "accept-older-metadata").touch()
+
+    def test_segments_are_served_again_after_a_rollback_to_metadata_without_them(self):
+        self.roll_back_the_metadata_of_4000_records()
+        earlier = self.objects()
         self.broker.start()
+        self.until("the cluster is healthy", lambda: self.health().code == 0, details=self.broker.log_tail)
+        self.assertTrue(self.tool(self.broker, "consume", "orders", "-e").out == lines(0, 4000))
         self.upload_past(earlier)
         self.assertEqual(len(set(range(4000)) - self.uploaded_numbers()), 0)
-        # The first start after the rollback reports it. The last one may be stopped in the middle of its sweep.
-        self.assertRegex(self.broker.log_text(), "orders-0 has . uploaded segment.* that the metadata doesn't list")
+        self.assertIn("orders-0 serves the offsets 0 to", self.broker.log_text())
+
+    def test_a_damaged_forgotten_segment_is_reported_until_it_is_moved_out_of_the_store(self):
+        self.roll_back_the_metadata_of_4000_records()
+        damaged = self.objects()[1]
+        damaged.write_bytes(damaged.read_bytes()[:-2] + b"??")
+        self.broker.start()
+        self.until("the health check names them", lambda: "that the metadata doesn't list" in self.health().out,
+                   details=self.broker.log_tail)
+        self.assertEqual(self.health().code, 1)
+        self.assertIn(f"{damaged.name} is damaged", self.broker.log_text())
+        self.assertRegex(self.broker.log_text(), "orders-0: it has . uploaded segment.* that the metadata doesn't list")
+        self.assertEqual(self.tool(self.broker, "consume", "orders", "-o", 0, "-c", 1).out, lines(0, 1))
+        for marker in self.objects("keep"):
+            marker.parent.rename(self.folder / marker.parent.name)
+        saved = self.folder / damaged.parent.name / damaged.name
+        self.assertIn(lines(int(saved.stem), int(saved.stem) + 1)[:20], run("log", "dump", "--records", saved).out)
+        self.until("the cluster is healthy", lambda: self.health().code == 0, details=self.broker.log_tail)
 
     def test_objects_outlast_the_restore_of_an_older_disk(self):
         self.fill("orders", 3000)
@@ -124,6 +146,8 @@ class InAFolder(FaultTest):
         self.broker.wipe()
         shutil.copytree(self.folder / "older", self.broker.data)
         self.broker.start()
+        self.until("the health check names them", lambda: "that the metadata doesn't list" in self.health().out,
+                   details=self.broker.log_tail)
         self.upload_past(earlier)
         self.assertEqual(len(set(range(local_start)) - self.uploaded_numbers()), 0)
 
@@ -160,11 +184,15 @@ class InAFolder(FaultTest):
         folder = self.broker.data / "orders-0"
         for file in [*folder.glob("00000000000000000000.*"), *folder.glob("*.deleted")]:
             file.unlink()
-        before = {file.name: file.read_bytes() for file in folder.iterdir()}
+
+        def contents():
+            return {file: hash(file.read_bytes()) for file in self.broker.data.rglob("*") if file.is_file()}
+
+        before = contents()
         with self.assertRaises(BrokerFailed):
             self.broker.start()
         self.assertIn("Apache Kafka's tiered storage, which moldau can't read: orders.", self.broker.said())
-        self.assertTrue({file.name: file.read_bytes() for file in folder.iterdir()} == before)
+        self.assertEqual({file for file, _ in contents().items() ^ before.items()}, set())
 
     def test_consumers_and_share_groups_read_from_any_offset_or_time(self):
         self.tool(self.broker, "topic", "create", "orders", *tiered(10 * MIB))

@@ -85,7 +85,8 @@ memory_store::outcome memory_store::apply(const object_store::request& what) {
       if (found == objects_.end()) return fail(errc::not_found, what.key + " doesn't exist");
       if (what.position + what.size_bytes > found->second.size())
         return fail(errc::io_error, what.key + " is too short");
-      out.body = damaged_if(fault::damaged_reads, found->second.slice(what.position, what.size_bytes));
+      out.body = damaged_if(fault::damaged_reads,
+                            what.size_bytes == 0 ? found->second : found->second.slice(what.position, what.size_bytes));
       break;
     }
     case operation::remove:

@@ -7,6 +7,9 @@
 
 #include "metadata/image.hpp"
 #include "replica/partition.hpp"
+#include "tests/sim/share_clients.hpp"
+#include "wire/protocol/fetch_request.hpp"
+#include "wire/protocol/fetch_response.hpp"
 
 namespace moldau::scenarios {
 namespace {
@@ -62,6 +65,40 @@ void tiered_history::check() {
       return object.first.ends_with(".log") && as_text(object.second.view()).contains(value);
     });
     if (!is_stored && out_.passed()) out_.fail(fmt::format("the store has lost the only copy of {}", value));
+  }
+  std::string served;
+  await("the tiered topic can't be read", [&] {
+    auto got = world_.run(operator_.host(), read_all());
+    served = got.value_or("");
+    return got.has_value();
+  });
+  for (const std::string& value : values_) {
+    if (!served.contains(value) && out_.passed()) out_.fail(fmt::format("a consumer doesn't get {}", value));
+  }
+}
+
+rt::task<result<std::string>> tiered_history::read_all() {
+  const auto image = group_.newest_image();
+  const metadata::partition* known = image == nullptr ? nullptr : image->find_partition(history_topic, partition_id(0));
+  if (known == nullptr || known->leader == no_broker) co_return fail(errc::leader_not_available);
+  session leader("reader", operator_.host().core(), {fmt::format("broker-{}", known->leader.value()), 9092}, out_);
+  MOLDAU_CO_TRY(co_await leader.connect());
+  std::string out;
+  for (offset next(0);;) {
+    wire::protocol::fetch_request request{.max_wait_ms = 1000, .min_bytes = 1};
+    request.topics.push_back(
+        {.topic = history_topic, .partitions = {{.fetch_offset = next, .partition_max_bytes = 1 << 20}}});
+    MOLDAU_CO_TRY_ASSIGN(const auto response, co_await leader.call<wire::protocol::fetch_response>(request, 12));
+    const auto& data = response.message.responses.at(0).partitions.at(0);
+    // The caller names the records that are below the log's start.
+    if (data.error_code == errc::offset_out_of_range) co_return out;
+    if (data.error_code != errc::none) co_return fail(data.error_code);
+    if (data.records.size() == 0 && next < data.high_watermark) co_return fail(errc::timed_out);
+    for_each_record(data.records.bytes(), [&](const record_view& one) {
+      out += as_text(one.value.value());
+      next = one.offset + 1;
+    });
+    if (next >= data.high_watermark) co_return out;
   }
 }
 

@@ -13,7 +13,7 @@
 namespace moldau::scenarios {
 
 /// A tiered topic for a run that rolls the metadata back. Its records leave the disks soon, and the store must keep
-/// each one whatever the metadata forgets.
+/// and serve each one whatever the metadata forgets.
 class tiered_history {
  public:
   static constexpr std::string_view properties = R"(
@@ -28,12 +28,15 @@ remote.log.manager.task.interval.ms=400
   void create(const std::vector<std::size_t>& replicas);
   /// Writes a record, and waits until only the store has it.
   void write();
-  /// Uploads until the forgotten numbers are used up, lets the sweeps run, and looks for every record in the store.
+  /// Uploads until the forgotten numbers are used up, lets the sweeps run, and looks for every record in the store and
+  /// in a consumer's responses.
   void check();
 
  private:
   /// Runs without the group's checks: a rollback repeats the metadata quorum's epochs.
   void await(std::string_view what, const std::function<bool()>& holds);
+  /// All values in a row.
+  rt::task<result<std::string>> read_all();
 
   testing::sim::simulator& world_;
   broker_group& group_;
