@@ -138,7 +138,28 @@ class schema_finder {
   const std::string& topic_;
 };
 
-std::optional<refusal> encode_field(result<found_schema>& with, record_field& field) {
+/// A schema's defaults can turn a few bytes of JSON into megabytes, for each record of a request.
+class growth_budget {
+ public:
+  void spend(std::size_t json_bytes, std::size_t encoded_bytes) {
+    allowed_bytes_ += json_bytes * growth_max;
+    used_bytes_ += encoded_bytes;
+  }
+  [[nodiscard]] std::optional<refusal> check() const {
+    if (used_bytes_ <= allowed_bytes_) return std::nullopt;
+    return refusal{error_code::too_large,
+                   "With their schemas' defaults, the records are far larger than the request. Send fewer at a time."};
+  }
+
+ private:
+  /// A digit and a comma become the eight bytes of a double.
+  static constexpr std::size_t growth_max = 4;
+
+  std::size_t allowed_bytes_ = std::size_t{4} << 20U;
+  std::size_t used_bytes_ = 0;
+};
+
+std::optional<refusal> encode_field(result<found_schema>& with, record_field& field, growth_budget& growth) {
   if (!with) {
     const errc code = with.error().code;
     return refusal{code == errc::topic_authorization_failed ? error_code::forbidden
@@ -150,15 +171,19 @@ std::optional<refusal> encode_field(result<found_schema>& with, record_field& fi
   field.type = parsed.type() == schema::format::json ? "JSONSCHEMA" : schema::name(parsed.type());
   field.used = with->used;
   if (!field.data) return std::nullopt;
+  if (auto exceeded = growth.check()) return exceeded;
   std::string encoded;
   schema::detail::append_schema_id(encoded, with->used.id);
   const auto done = parsed.type() == schema::format::avro ? schema::from_avro_json(parsed, *field.data, encoded)
                                                           : parsed.from_json(*field.data, {}, encoded);
+  // A failed attempt counts too, for its time.
+  growth.spend(field.data->size(), encoded.size());
   if (!done) {
     return refusal{
         error_code::not_convertible,
         fmt::format("The {} doesn't fit its schema: {}", field.schema->is_key ? "key" : "value", done.error().message)};
   }
+  if (auto exceeded = growth.check()) return exceeded;
   field.data = std::move(encoded);
   return std::nullopt;
 }
@@ -194,13 +219,14 @@ std::vector<schema_use> group_by_schema(std::span<record> records) {
 rt::task<void> encode_with_schemas(rt::world& world, const registry_call& registry, storage::async_mutex& large_schemas,
                                    const std::string& topic, std::span<record> records) {
   schema_finder finder(world, registry, large_schemas, topic);
+  growth_budget growth;
   for (const schema_use& use : group_by_schema(records)) {
     const auto has_failed = [](const auto& one) { return one.first->failure.has_value(); };
     if (std::ranges::all_of(use.fields, has_failed)) continue;
     auto found = co_await finder.find(*use.choice);
     co_await world.offload([&] {
       for (const auto& [one, field] : use.fields) {
-        if (!one->failure) one->failure = encode_field(found, *field);
+        if (!one->failure) one->failure = encode_field(found, *field, growth);
       }
     });
   }

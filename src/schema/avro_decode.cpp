@@ -42,7 +42,9 @@ class generic_decoder {
       if (branch == nullptr)
         return invalid_data(fmt::format("the reader's union has no branch for {}", writer.label()));
       MOLDAU_TRY_ASSIGN(value inner, read(writer, *branch));
-      return reader.is_simple_union() || inner.is_null() ? inner : value::map({{branch->label(), inner}});
+      if (reader.is_simple_union() || inner.is_null()) return inner;
+      in_.budget.spend(branch->label().size() / 32);
+      return value::map({{branch->label(), inner}});
     }
     if (&writer != &reader && !is_resolvable(reader, writer)) {
       return invalid_data(fmt::format("the writer's {} can't be read as {}", writer.label(), reader.label()));
@@ -89,6 +91,8 @@ class generic_decoder {
     for (std::size_t i = 0; i < reader.fields.size(); ++i) {
       const field& wanted = reader.fields[i];
       out[i].first = wanted.name;
+      // Printing the value repeats the name.
+      in_.budget.spend(wanted.name.text().size() / 32);
       const auto source = &writer == &reader ? i : matching_field(wanted, writer);
       if (source && targets[*source]) {
         return invalid_data(fmt::format("two fields of the reader take '{}'", writer.fields[*source].name.text()));

@@ -25,6 +25,9 @@ constexpr std::size_t encode_steps_max = 50'000'000;
 constexpr std::size_t failed_branch_steps = 100;
 /// The most that a decimal is padded to.
 constexpr std::size_t fixed_decimal_bytes_max = 1024;
+/// Enough for 38 digits. Padding up to this size doesn't count towards `added_bytes_max`.
+constexpr std::size_t usual_decimal_bytes_max = 16;
+constexpr std::size_t added_bytes_max = std::size_t{8} << 20U;
 
 /// The kind of type that a value has by nature.
 kind natural_kind(const value& of) {
@@ -179,13 +182,21 @@ class encoder {
   result<void> write_default(const type& as, const value& json) {
     static constexpr encode_options of_defaults{.from = notation::default_json};
     const std::size_t before = to_.size();
-    MOLDAU_TRY(encoder(of_defaults, budget_, to_).write(as, json));
+    encoder inner(of_defaults, budget_, to_);
+    inner.added_bytes_ = added_bytes_;
+    MOLDAU_TRY(inner.write(as, json));
     // Defaults may use defaults, which multiplies their bytes.
     budget_.spend((to_.size() - before) / 16);
-    return {};
+    return count_added_bytes(to_.size() - before);
   }
 
  private:
+  result<void> count_added_bytes(std::size_t count) {
+    added_bytes_ += count;
+    if (added_bytes_ <= added_bytes_max) return {};
+    return invalid_data(fmt::format("defaults and padding add more than {} bytes to the value", added_bytes_max));
+  }
+
   void write_count(std::size_t count) { detail::append_zigzag(to_, static_cast<std::int64_t>(count)); }
 
   result<void> write_string(std::string_view text) {
@@ -262,7 +273,9 @@ class encoder {
       const bool is_number = from.kind() == value_kind::decimal || from.kind() == value_kind::int64 ||
                              from.kind() == value_kind::float64 || from.kind() == value_kind::string;
       if (!is_number || from.bytes().size() > connect::decimal_digits_max) return mismatch(as, from);
-      budget_.spend(static_cast<std::size_t>(std::abs(*as.scale)));
+      // Scaling takes time in the square of the digits.
+      const auto digits = static_cast<std::size_t>(std::abs(*as.scale));
+      budget_.spend(digits + (digits * digits / 64));
       auto scaled = connect::parse_decimal(data::java_text(from), as.scale);
       if (!scaled) return invalid_data(fmt::format("the value isn't a number with at most {} decimals", *as.scale));
       number = *std::move(scaled);
@@ -273,6 +286,7 @@ class encoder {
     if (as.kind == kind::bytes || unscaled.size() >= as.size_bytes || as.size_bytes > fixed_decimal_bytes_max) {
       return write_raw(as, as_text(unscaled));
     }
+    if (as.size_bytes > usual_decimal_bytes_max) MOLDAU_TRY(count_added_bytes(as.size_bytes - unscaled.size()));
     to_.append(as.size_bytes - unscaled.size(), is_negative ? '\xff' : '\0');
     to_ += as_text(unscaled);
     return {};
@@ -435,6 +449,8 @@ class encoder {
   const encode_options& options_;
   walk_budget& budget_;
   std::string& to_;
+  /// Bytes that come from the schema, and whose number the value's size therefore doesn't bound.
+  std::size_t added_bytes_ = 0;
 };
 
 }  // namespace

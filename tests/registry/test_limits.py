@@ -105,14 +105,20 @@ class Limits(RegistryTest):
             unused_letters = "(?:" + r"\pL" * classes + "){0}|"
             return json.dumps({"allOf": [{"pattern": f"{unused_letters}{number}"} for number in range(50)]})
 
-        for number, (kind, schema, value, expected) in enumerate((
-                ("protobuf", f"{PROTO} {wide_message('M')}", {"a": [{}] * 20_000}, 422),
-                ("jsonschema", json.dumps({"pattern": r"\pL" * 200_000}), "text", 422),
-                ("jsonschema", patterns(5000), "text", 422),
-                ("jsonschema", patterns(200), "text", 200))):
+        filled = {"type": "record", "name": "R", "fields": [{"name": "s", "type": "string", "default": "x" * 100_000}]}
+        padded = {"type": "fixed", "name": "F", "size": 1024, "logicalType": "decimal", "precision": 9, "scale": 0}
+        for number, (kind, schema, values, expected) in enumerate((
+                ("avro", json.dumps({"type": "array", "items": filled}), [[{}] * 3000], 422),
+                ("avro", json.dumps({"type": "array", "items": padded}), [[1] * 300_000], 422),
+                ("avro", json.dumps(filled), [{}] * 3000, 413),
+                ("avro", json.dumps(filled), [{}] * 30, 200),
+                ("protobuf", f"{PROTO} {wide_message('M')}", [{"a": [{}] * 20_000}], 422),
+                ("jsonschema", json.dumps({"pattern": r"\pL" * 200_000}), ["text"], 422),
+                ("jsonschema", patterns(5000), ["text"], 422),
+                ("jsonschema", patterns(200), ["text"], 200))):
             connection = http.client.HTTPConnection("127.0.0.1", self.rest_port, timeout=120)
             self.addCleanup(connection.close)
-            body = json.dumps({"value_schema": schema, "records": [{"value": value}]})
+            body = json.dumps({"value_schema": schema, "records": [{"value": value} for value in values]})
             connection.request("POST", f"/topics/t{number}", body,
                                {"Content-Type": f"application/vnd.kafka.{kind}.v2+json"})
             response = connection.getresponse()

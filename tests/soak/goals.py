@@ -52,9 +52,9 @@ SEEDS = {
 }
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 
-# Processor seconds for each fuzz target. The long ones read logs, metadata and replicated requests.
+# Processor seconds for each fuzz target. The long ones read logs, metadata, replicated requests and three schema languages.
 FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
-LONG_FUZZ = ("checkpoints", "frame", "groups", "indexes", "metadata", "quorum", "records", "segments")
+LONG_FUZZ = ("checkpoints", "frame", "groups", "indexes", "metadata", "quorum", "records", "schemas", "segments")
 
 THREADED_SECONDS = 80
 PLATFORMS_ABOUT = "cmake dev packaging tests/platforms tools/compile tools/packages"

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "data/json.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/json_document.hpp"
+#include "schema/formats/text_budget.hpp"
 #include "schema/limits.hpp"
 
 namespace moldau::schema::json {
@@ -117,7 +120,7 @@ class json_planner {
       plans.back().branch = schema;
     }
     connect_plan out = union_of(std::move(plans), is_optional);
-    add_default(schema, out);
+    MOLDAU_TRY(finish_shape(schema, types, out));
     return out;
   }
 
@@ -132,8 +135,23 @@ class json_planner {
     MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));
     out.needs_text = is_any_json(out.shape) || kind_of_values(out.shape) == value_kind::decimal ||
                      std::ranges::any_of(out.children, &connect_plan::needs_text);
-    add_default(schema, out);
+    texts_.spend(parts);
+    MOLDAU_TRY(finish_shape(schema, types, out));
     return out;
+  }
+
+  /// Adds the default. Equal uses of a schema share one shape: defaults hold their shapes, so comparing copies takes
+  /// exponential time.
+  result<void> finish_shape(const node& schema, type_set types, connect_plan& to) {
+    const auto [shared, is_new] = shapes_.try_emplace({schema.json, types, to.shape.is_optional(), is_union(to.shape)});
+    // Without that budget, the types of the members may differ from those of the first use.
+    if (is_new || types_budget_.is_exhausted()) {
+      add_default(schema, to);
+      shared->second = to.shape;
+    }
+    to.shape = shared->second;
+    texts_.spend(to.shape.default_value().value_or(value()));
+    return texts_.check_schema();
   }
 
   /// A default that doesn't fit its type is left out.
@@ -210,6 +228,8 @@ class json_planner {
   }
 
   const document& document_;
+  std::map<std::tuple<const value*, type_set, bool, bool>, connect::schema> shapes_;
+  text_budget texts_;
   walk_budget budget_{connect_types_max};
   walk_budget types_budget_{check_steps_max};
 };

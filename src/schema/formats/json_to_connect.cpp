@@ -9,6 +9,7 @@
 #include "moldau/connect/decimal.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/json_document.hpp"
+#include "schema/formats/text_budget.hpp"
 #include "schema/limits.hpp"
 
 namespace moldau::schema::json {
@@ -113,13 +114,18 @@ bool is_natural_branch(const connect::schema& branch, const value& json) {
 
 class json_value_reader {
  public:
-  json_value_reader(const document& of, bool replaces_null) : document_(of), replaces_null_(replaces_null) {}
+  json_value_reader(const document& of, bool replaces_null, text_budget& defaults)
+      : document_(of), replaces_null_(replaces_null), defaults_(defaults) {}
 
   result<value> read(const connect_plan& plan, const json_part& from) const {
     const connect::schema& shape = plan.shape;
     const value* const json = from.json;
     if (json == nullptr || json->is_null()) {
-      if (const auto instead = shape.default_value(); instead && (json == nullptr || replaces_null_)) return *instead;
+      if (const auto instead = shape.default_value(); instead && (json == nullptr || replaces_null_)) {
+        defaults_.spend(*instead);
+        MOLDAU_TRY(defaults_.check_data());
+        return *instead;
+      }
       return shape.is_optional() ? result<value>() : invalid_data("it is required, but null or absent");
     }
     if (is_any_json(shape)) return value(from.text);
@@ -270,6 +276,7 @@ class json_value_reader {
 
   const document& document_;
   bool replaces_null_;
+  text_budget& defaults_;
 };
 
 }  // namespace
@@ -277,7 +284,13 @@ class json_value_reader {
 result<value> to_connect(const document& schema, const connect_plan& plan, const value& json, std::string_view text,
                          const connect_options& options) {
   if (!plan.shape) return json;
-  return json_value_reader(schema, options.replaces_null).read(plan, {&json, connect::detail::trim(text)});
+  constexpr std::size_t default_bytes_per_byte = 16;
+  text_budget defaults(default_bytes_per_byte * text.size());
+  auto out =
+      json_value_reader(schema, options.replaces_null, defaults).read(plan, {&json, connect::detail::trim(text)});
+  // A union passes over a branch that fails.
+  MOLDAU_TRY(defaults.check_data());
+  return out;
 }
 
 }  // namespace moldau::schema::json

@@ -155,6 +155,7 @@ class protobuf_schema final : public parsed_schema {
     if (payload.size() > INT_MAX || !out->ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
       return invalid_data("the data isn't a valid " + type.full_name());
     }
+    MOLDAU_TRY(long_texts_.check(*out));
     return out;
   }
 
@@ -173,6 +174,7 @@ class protobuf_schema final : public parsed_schema {
   const pb::FileDescriptor& root_;
   std::unique_ptr<pb::util::TypeResolver> resolver_;
   pb::DynamicMessageFactory factory_;
+  protobuf::long_texts long_texts_;
   std::map<const pb::Descriptor*, result<protobuf::connect_plan>> plans_;
 };
 

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <climits>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -58,6 +59,20 @@ std::size_t measure_message(const pb::Descriptor& type, pb::io::CodedInputStream
   }
   in.DecrementRecursionDepth();
   return out;
+}
+
+/// The limits on messages and fields already bound shorter texts.
+std::size_t bytes_if_long(const std::string& text) {
+  constexpr std::size_t short_bytes_max = 128;
+  return text.size() > short_bytes_max ? text.size() : 0;
+}
+
+/// The texts that a field brings into each message, set or not.
+std::size_t long_bytes_of(const pb::FieldDescriptor& field) {
+  const std::size_t name = bytes_if_long(field.name());
+  if (field.enum_type() != nullptr) return name + bytes_if_long(field.default_value_enum()->name());
+  const bool is_string = field.cpp_type() == pb::FieldDescriptor::CPPTYPE_STRING;
+  return name + (is_string ? bytes_if_long(field.default_value_string()) : 0);
 }
 
 }  // namespace
@@ -134,6 +149,53 @@ result<void> check_parsed_size(const pb::Descriptor& type, std::string_view payl
   pb::io::CodedInputStream in(reinterpret_cast<const std::uint8_t*>(payload.data()), static_cast<int>(payload.size()));
   if (measure_message(type, in) <= parsed_bytes_allowance + (parsed_bytes_per_byte * payload.size())) return {};
   return invalid_data("the data has too many messages for its size");
+}
+
+bool long_texts::occur_in(const pb::Descriptor& type) {
+  const auto [known, is_new] = occurrences_.try_emplace(&type, false);
+  if (!is_new) return known->second;
+  std::set<const void*> seen = {&type};
+  for (std::vector<const pb::Descriptor*> open = {&type}; !open.empty() && !known->second;) {
+    const pb::Descriptor& message = *open.back();
+    open.pop_back();
+    for (int i = 0; i < message.field_count(); ++i) {
+      const pb::FieldDescriptor& field = *message.field(i);
+      known->second |= long_bytes_of(field) > 0;
+      const pb::Descriptor* const inner = field.message_type();
+      if (inner != nullptr && seen.insert(inner).second) open.push_back(inner);
+      const pb::EnumDescriptor* const symbols = field.enum_type();
+      if (symbols == nullptr || !seen.insert(symbols).second) continue;
+      for (int k = 0; k < symbols->value_count(); ++k) known->second |= bytes_if_long(symbols->value(k)->name()) > 0;
+    }
+  }
+  return known->second;
+}
+
+void long_texts::spend(const pb::Message& message, text_budget& budget) {
+  const pb::Reflection& access = *message.GetReflection();
+  for (int i = 0; i < message.GetDescriptor()->field_count(); ++i) {
+    const pb::FieldDescriptor* const field = message.GetDescriptor()->field(i);
+    budget.spend(long_bytes_of(*field));
+    const bool is_repeated = field->is_repeated();
+    const int count = is_repeated ? access.FieldSize(message, field) : access.HasField(message, field) ? 1 : 0;
+    for (int k = 0; k < count; ++k) {
+      if (field->message_type() != nullptr) {
+        spend(is_repeated ? access.GetRepeatedMessage(message, field, k) : access.GetMessage(message, field), budget);
+      } else if (field->enum_type() != nullptr) {
+        const int number =
+            is_repeated ? access.GetRepeatedEnumValue(message, field, k) : access.GetEnumValue(message, field);
+        const pb::EnumValueDescriptor* const symbol = field->enum_type()->FindValueByNumber(number);
+        if (symbol != nullptr) budget.spend(bytes_if_long(symbol->name()));
+      }
+    }
+  }
+}
+
+result<void> long_texts::check(const pb::Message& message) {
+  if (!occur_in(*message.GetDescriptor())) return {};
+  text_budget budget;
+  spend(message, budget);
+  return budget.check_data();
 }
 
 }  // namespace moldau::schema::protobuf

@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <string_view>
 
 #include "schema/formats/protobuf_file.hpp"
+#include "schema/formats/text_budget.hpp"
 
 /// Bounds the input of libprotobuf, which limits neither its recursion nor its memory.
 namespace moldau::schema::protobuf {
@@ -29,5 +31,20 @@ class parse_budget {
 /// A parsed message takes memory for all fields of its type, however few are set.
 /// Errors: `malformed` if `payload` would take far more memory than it has bytes.
 [[nodiscard]] result<void> check_parsed_size(const pb::Descriptor& type, std::string_view payload);
+
+/// JSON and Connect's values repeat the names, defaults and enum symbols of a message's type. This bounds the long
+/// ones.
+class long_texts {
+ public:
+  /// Errors: `malformed` if the message repeats them too often.
+  [[nodiscard]] result<void> check(const pb::Message& message);
+
+ private:
+  /// Whether the type, or one that it uses, has a long text.
+  [[nodiscard]] bool occur_in(const pb::Descriptor& type);
+  static void spend(const pb::Message& message, text_budget& budget);
+
+  std::map<const pb::Descriptor*, bool> occurrences_;
+};
 
 }  // namespace moldau::schema::protobuf

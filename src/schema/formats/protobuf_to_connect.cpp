@@ -9,6 +9,7 @@
 #include "moldau/connect/utf8.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/protobuf_file.hpp"
+#include "schema/formats/text_budget.hpp"
 #include "schema/limits.hpp"
 
 namespace moldau::schema::protobuf {
@@ -135,6 +136,7 @@ class message_planner {
       MOLDAU_TRY_ASSIGN(out.children.emplace_back(), plan_single(*group.field(i)));
       parts.fields.emplace_back(without_aliases(group.field(i)->name()), out.children.back().shape);
     }
+    texts_.spend(parts);
     out.shape = connect::schema(parts);
     return out;
   }
@@ -156,6 +158,7 @@ class message_planner {
                          .keys = out.children[0].shape.optional(false),
                          .items = out.children[1].shape};
       apply_meta(field.options().unknown_fields(), parts);
+      texts_.spend(parts);
       out.shape = connect::schema(parts);
     } else {
       MOLDAU_TRY_ASSIGN(out.children.emplace_back(), plan_single(field));
@@ -173,11 +176,14 @@ class message_planner {
     }
     parts.is_optional = true;
     apply_meta((map != nullptr ? *map : field).options().unknown_fields(), parts);
+    texts_.spend(parts);
+    MOLDAU_TRY(texts_.check_schema());
     MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));
     return out;
   }
 
   const connect_options& options_;
+  text_budget texts_;
   walk_budget budget_{connect_types_max};
 };
 

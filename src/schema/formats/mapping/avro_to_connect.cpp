@@ -1,9 +1,12 @@
 #include <algorithm>
+#include <map>
+#include <tuple>
 #include <utility>
 
 #include "schema/definitions.hpp"
 #include "schema/formats/avro_connect.hpp"
 #include "schema/formats/formats.hpp"
+#include "schema/formats/text_budget.hpp"
 
 namespace moldau::schema::avro {
 
@@ -54,6 +57,8 @@ class connect_decoder {
     std::vector<value> fields;
     fields.reserve(plan.children.size());
     for (const connect_plan& each : plan.children) {
+      // A sink that writes JSON repeats the name.
+      in_.budget.spend(plan.avro->fields[fields.size()].name.text().size() / 32);
       auto got = read(each);
       if (!got) return in_field(plan.shape.field_name(fields.size()), got.error());
       fields.push_back(*std::move(got));
@@ -152,7 +157,7 @@ class connect_planner {
   explicit connect_planner(const connect_options& options) : options_(options) {}
 
   /// `field_default` is the default of the field that has this type, if any.
-  result<connect_plan> plan(const type& of, bool is_optional, const value& field_default = {}) {
+  result<connect_plan> plan(const type& of, bool is_optional, const value* field_default = nullptr) {
     const walk_budget::level level(budget_);
     budget_.spend((of.symbols.size() + of.properties["connect.parameters"].map_size()) / 16);
     if (budget_.is_exhausted()) return too_complex_for_connect();
@@ -164,13 +169,21 @@ class connect_planner {
     MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));
     out.kind = kind_of_values(out.shape);
     if (out.kind == value_kind::decimal) out.scale = of.scale.value_or(out.shape.scale());
-    const value* const own_default = of.properties.find("connect.default");
-    add_default(out, own_default != nullptr ? *own_default : field_default);
+    const auto [shared, is_new] = shapes_.try_emplace({&of, is_optional, field_default});
+    if (is_new) {
+      const value* const own_default = of.properties.find("connect.default");
+      if (const value* const json = own_default != nullptr ? own_default : field_default) add_default(out, *json);
+      shared->second = out.shape;
+    }
+    out.shape = shared->second;
+    texts_.spend(parts);
+    texts_.spend(out.shape.default_value().value_or(value()));
+    MOLDAU_TRY(texts_.check_schema());
     return out;
   }
 
  private:
-  result<connect_plan> plan_optional(const type& of, const value& field_default) {
+  result<connect_plan> plan_optional(const type& of, const value* field_default) {
     connect_plan out{.avro = &of, .shape = connect::schema::string().optional()};
     for (const type* each : of.branches) {
       MOLDAU_TRY_ASSIGN(out.children.emplace_back(), plan(*each, of.branches.size() == 2, field_default));
@@ -198,7 +211,7 @@ class connect_planner {
     const type& of = *to.avro;
     const bool has_entries = of.kind == kind::array && is_map_entry(*of.items);
     for (const field& each : has_entries ? of.items->fields : of.fields) {
-      const value& given = has_entries || !each.default_json ? value() : *each.default_json;
+      const value* const given = has_entries || !each.default_json ? nullptr : &*each.default_json;
       MOLDAU_TRY_ASSIGN(to.children.emplace_back(), plan(*each.type, false, given));
       if (!has_entries) parts.fields.emplace_back(each.name.text(), to.children.back().shape);
     }
@@ -225,7 +238,10 @@ class connect_planner {
   }
 
   const connect_options& options_;
+  /// Equal uses of a type share one schema. Defaults hold their schemas, so comparing copies takes exponential time.
+  std::map<std::tuple<const type*, bool, const value*>, connect::schema> shapes_;
   walk_budget budget_{connect_types_max};
+  text_budget texts_;
   walk_budget defaults_budget_{check_steps_max};
 };
 
