@@ -7,6 +7,7 @@
 #include <set>
 #include <tuple>
 
+#include "connect/setting_secrets.hpp"
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/environment.hpp"
 #include "connect/tasks/exactly_once.hpp"
@@ -17,9 +18,7 @@ namespace moldau::connect {
 namespace {
 
 std::string_view type_text(config_type type) {
-  constexpr std::array<std::string_view, 9> names = {"BOOLEAN", "STRING", "INT",   "SHORT",   "LONG",
-                                                     "DOUBLE",  "LIST",   "CLASS", "PASSWORD"};
-  return names[static_cast<std::size_t>(type)];
+  return config_type_names[static_cast<std::size_t>(type)];
 }
 std::string_view importance_text(importance of) {
   constexpr std::array<std::string_view, 3> names = {"HIGH", "MEDIUM", "LOW"};
@@ -41,14 +40,6 @@ std::vector<std::string> class_names(plugins& known, const std::function<bool(co
 std::string check_expression(std::string_view text) {
   const auto checked = matching_topics(detail::trim(text), {});
   return checked ? std::string() : checked.error().message;
-}
-
-/// For properties that no definition describes, such as those of clients.
-bool has_secret_name(std::string_view name) {
-  constexpr std::array<std::string_view, 11> endings = {
-      "password", "passphrase",        "jaas.config", "secret",       "secret.key", ".token",
-      "api.key",  "secret.access.key", "user.info",   "keystore.key", "ssl.key.pem"};
-  return std::ranges::any_of(endings, [&](std::string_view one) { return name.ends_with(one); });
 }
 
 /// Gathers the keys of one group, which count up.
@@ -467,13 +458,15 @@ std::vector<listed_key> listed(plugins& known, const plugin& of) {
 json validation::to_json() const {
   json groups = json::array();
   json configs = json::array();
+  setting_types types;
+  for (const listed_key& one : keys) types.define(one.key.name, one.key.type);
   for (std::size_t i = 0; i < keys.size(); ++i) {
     const std::string& group = keys[i].key.group;
     if (!group.empty() && std::ranges::find(groups, json(group)) == groups.end()) groups.push_back(group);
     const config_value& one = values[i];
     json value = one.value ? json(hide_url_secrets(*one.value)) : json();
     if (keys[i].key.type == config_type::password && one.value) value = hidden;
-    if (has_secret_name(one.name) && one.value && !one.value->empty() && !is_reference(*one.value)) value = hidden;
+    if (one.value && types.hides(one.name, *one.value)) value = hidden;
     configs.push_back({{"definition", definition_json(keys[i])},
                        {"value",
                         {{"name", one.name},
@@ -504,6 +497,27 @@ bool is_readable(config_type type, std::string_view text) {
     default:
       return true;
   }
+}
+
+/// Of the connector, and of its transforms, predicates and converters.
+setting_types defined_types(plugins& known, const properties& config) {
+  setting_types out;
+  const auto add = [&](const plugin* type, const std::string& prefix) {
+    if (type == nullptr) return;
+    for (const config_key& one : type->definition()) out.define(prefix + one.name, one.type);
+  };
+  const settings with({}, config);
+  if (const auto type = known.find_connector(with.text("connector.class"))) add(*type, "");
+  for (const std::string_view list : {"transforms", "predicates"}) {
+    for (const std::string& one : with.list(list)) {
+      const std::string prefix = fmt::format("{}.{}.", list, one);
+      add(known.find_any(with.text(prefix + "type")), prefix);
+    }
+  }
+  for (const std::string_view role : {"key.converter", "value.converter", "header.converter"}) {
+    if (with.has(role)) add(known.find_any(with.text(role)), fmt::format("{}.", role));
+  }
+  return out;
 }
 
 result<validation> check_connector(plugins& known, const worker_config& worker, const properties& config) {
@@ -545,6 +559,7 @@ result<validation> check_connector(plugins& known, const worker_config& worker, 
   auto checked = type.validate(config);
   if (!checked) return fail(errc::unknown_server_error, checked.error().message);
   const std::vector<listed_key> keys = own_keys(type);
+  const setting_types types = defined_types(known, config);
   for (config_value& value : *checked) {
     // A plug-in that lists common properties too has a say in them, but no second line.
     const auto common_one = std::ranges::find(out.values, value.name, &config_value::name);
@@ -553,7 +568,8 @@ result<validation> check_connector(plugins& known, const worker_config& worker, 
       continue;
     }
     const auto key = std::ranges::find(keys, value.name, [](const listed_key& one) { return one.key.name; });
-    out.keys.push_back(key != keys.end() ? *key : listed_key{.key = {.name = value.name}});
+    const config_key undefined{.name = value.name, .type = types.find(value.name).value_or(config_type::string)};
+    out.keys.push_back(key != keys.end() ? *key : listed_key{.key = undefined});
     out.values.push_back(std::move(value));
   }
   if (const auto rules = topic_to_make(config, "any"); !rules)
@@ -582,44 +598,30 @@ result<validation> validate_connector(plugins& known, const worker_config& worke
 }
 
 properties without_secrets(plugins& known, const properties& config) {
-  std::set<std::string> secret;
-  const auto add = [&](const plugin* type, const std::string& prefix) {
-    if (type == nullptr) return;
-    for (const config_key& one : type->definition()) {
-      if (one.type == config_type::password) secret.insert(prefix + one.name);
-    }
-  };
-  const settings with({}, config);
-  if (const auto type = known.find_connector(with.text("connector.class"))) add(*type, "");
-  for (const std::string_view list : {"transforms", "predicates"}) {
-    for (const std::string& one : with.list(list)) {
-      const std::string prefix = fmt::format("{}.{}.", list, one);
-      add(known.find_any(with.text(prefix + "type")), prefix);
-    }
-  }
-  for (const std::string_view role : {"key.converter", "value.converter", "header.converter"}) {
-    if (with.has(role)) add(known.find_any(with.text(role)), fmt::format("{}.", role));
-  }
+  const setting_types types = defined_types(known, config);
   properties out = config;
-  for (auto& [name, text] : out) {
-    const bool is_secret = (secret.contains(name) || has_secret_name(name)) && !text.empty() && !is_reference(text);
-    text = is_secret ? std::string(hidden) : hide_url_secrets(text);
-  }
+  for (auto& [name, text] : out) text = types.hides(name, text) ? std::string(hidden) : hide_url_secrets(text);
   return out;
 }
 
-result<void> keep_secrets(properties& given, const properties& before) {
+result<void> keep_secrets(plugins& known, properties& given, const properties& before) {
+  if (std::ranges::none_of(given, [](const auto& one) { return one.second.contains(hidden); })) return {};
+  const setting_types types = defined_types(known, given);
+  const setting_types types_before = before.empty() ? setting_types() : defined_types(known, before);
   for (auto& [name, text] : given) {
-    const auto known = before.find(name);
-    const std::string_view old = known == before.end() ? std::string_view() : known->second;
-    if (text == hidden && known != before.end()) {
-      text = old;
-    } else if (auto restored = restore_url_secrets(text, old)) {
-      text = *std::move(restored);
+    const auto stored = before.find(name);
+    std::optional<std::string> restored;
+    if (text == hidden &&
+        (is_secret_setting(name, types.find(name)) || is_secret_setting(name, types_before.find(name)))) {
+      if (stored != before.end()) restored = stored->second;
     } else {
+      restored = restore_url_secrets(text, stored == before.end() ? std::string_view() : stored->second);
+    }
+    if (!restored) {
       return fail(errc::invalid_argument,
                   fmt::format("{} has {} for a password that this connector doesn't have: write it out", name, hidden));
     }
+    text = *std::move(restored);
   }
   return {};
 }

@@ -46,8 +46,8 @@ struct validation {
 
 /// The configuration as it may be shown: passwords are `hidden`, inside URLs too; references to them stay.
 [[nodiscard]] properties without_secrets(plugins& known, const properties& config);
-/// What somebody sends back who was shown `hidden` means the value that is set.
-/// Errors: `errc::invalid_argument` for a URL whose hidden password isn't in `before`.
-[[nodiscard]] result<void> keep_secrets(properties& given, const properties& before);
+/// Puts the stored secrets in the place of their masks. In any other setting, `hidden` is ordinary text.
+/// Errors: `errc::invalid_argument` for a mask whose secret isn't in `before`.
+[[nodiscard]] result<void> keep_secrets(plugins& known, properties& given, const properties& before);
 
 }  // namespace moldau::connect

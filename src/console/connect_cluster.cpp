@@ -70,6 +70,13 @@ std::string revision_of(const connector_config& shown) {
   return fmt::format("{:x}", std::hash<std::string>()(json_text(shown)));
 }
 
+/// A type that this release doesn't know counts as text.
+connect::config_type type_named(std::string_view name) {
+  const auto* const found = std::ranges::find(connect::config_type_names, name);
+  if (found == connect::config_type_names.end()) return connect::config_type::string;
+  return static_cast<connect::config_type>(found - connect::config_type_names.begin());
+}
+
 json setting_view(const json& definition) {
   json out = json::object();
   for (const char* name : {"name", "type", "importance", "documentation", "group", "display_name"}) {
@@ -161,23 +168,20 @@ secret_keys connect_cluster::find_secret_keys(const connector_config& config, de
   const auto add = [&](const std::string& class_key, const std::string& prefix) {
     const std::string class_name = config_value(config, class_key);
     if (class_name.empty()) return;
-    const auto [passwords, is_new] = cache.try_emplace(class_name);
+    const auto [types, is_new] = cache.try_emplace(class_name);
     if (is_new) {
       if (const auto all = definitions(class_name, prefix.empty())) {
-        passwords->second.emplace();
-        for (const json& one : *all) {
-          if (text_member(one, "type") == "PASSWORD") passwords->second->push_back(text_member(one, "name"));
-        }
+        types->second.emplace();
+        for (const json& one : *all) (*types->second)[text_member(one, "name")] = type_named(text_member(one, "type"));
       }
     }
-    if (passwords->second) {
-      for (const std::string& name : *passwords->second) out.passwords.insert(prefix + name);
+    if (types->second) {
+      for (const auto& [name, type] : *types->second) out.types.define(prefix + name, type);
     } else if (prefix.empty()) {
       out.is_complete = false;
     } else {
-      for (const auto& [name, value] : config) {
-        if (name.starts_with(prefix) && name != class_key) out.passwords.insert(name);
-      }
+      out.types.define(prefix + "*", connect::config_type::password);
+      out.types.define(class_key, connect::config_type::class_name);
     }
   };
   add("connector.class", "");
@@ -316,9 +320,10 @@ result<json> connect_cluster::validate(const std::string& name, connector_config
     if (!found && found.error().code != errc::not_found) return std::unexpected(found.error());
     stored = found.value_or(stored);
   }
-  MOLDAU_TRY_ASSIGN(const connector_config whole, restore_secrets(std::move(config), stored));
-  MOLDAU_TRY_ASSIGN(const json checked, call_with_secrets("PUT", path + "/config/validate", whole, whole));
   definition_cache cache;
+  MOLDAU_TRY_ASSIGN(const connector_config whole,
+                    restore_secrets(std::move(config), stored, find_secret_keys(stored, cache)));
+  MOLDAU_TRY_ASSIGN(const json checked, call_with_secrets("PUT", path + "/config/validate", whole, whole));
   const secret_keys keys = find_secret_keys(whole, cache);
   const auto without_secrets = [&](const json& texts) {
     json out = json::array();
@@ -360,10 +365,11 @@ result<void> connect_cluster::update(const std::string& name, connector_config c
   MOLDAU_TRY(set_connector_name(config, name));
   MOLDAU_TRY_ASSIGN(const connector_config stored, stored_config(name));
   definition_cache cache;
-  if (!revision.empty() && revision != revision_of(hide_secrets(stored, find_secret_keys(stored, cache)))) {
+  const secret_keys keys = find_secret_keys(stored, cache);
+  if (!revision.empty() && revision != revision_of(hide_secrets(stored, keys))) {
     return fail(errc::already_exists, "The connector's configuration has changed since it was loaded. Load it again.");
   }
-  MOLDAU_TRY_ASSIGN(const connector_config whole, restore_secrets(std::move(config), stored));
+  MOLDAU_TRY_ASSIGN(const connector_config whole, restore_secrets(std::move(config), stored, keys));
   MOLDAU_TRY(call_with_secrets("PUT", path + "/config", whole, whole));
   return {};
 }

@@ -37,8 +37,9 @@ class connect_cluster {
   [[nodiscard]] result<void> change(const std::string& verb, const std::string& name, std::string_view suffix);
 
  private:
-  /// Each plug-in's passwords by its class, for the time of one call; empty if its definition can't be read.
-  using definition_cache = std::map<std::string, std::optional<std::vector<std::string>>>;
+  /// The types of each plug-in's settings by its class, for the time of one call; empty if its definition can't be
+  /// read.
+  using definition_cache = std::map<std::string, std::optional<std::map<std::string, connect::config_type>>>;
 
   [[nodiscard]] result<json> call(const std::string& verb, const std::string& target, const json& body = {});
   /// The same for a body that holds `config`.

@@ -16,38 +16,10 @@ namespace {
 /// A shorter secret can't be told from other text.
 constexpr std::size_t quoted_secret_length_min = 4;
 
-/// In lower case, without the dots, dashes and underscores by which spellings of a name differ.
-std::string plain_spelling(std::string_view text) {
-  std::string out;
-  for (const char one : text) {
-    if (one != '.' && one != '-' && one != '_')
-      out += one >= 'A' && one <= 'Z' ? static_cast<char>(one - 'A' + 'a') : one;
-  }
-  return out;
-}
-
-bool has_secret_ending(std::string_view name) {
-  constexpr std::array<std::string_view, 19> endings = {"password",
-                                                        "passwd",
-                                                        "pwd",
-                                                        "passphrase",
-                                                        "jaasconfig",
-                                                        "secret",
-                                                        "secretkey",
-                                                        "token",
-                                                        "apikey",
-                                                        "accesskey",
-                                                        "privatekey",
-                                                        "userinfo",
-                                                        "keystorekey",
-                                                        "keypem",
-                                                        "accountkey",
-                                                        "credentials",
-                                                        "credentialsjson",
-                                                        "authorization",
-                                                        "sharedaccesssignature"};
-  const std::string plain = plain_spelling(name);
-  return std::ranges::any_of(endings, [&](std::string_view ending) { return plain.ends_with(ending); });
+/// A URL, or pairs such as `User Id=ann;Password=x`, as opposed to a query or other text with an equals sign.
+bool is_connection_string(std::string_view value) {
+  constexpr std::ptrdiff_t blanks_in_first_name_max = 2;
+  return std::ranges::count(value.substr(0, value.find('=')), ' ') <= blanks_in_first_name_max;
 }
 
 /// Connection strings have too many dialects to mask each in place. One that still has a secret is hidden whole.
@@ -63,7 +35,7 @@ bool embeds_secret(std::string_view value) {
     constexpr std::size_t name_length_max = 32;
     std::string_view name = text.substr(equals - std::min(equals, name_length_max), std::min(equals, name_length_max));
     while (name.ends_with(' ')) name.remove_suffix(1);
-    if (has_secret_ending(name) || name.ends_with("?sig") || name.ends_with("&sig")) return true;
+    if (connect::is_secret_setting(name, std::nullopt) || name.ends_with("?sig") || name.ends_with("&sig")) return true;
   }
   return false;
 }
@@ -90,8 +62,10 @@ bool is_connects_own(std::string_view name) {
 
 bool is_secret(const std::string& name, std::string_view value, const secret_keys& keys) {
   if (value.empty() || connect::is_reference(value)) return false;
-  return keys.passwords.contains(name) || has_secret_ending(name) || embeds_secret(value) ||
-         (!keys.is_complete && !is_connects_own(name));
+  if (keys.types.hides(name, value) || (!keys.is_complete && !is_connects_own(name))) return true;
+  // No definition says that a text is a connection string.
+  const std::optional<connect::config_type> type = keys.types.find(name);
+  return (!type || is_connection_string(value)) && embeds_secret(value);
 }
 
 void replace_all(std::string& text, std::string_view part, std::string_view by) {
@@ -130,11 +104,13 @@ bool holds_connect_secrets(const record_view& record) {
   return kind == service_record::connect_config || kind == service_record::connect_trace;
 }
 
-result<connector_config> restore_secrets(connector_config given, const connector_config& stored) {
+result<connector_config> restore_secrets(connector_config given, const connector_config& stored,
+                                         const secret_keys& keys) {
   for (auto& [name, value] : given) {
     if (!value.contains(connect::hidden)) continue;
     const auto found = stored.find(name);
-    if (found != stored.end() && value == connect::hidden) {
+    if (found != stored.end() && value == found->second) continue;
+    if (found != stored.end() && value == connect::hidden && is_secret(name, found->second, keys)) {
       value = found->second;
       continue;
     }

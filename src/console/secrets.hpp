@@ -1,18 +1,18 @@
 #pragma once
 
-#include <set>
 #include <string>
 #include <string_view>
 
+#include "connect/setting_secrets.hpp"
 #include "console/parameters.hpp"
 #include "moldau/core/record.hpp"
 
 /// Keeps connectors' secrets from the pages. Kafka Connect's workers send them in the clear.
 namespace moldau::console {
 
-/// The properties that are secret by their plug-in's definition. Some names are secret in any case.
+/// The definitions of a connector's plug-ins, which tell its secrets.
 struct secret_keys {
-  std::set<std::string> passwords = {};
+  connect::setting_types types = {};
   /// False if the definition couldn't be read. All but Connect's own properties then count as secret.
   bool is_complete = true;
 };
@@ -21,8 +21,10 @@ struct secret_keys {
 /// For stack traces and error messages, which may quote the configuration.
 [[nodiscard]] std::string hide_secrets_in(std::string text, const connector_config& config, const secret_keys& keys);
 
-/// Puts the stored secrets in the place of their masks. Errors: `invalid_argument` for a mask without a stored secret.
-[[nodiscard]] result<connector_config> restore_secrets(connector_config given, const connector_config& stored);
+/// Puts the stored secrets, which `keys` describes, in the place of their masks.
+/// Errors: `invalid_argument` for a mask without a stored secret.
+[[nodiscard]] result<connector_config> restore_secrets(connector_config given, const connector_config& stored,
+                                                       const secret_keys& keys = {});
 
 /// Whether a distributed worker has stored a configuration, its session key or a stack trace in the record's value.
 /// Connect's REST API doesn't name its topics, so the records are recognised by their form.

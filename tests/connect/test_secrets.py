@@ -66,6 +66,17 @@ class Secrets(FaultTest):
         self.worker.ask("POST", "/connectors/plain/restart?includeTasks=true")
         self.check_nothing_is_told()
 
+    def test_the_mask_stands_only_for_a_stored_secret(self):
+        config = self.config | {"connection.password": PLAIN, "transforms": "mask", "transforms.mask.fields": "name",
+                                "transforms.mask.type": "org.apache.kafka.connect.transforms.MaskField$Value",
+                                "transforms.mask.replacement": "***"}
+        self.worker.create("plain", config)
+        shown = self.worker.ask("GET", "/connectors/plain/config").json | {"transforms.mask.replacement": "[hidden]"}
+        self.assertEqual(shown, self.worker.ask("PUT", "/connectors/plain/config", shown).json["config"])
+        copied = self.worker.ask("PUT", "/connectors/copy/config", shown | {"name": "copy"})
+        self.assertEqual(400, copied.status, copied.text)
+        self.assertIn("connection.password", copied.text)
+
     def check_nothing_is_told(self):
         answers = [self.worker.ask("GET", path).text for path in (
             "/connectors?expand=info&expand=status", "/connectors/people/tasks", "/connectors/plain/tasks",

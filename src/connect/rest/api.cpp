@@ -166,7 +166,7 @@ rt::task<result<void>> rest_api::put(std::string name, properties config, std::o
                                own->second, name));
   }
   const configured_connector* const before = in_.configs.find(name);
-  MOLDAU_CO_TRY(keep_secrets(config, before != nullptr ? before->config : properties()));
+  MOLDAU_CO_TRY(keep_secrets(in_.known, config, before != nullptr ? before->config : properties()));
   auto checked =
       co_await in_.home.offload([&] { return validate_connector(in_.known, in_.config, config, in_.resolve); });
   if (!checked) co_return std::unexpected(checked.error());

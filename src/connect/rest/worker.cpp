@@ -52,7 +52,7 @@ rest_api::answer rest_api::check_config(const http::request& asked) {
   MOLDAU_CO_TRY_ASSIGN(properties config, read_properties(given));
   MOLDAU_CO_TRY(check_config_size(config));
   const configured_connector* const before = in_.configs.find(settings({}, config).text("name"));
-  if (before != nullptr) MOLDAU_CO_TRY(keep_secrets(config, before->config));
+  if (before != nullptr) MOLDAU_CO_TRY(keep_secrets(in_.known, config, before->config));
   const auto checked = co_await in_.home.offload([&]() -> result<json> {
     MOLDAU_TRY_ASSIGN(const validation all, validate_connector(in_.known, in_.config, config, in_.resolve));
     MOLDAU_TRY_ASSIGN(const plugin* const included, in_.known.find_connector(all.class_name));

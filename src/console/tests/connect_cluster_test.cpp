@@ -88,6 +88,25 @@ TEST_F(ClearTextWorker, HidesAllSettingsOfAPluginWithoutADefinition) {
   EXPECT_EQ(shown_config().at("pin"), "[hidden]");
 }
 
+TEST_F(ClearTextWorker, DefinitionsTellTheSecrets) {
+  responses_["GET /connector-plugins/Sink/config"] = json::parse(R"([
+      {"name": "http.*", "type": "STRING"}, {"name": "http.header.*", "type": "PASSWORD"},
+      {"name": "use.token", "type": "BOOLEAN"}, {"name": "query", "type": "STRING"},
+      {"name": "endpoint", "type": "STRING"}, {"name": "db.password", "type": "STRING"}])");
+  const connector_config plain = {{"connector.class", "Sink"},
+                                  {"http.version", "2"},
+                                  {"use.token", "true"},
+                                  {"query", "select id from visits where token = 5"}};
+  connector_config stored = plain;
+  connector_config expected = plain;
+  for (const char* name : {"http.header.X-Tenant", "db.password", "endpoint"}) {
+    stored[name] = std::string_view(name) == "endpoint" ? "User Id=ann;Password=SECRET" : "SECRET";
+    expected[name] = "[hidden]";
+  }
+  responses_["GET /connectors/c/config"] = stored;
+  EXPECT_EQ(shown_config(), expected);
+}
+
 TEST_F(ClearTextWorker, MasksNeverOverwriteSecrets) {
   connector_config edited = shown_config();
   edited["url"] = "jdbc:pg://ann:[hidden]@db/y";
@@ -97,8 +116,11 @@ TEST_F(ClearTextWorker, MasksNeverOverwriteSecrets) {
   EXPECT_EQ(last_body_.dump(), json(stored_).dump());
 
   last_body_ = nullptr;
-  for (const auto& [name, value] : connector_config{
-           {"pin", "[hidden]x"}, {"new.password", "[hidden]"}, {"url", "jdbc:pg://bob:[hidden]@db/x"}, {"name", "d"}}) {
+  for (const auto& [name, value] : connector_config{{"pin", "[hidden]x"},
+                                                    {"table", "[hidden]"},
+                                                    {"new.password", "[hidden]"},
+                                                    {"url", "jdbc:pg://bob:[hidden]@db/x"},
+                                                    {"name", "d"}}) {
     edited = shown_config();
     edited[name] = value;
     EXPECT_EQ(workers_.update("c", edited).error().code, errc::invalid_argument) << name;
