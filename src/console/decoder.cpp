@@ -59,6 +59,8 @@ json field_json(const std::optional<shown_field>& field) {
   out["truncated"] = field->is_truncated;
   if (field->schema_id) out["schema_id"] = *field->schema_id;
   if (!field->message.empty()) out["message"] = field->message;
+  if (field->is_guessed) out["guessed"] = true;
+  if (field->is_inexact) out["inexact"] = true;
   if (!field->base64.empty()) out["base64"] = field->base64;
   if (field->is_hidden) out["hidden"] = true;
   if (!field->error.empty()) out["error"] = field->error;
@@ -128,18 +130,23 @@ std::optional<shown_field> record_decoder::decode_field(std::optional<bytes_view
   if (!bytes) return std::nullopt;
   shown_field out{.size_bytes = bytes->size()};
   const bool is_auto = format == "auto";
-  bool is_decoded = is_auto && may_have_schema && decode_with_schema(*bytes, out);
+  bool is_decoded = ((is_auto && may_have_schema) || format == "schema") && decode_with_schema(*bytes, out);
+  out.is_guessed = is_auto && out.schema_id.has_value();
+  if (format == "schema" && !out.schema_id) {
+    out.error = schemas_ == nullptr ? "The console was started without --schema-registry."
+                                    : "The bytes don't begin with a schema id.";
+  }
   if (const auto* number = std::ranges::find(number_formats, format); number != number_formats.end()) {
     auto digits = decode_number(format, *bytes);
     is_decoded = digits.has_value();
     if (is_decoded) {
       out.format = *number;
       out.text = *std::move(digits);
-      if (settings_.is_for_export) out.base64 = data::to_base64(*bytes);
     } else {
       out.error = digits.error().message;
     }
   }
+  if (is_decoded && settings_.is_for_export) out.base64 = data::to_base64(*bytes);
   const std::string decoded = std::exchange(out.text, {});
   const std::string_view text = is_decoded ? std::string_view(decoded) : as_text(*bytes);
   matches = matches || contains_without_case(text, settings_.filter);
@@ -161,15 +168,16 @@ bool record_decoder::decode_with_schema(bytes_view bytes, shown_field& out) {
   if (!framed || framed->schema_id <= 0) return false;
   const std::int32_t id = framed->schema_id;
   out.schema_id = id;
-  if (const auto failed = failed_ids_.find(id); failed != failed_ids_.end() || !warning_.empty()) {
-    out.error = failed != failed_ids_.end() ? failed->second : warning_;
+  if (const auto failed = failed_ids_.find(id); failed != failed_ids_.end()) {
+    out.error = failed->second;
     return false;
   }
   if (failed_ids_.size() == failed_ids_max) failed_ids_.clear();
   const auto parsed = schemas_->by_id(id);
   if (!parsed) {
     out.error = failed_ids_[id] = parsed.error().message;
-    // A refusal concerns this id alone, and the id may be only some bytes that look like one.
+    // Other ids are still looked up: a registry may fail for one alone, and this may be only some bytes that look like
+    // one.
     if (registry_failure(parsed.error()).error().code == errc::network_exception) {
       warning_ = "Records weren't decoded, because the schema registry failed: " + out.error;
     }
@@ -184,11 +192,10 @@ bool record_decoder::decode_with_schema(bytes_view bytes, shown_field& out) {
   out.format = type == schema::format::avro ? "avro" : type == schema::format::protobuf ? "protobuf" : "json_schema";
   out.text = *std::move(text);
   out.message = (*parsed)->message_name(framed->payload);
-  if (settings_.is_for_export) {
+  if (settings_.checks_encoding) {
     // JSON doesn't show unknown Protobuf fields, a sender's white space, or the bits of a NaN.
     std::string again;
-    const bool is_exact = (*parsed)->from_json(out.text, out.message, again) && again == as_text(framed->payload);
-    if (!is_exact) out.base64 = data::to_base64(bytes);
+    out.is_inexact = !(*parsed)->from_json(out.text, out.message, again) || again != as_text(framed->payload);
   }
   return true;
 }

@@ -29,7 +29,11 @@ struct shown_field {
   std::optional<std::int32_t> schema_id = {};
   /// A Protobuf message other than its schema's first.
   std::string message = {};
-  /// For an export: the bytes of a number, or of a decoded field whose text would be encoded differently.
+  /// Whether only its first bytes say that it has a schema: a number can begin with the same ones.
+  bool is_guessed = false;
+  /// Whether encoding its text gives other bytes. Only `checks_encoding` sets it.
+  bool is_inexact = false;
+  /// For an export: the bytes of a number or of a decoded field.
   std::string base64 = {};
   bool is_hidden = false;
   std::string error = {};
@@ -54,7 +58,7 @@ struct shown_record {
 class record_decoder {
  public:
   struct settings {
-    /// Each is "auto", "text", "hex", or one of `number_formats`.
+    /// Each is "auto", "text", "hex", "schema", or one of `number_formats`.
     std::string key_format = "auto";
     std::string value_format = "auto";
     std::string header_format = "auto";
@@ -62,6 +66,7 @@ class record_decoder {
     std::size_t text_bytes_max = 2048;
     std::size_t headers_max = 32;
     bool is_for_export = false;
+    bool checks_encoding = false;
   };
   record_decoder(settings chosen, const std::optional<schema::registry_client>& registry);
   ~record_decoder();

@@ -249,7 +249,7 @@ void place_at(const record_cursor& start, topic_selection& selection) {
 /// `format` is the default for the key and the value.
 result<record_decoder::settings> read_formats(const parameters& given) {
   MOLDAU_TRY_ASSIGN(const std::string format, given.choice("format", {"auto", "text", "hex"}));
-  std::vector<std::string> choices = {"auto", "text", "hex"};
+  std::vector<std::string> choices = {"auto", "text", "hex", "schema"};
   choices.insert(choices.end(), number_formats.begin(), number_formats.end());
   record_decoder::settings out{.header_format = format};
   MOLDAU_TRY_ASSIGN(out.key_format, given.has("key_format") ? given.choice("key_format", choices) : format);
@@ -351,6 +351,7 @@ result<json> record_browser::show(const parameters& given) const {
   MOLDAU_TRY_ASSIGN(record_decoder::settings shown, read_formats(given));
   shown.text_bytes_max = std::size_t{1024} * 1024;
   shown.headers_max = 1000;
+  shown.checks_encoding = true;
   record_decoder decoder(std::move(shown), options_.registry());
   json out;
   MOLDAU_TRY(read_one(given, [&](partition_id id, const record_view& record) {

@@ -1,6 +1,7 @@
 """Records that the pages show, sent again: edited, or through an export."""
 
 import base64
+import csv
 import json
 import urllib.request
 from pathlib import Path
@@ -86,6 +87,30 @@ class RecordEditingTest(BrowserTest):
         self.send("offset 2.")
         self.assertEqual(self.stored("edited")[1:], [(3, b"\xff\r", start + b"\2\2\x08\2", [["h", "2"]]),
                                                      (3, b"\xff\r", None, [["h", "1"]])])
+
+    def test_a_guess_is_visible_and_changes_no_byte(self) -> None:
+        # As a number this is an ordinary key. As Protobuf it has an unknown field, which its text doesn't show.
+        key = self.prefix("guessed-other", "PROTOBUF", 'syntax = "proto3"; message G { int32 n = 1; }') + b"\0\x10\7"
+        self.cluster.produce("guessed", [json.dumps({"key": as_json(key), "value": "v", "partition": 0})], "--json")
+        self.open("topic", name="guessed")
+        expect(self.rows("Records").locator(".tag")).to_have_attribute("data-format", "Protobuf?")
+        self.button("Export").click()
+        self.field("File format").select_option("csv")
+        with self.page.expect_download() as download:
+            self.dialog().get_by_role("button", name="Export").click()
+        row, = csv.DictReader(Path(download.value.path()).read_text("utf-8-sig").splitlines())
+        self.assertEqual(base64.b64decode(row["key_base64"]), key)
+        self.button("Close").click()
+        self.screenshot("A guessed format")
+
+        self.button("Open offset 0 of partition 0").click()
+        expect(self.region("Key")).to_contain_text("is a guess")
+        self.button("Send again").click()
+        self.field("Edit the key").check()
+        expect(self.dialog()).to_contain_text("doesn't show all of its bytes")
+        self.screenshot("An edit of a guessed key")
+        self.send("offset 1.")
+        self.assertEqual([one[1] for one in self.stored("guessed")], [key, key])
 
     def test_an_export_gives_the_same_bytes_again_unless_it_is_edited(self) -> None:
         avro = self.prefix("decoded-a", "AVRO", '"double"')

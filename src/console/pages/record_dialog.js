@@ -7,14 +7,13 @@ import { ChangeButton } from "./forms.js";
 import { indentedJson } from "./json_text.js";
 import { useResource } from "./poll.js";
 import { h, html, useLayoutEffect, useMemo, useRef, useState } from "./preact.js";
-import { NUMBER_FORMATS } from "./record_formats.js";
+import { FORMAT_NAMES, GUESS_NOTE } from "./record_formats.js";
 import { ResendDialog } from "./record_forms.js";
 import { errorMessage, loaded, tag, userText } from "./widgets.js";
 
 // Browsers take seconds to lay out megabytes of text, so a long field is shown in growing parts.
 const FIRST_LENGTH = 16_384;
 const GROWTH = 4;
-const FORMAT_NAMES = { text: "Text", json: "JSON", avro: "Avro", protobuf: "Protobuf", json_schema: "JSON Schema", hex: "Hex", ...NUMBER_FORMATS };
 
 /** @param {{ field: Field }} props */
 function FieldText({ field }) {
@@ -52,6 +51,7 @@ function fieldSection(title, field, downloadUrl) {
           <span class="muted">${bytes(field.size_bytes)}</span>
           <a class="download" href=${downloadUrl} download="" aria-label="Download the ${title.toLowerCase()}">Download</a>`}
       </div>
+      ${field?.guessed && html`<p class="muted">${GUESS_NOTE}</p>`}
       ${field ? h(FieldText, { field }) : html`<span class="muted">null</span>`}
     </section>`;
 }

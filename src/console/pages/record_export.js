@@ -11,7 +11,7 @@ const PAGE_RECORDS = 500;
 const MAX_RECORDS = 100_000;
 const MAX_LENGTH = 256 * 1024 * 1024;
 const BUSY_RETRY_MS = 1000;
-const CSV_HEADER = "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format\r\n";
+const CSV_HEADER = "\ufeffpartition,offset,timestamp,key,value,headers,key_format,value_format,key_base64,value_base64\r\n";
 
 /**
  * As `moldau consume --json` writes bytes.
@@ -65,7 +65,8 @@ function csvCell(text) {
 export function csvLine(record) {
   const texts = [record.key?.text, record.value?.text, headersJson(record)].map(csvCell);
   const formats = [record.key, record.value].map((field) => field?.format ?? "null");
-  return `${[record.partition, record.offset, record.timestamp_ms ?? "", ...texts, ...formats].join(",")}\r\n`;
+  const storedBytes = [record.key?.base64, record.value?.base64].map(csvCell);
+  return `${[record.partition, record.offset, record.timestamp_ms ?? "", ...texts, ...formats, ...storedBytes].join(",")}\r\n`;
 }
 
 /**

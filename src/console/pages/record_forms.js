@@ -93,7 +93,7 @@ function headersField({ bind }) {
 export function ProduceDialog({ topic, close }) {
   const hasRegistry = useStatus().registry !== null;
   const firstFormat = (/** @type {Part} */ part, /** @type {string} */ otherwise) =>
-    (rememberedFormat(topic, part) === "auto" ? otherwise : rememberedFormat(topic, part));
+    (["auto", "schema"].includes(rememberedFormat(topic, part)) ? otherwise : rememberedFormat(topic, part));
   /** @type {Record<string, string>} */
   const initial = { placement: "java", number: "", headers: "", key_format: firstFormat("key", "null"), value_format: firstFormat("value", "text") };
   for (const part of PARTS) Object.assign(initial, { [part]: "", [`${part}_subject`]: `${topic}-${part}`, [`${part}_version`]: "", [`${part}_message`]: "" });
@@ -175,6 +175,11 @@ export function ResendDialog({ topic, record, close }) {
   // A part that isn't edited keeps its bytes.
   const [edited, setEdited] = useState({ key: false, value: false, headers: false });
   const editable = { key: !record.key?.truncated, value: !record.value?.truncated && !record.value?.hidden, headers: headers !== null };
+  // So does one whose fields are as they began: its text may be a decoder's guess, or leave something out.
+  const isChanged = (/** @type {Part} */ part) =>
+    edited[part] && ["", "_format", "_schema_id", "_message"].some((ending) => form.values[part + ending] !== initial[part + ending]);
+  const inexact = PARTS.filter((part) => edited[part] && record[part]?.inexact).map((part) =>
+    `The ${part}'s text doesn't show all of its bytes. An edit drops the rest, such as unknown Protobuf fields or white space.`);
   const editBox = (/** @type {keyof typeof edited} */ name) => html`
     <label class="checkbox" title=${editable[name] ? null : "The form can't hold this part unchanged."}>
       <input type="checkbox" checked=${edited[name]} disabled=${!editable[name]}
@@ -186,6 +191,7 @@ export function ResendDialog({ topic, record, close }) {
     !isReference && html`<div key="edits" class="actions">${PARTS.map(editBox)}${editBox("headers")}</div>`,
     PARTS.map((part) => edited[part] && partFields(part, form, hasRegistry,
       numberField(`${LABELS[part]} schema id`, { placeholder: "The topic's latest", ...form.bind(`${part}_schema_id`) }))),
+    notice("warning", "An edit changes more than it shows", inexact),
     edited.headers && headersField(form),
     partitionFields(form, [["", "The record's own"]]),
     choiceField("Timestamp", form.bind("timestamp"), [["now", "The current time"], ["keep", "The record's own"]]),
@@ -203,8 +209,8 @@ export function ResendDialog({ topic, record, close }) {
     target,
     timestamp: form.values.timestamp,
     ...placement(form, "target_partition"),
-    ...(edited.key && partParameters("key", form)),
-    ...(edited.value && partParameters("value", form)),
+    ...(isChanged("key") && partParameters("key", form)),
+    ...(isChanged("value") && partParameters("value", form)),
     ...(edited.headers && { replace_headers: true, headers: headerParameters(form) }),
     confirm,
   }));

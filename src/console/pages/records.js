@@ -6,6 +6,7 @@ import { h, html, useMemo, useRef, useState } from "./preact.js";
 import { RecordDialog } from "./record_dialog.js";
 import { ExportDialog } from "./record_export.js";
 import { offsetsBehind, useRecordFeed } from "./record_feed.js";
+import { FORMAT_NAMES, GUESS_NOTE } from "./record_formats.js";
 import { RecordSearch, recordQuery } from "./record_search.js";
 import { setParameters } from "./router.js";
 import { badge, errorMessage, notice, placeholder } from "./widgets.js";
@@ -16,7 +17,14 @@ const PREVIEW_LENGTH = 240;
 export function preview(field) {
   if (!field || field.size_bytes === 0) return html`<span class="muted">${field ? "empty" : "null"}</span>`;
   const cut = field.truncated || field.text.length > PREVIEW_LENGTH;
-  return [field.error && badge("bad", "Not decoded"), html`<code>${visible(field.text.slice(0, PREVIEW_LENGTH))}${cut && "…"}</code>`];
+  // Only text is shown as it is stored. The style sheet prints the label, so that it isn't copied with the text.
+  const isText = field.format === "text" || field.format === "json";
+  const label = `${FORMAT_NAMES[field.format]}${field.guessed ? "?" : ""}`;
+  return [
+    field.error && badge("bad", "Not decoded"),
+    !isText && !field.error && html`<span class="tag" data-format=${label} title=${field.guessed ? GUESS_NOTE : null}></span>`,
+    html`<code>${visible(field.text.slice(0, PREVIEW_LENGTH))}${cut && "…"}</code>`,
+  ];
 }
 
 /**

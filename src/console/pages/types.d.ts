@@ -180,6 +180,8 @@ export interface Field {
   truncated: boolean;
   schema_id?: number;
   message?: string;
+  guessed?: boolean;
+  inexact?: boolean;
   base64?: string;
   hidden?: boolean;
   error?: string;

@@ -2,6 +2,7 @@
 
 import base64
 import http.client
+import http.server
 import json
 import os
 import shutil
@@ -10,6 +11,7 @@ import socket
 import ssl
 import subprocess
 import tempfile
+import threading
 import unittest
 import zlib
 from collections.abc import Callable
@@ -392,6 +394,36 @@ class OneNode(unittest.TestCase):
         self.assertEqual((values(page["records"]), page["warnings"]), (['"v"'] * 150, []))
         page = self.console.post("records", topic="numbered", limit=1, key_format="int64")
         self.assertEqual(page["records"][0]["key"]["text"], str(int.from_bytes(keys[-1], "big")))
+
+    def test_a_guess_is_marked_and_a_registrys_error_concerns_one_id(self) -> None:
+        class Registry(http.server.BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                is_known = urlsplit(self.path).path == "/schemas/ids/1"
+                body = json.dumps({"schema": '"string"'} if is_known else {"error_code": 50001}).encode()
+                self.send_response(200 if is_known else 500)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+        registry = http.server.HTTPServer(("127.0.0.1", 0), Registry)
+        threading.Thread(target=registry.serve_forever).start()
+        self.addCleanup(registry.server_close)
+        self.addCleanup(registry.shutdown)
+        console = Console(self.addCleanup, self.broker.bootstrap, "--timeout", 60_000, "--schema-registry",
+                          f"http://127.0.0.1:{registry.server_port}")
+        stored = [base64.b64encode(one).decode() for one in (b"\0\0\0\0\7abc", b"\0\0\0\0\1\4hi", b"text")]
+        self.tool("topic", "create", "guessed", "-p", 1)
+        self.tool("produce", "guessed", "--json", stdin="".join(json.dumps({"value": {"base64": one}}) for one in stored))
+
+        def shown(**more: object) -> list[Any]:
+            page = console.post("records", topic="guessed", **{"from": "earliest"}, **more)
+            return [(one["value"]["format"], one["value"].get("guessed"), "error" in one["value"],
+                     one["value"].get("base64")) for one in page["records"]]
+
+        self.assertEqual(shown(whole=True),
+                         [("hex", True, True, None), ("avro", True, False, stored[1]), ("text", None, False, None)])
+        self.assertEqual(shown(value_format="schema"),
+                         [("hex", None, True, None), ("avro", None, False, None), ("hex", None, True, None)])
 
     def test_a_page_of_an_export_is_bounded_by_bytes(self) -> None:
         self.tool("topic", "create", "scans", "-p", 3)
