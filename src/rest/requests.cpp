@@ -11,6 +11,7 @@
 #include "data/base64.hpp"
 #include "data/json.hpp"
 #include "moldau/connect/config.hpp"
+#include "moldau/connect/utf8.hpp"
 #include "rest/json_parts.hpp"
 #include "rest/json_syntax.hpp"
 #include "rest/timestamps.hpp"
@@ -115,13 +116,22 @@ bool is_json_media_type(std::string_view type) {
   return equals_without_case(type, "application/json") || type.ends_with("+json");
 }
 
+/// Names the causes that log shippers run into. `wrong` is the position of the error.
+std::string_view json_error_hint(std::string_view text, std::size_t wrong) {
+  const std::string_view rest = text.substr(wrong);
+  if (!rest.empty() && connect::utf8_length(rest) == 0) return " It isn't UTF-8 there.";
+  if (!rest.starts_with('{') || find_json_error(text.substr(0, wrong))) return "";
+  return " A second document begins there: send one on each line, as application/x-ndjson.";
+}
+
 /// `part` lies within the request's body.
 result<void> check_json(const http::request& request, std::string_view part) {
   const auto wrong = find_json_error(part);
   if (!wrong) return {};
   const std::string_view before(request.body.data(), part.data() + *wrong);
-  return fail(errc::invalid_argument, fmt::format("The body isn't valid JSON in line {}, at byte {} of the body.",
-                                                  std::ranges::count(before, '\n') + 1, before.size() + 1));
+  return fail(errc::invalid_argument,
+              fmt::format("The body isn't valid JSON in line {}, at byte {} of the body.{}",
+                          std::ranges::count(before, '\n') + 1, before.size() + 1, json_error_hint(part, *wrong)));
 }
 
 result<void> check_record_count(const http::request& request, std::size_t count) {
@@ -133,7 +143,7 @@ result<void> check_record_count(const http::request& request, std::size_t count)
 
 result<void> check_no_query(const http::request& request) {
   if (request.query.empty()) return {};
-  return fail(errc::invalid_argument, "Query parameters go with plain JSON and /raw only.");
+  return fail(errc::invalid_argument, "Query parameters go with plain JSON, /lines and /raw only.");
 }
 
 result<std::optional<std::int32_t>> parse_partition(std::string_view text) {
@@ -388,7 +398,8 @@ outcome<parsed_request> parse_topic_request(const http::request& request) {
   if (type == data_types.end() && (is_proxy_type || !is_json_media_type(media_type))) {
     return refuse(error_code::unsupported_type,
                   "The Content-Type must be application/json, application/x-ndjson or one of the REST Proxy's v2 "
-                  "types, such as application/vnd.kafka.json.v2+json. /topics/TOPIC/raw takes any body.");
+                  "types, such as application/vnd.kafka.json.v2+json. /topics/TOPIC/raw takes any body, and "
+                  "/topics/TOPIC/lines any lines.");
   }
   const std::string_view body = without_byte_order_mark(request.body);
   if (const auto valid = check_json(request, body); !valid)
@@ -406,6 +417,20 @@ outcome<parsed_request> parse_topic_request(const http::request& request) {
 outcome<parsed_request> parse_raw_request(const http::request& request) {
   const std::string_view body = request.body;
   return as_outcome(read_plain(request, {&body, 1}, true), error_code::bad_request);
+}
+
+outcome<parsed_request> parse_lines_request(const http::request& request) {
+  if (request.query_value("split")) {
+    return refuse(error_code::bad_request, "The parameter \"split\" doesn't go with /lines.");
+  }
+  std::vector<std::string_view> lines;
+  for (const auto part : std::views::split(without_byte_order_mark(request.body), '\n')) {
+    std::string_view line(part.begin(), part.end());
+    if (line.ends_with('\r')) line.remove_suffix(1);
+    if (!line.empty()) lines.push_back(line);
+    if (lines.size() > request_records_max(request.body.size())) break;
+  }
+  return as_outcome(read_plain(request, lines), error_code::bad_request);
 }
 
 outcome<parsed_request> parse_v3_request(const http::request& request) {

@@ -85,6 +85,7 @@ service::service(broker::node& of, options chosen)
   add("/topics/{topic}", &parse_topic_request);
   add("/topics/{topic}/partitions/{partition}", &parse_topic_request);
   add("/topics/{topic}/raw", &parse_raw_request, {.is_json = false});
+  add("/topics/{topic}/lines", &parse_lines_request, {.is_json = false});
   server_.route(http::method::get, "/topics", [this](const http::request& request) { return list_topics(request); });
   for (const std::string root : {"/v3/clusters", "/kafka/v3/clusters"}) {
     add(root + "/{cluster}/topics/{topic}/records", &parse_v3_request, v3_stream_rules());

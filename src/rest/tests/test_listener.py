@@ -83,6 +83,20 @@ class OpenNode(unittest.TestCase):
         self.assertEqual([one["value"] for one in records_of(self.node, "logs")], [body])
         self.assertEqual(ask(f"{self.url}/topics/raw", b"[" * 100 + b"]" * 100)[0], 400)
 
+    def test_lines_of_text_become_records(self):
+        colours = "\x1b[32mINFO" * 100
+        body = colours.encode() + b"\r\n\n  caf\xe9 \n{"
+        status, *reports = ask(f"{self.url}/topics/text/lines?key=k", body, "text/plain")
+        self.assertEqual((status, len(reports)), (200, 3))
+        self.assertEqual([(one["key"], one["value"]) for one in records_of(self.node, "text")],
+                         [("k", colours), ("k", {"base64": base64.b64encode(b"  caf\xe9 ").decode()}), ("k", "{")])
+
+    def test_a_refusal_names_a_log_shippers_mistake(self):
+        for body, cause in ((b'{"log": "caf\xe9"}', "isn't UTF-8"), (b'{"a": 1}\n{"a": 2}', "application/x-ndjson")):
+            status, refusal = ask(f"{self.url}/topics/refused", body)
+            self.assertEqual(status, 400)
+            self.assertIn(cause, refusal["message"])
+
     def test_gzip_bodies_and_arrays_become_records(self):
         url, zipped = f"{self.url}/topics/shipped", {"Content-Encoding": "gzip"}
         status, *reports = ask(f"{url}?split=array", gzip.compress(b'[{"a": 1.10}, "],", null]\n'), headers=zipped)
