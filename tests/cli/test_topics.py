@@ -106,6 +106,15 @@ class Topics(WithBroker):
                          ["shrinks 0 begins at offset 2 now"])
         self.assertEqual(self.ok("consume", "shrinks", "-e").lines, ["c"])
 
+    def test_deleting_records_gets_a_warning_and_no_question(self):
+        self.ok("topic", "create", "warned", "-p", 1)
+        self.ok("produce", "warned", stdin="a\nb\n")
+        self.assertEqual(self.ok("topic", "delete-records", "warned", "0:0").err, "")
+        self.assertNotIn("warning", self.fails(1, "topic", "delete-records", "warned", "0:9").err)
+        for words in (("delete-records", "warned", "0:1"), ("delete", "warned")):
+            self.assertRegex(self.ok("topic", *words).err, "warning: warned: .*deleted for good")
+        self.assertNotIn("warning", self.ok("topic", "delete", "warned", "--if-exists").err)
+
     def test_replicas_that_the_cluster_does_not_have_are_refused(self):
         self.assertIn("moldau cluster describe", self.fails(1, "topic", "create", "copies", "-r", 3).err)
 

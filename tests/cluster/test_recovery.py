@@ -45,6 +45,7 @@ class Recovery(ClusterTest):
 
         elected = self.tool(stale, "--output", "json", "cluster", "elect", "--unclean", "orders")
         self.assertEqual(elected.json["elected"], ["orders-0"])
+        self.assertIn("warning: orders-0: Records that its new leader lacks are lost", elected.err)
         self.assertIn(f"unclean election: broker {stale.number} leads orders-0", controller.said())
         self.tool(stale, "produce", "orders", stdin="afterwards\n")
         self.assertIn("no partition needs an election", self.tool(stale, "cluster", "elect", "--unclean").out)
@@ -71,7 +72,7 @@ class Recovery(ClusterTest):
         self.assertEqual(done.code, 1, done.err)
         self.assertIn("kept: the cluster doesn't have its topic", done.out)
         self.assertEqual([stray.exists() for stray in strays.values()], [True, False])
-        self.tool(node, "log", "strays", strays["deleted"], "--remove", "--force")
+        self.assertIn("deleted for good", self.tool(node, "log", "strays", strays["deleted"], "--remove", "--force").err)
         self.assertEqual(self.tool(node, "log", "strays", node.data).out, "no stray folders\n")
 
     def test_voters_that_cannot_find_one_another_after_a_change_of_properties_say_why(self):

@@ -93,6 +93,7 @@ class Tool(RegistryTest):
         self.assertIn("refers to", run("schema", "delete", "shared/money", *at).err)
         self.assertEqual(self.tool(broker, "schema", "delete", "t-value", 1, *at).out, "deleted version 1\n")
         self.assertIn("message Order", self.tool(broker, "schema", "get", "--id", added.out.strip(), *at).out)
+        self.assertIn("can't be decoded", self.tool(broker, "schema", "delete", "t-value", 1, "--permanent", *at).err)
         self.assertEqual(self.tool(broker, "schema", "mode", "--set", "readonly", *at).out, "READONLY\n")
         self.assertEqual(self.tool(broker, "schema", "mode", "--reset", *at).out, "READWRITE\n")
 

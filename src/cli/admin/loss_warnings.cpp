@@ -62,6 +62,10 @@ std::map<std::string, std::vector<std::string>> service_topic_warnings(const con
   return out;
 }
 
+std::string deleted_topic_warning(const std::string& topic) {
+  return fmt::format("{}: All its records are deleted for good.", topic);
+}
+
 void print_warnings(const std::vector<std::string>& warnings) {
   for (const std::string& one : warnings) io::note("warning: " + one);
 }

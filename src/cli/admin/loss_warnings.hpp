@@ -17,6 +17,7 @@ namespace moldau::cli {
 /// A warning for each topic in which Connect or a schema registry keeps its state.
 [[nodiscard]] std::map<std::string, std::vector<std::string>> service_topic_warnings(
     const context& in, client::admin& admin, const std::vector<std::string>& topics);
+[[nodiscard]] std::string deleted_topic_warning(const std::string& topic);
 void print_warnings(const std::vector<std::string>& warnings);
 
 }  // namespace moldau::cli

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/admin/streams.hpp"
 #include "cli/io/io.hpp"
 #include "cli/text/json_text.hpp"
@@ -167,6 +168,7 @@ int streams_reset(const context& in, const streams_reset_arguments& told) {
     if (const result<void> done = carry_out_reset(*admin, told.application, *plan); !done) {
       return report(in, done.error(), told.application);
     }
+    for (const std::string& topic : plan->deleted_topics) print_warnings({deleted_topic_warning(topic)});
   }
   print_reset(in, *plan, told.execute);
   return exit_ok;

@@ -160,7 +160,10 @@ int topic_delete(const context& in, const topic_arguments& told) {
   auto warnings = service_topic_warnings(in, *admin, told.names);
   const auto done = admin->delete_topics(told.names).get();
   if (!done) return report(in, done.error(), "deleting topics");
-  for (const std::string& name : changed_topics(*done, false)) print_warnings(warnings[name]);
+  for (const std::string& name : changed_topics(*done, false)) {
+    print_warnings({deleted_topic_warning(name)});
+    print_warnings(warnings[name]);
+  }
   // A client may have created the topic again by now, with another id.
   wait_for_brokers(in, *admin, changed_topics(*done, false),
                    [&](const std::string& name, const client::described_topic* topic) {
@@ -316,8 +319,13 @@ int topic_delete_records(const context& in, const std::string& topic, const std:
   }
   auto admin = connect(in);
   if (!admin) return report(admin.error());
+  auto warnings = service_topic_warnings(in, *admin, {topic});
   const auto done = admin->delete_records(std::move(ends)).get();
   if (!done) return report(in, done.error(), "deleting records");
+  if (std::ranges::any_of(*done, [](const auto& one) { return one.second && *one.second > offset(0); })) {
+    print_warnings({fmt::format("{}: The records before the new first offsets are deleted for good.", topic)});
+    print_warnings(warnings[topic]);
+  }
   int code = exit_ok;
   json shown = json::array();
   for (const auto& [partition, outcome] : *done) {

@@ -11,6 +11,7 @@
 #include "backup/create.hpp"
 #include "backup/restore.hpp"
 #include "balance/plan.hpp"
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
@@ -254,6 +255,7 @@ int backup_prune(const context& in, const backup_arguments& told) {
   if (!store) return report(store.error());
   const auto done = store->prune(told.keep);
   if (!done) return report(done.error());
+  if (!done->backups.empty()) print_warnings({"Records that only the deleted backups had are deleted for good."});
   if (in.output == output_form::json) {
     print_json({{"deleted_backups", done->backups}, {"deleted_objects", done->pieces}});
   } else {

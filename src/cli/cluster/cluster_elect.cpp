@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/cluster/cluster_commands.hpp"
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/text/json_text.hpp"
@@ -65,6 +66,11 @@ int cluster_elect(const context& in, const cluster_arguments& told) {
       elected.push_back(std::move(name));
     } else if (outcome.error().code != errc::election_not_needed) {
       code = report(explain_failed_election(outcome.error()), name);
+    }
+  }
+  if (told.unclean) {
+    for (const std::string& name : elected) {
+      print_warnings({fmt::format("{}: Records that its new leader lacks are lost, also acknowledged ones.", name)});
     }
   }
   if (in.output == output_form::json) {

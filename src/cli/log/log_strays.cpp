@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "balance/plan.hpp"
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
@@ -92,6 +93,9 @@ int log_strays(const context& in, const stray_arguments& told) {
   }
   auto states = remove_strays(in, folders, told.force);
   if (!states) return report(in, states.error(), "removing stray folders");
+  if (told.force && !folders.empty()) {
+    print_warnings({"The records in these folders are deleted for good, and the cluster may have no copy of them."});
+  }
   const bool keeps_some = !std::ranges::all_of(*states, &std::string::empty);
   for (std::string& state : *states) state = state.empty() ? "removed" : "kept: " + state;
   print_strays(in, folders, *states);

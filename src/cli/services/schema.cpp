@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "cli/admin/loss_warnings.hpp"
 #include "cli/io/io.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
@@ -166,7 +167,11 @@ int schema_check(const context& in, const schema_arguments& told) {
 int schema_delete(const context& in, const schema_arguments& told) {
   const std::string target =
       fmt::format("{}?permanent={}", told.version ? version_path(told) : subject_path(told), told.permanent);
-  return print_response(in, ask_registry(in, "DELETE", target), [](const json& got) {
+  const auto deleted = ask_registry(in, "DELETE", target);
+  if (deleted && told.permanent) {
+    print_warnings({"Records with a deleted schema can't be decoded any more, unless another subject has it too."});
+  }
+  return print_response(in, deleted, [](const json& got) {
     std::string out;
     for (const json& version : got) out += fmt::format("deleted version {}\n", to_line(version));
     return out;
