@@ -72,7 +72,7 @@ memory_monitor::memory_monitor(rt::world& world, base::metrics& registry, const 
   for (const auto& [part, size_bytes] :
        {std::pair{"requests", plan.request_bytes}, std::pair{"responses", plan.request_bytes},
         std::pair{"tail_cache", plan.tail_cache_bytes}, std::pair{"replication", plan.replication_bytes},
-        std::pair{"cleaner", plan.cleaner_bytes}}) {
+        std::pair{"cleaner", plan.cleaner_bytes}, std::pair{"tls", plan.tls_bytes}}) {
     planned_.push_back(
         registry.make_gauge("moldau_memory_planned_bytes", "A part's size at the start", {{"part", part}}));
     planned_.back()->set(static_cast<double>(size_bytes));

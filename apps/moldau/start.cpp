@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <chrono>
 #include <csignal>
 #include <cstdint>
 #include <cstdio>
@@ -29,7 +30,9 @@
 #include "memory_monitor.hpp"
 #include "rt/spawn.hpp"
 #include "rt_asio/cgroup.hpp"
+#include "rt_asio/descriptor_wait.hpp"
 #include "rt_asio/host.hpp"
+#include "security/tls/buffer_budget.hpp"
 #include "start_nodes.hpp"
 #include "start_registry.hpp"
 #include "start_rest.hpp"
@@ -37,6 +40,9 @@
 
 namespace moldau::app {
 namespace {
+
+/// Longer than a stop waits for its connections, whose descriptors are then free.
+constexpr auto descriptor_wait_at_stop = std::chrono::seconds(10);
 
 base::log_level to_level(std::string_view name) {
   for (const auto level : {base::log_level::trace, base::log_level::debug, base::log_level::info, base::log_level::warn,
@@ -179,6 +185,7 @@ class run {
                                                              .on_stop_blocked = [] { std::_Exit(cli::exit_failed); }});
     const config::memory_plan memory = config::plan_memory(*config_, host_.core_count());
     memory_.emplace(host_.core(0), node_->registry(), memory, budget_source_ != budget_source::built_in);
+    security::tls::set_buffer_budget(static_cast<std::size_t>(memory.tls_bytes));
     auto started = co_await node_->start();
     started_ = true;
     if (!started && wanted_ == true) {
@@ -197,6 +204,8 @@ class run {
       host_.stop();
       co_return;
     }
+    // Not earlier: a start that lacks descriptors fails and says so, since nothing would free any.
+    rt_asio::begin_descriptor_waits(host_.core(0).log());
     auto opened = registry_.start(*node_, *config_);
     if (opened) opened = rest_.start(*node_, registry_);
     if (!opened) {
@@ -232,6 +241,7 @@ class run {
       return;
     }
     if (std::exchange(stopping_, true)) return;
+    rt_asio::end_descriptor_waits(descriptor_wait_at_stop);
     node_->expect_stop();
     rt::spawn([](run& self, bool is_clean) -> rt::task<void> {
       co_await self.rest_.stop();
@@ -279,6 +289,8 @@ int start(const cli::start_arguments& options) {
   auto config = load(options, text, warnings);
   if (!config) return cli::exit_usage;
   raise_descriptor_limit();
+  // A write past `ulimit -f` then fails with a message, instead of ending the process.
+  std::signal(SIGXFSZ, SIG_IGN);
   const auto log = make_stderr_log(config->string("moldau.log.format") == "json" ? log_format::json : log_format::text);
   log->set_level(to_level(config->string("moldau.log.level")));
   rt_asio::host host(

@@ -10,6 +10,7 @@ namespace {
 
 /// How long to leave the queue alone after an accept that failed for want of descriptors.
 constexpr auto exhausted_pause = std::chrono::milliseconds(100);
+constexpr auto accept_warning_interval = std::chrono::seconds(10);
 /// After so many accepts the core's other work gets its turn.
 constexpr unsigned accepts_in_a_row = 16;
 /// After a quiet time, as many connections come at once as the rate allows in this. Kafka counts over it by default.
@@ -40,13 +41,17 @@ void acceptor::start(bool limited) {
 }
 
 rt::task<void> acceptor::accept_loop(bound& from) {
+  rt::time_point warning_due = world_.now();
   for (unsigned accepts = 1; !stopping_; ++accepts) {
     // An accept suspends only when nobody waits in the backlog, and after a restart all clients do.
     if (accepts % accepts_in_a_row == 0) co_await world_.sleep_for(rt::duration::zero());
     auto socket = co_await from.socket->accept();
     if (!socket) {
       if (stopping_ || socket.error().code == errc::closed) co_return;
-      world_.log().warn("cannot accept on {}: {}", from.listener, socket.error().message);
+      if (world_.now() >= warning_due) {
+        warning_due = world_.now() + accept_warning_interval;
+        world_.log().warn("cannot accept on {}: {}", from.listener, socket.error().message);
+      }
       co_await world_.sleep_for(exhausted_pause);
       continue;
     }

@@ -64,7 +64,8 @@ shard::options shard_options(const config::broker_config& config, unsigned cores
           .reads_in_own_rack = config.string("replica.selector.class") == rack_aware_selector};
 }
 
-storage::storage_options budgeted_storage_options(const config::broker_config& config, unsigned cores) {
+storage::storage_options budgeted_storage_options(const config::broker_config& config, unsigned cores,
+                                                  disk_monitor& disks) {
   const config::memory_plan plan = config::plan_memory(config, cores);
   storage::storage_options out = to_storage_options(config);
   out.tail_cache_bytes = static_cast<std::uint64_t>(plan.tail_cache_bytes) / cores;
@@ -73,6 +74,7 @@ storage::storage_options budgeted_storage_options(const config::broker_config& c
     return static_cast<std::uint64_t>(
         configured >= 0 ? configured : balance::default_write_reserve(static_cast<std::int64_t>(total_bytes)));
   };
+  out.admit_segment = [&disks](std::string_view folder) { return disks.admit_segment(folder); };
   return out;
 }
 
@@ -182,7 +184,7 @@ rt::task<result<void>> node::start() {
   has_started_ = started.has_value();
   if (!started && started.error().code == errc::disk_full) {
     started.error().message +=
-        ". Free a few megabytes on that disk, and start again; 'moldau log strays' may find some";
+        ". Free a few megabytes and inodes on that disk, and start again; 'moldau log strays' may find some";
   }
   if (started) {
     admin_->set_state(node_state::serving);
@@ -403,7 +405,7 @@ storage::log_options node::log_options_of(const std::string& topic) const {
 
 storage::manager_options node::manager_options() {
   return {.directories = usable_directories(),
-          .storage = budgeted_storage_options(*view_.config, core_count()),
+          .storage = budgeted_storage_options(*view_.config, core_count(), *disks_),
           .defaults = to_log_options(config::effective_topic_config(*view_.config, {})),
           .options_of = [this](const std::string& topic, const storage::log_options&) { return log_options_of(topic); },
           .is_stray =

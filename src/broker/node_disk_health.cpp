@@ -105,6 +105,7 @@ wire::directory_status node::directory_status(std::size_t directory) const {
   const auto add_findings = [&](std::size_t index, const std::string& path) {
     add(out.problems, watchdog_->describe_stall(path));
     add(out.problems, disks_->describe_inode_shortage(index));
+    add(out.problems, disks_->describe_quota(index));
     add(out.warnings, disks_->describe_weakness(index));
   };
   add_findings(directory, usable_directories()[directory]);

@@ -22,12 +22,14 @@ constexpr std::int64_t divided_bytes_min = 16 * mebibyte;
 constexpr std::int64_t default_budget_bytes = 256 * mebibyte;
 constexpr std::int64_t default_budget_bytes_per_core = 16 * mebibyte;
 
-// The parts come to 71 %, as responses take as much as requests, a cached batch may pin twice its size, and the
-// cleaner's map takes half as much again while it grows. The rest is for partitions, groups and fragmentation.
+// The parts come to 79 %, as responses take as much as requests, a cached batch may pin twice its size, and the
+// cleaner's map takes half as much again while it grows; its rewriting of batches uses that room later. The rest is for
+// partitions, groups and fragmentation.
 constexpr std::int64_t request_divisor = 8;
 constexpr std::int64_t tail_cache_divisor = 16;
 constexpr std::int64_t replication_divisor = 12;
 constexpr std::int64_t cleaner_divisor = 6;
+constexpr std::int64_t tls_divisor = 12;
 
 /// Older batches are served just as well from the page cache.
 constexpr std::int64_t tail_cache_bytes_per_core_max = 16 * mebibyte;
@@ -142,6 +144,7 @@ memory_plan plan_memory(const broker_config& config, unsigned cores) {
           .replication_bytes = divided / replication_divisor,
           .cleaner_bytes =
               size_of(cleaner_property, std::max<std::int64_t>(config.int64(cleaner_property), 0), cleaner_divisor),
+          .tls_bytes = divided / tls_divisor,
           .tiering_cache_bytes = tiering.cache_bytes,
           .tiering_upload_bytes = tiering.upload_bytes};
 }

@@ -22,6 +22,8 @@ struct memory_plan {
   std::int64_t replication_bytes = 0;
   /// `log.cleaner.dedupe.buffer.size`.
   std::int64_t cleaner_bytes = 0;
+  /// The buffers of TLS connections that wait for their peers.
+  std::int64_t tls_bytes = 0;
   /// `moldau.tiering.cache.bytes`, and the buffers of all uploads; 0 without tiered storage.
   std::int64_t tiering_cache_bytes = 0;
   std::int64_t tiering_upload_bytes = 0;

@@ -1,6 +1,8 @@
 #pragma once
 
+#include <span>
 #include <string>
+#include <vector>
 
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
@@ -8,9 +10,12 @@
 
 namespace moldau::offline {
 
-/// Copies the records that only the journal of a stopped broker's log directory holds into their segments. If no
-/// folder is `unresolved`, it removes the journal: any broker can then start on the directory, and its folders can be
-/// moved. Blocks. Errors: `not_found` if it isn't a log directory, `locked` while a broker runs, those of the disk.
-[[nodiscard]] result<storage::restored_journal> replay_directory(rt::file_system& files, const std::string& directory);
+/// Copies the records that only the journals of a stopped broker's log directories hold into their segments, and
+/// returns a result for each directory. If all succeed and no folder is `unresolved`, it removes the journals: any
+/// broker can then start on the directories, and their folders can be moved. Otherwise all stay, because a folder may
+/// have been moved from one directory to another. Blocks. Errors: `not_found` if it isn't a log directory, `locked`
+/// while a broker runs, those of the disk.
+[[nodiscard]] std::vector<result<storage::restored_journal>> replay_directories(
+    rt::file_system& files, std::span<const std::string> directories);
 
 }  // namespace moldau::offline

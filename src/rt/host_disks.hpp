@@ -47,6 +47,8 @@ struct file_system_info {
   std::string id;
   /// Why synced data may not survive a power cut, such as "ext4 without a journal". Empty if no reason is known.
   std::string weakness;
+  /// Such as "user 1000 has a disk quota of 64 MiB". The space and inodes of the path include it. Empty without one.
+  std::string quota = {};
 };
 
 struct inode_count {

@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "rt_asio/descriptor_wait.hpp"
 #include "rt_asio/system_error.hpp"
 
 namespace moldau::rt_asio {
@@ -19,12 +20,13 @@ namespace {
 
 constexpr int backlog = 4096;
 
-/// Connections leave this part of the descriptors to files: a log that can't open its next segment is done for, while a
+/// Connections leave this part of the descriptors to files: a log that can't open its next segment stalls, while a
 /// client that is turned away comes again.
 constexpr rlim_t share_of_files = 8;
 
 /// The lowest free number is always the next, so a descriptor's number tells how many there are.
 bool is_left_to_files(const unique_fd& fd) {
+  if (is_descriptor_awaited()) return true;
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
   return static_cast<rlim_t>(fd.get()) >= limit.rlim_cur - limit.rlim_cur / share_of_files;

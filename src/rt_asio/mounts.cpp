@@ -11,6 +11,7 @@
 #include <system_error>
 #include <vector>
 
+#include "rt_asio/quotas.hpp"
 #include "rt_asio/unique_fd.hpp"
 
 namespace moldau::rt_asio {
@@ -85,16 +86,26 @@ rt::file_system_info classify_mount(const mount_entry& mount, std::string_view j
           .weakness = find_weakness(mount, journal_task)};
 }
 
+std::optional<mount_entry> read_mount(const std::string& path) {
+  return find_mount(read_kernel_file("/proc/self/mountinfo"), read_mount_id(path));
+}
+
 rt::file_system_info read_file_system_info(const std::string& path) {
-  const auto mount = find_mount(read_kernel_file("/proc/self/mountinfo"), read_mount_id(path));
+  const auto mount = read_mount(path);
   if (!mount) return {};
-  return classify_mount(*mount, mount->type.starts_with("ext") ? read_journal_task(mount->device) : std::string());
+  rt::file_system_info out =
+      classify_mount(*mount, mount->type.starts_with("ext") ? read_journal_task(mount->device) : std::string());
+  out.quota = describe_quotas(read_quotas(path));
+  return out;
 }
 
 std::optional<rt::inode_count> read_inode_count(const std::string& path) {
   struct statvfs about{};
-  if (::statvfs(path.c_str(), &about) != 0 || about.f_files == 0) return std::nullopt;
-  return rt::inode_count{.total = about.f_files, .free = about.f_favail};
+  if (::statvfs(path.c_str(), &about) != 0) return std::nullopt;
+  capacity inodes{.total = about.f_files, .free = about.f_favail};
+  for (const disk_quota& quota : read_quotas(path)) inodes = quota.inodes.restrict(inodes);
+  if (inodes.total == 0) return std::nullopt;
+  return rt::inode_count{.total = inodes.total, .free = inodes.free};
 }
 
 }  // namespace moldau::rt_asio

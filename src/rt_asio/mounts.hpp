@@ -20,6 +20,8 @@ struct mount_entry {
 };
 
 [[nodiscard]] std::optional<mount_entry> find_mount(std::string_view mountinfo, std::string_view mount_id);
+/// The mount that `path` lies on.
+[[nodiscard]] std::optional<mount_entry> read_mount(const std::string& path);
 /// `journal_task` is the content of that file below /sys/fs/ext4; empty if there is none.
 [[nodiscard]] rt::file_system_info classify_mount(const mount_entry& mount, std::string_view journal_task);
 

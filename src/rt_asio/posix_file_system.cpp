@@ -13,8 +13,10 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "rt_asio/descriptor_wait.hpp"
 #include "rt_asio/file_call_tracker.hpp"
 #include "rt_asio/posix_file.hpp"
+#include "rt_asio/quotas.hpp"
 #include "rt_asio/system_error.hpp"
 
 namespace moldau::rt_asio {
@@ -48,18 +50,31 @@ struct close_directory {
   void operator()(DIR* directory) const { ::closedir(directory); }
 };
 
+std::unexpected<error> open_error(std::string_view doing, const std::string& path, int number) {
+  auto failed = file_error(doing, path, number);
+  // Nothing is wrong with the file or its disk: it can be opened once others are closed.
+  if (number == EMFILE || number == ENFILE) failed.error().code = errc::would_block;
+  return failed;
+}
+
+/// Each attempt is tracked by itself, so that a wait for a descriptor isn't taken for a hung disk.
+result<unique_fd> open_descriptor(file_call_tracker* tracker, std::string_view doing, const std::string& path,
+                                  int flags) {
+  int fd = -1;
+  const int number = await_descriptor(path, [&] {
+    const file_call_tracker::call tracked(tracker, "open", path);
+    fd = ::open(path.c_str(), flags | O_CLOEXEC, 0666);
+    return fd < 0 ? errno : 0;
+  });
+  if (number != 0) return open_error(doing, path, number);
+  return unique_fd(fd);
+}
+
 }  // namespace
 
 result<std::unique_ptr<rt::file>> posix_file_system::open(const std::string& path, rt::open_mode mode) {
-  const file_call_tracker::call tracked(tracker_.get(), "open", path);
-  unique_fd fd(::open(path.c_str(), flags_of(mode) | O_CLOEXEC, 0666));
-  if (!fd) {
-    const int number = errno;
-    auto failed = file_error(mode == rt::open_mode::create_new ? "create" : "open", path, number);
-    // Nothing is wrong with the file or its disk: it can be opened once others are closed.
-    if (number == EMFILE || number == ENFILE) failed.error().code = errc::would_block;
-    return failed;
-  }
+  const std::string_view doing = mode == rt::open_mode::create_new ? "create" : "open";
+  MOLDAU_TRY_ASSIGN(unique_fd fd, open_descriptor(tracker_.get(), doing, path, flags_of(mode)));
   return std::make_unique<posix_file>(std::move(fd), path, tracker_);
 }
 
@@ -69,11 +84,13 @@ bool posix_file_system::exists(const std::string& path) {
 }
 
 result<std::vector<rt::directory_entry>> posix_file_system::list(const std::string& directory) {
-  const std::unique_ptr<DIR, close_directory> opened([&] {
+  std::unique_ptr<DIR, close_directory> opened;
+  const int number = await_descriptor(directory, [&] {
     const file_call_tracker::call tracked(tracker_.get(), "list", directory);
-    return ::opendir(directory.c_str());
-  }());
-  if (!opened) return file_error("list", directory, errno);
+    opened.reset(::opendir(directory.c_str()));
+    return opened ? 0 : errno;
+  });
+  if (number != 0) return open_error("list", directory, number);
   std::vector<rt::directory_entry> entries;
   while (true) {
     const file_call_tracker::call tracked(tracker_.get(), "list", directory);
@@ -130,24 +147,26 @@ result<void> posix_file_system::remove_all(const std::string& path) {
   if (const auto entries = is_folder ? list(path) : std::vector<rt::directory_entry>()) {
     for (const rt::directory_entry& entry : *entries) MOLDAU_TRY(remove_all(rt::join_path(path, entry.name)));
   }
-  const file_call_tracker::call tracked(tracker_.get(), "remove", path);
-  std::filesystem::remove_all(path, failed);
-  if (failed) return file_error("remove", path, failed.value());
+  const int number = await_descriptor(path, [&] {
+    const file_call_tracker::call tracked(tracker_.get(), "remove", path);
+    std::filesystem::remove_all(path, failed);
+    return failed.value();
+  });
+  if (number != 0) return open_error("remove", path, number);
   return {};
 }
 
 result<void> posix_file_system::sync_directory(const std::string& path) {
+  MOLDAU_TRY_ASSIGN(const unique_fd fd,
+                    open_descriptor(tracker_.get(), "open directory", path, O_RDONLY | O_DIRECTORY));
   const file_call_tracker::call tracked(tracker_.get(), "sync", path);
-  const unique_fd fd(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!fd) return file_error("open directory", path, errno);
   if (::fsync(fd.get()) != 0) return file_error("sync directory", path, errno);
   return {};
 }
 
 result<std::unique_ptr<rt::file_lock>> posix_file_system::lock(const std::string& path) {
+  MOLDAU_TRY_ASSIGN(unique_fd fd, open_descriptor(tracker_.get(), "open", path, O_RDWR | O_CREAT));
   const file_call_tracker::call tracked(tracker_.get(), "lock", path);
-  unique_fd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0666));
-  if (!fd) return file_error("open", path, errno);
   // An open file description lock stands in the same table as the POSIX record locks that Java takes, so each excludes
   // the other; and it belongs to this very open, so it excludes a second one of this process too and isn't lost when
   // somebody else here opens and closes the file.
@@ -167,8 +186,10 @@ result<rt::file_system::space> posix_file_system::space_of(const std::string& pa
   const file_call_tracker::call tracked(tracker_.get(), "stat", path);
   struct statvfs about{};
   if (::statvfs(path.c_str(), &about) != 0) return file_error("look at the space of", path, errno);
-  return space{.total_bytes = static_cast<std::uint64_t>(about.f_blocks) * about.f_frsize,
-               .usable_bytes = static_cast<std::uint64_t>(about.f_bavail) * about.f_frsize};
+  capacity bytes{.total = static_cast<std::uint64_t>(about.f_blocks) * about.f_frsize,
+                 .free = static_cast<std::uint64_t>(about.f_bavail) * about.f_frsize};
+  for (const disk_quota& quota : read_quotas(path)) bytes = quota.bytes.restrict(bytes);
+  return space{.total_bytes = bytes.total, .usable_bytes = bytes.free};
 }
 
 rt::file_system::open_file_count posix_file_system::open_files() {

@@ -1,6 +1,7 @@
 #include "rt_asio/system_error.hpp"
 
 #include <fmt/format.h>
+#include <sys/resource.h>
 
 #include <cerrno>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "rt/file.hpp"
 #include "rt_asio/mounts.hpp"
+#include "rt_asio/quotas.hpp"
 
 namespace moldau::rt_asio {
 namespace {
@@ -30,8 +32,21 @@ errc code_of(int number) {
   }
 }
 
-/// Names the exhausted resource where the system's words don't.
-std::string_view name_shortage(std::string_view path, int number) {
+std::string name_process_limit(int resource, std::string_view format) {
+  rlimit limit{};
+  if (::getrlimit(resource, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return {};
+  return fmt::format(fmt::runtime(format), limit.rlim_cur);
+}
+
+/// Names the exhausted resource or its limit, where the system's words don't.
+std::string name_shortage(std::string_view path, int number) {
+  if (number == EMFILE) return name_process_limit(RLIMIT_NOFILE, " (ulimit -n is {})");
+  if (number == ENFILE) return " (the limit is the sysctl fs.file-max)";
+  if (number == EFBIG) return name_process_limit(RLIMIT_FSIZE, " (ulimit -f allows {} bytes)");
+  if (number == EDQUOT) {
+    const std::string quotas = describe_quotas(read_quotas(rt::parent_path(path)));
+    return quotas.empty() ? quotas : fmt::format(" ({})", quotas);
+  }
   if (number != ENOSPC) return {};
   const auto inodes = read_inode_count(rt::parent_path(path));
   return inodes && inodes->free == 0 ? " (its file system has no inodes left)" : "";

@@ -9,8 +9,12 @@
 #include "storage/batch_walk.hpp"
 #include "storage/file_names.hpp"
 #include "storage/folder_scan.hpp"
+#include "storage/locate.hpp"
+#include "wire/batch_builder.hpp"
+#include "wire/batch_rewriter.hpp"
 #include "wire/record_control.hpp"
 #include "wire/record_reader.hpp"
+#include "wire/record_scanner.hpp"
 
 namespace moldau::storage {
 
@@ -65,6 +69,8 @@ class cleaned_writer {
   }
 
   result<void> open() {
+    constexpr std::size_t files_at_once = 4;
+    MOLDAU_TRY(check_descriptors(files_.open_files(), files_at_once));
     for (const auto& [slot, suffix] :
          {std::pair(&out_->log_file, names::log), std::pair(&out_->offset_file, names::offset_index),
           std::pair(&out_->time_file, names::time_index)}) {
@@ -74,12 +80,19 @@ class cleaned_writer {
     return {};
   }
   result<void> write(bytes_view batch) {
-    MOLDAU_TRY(check_space(batch.size()));
+    MOLDAU_TRY(write_piece(0, batch));
     const wire::batch_view view(batch);
-    out_->on_batch(out_->size, batch.size(), view.last_offset(), view.max_timestamp_ms(), index_interval_);
-    MOLDAU_TRY(out_->log_file.get()->write_at(out_->size, batch));
-    out_->size += batch.size();
+    end_batch(batch.size(), view.last_offset(), view.max_timestamp_ms());
     return {};
+  }
+  /// `position` counts from the start of the next batch.
+  result<void> write_piece(std::uint64_t position, bytes_view piece) {
+    MOLDAU_TRY(check_space(out_->size + position, piece.size()));
+    return out_->log_file.get()->write_at(out_->size + position, piece);
+  }
+  void end_batch(std::uint64_t size_bytes, offset last, std::int64_t max_timestamp_ms) {
+    out_->on_batch(out_->size, size_bytes, last, max_timestamp_ms, index_interval_);
+    out_->size += size_bytes;
   }
   [[nodiscard]] std::uint64_t size_bytes() const { return out_->size; }
   result<std::shared_ptr<segment>> finish(std::vector<aborted_entry> aborted, std::int64_t modified_ms) {
@@ -108,9 +121,9 @@ class cleaned_writer {
 
  private:
   /// Compaction gives up before it takes the room that producers need.
-  result<void> check_space(std::uint64_t bytes) {
+  result<void> check_space(std::uint64_t position, std::uint64_t bytes) {
     constexpr std::uint64_t step_bytes_max = 4U << 20U;
-    if (out_->size + bytes <= checked_to_) return {};
+    if (position + bytes <= checked_to_) return {};
     const auto space = read_cleaner_space(files_, plan_, out_->directory());
     if (!space) return {};
     if (space->room_bytes() < bytes) {
@@ -118,7 +131,7 @@ class cleaned_writer {
           errc::disk_full,
           fmt::format("its disk has no room for a compacted segment, and must keep {} bytes free", space->kept_bytes));
     }
-    checked_to_ = out_->size + bytes + std::min((space->room_bytes() - bytes) / 2, step_bytes_max);
+    checked_to_ = position + bytes + std::min((space->room_bytes() - bytes) / 2, step_bytes_max);
     return {};
   }
 
@@ -143,59 +156,50 @@ class batch_filter {
     // its record has been through that.
     const bool expired_marker =
         empty_marker && (batch.header().record_count == 0 || (horizon && *horizon <= plan_.now_ms));
-    if (batch.is_control()) {
-      if (!expired_marker || !try_purge()) {
-        if (!empty_marker || horizon || expired_marker) return to.write(batch.bytes());
-        return rebuild(batch, to, batch.base_offset(), true, batch.size_bytes());
-      }
-      return drop(batch, to);
-    }
-    if (aborted) return drop(batch, to);
+    if (aborted || (expired_marker && try_purge())) return drop(batch, to);
+    if (batch.is_control() && (!empty_marker || horizon || expired_marker)) return to.write(batch.bytes());
 
     MOLDAU_TRY_ASSIGN(const survivors kept, find_survivors(batch));
-    if (!kept.any) return drop(batch, to);
-    const bool needs_horizon = kept.tombstone && !horizon;
-    if (kept.all && !needs_horizon) return to.write(batch.bytes());
-    return rebuild(batch, to, kept.first, needs_horizon, kept.size_bytes);
+    if (kept.planned && kept.as_is.header().record_count == 0) return drop(batch, to);
+    const bool needs_horizon = (kept.has_tombstone || batch.is_control()) && !horizon;
+    if (kept.is_all && !needs_horizon) return to.write(batch.bytes());
+    MOLDAU_TRY(kept.planned);
+    return rewrite(batch, needs_horizon ? kept.with_new_horizon : kept.as_is, to);
   }
 
  private:
-  /// The records of a batch that stay.
+  /// The records of a batch that stay. Timestamps are encoded relative to the delete horizon, so their size depends on
+  /// it.
   struct survivors {
-    bool all = true;
-    bool any = false;
-    bool tombstone = false;
-    offset first;
-    /// Uncompressed, at most.
-    std::size_t size_bytes = 0;
+    wire::rewrite_plan as_is;
+    wire::rewrite_plan with_new_horizon;
+    bool is_all = true;
+    bool has_tombstone = false;
+    /// A batch whose offsets don't ascend can't be rewritten, but it can stay as it is.
+    result<void> planned = {};
   };
 
-  result<survivors> find_survivors(const wire::batch_view& batch) {
-    MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, state_.codecs));
-    record_view record;
-    survivors out{.first = batch.base_offset()};
-    while (true) {
-      MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
-      if (!more) return out;
-      const bool stays = keeps(batch, record);
-      // A compressed message of the formats before 2 tells the last offset inside only.
-      if (batch.is_legacy() && stays && !out.any) out.first = record.offset;
-      out.all &= stays;
-      out.any |= stays;
-      out.tombstone |= stays && !record.value;
-      if (stays) out.size_bytes += wire::batch_builder::record_bytes_max(record.key, record.value, record.headers);
-    }
+  /// Nothing if it lies beyond the clock's range. The tombstones then stay for good, as in Kafka.
+  [[nodiscard]] std::optional<std::int64_t> new_delete_horizon_ms() const {
+    if (plan_.options.delete_retention_ms > std::numeric_limits<std::int64_t>::max() - plan_.now_ms)
+      return std::nullopt;
+    return plan_.now_ms + plan_.options.delete_retention_ms;
   }
 
-  result<void> append_survivors(const wire::batch_view& batch) {
-    MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, state_.codecs));
-    record_view record;
+  result<survivors> find_survivors(const wire::batch_view& batch) {
+    MOLDAU_TRY_ASSIGN(auto scanner, wire::record_scanner::open(batch, state_.codecs));
+    wire::record_head record;
+    survivors out{.as_is = {batch, batch.delete_horizon_ms()}, .with_new_horizon = {batch, new_delete_horizon_ms()}};
     while (true) {
-      MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
-      if (!more) return {};
-      if (!batch.is_control() && !keeps(batch, record)) continue;
-      MOLDAU_TRY(
-          state_.builder.append_at(record.offset, record.timestamp_ms, record.key, record.value, record.headers));
+      MOLDAU_TRY_ASSIGN(const bool more, scanner.next(record));
+      if (!more) return out;
+      if (!keeps(batch, record)) {
+        out.is_all = false;
+        continue;
+      }
+      out.has_tombstone |= !record.has_value();
+      if (out.planned) out.planned = out.as_is.add(record);
+      if (out.planned) out.planned = out.with_new_horizon.add(record);
     }
   }
 
@@ -211,12 +215,12 @@ class batch_filter {
     return it != plan_.last_of_producer.end() && it->second == batch.last_offset();
   }
 
-  [[nodiscard]] bool keeps(const wire::batch_view& batch, const record_view& record) {
-    if (record.offset >= mapped_end_) return true;
+  [[nodiscard]] bool keeps(const wire::batch_view& batch, const wire::record_head& record) {
+    if (batch.is_control() || record.offset >= mapped_end_) return true;
     if (!record.key) return false;
     const auto latest = map_.get(*record.key);
     if (latest && record.offset < *latest) return false;
-    if (record.value) return true;
+    if (record.has_value()) return true;
     const auto horizon = batch.delete_horizon_ms();
     if (!horizon || plan_.now_ms < *horizon) return true;
     // Without the key in the map, older values might stay.
@@ -225,32 +229,19 @@ class batch_filter {
 
   /// The batch with only its surviving records, their offsets, and where wanted a delete horizon (KIP-534). Formats
   /// before 2 can say neither that an offset is gone nor when a tombstone may go, so this makes a batch of magic 2.
-  result<void> rebuild(const wire::batch_view& batch, cleaned_writer& to, offset base, bool set_horizon,
-                       std::size_t records_bytes) {
-    std::optional<std::int64_t> horizon = batch.delete_horizon_ms();
-    // What is to stay longer than time can tell gets none, and so stays for good, as in Kafka.
-    if (set_horizon && plan_.options.delete_retention_ms <= std::numeric_limits<std::int64_t>::max() - plan_.now_ms) {
-      horizon = plan_.now_ms + plan_.options.delete_retention_ms;
+  result<void> rewrite(const wire::batch_view& batch, const wire::rewrite_plan& kept, cleaned_writer& to) {
+    MOLDAU_TRY_ASSIGN(auto scanner, wire::record_scanner::open(batch, state_.codecs));
+    wire::batch_rewriter rewriter(
+        kept, state_.codecs, [&](std::size_t position, bytes_view piece) { return to.write_piece(position, piece); });
+    wire::record_head record;
+    while (true) {
+      MOLDAU_TRY_ASSIGN(const bool more, scanner.next(record));
+      if (!more) break;
+      if (keeps(batch, record)) MOLDAU_TRY(rewriter.append(record, scanner));
     }
-    state_.builder.begin({.compression = wire::compression::of(batch.compression()),
-                          .base_offset = base,
-                          .leader_epoch = batch.leader_epoch(),
-                          .timestamp_type = batch.timestamp_type(),
-                          .log_append_time_ms = batch.max_timestamp_ms(),
-                          .producer_id = batch.producer_id(),
-                          .producer_epoch = batch.producer_epoch(),
-                          .base_sequence = batch.base_sequence(),
-                          .is_transactional = batch.is_transactional(),
-                          .is_control = batch.is_control(),
-                          .delete_horizon_ms = horizon});
-    // A builder that grows would hold its old and its new block at once.
-    state_.builder.reserve(wire::batch_layout::header_size + records_bytes);
-    MOLDAU_TRY(append_survivors(batch));
-    state_.builder.set_last_offset(batch.last_offset());
-    MOLDAU_TRY_ASSIGN(const shared_bytes built, state_.builder.finish(state_.codecs));
-    constexpr std::size_t kept_builder_bytes_max = 4U << 20U;
-    if (state_.builder.capacity() > kept_builder_bytes_max) state_.builder = wire::batch_builder();
-    return to.write(built);
+    MOLDAU_TRY_ASSIGN(const wire::batch_header written, rewriter.finish());
+    to.end_batch(written.size_bytes(), written.last_offset(), written.max_timestamp_ms);
+    return {};
   }
 
   /// Nothing of it stays but, where it has its producer's last sequence number, the header.
@@ -265,14 +256,21 @@ class batch_filter {
   compaction_state& state_;
 };
 
-result<std::shared_ptr<rt::file>> open_log(rt::file_system& files, segment& one) {
-  return one.log_file.open(files, one.path(names::log), rt::open_mode::write);
+/// The segment doesn't keep the file open, since a log may have more segments than the process has descriptors.
+result<std::shared_ptr<rt::file>> open_log(rt::file_system& files, const segment& one) {
+  if (auto file = one.log_file.get()) return file;
+  return files.open(one.path(names::log), rt::open_mode::read);
 }
 
 /// A segment that is compacted ends with a whole batch. Where one seems to be cut short its length is damaged, and to
-/// stop there would drop all that follows.
+/// stop there would drop all that follows. A damaged key could remove another key's value, and a rewritten batch would
+/// get a valid checksum, so each batch is checked.
 result<std::optional<wire::batch_view>> next_of(batch_walk& walk, const segment& of) {
   MOLDAU_TRY_ASSIGN(const auto batch, walk.next());
+  if (batch && !batch->is_crc_ok()) {
+    return fail(errc::corrupt_message, fmt::format("the batch at position {} of {} has a wrong checksum",
+                                                   walk.position(), of.path(names::log)));
+  }
   if (batch || walk.next_position() == of.written) return batch;
   return fail(errc::corrupt_message,
               fmt::format("the batch at position {} of {} doesn't end", walk.next_position(), of.path(names::log)));
@@ -280,12 +278,12 @@ result<std::optional<wire::batch_view>> next_of(batch_walk& walk, const segment&
 
 /// Adds the batch's tombstones below `end`, unless the map has later records of their keys. False once it is full.
 result<bool> map_tombstones(const wire::batch_view& batch, offset end, wire::codec_context& codecs, offset_map& map) {
-  MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(batch, codecs));
-  record_view record;
+  MOLDAU_TRY_ASSIGN(auto reader, wire::record_scanner::open(batch, codecs));
+  wire::record_head record;
   while (true) {
     MOLDAU_TRY_ASSIGN(const bool more, reader.next(record));
     if (!more || record.offset >= end) return true;
-    if (!record.key || record.value || map.get(*record.key) > record.offset) continue;
+    if (!record.key || record.has_value() || map.get(*record.key) > record.offset) continue;
     if (!map.put(*record.key, record.offset)) return false;
   }
 }
@@ -352,8 +350,8 @@ cleaner_job<result<offset>> fill_offset_map(rt::file_system& files, const compac
         continue;
       }
       if (transactions.is_aborted(*batch) || batch->last_offset() < plan.first_dirty) continue;
-      MOLDAU_CO_TRY_ASSIGN(auto reader, wire::record_reader::open(*batch, codecs));
-      record_view record;
+      MOLDAU_CO_TRY_ASSIGN(auto reader, wire::record_scanner::open(*batch, codecs));
+      wire::record_head record;
       while (true) {
         MOLDAU_CO_TRY_ASSIGN(const bool more, reader.next(record));
         if (!more) break;
@@ -387,7 +385,7 @@ cleaner_job<result<void>> map_expired_tombstones(rt::file_system& files, const c
       const auto horizon = header->delete_horizon_ms();
       if (transactions.is_aborted(*header) || !horizon || plan.now_ms < *horizon) continue;
       batch_walk whole(*file, headers.position(), headers.next_position());
-      MOLDAU_CO_TRY_ASSIGN(const auto batch, whole.next());
+      MOLDAU_CO_TRY_ASSIGN(const auto batch, next_of(whole, *one));
       if (!batch) break;
       co_yield batch->size_bytes();
       MOLDAU_CO_TRY_ASSIGN(const bool has_room, map_tombstones(*batch, plan.first_dirty, codecs, map));
@@ -481,8 +479,7 @@ result<std::vector<std::string>> swap_in(rt::file_system& files, segment& cleane
   }
   MOLDAU_TRY(files.sync_directory(cleaned.directory()));
   // From now on they are found by their names. Before, a reader would have got the old segment's, or none.
-  cleaned.offset_file.close();
-  cleaned.time_file.close();
+  cleaned.close_files();
   return doomed;
 }
 

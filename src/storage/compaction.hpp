@@ -16,7 +16,6 @@
 #include "storage/offset_map.hpp"
 #include "storage/segment.hpp"
 #include "storage/txn_index.hpp"
-#include "wire/batch_builder.hpp"
 #include "wire/compression.hpp"
 #include "wire/record_batch.hpp"
 
@@ -98,7 +97,6 @@ struct compaction_state {
   std::vector<aborted_entry> kept_aborted;
   compaction_transactions transactions;
   wire::codec_context codecs;
-  wire::batch_builder builder;
   /// Whether the last group has lost an expired tombstone or marker, and whether any group has had to keep one.
   bool has_purged = false;
   bool has_held_purge = false;
@@ -112,7 +110,7 @@ cleaner_job<result<std::shared_ptr<segment>>> clean_group(rt::file_system& files
 
 /// Puts the cleaned segment's files in the place of its group's: `.cleaned` to `.swap`, the old ones to `.deleted`
 /// (returned), `.swap` to their names. A crash in between is finished or undone at the next start. Closes the cleaned
-/// segment's indexes, which readers use meanwhile. Blocks.
+/// segment's files, which readers use meanwhile. Blocks.
 [[nodiscard]] result<std::vector<std::string>> swap_in(rt::file_system& files, segment& cleaned,
                                                        const segment_group& group);
 

@@ -119,8 +119,8 @@ result<std::optional<located_range>> locate(rt::file_system& files, const locate
   return out;
 }
 
-result<void> check_descriptors(rt::file_system::open_file_count open) {
-  if (open.left > open.max / share_of_writes) return {};
+result<void> check_descriptors(rt::file_system::open_file_count open, std::size_t wanted) {
+  if (open.left >= open.max / share_of_writes + wanted) return {};
   return fail(errc::would_block,
               fmt::format("only {} of {} file descriptors (ulimit -n) are left, and they are kept for writes",
                           open.left, open.max));

@@ -57,9 +57,9 @@ struct located_time {
 [[nodiscard]] result<std::optional<located_time>> sealed_time_floor(rt::file_system& files, segment& in,
                                                                     std::int64_t timestamp_ms, std::uint64_t limit);
 
-/// Fails with `would_block` if so few descriptors are left that readers must leave them to writes: a log that can't
-/// open its next segment is done for, while a client that can't read tries again.
-[[nodiscard]] result<void> check_descriptors(rt::file_system::open_file_count open);
+/// Fails with `would_block` if `wanted` more files would take the descriptors that are left to writes. Call it before
+/// opening files that stay open: writes wait for a descriptor, and must find one in the end.
+[[nodiscard]] result<void> check_descriptors(rt::file_system::open_file_count open, std::size_t wanted = 1);
 
 /// What a client is told whose read has failed for `why`, with nothing else the worse for it: `kafka_storage_error`,
 /// which it repeats. The log says once a minute that descriptors have run out.

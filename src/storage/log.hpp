@@ -358,6 +358,9 @@ class log final {
   void assert_own_core() const;
   [[nodiscard]] bool may_purge() const { return listener_ != nullptr ? listener_->may_purge() : !is_replicated_; }
   void enqueue(shared_bytes bytes, offset base, offset last, std::int64_t max_timestamp_ms);
+  /// Starts a segment at `base` if the next batch needs one. Without inodes, the active one grows for as long as it
+  /// can.
+  void roll_if_due(std::size_t size_bytes, offset base, offset last, std::int64_t max_timestamp_ms);
   void start_segment(offset base);
   void take_marker(const std::optional<completed_transaction>& done);
   [[nodiscard]] result<void> check_range(offset from) const;

@@ -46,7 +46,7 @@ result<append_info> log::append_as_leader(shared_bytes batch, leader_epoch epoch
   }
   info.max_timestamp_ms = view.max_timestamp_ms();
 
-  if (segments_.must_roll(batch.size(), info.last_offset, info.max_timestamp_ms)) start_segment(log_end_);
+  roll_if_due(batch.size(), log_end_, info.last_offset, info.max_timestamp_ms);
   if (epochs_.assign(epoch, info.first_offset)) writer_.note_changed_epochs();
   MOLDAU_ASSERT(epoch < leader_epoch(0) || epochs_.epoch_for(info.first_offset) == epoch);
   if (checked) {
@@ -89,9 +89,7 @@ result<append_info> log::append_as_follower(shared_bytes batches, leader_epoch n
     if (info.first_offset == no_offset) info.first_offset = batch->base_offset();
     info.last_offset = batch->last_offset();
     info.max_timestamp_ms = std::max(info.max_timestamp_ms, batch->max_timestamp_ms());
-    if (segments_.must_roll(batch->size_bytes(), batch->last_offset(), batch->max_timestamp_ms())) {
-      start_segment(batch->base_offset());
-    }
+    roll_if_due(batch->size_bytes(), batch->base_offset(), batch->last_offset(), batch->max_timestamp_ms());
     const auto latest = epochs_.latest();
     if (batch->leader_epoch() >= leader_epoch(0) && (!latest || batch->leader_epoch() != *latest) &&
         epochs_.assign(batch->leader_epoch(), batch->base_offset())) {
@@ -102,6 +100,15 @@ result<append_info> log::append_as_follower(shared_bytes batches, leader_epoch n
     enqueue(batches.slice(batch->bytes()), batch->base_offset(), batch->last_offset(), batch->max_timestamp_ms());
   }
   return info;
+}
+
+void log::roll_if_due(std::size_t size_bytes, offset base, offset last, std::int64_t max_timestamp_ms) {
+  if (!segments_.must_roll(size_bytes, last, max_timestamp_ms)) return;
+  if (storage_.admit_segment) {
+    segments_.active().inode_permit = storage_.admit_segment(directory_);
+    if (segments_.active().inode_permit == nullptr && segments_.can_take(size_bytes, last)) return;
+  }
+  start_segment(base);
 }
 
 void log::start_segment(offset base) {

@@ -78,12 +78,11 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
     }
     return std::nullopt;
   });
-  if (!found) {
-    const bool all_there = std::ranges::all_of(ranges, [&](const auto& range) { return holds(segments_, range.in); });
-    // A segment that was deleted or compacted meanwhile is no error of the disk.
-    if (!all_there) co_return co_await offset_for_timestamp(timestamp_ms);
-    co_return std::unexpected<error>(read_failure(world_, found.error()));
+  // A segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
+  if (!std::ranges::all_of(ranges, [&](const auto& range) { return holds(segments_, range.in); })) {
+    co_return co_await offset_for_timestamp(timestamp_ms);
   }
+  if (!found) co_return std::unexpected<error>(read_failure(world_, found.error()));
   if (!*found) co_return std::nullopt;
   co_return timestamp_offset{.timestamp_ms = (*found)->timestamp_ms,
                              .offset = (*found)->offset,
@@ -120,10 +119,8 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_of_max_timestamp()
       return wire::first_of_max_timestamp(batch, codecs);
     });
   });
-  if (!found) {
-    if (!holds(segments_, latest)) co_return co_await offset_of_max_timestamp();
-    co_return std::unexpected<error>(read_failure(world_, found.error()));
-  }
+  if (!holds(segments_, latest)) co_return co_await offset_of_max_timestamp();
+  if (!found) co_return std::unexpected<error>(read_failure(world_, found.error()));
   if (!*found) co_return std::nullopt;
   co_return timestamp_offset{.timestamp_ms = (*found)->timestamp_ms,
                              .offset = (*found)->offset,

@@ -14,6 +14,7 @@
 #include "storage/inode_reserve.hpp"
 #include "storage/journal/replay.hpp"
 #include "storage/journal/restore.hpp"
+#include "storage/locate.hpp"
 #include "storage/log_recovery.hpp"
 #include "storage/manager_internal.hpp"
 
@@ -525,6 +526,7 @@ rt::task<result<void>> log_manager::check_room_for_log(std::size_t directory, bo
         if (in.meta.directory_id && !world_.files().exists(meta)) {
           return fail(errc::io_error, fmt::format("{} is gone (is its disk mounted?)", meta));
         }
+        if (checks_inodes) MOLDAU_TRY(check_descriptors(world_.files().open_files(), new_logs));
         const auto inodes = checks_inodes ? rt::host_disks::of(world_).inodes_of(in.path) : std::nullopt;
         if (!inodes || inodes->free >= inodes_for_new_logs(inodes->total, logs, new_logs)) return {};
         return fail(errc::would_block, fmt::format("{} has only {} free inodes", in.path, inodes->free));

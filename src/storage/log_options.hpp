@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <memory>
+#include <string_view>
 
 namespace moldau::storage {
 
@@ -92,6 +94,9 @@ struct storage_options {
 
   /// The free bytes below which producers are refused on a disk of this size; null: none. Any thread may call it.
   std::function<std::uint64_t(std::uint64_t total_bytes)> write_reserve = {};
+  /// Asks for the inodes of a new segment in a log's folder, and returns null if they are short. The log holds the
+  /// result until the files exist. Null: there are always enough. Any core may call it.
+  std::function<std::shared_ptr<void>(std::string_view folder)> admit_segment = {};
 
   /// `log.cleaner.enable`.
   bool cleaner_enable = true;

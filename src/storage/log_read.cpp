@@ -97,10 +97,10 @@ rt::task<result<read_result>> log::read(read_options asked) {
       if (range && *range && (*range)->size > 0) (*range)->file->make_resident((*range)->position, (*range)->size);
       return range;
     });
+    // The segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
+    if (!holds(segments_, in)) continue;
     if (!found) {
       MOLDAU_CO_TRY(usable());
-      // A segment that was deleted or compacted meanwhile is no error of the disk.
-      if (!holds(segments_, in)) continue;
       if (found.error().code == errc::io_error) co_return std::unexpected<error>(fail_directory(found.error()));
       // Damage is the same error whether the file was in the page cache or not.
       if (found.error().code == errc::corrupt_message) co_return std::unexpected<error>(found.error());

@@ -77,8 +77,10 @@ rt::task<bool> log_manager::compact_dirtiest(std::size_t directory, std::set<top
     // Where there is no room, or a segment is damaged, the log is as it was. A disk that fails fails appends, too.
     const errc code = reached.error().code;
     if (code == errc::io_error) fail_directory(directory, reached.error());
-    // There may be room, or a descriptor, the next time. A damaged log is skipped until it is repaired.
-    if (code != errc::disk_full && code != errc::would_block && code != errc::corrupt_message) {
+    // There may be room, or a descriptor, the next time, and retention may have deleted a segment meanwhile. A damaged
+    // log is skipped until it is repaired.
+    if (code != errc::disk_full && code != errc::would_block && code != errc::not_found &&
+        code != errc::corrupt_message) {
       in.uncompactable.insert(dirtiest->key);
     }
     world_.log().warn("{}-{} could not be compacted: {}", dirtiest->partition.topic,

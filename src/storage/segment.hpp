@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -92,6 +93,10 @@ class segment {
   /// The producer snapshot that is to be written when the segment's indexes are (at the roll).
   std::vector<std::byte> pending_snapshot;
   offset pending_snapshot_at = no_offset;
+  /// From `storage_options::admit_segment`; held from the roll until all files of that roll exist.
+  std::shared_ptr<void> inode_permit;
+  /// The write job that created the next segment has synced all of this one, and closed its file.
+  std::atomic<bool> is_synced_by_roll = false;
 
   /// How much to reserve when the file is made.
   std::uint64_t preallocate = 0;

@@ -23,23 +23,13 @@ int lz4f_level(int level) {
   return level == levels_of(codec::lz4).usual ? 0 : std::clamp(level, 3, 12);
 }
 
-LZ4F_preferences_t lz4_preferences(int level) {
-  LZ4F_preferences_t preferences{};
-  preferences.frameInfo.blockSizeID = LZ4F_max64KB;
-  preferences.frameInfo.blockMode = LZ4F_blockIndependent;
-  preferences.compressionLevel = lz4f_level(level);
-  preferences.autoFlush = 1;
-  return preferences;
-}
-
 std::unexpected<error> out_of_memory(codec type) {
   return fail(errc::out_of_memory, fmt::format("no memory for compressing with {}", name(type)));
 }
 
-result<std::size_t> compress_gzip(int level, bytes_view input, mutable_bytes out, codec_context::state& state) {
+result<void> reset_gzip(int level, deflater& with) {
   constexpr int gzip_window_bits = 15 + 16;
   constexpr int usual_memory_level = 8;
-  deflater& with = state.deflate;
   if (with.open && with.level != level) {
     deflateEnd(&with.stream);
     with.open = false;
@@ -53,6 +43,10 @@ result<std::size_t> compress_gzip(int level, bytes_view input, mutable_bytes out
   } else {
     deflateReset(&with.stream);
   }
+  return {};
+}
+
+result<std::size_t> compress_gzip(bytes_view input, mutable_bytes out, deflater& with) {
   with.stream.next_in = reinterpret_cast<const Bytef*>(input.data());
   with.stream.avail_in = static_cast<uInt>(input.size());
   with.stream.next_out = reinterpret_cast<Bytef*>(out.data());
@@ -78,11 +72,6 @@ result<std::size_t> compress_snappy(bytes_view input, mutable_bytes out) {
 }
 
 result<std::size_t> compress_lz4(int level, bytes_view input, mutable_bytes out, codec_context::state& state) {
-  if (state.lz4 == nullptr) {
-    LZ4F_cctx* made = nullptr;
-    if (LZ4F_isError(LZ4F_createCompressionContext(&made, LZ4F_VERSION)) != 0U) return out_of_memory(codec::lz4);
-    state.lz4.reset(made);
-  }
   const LZ4F_preferences_t preferences = lz4_preferences(level);
   std::size_t written = 0;
   const auto step = [&](std::size_t size) {
@@ -99,11 +88,8 @@ result<std::size_t> compress_lz4(int level, bytes_view input, mutable_bytes out,
   return written;
 }
 
-result<std::size_t> compress_zstd(int level, bytes_view input, mutable_bytes out, codec_context::state& state) {
-  if (state.zstd == nullptr) state.zstd.reset(ZSTD_createCCtx());
-  if (state.zstd == nullptr) return out_of_memory(codec::zstd);
+result<std::size_t> compress_zstd(bytes_view input, mutable_bytes out, codec_context::state& state) {
   ZSTD_CCtx* with = state.zstd.get();
-  ZSTD_CCtx_setParameter(with, ZSTD_c_compressionLevel, level);
   const std::size_t size = ZSTD_compress2(with, out.data(), out.size(), input.data(), input.size());
   if (ZSTD_sizeof_CCtx(with) > codec_context::state::kept_bytes_max) state.zstd.reset();
   if (ZSTD_isError(size) != 0U) return out_of_memory(codec::zstd);
@@ -111,6 +97,31 @@ result<std::size_t> compress_zstd(int level, bytes_view input, mutable_bytes out
 }
 
 }  // namespace
+
+LZ4F_preferences_t lz4_preferences(int level) {
+  LZ4F_preferences_t preferences{};
+  preferences.frameInfo.blockSizeID = LZ4F_max64KB;
+  preferences.frameInfo.blockMode = LZ4F_blockIndependent;
+  preferences.compressionLevel = lz4f_level(level);
+  preferences.autoFlush = 1;
+  return preferences;
+}
+
+result<void> reset_compressor(const compression& how, codec_context::state& state) {
+  if (how.type == codec::gzip) return reset_gzip(how.level, state.deflate);
+  if (how.type == codec::lz4 && state.lz4 == nullptr) {
+    LZ4F_cctx* made = nullptr;
+    if (LZ4F_isError(LZ4F_createCompressionContext(&made, LZ4F_VERSION)) != 0U) return out_of_memory(codec::lz4);
+    state.lz4.reset(made);
+  }
+  if (how.type == codec::zstd) {
+    if (state.zstd == nullptr) state.zstd.reset(ZSTD_createCCtx());
+    if (state.zstd == nullptr) return out_of_memory(codec::zstd);
+    ZSTD_CCtx_reset(state.zstd.get(), ZSTD_reset_session_only);
+    ZSTD_CCtx_setParameter(state.zstd.get(), ZSTD_c_compressionLevel, how.level);
+  }
+  return {};
+}
 
 std::string_view name(codec type) {
   const auto at = static_cast<std::size_t>(type);
@@ -171,18 +182,19 @@ result<std::size_t> compress(const compression& how, bytes_view input, mutable_b
     return fail(errc::invalid_argument, fmt::format("{} has no compression level {}; it takes {} to {}", name(how.type),
                                                     how.level, range.least, range.most));
   }
+  MOLDAU_TRY(reset_compressor(how, context.internals()));
   switch (how.type) {
     case codec::none:
       if (!input.empty()) std::memcpy(out.data(), input.data(), input.size());
       return input.size();
     case codec::gzip:
-      return compress_gzip(how.level, input, out, context.internals());
+      return compress_gzip(input, out, context.internals().deflate);
     case codec::snappy:
       return compress_snappy(input, out);
     case codec::lz4:
       return compress_lz4(how.level, input, out, context.internals());
     case codec::zstd:
-      return compress_zstd(how.level, input, out, context.internals());
+      return compress_zstd(input, out, context.internals());
   }
   return fail(errc::unsupported_compression_type, "no such compression codec");
 }

@@ -71,4 +71,8 @@ class codec_context::state {
   }
 };
 
+[[nodiscard]] LZ4F_preferences_t lz4_preferences(int level);
+/// Creates the codec's compressor, or resets it for a new payload. Errors: `errc::out_of_memory`.
+[[nodiscard]] result<void> reset_compressor(const compression& how, codec_context::state& state);
+
 }  // namespace moldau::wire

@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "wire/batch_builder.hpp"
+#include "wire/record_scanner.hpp"
 #include "wire/record_varint.hpp"
 
 namespace moldau::wire {
@@ -159,11 +160,11 @@ verdict walk_compressed(batch_view batch, codec_context& context, const record_l
   const auto as_refusal = [](error&& e) {
     return refuse(e.code == errc::corrupt_message ? errc::invalid_record : e.code, std::move(e.message));
   };
-  auto reader = record_reader::open(batch, context, limits);
+  auto reader = record_scanner::open(batch, context, limits);
   if (!reader) return as_refusal(std::move(reader).error());
   const std::int64_t base_offset = batch.base_offset().value();
   const std::int64_t base_timestamp = batch.base_timestamp_ms();
-  record_view record;
+  record_head record;
   for (std::int32_t i = 0;; ++i) {
     auto more = reader->next(record);
     if (!more) return as_refusal(std::move(more).error());

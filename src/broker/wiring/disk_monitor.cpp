@@ -33,6 +33,10 @@ std::string inode_shortage_sentence(const std::string& path, std::uint64_t free)
       "{} has only {} free inodes, so producers are refused. Delete a topic, or other files on that disk", path, free);
 }
 
+std::string quota_sentence(const std::string& path, const std::string& quota) {
+  return fmt::format("{} is full: {}. Raise the quota if the disk has room", path, quota);
+}
+
 std::int64_t share_of_reserve(disk_monitor::writer who, std::int64_t reserve) {
   if (who == disk_monitor::writer::producer) return reserve;
   return who == disk_monitor::writer::follower ? reserve / 2 : reserve / 8;
@@ -40,10 +44,12 @@ std::int64_t share_of_reserve(disk_monitor::writer who, std::int64_t reserve) {
 
 }  // namespace
 
-/// The bytes of all directories that may share a file system.
+/// The bytes and new segments of all directories that may share a file system.
 struct disk_monitor::traffic {
   std::atomic<std::int64_t> admitted = 0;
   std::atomic<std::int64_t> written = 0;
+  std::atomic<std::int64_t> admitted_segments = 0;
+  std::atomic<std::int64_t> created_segments = 0;
 };
 
 struct disk_monitor::directory_state {
@@ -69,6 +75,8 @@ struct disk_monitor::directory_state {
   /// The values of `traffic::admitted` at which the disk has no space left, and at which it is read again.
   std::atomic<std::int64_t> exhausted_at = unknown_free_bytes;
   std::atomic<std::int64_t> reading_due_at = unknown_free_bytes;
+  /// The value of `traffic::admitted_segments` at which there are no inodes for another.
+  std::atomic<std::int64_t> segments_max = unknown_free_bytes;
   std::atomic<bool> is_full = false;
 };
 
@@ -149,6 +157,7 @@ rt::task<void> disk_monitor::refresh(directory_state& one) {
 rt::task<void> disk_monitor::measure(directory_state& one) {
   // Before the reading, which includes at least these bytes.
   const std::int64_t written = one.bytes->written;
+  const std::int64_t created_segments = one.bytes->created_segments;
   std::optional<rt::inode_count> inodes;
   const auto space = co_await world_.offload([&] {
     inodes = rt::host_disks::of(world_).inodes_of(one.path);
@@ -166,11 +175,19 @@ rt::task<void> disk_monitor::measure(directory_state& one) {
   const bool lacks_inodes = one.reserve > 0 && one.usable_bytes >= one.reserve && inodes &&
                             inodes->free < storage::inode_reserve(inodes->total);
   one.scarce_inodes = lacks_inodes ? std::optional(inodes->free) : std::nullopt;
+  one.segments_max = inodes && one.reserve > 0
+                         ? created_segments + bounded(storage::segments_within_inodes(inodes->total, inodes->free))
+                         : unknown_free_bytes;
   one.exhausted_at = written + one.usable_bytes;
   const std::int64_t room = std::max(one.usable_bytes - one.reserve, one.usable_bytes / disk_reading_share);
   one.reading_due_at = one.bytes->admitted + room / disk_reading_share;
   one.total_gauge->set(static_cast<double>(one.total_bytes));
   one.usable_gauge->set(is_known ? static_cast<double>(one.usable_bytes) : 0);
+  if (!one.is_full && (one.usable_bytes < one.reserve || lacks_inodes)) {
+    // The quota may have been set or changed since the start.
+    one.file_system.quota =
+        co_await world_.offload([&] { return rt::host_disks::of(world_).file_system_of(one.path).quota; });
+  }
   update_full(one);
 }
 
@@ -181,6 +198,7 @@ void disk_monitor::update_full(directory_state& of) {
   if (of.is_full.exchange(is_full_now) == is_full_now) return;
   of.full_gauge->set(is_full_now ? 1 : 0);
   if (!is_full_now) return world_.log().warn("{} has space again, and takes writes", of.path);
+  if (!of.file_system.quota.empty()) world_.log().error("{}", quota_sentence(of.path, of.file_system.quota));
   if (of.scarce_inodes) return world_.log().error("{}", inode_shortage_sentence(of.path, *of.scarce_inodes));
   world_.log().error(
       "{} has {} free, less than its reserve of {} (moldau.log.reserve.bytes): producers are refused until there is "
@@ -200,11 +218,26 @@ rt::task<void> disk_monitor::keep_spare_file(directory_state& one) {
   if (!made) world_.log().warn("{}: this node may not start on a full disk", made.error().message);
 }
 
-result<disk_monitor::pending_write> disk_monitor::admit(std::string_view folder, writer who, std::size_t bytes) {
+disk_monitor::directory_state* disk_monitor::find_directory(std::string_view folder) const {
   const std::string_view parent = folder.substr(0, folder.rfind('/') + 1);
   const auto found = std::ranges::find_if(directories_, [&](const auto& one) { return one->prefix == parent; });
-  if (found == directories_.end()) return pending_write();
-  directory_state& in = **found;
+  return found == directories_.end() ? nullptr : found->get();
+}
+
+std::shared_ptr<void> disk_monitor::admit_segment(std::string_view folder) {
+  const directory_state* const in = find_directory(folder);
+  const std::shared_ptr<traffic> counts = in == nullptr ? std::make_shared<traffic>() : in->bytes;
+  if (in != nullptr && counts->admitted_segments++ >= in->segments_max) {
+    --counts->admitted_segments;
+    return nullptr;
+  }
+  return {counts.get(), [counts](const traffic*) { ++counts->created_segments; }};
+}
+
+result<disk_monitor::pending_write> disk_monitor::admit(std::string_view folder, writer who, std::size_t bytes) {
+  directory_state* const found = find_directory(folder);
+  if (found == nullptr) return pending_write();
+  directory_state& in = *found;
   const std::int64_t reserve = in.reserve.load(std::memory_order_relaxed);
   if (reserve == 0) return pending_write();
   const auto size = static_cast<std::int64_t>(bytes);
@@ -243,6 +276,11 @@ std::string disk_monitor::describe_weakness(std::size_t directory) const {
 std::string disk_monitor::describe_inode_shortage(std::size_t directory) const {
   const directory_state& of = *directories_.at(directory);
   return of.scarce_inodes ? inode_shortage_sentence(of.path, *of.scarce_inodes) : std::string();
+}
+
+std::string disk_monitor::describe_quota(std::size_t directory) const {
+  const directory_state& of = *directories_.at(directory);
+  return of.is_full && !of.file_system.quota.empty() ? quota_sentence(of.path, of.file_system.quota) : std::string();
 }
 
 bool disk_monitor::is_half_empty(std::size_t directory) const {

@@ -21,9 +21,9 @@ namespace moldau::broker {
 /// Keeps a node's disks from filling up, since a failed write takes its directory offline.
 ///
 /// It reads the free space and inodes once a second, and sooner when much is written. In between it counts the admitted
-/// bytes. Each directory also holds a file with allocated space, which a start on a full disk releases.
+/// bytes and segments. Each directory also holds a file with allocated space, which a start on a full disk releases.
 ///
-/// Lives on core 0; `admit` may be called on any core.
+/// Lives on core 0; `admit` and `admit_segment` may be called on any core.
 class disk_monitor {
  public:
   static constexpr std::string_view spare_file_name = ".moldau-spare-space";
@@ -68,6 +68,9 @@ class disk_monitor {
   /// Asks for room for a write to the log in `folder`. Errors: `kafka_storage_error`, which clients retry.
   [[nodiscard]] result<pending_write> admit(std::string_view folder, writer who, std::size_t bytes);
 
+  /// As `storage::storage_options::admit_segment`.
+  [[nodiscard]] std::shared_ptr<void> admit_segment(std::string_view folder);
+
   /// Whether producers are refused. Directories go by their index in `options::directories`.
   [[nodiscard]] bool is_full(std::size_t directory) const;
   /// How many more bytes of new replicas the directory takes; may be negative.
@@ -78,11 +81,15 @@ class disk_monitor {
   /// Sentences; empty if the file system is safe, and if it has enough inodes.
   [[nodiscard]] std::string describe_weakness(std::size_t directory) const;
   [[nodiscard]] std::string describe_inode_shortage(std::size_t directory) const;
+  /// A sentence while a directory with a user or group quota is full; else empty.
+  [[nodiscard]] std::string describe_quota(std::size_t directory) const;
 
  private:
   struct traffic;
   struct directory_state;
 
+  /// Null for a folder outside the directories.
+  [[nodiscard]] directory_state* find_directory(std::string_view folder) const;
   rt::task<void> run();
   /// Reads one directory and keeps its spare file. Each has its own, so that a hung disk delays no other.
   rt::task<void> refresh(directory_state& one);

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
 #include <utility>
 
 #include "cli/text/json_text.hpp"
@@ -9,12 +10,31 @@
 #include "offline/replay.hpp"
 
 namespace moldau::cli {
+namespace {
 
-int log_replay(const context& in, const std::vector<std::string>& directories) {
+/// An argument may be the value of `log.dirs`, with commas.
+std::vector<std::string> split_log_dirs(rt::file_system& files, const std::vector<std::string>& arguments) {
+  std::vector<std::string> out;
+  for (const std::string& argument : arguments) {
+    if (!argument.contains(',') || files.exists(argument)) {
+      out.push_back(argument);
+      continue;
+    }
+    for (const auto part : std::views::split(argument, ',')) out.emplace_back(part.begin(), part.end());
+  }
+  return out;
+}
+
+}  // namespace
+
+int log_replay(const context& in, const std::vector<std::string>& arguments) {
+  const std::vector<std::string> directories = split_log_dirs(*in.given->files, arguments);
+  const auto results = offline::replay_directories(*in.given->files, directories);
   int status = exit_ok;
   json shown = json::array();
-  for (const std::string& directory : directories) {
-    const auto replayed = offline::replay_directory(*in.given->files, directory);
+  for (std::size_t i = 0; i < directories.size(); ++i) {
+    const std::string& directory = directories[i];
+    const auto& replayed = results[i];
     if (!replayed) {
       status = report(replayed.error());
       continue;

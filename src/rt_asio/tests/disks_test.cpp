@@ -11,6 +11,7 @@
 #include "rt_asio/host.hpp"
 #include "rt_asio/mounts.hpp"
 #include "rt_asio/posix_file_system.hpp"
+#include "rt_asio/quotas.hpp"
 #include "rt_asio/unique_fd.hpp"
 
 namespace moldau::rt_asio {
@@ -23,6 +24,24 @@ class HostDisks : public ::testing::Test {
 
   std::string folder_ = ::testing::TempDir() + "moldau-disks-XXXXXX";
 };
+
+TEST(Quotas, RestrictADiskByTheLowerLimit) {
+  constexpr capacity disk{.total = 1000, .free = 300};
+  EXPECT_EQ((quota_limits{.used = 50}.restrict(disk)), disk);
+  EXPECT_EQ((quota_limits{.hard = 100, .used = 60}.restrict(disk)), (capacity{100, 40}));
+  EXPECT_EQ((quota_limits{.soft = 50, .hard = 100, .used = 60}.restrict(disk)), (capacity{50, 0}));
+  EXPECT_EQ((quota_limits{.soft = 800, .used = 60}.restrict(disk)), (capacity{800, 300}));
+  EXPECT_EQ((quota_limits{.hard = 100, .used = 60}.restrict({})), (capacity{100, 40}));
+}
+
+TEST(Quotas, AreAskedForOnlyOnMountsThatEnforceThem) {
+  for (const char* options : {"rw,usrquota", "rw,grpquota,attr2", "rw,jqfmt=vfsv1,usrjquota=aquota.user"}) {
+    EXPECT_TRUE(enforces_owner_quotas(options)) << options;
+  }
+  for (const char* options : {"rw", "rw,noquota", "rw,prjquota", "rw,uqnoenforce"}) {
+    EXPECT_FALSE(enforces_owner_quotas(options)) << options;
+  }
+}
 
 TEST_F(HostDisks, ABlockedCallIsListedAndHoldsUpOnlyItsWorkerGroup) {
   // Opening a pipe blocks until it has a writer.

@@ -185,7 +185,7 @@ TEST_F(Files, WantOfDescriptorsIsNoErrorOfTheDisk) {
     if (::setrlimit(RLIMIT_NOFILE, &none) != 0) return false;
     const auto outcome = files.open(where / "f", rt::open_mode::write);
     return !outcome && outcome.error().code == errc::would_block &&
-           outcome.error().message == "cannot open " + (where / "f") + ": Too many open files";
+           outcome.error().message == "cannot open " + (where / "f") + ": Too many open files (ulimit -n is 0)";
   });
   EXPECT_EQ(status, 0);
 }

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <chrono>
 #include <cstring>
 #include <new>
@@ -17,6 +16,7 @@
 #include "base/assert.hpp"
 #include "bytes/buffer_pool.hpp"
 #include "rt/spawn.hpp"
+#include "security/tls/buffer_budget.hpp"
 #include "security/tls/certificate.hpp"
 #include "security/tls/failure.hpp"
 #include "security/tls/handles.hpp"
@@ -31,9 +31,10 @@ constexpr std::size_t record_overhead_max = 128;
 constexpr std::size_t round_records = 16;
 constexpr std::size_t round_bytes = round_records * record_bytes_max;
 constexpr std::size_t large_block_bytes = round_bytes + round_records * record_overhead_max;
+constexpr std::size_t record_block_bytes = record_bytes_max + record_overhead_max;
 /// A read of this size is worth a large block even if nothing has arrived yet.
 constexpr std::size_t large_read_bytes = 8 * record_bytes_max;
-/// A connection waits for its next message with a buffer of this size.
+/// A connection waits for its next message with a buffer of this size, and for anything without a `buffer_permit`.
 constexpr std::size_t small_block_bytes = 4096;
 /// After an alert, the peer's bytes are read and dropped: closing over them would reset the connection, and the peer
 /// might never see the alert.
@@ -45,34 +46,11 @@ shared_bytes take_large_block() {
   return pool.take(large_block_bytes);
 }
 
-/// The right to wait for a socket with a large block. A peer can make that wait last for ever, so a process has only a
-/// few of these, and its other connections move one record at a time.
-class large_block_permit {
- public:
-  large_block_permit(const rt::world& world, bool is_wanted) {
-    constexpr unsigned permits_base = 24;
-    constexpr unsigned permits_per_core = 8;
-    if (!is_wanted) return;
-    is_granted_ =
-        taken().fetch_add(1, std::memory_order_relaxed) < permits_base + permits_per_core * world.core_count();
-    if (!is_granted_) taken().fetch_sub(1, std::memory_order_relaxed);
-  }
-  large_block_permit(const large_block_permit&) = delete;
-  large_block_permit& operator=(const large_block_permit&) = delete;
-  ~large_block_permit() {
-    if (is_granted_) taken().fetch_sub(1, std::memory_order_relaxed);
-  }
-
-  [[nodiscard]] bool is_granted() const { return is_granted_; }
-
- private:
-  static std::atomic<unsigned>& taken() {
-    static constinit std::atomic<unsigned> count = 0;
-    return count;
-  }
-
-  bool is_granted_ = false;
-};
+/// The plain bytes that one write to the socket may hold.
+std::size_t round_bytes_of(const buffer_permit& permit) {
+  if (permit.size_bytes() == large_block_bytes) return round_bytes;
+  return permit.size_bytes() > 0 ? record_bytes_max : small_block_bytes;
+}
 
 std::uint64_t chunk_bytes(const rt::chunk& piece) {
   const auto* memory = std::get_if<shared_bytes>(&piece);
@@ -120,6 +98,7 @@ class connection::session {
   static const BIO_METHOD* buffer_method();
   static int note_certificate_problem(int is_valid, X509_STORE_CTX* check);
   std::size_t give_received(mutable_bytes into);
+  void release_input();
   void take_sealed(bytes_view encrypted);
   void finish_block();
 
@@ -149,6 +128,8 @@ class connection::session {
 
   std::array<std::byte, small_block_bytes> small_input_;
   shared_bytes large_input_;
+  /// Held with the block: a caller that waits for memory may leave it unread for long.
+  buffer_permit input_permit_;
   bytes_view received_;
   bool was_input_full_ = false;
   /// The caller has asked for more than a small block, which it doesn't before authentication.
@@ -193,8 +174,14 @@ std::size_t connection::session::give_received(mutable_bytes into) {
   const std::size_t size = std::min(into.size(), received_.size());
   if (size > 0) std::memcpy(into.data(), received_.data(), size);
   received_ = received_.subspan(size);
-  if (received_.empty()) large_input_ = {};
+  if (received_.empty()) release_input();
   return size;
+}
+
+void connection::session::release_input() {
+  received_ = {};
+  large_input_ = {};
+  input_permit_ = {};
 }
 
 void connection::session::take_sealed(bytes_view encrypted) {
@@ -224,17 +211,21 @@ rt::task<result<void>> connection::session::flush() {
 rt::task<result<void>> connection::session::receive(bool expects_much) {
   MOLDAU_ASSERT(received_.empty());
   shared_bytes large;
-  const large_block_permit permit(world_, expects_much);
-  if (expects_much)
-    large = permit.is_granted() ? take_large_block() : shared_bytes::allocate(record_bytes_max + record_overhead_max);
-  const mutable_bytes space = expects_much ? large.writable() : mutable_bytes(small_input_);
+  buffer_permit permit = expects_much ? buffer_permit(large_block_bytes, record_block_bytes) : buffer_permit();
+  if (permit.size_bytes() > 0) {
+    large = permit.size_bytes() == large_block_bytes ? take_large_block() : shared_bytes::allocate(record_block_bytes);
+  }
+  const mutable_bytes space = large.empty() ? mutable_bytes(small_input_) : large.writable();
   const auto got = co_await inner->read_some(space);
   if (failure_) co_return std::unexpected(*failure_);
   if (!got) co_return std::unexpected(got.error());
   is_ended_ = *got == 0;
   was_input_full_ = *got == space.size();
   received_ = space.first(*got);
-  if (!is_ended_) large_input_ = std::move(large);
+  if (!is_ended_) {
+    large_input_ = std::move(large);
+    input_permit_ = std::move(permit);
+  }
   co_return result<void>();
 }
 
@@ -378,8 +369,7 @@ std::optional<result<std::size_t>> connection::session::decrypt(mutable_bytes in
     } else {
       failure_ = take_failure();
     }
-    received_ = {};
-    large_input_ = {};
+    release_input();
     break;
   }
   if (!failure_ && unsent_bytes_ > record_bytes_max) {
@@ -453,7 +443,7 @@ result<void> connection::session::encrypt(bytes_view plain) {
   return {};
 }
 
-/// Every record but the last of a write is full. Memory is encrypted from where it is; only small pieces and files are
+/// Every record but the last of a round is full. Memory is encrypted from where it is; only small pieces and files are
 /// gathered first.
 result<void> connection::session::encrypt_round(std::size_t bytes_max) {
   auto left = static_cast<std::size_t>(std::min<std::uint64_t>(plain_left_, bytes_max));
@@ -483,10 +473,11 @@ rt::task<void> connection::session::write(std::shared_ptr<session> self, rt::com
   result<void> outcome;
   if (self->failure_) outcome = std::unexpected(*self->failure_);
   while (outcome && self->plain_left_ > 0) {
-    const large_block_permit permit(self->world_, self->plain_left_ > record_bytes_max);
+    const buffer_permit permit(self->plain_left_ > record_bytes_max ? large_block_bytes : 0,
+                               self->plain_left_ > small_block_bytes ? record_block_bytes : 0);
     if (self->failure_) {
       outcome = std::unexpected(*self->failure_);
-    } else if (outcome = self->encrypt_round(permit.is_granted() ? round_bytes : record_bytes_max); outcome) {
+    } else if (outcome = self->encrypt_round(round_bytes_of(permit)); outcome) {
       outcome = co_await self->flush();
     } else {
       // A part of the write is missing from the stream, so nothing may follow.

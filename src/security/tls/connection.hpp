@@ -23,8 +23,8 @@ inline constexpr errc refused = errc::invalid_config;
 ///     auto secure = std::make_unique<tls::connection>(world, std::move(socket), context);
 ///     MOLDAU_CO_TRY(co_await secure->handshake(10'000));
 ///
-/// Writes are encrypted 256 KiB at a time, or 16 KiB while many connections of the process wait for their peers with
-/// such a buffer. An idle connection holds none. Certificates are checked against the world's wall clock. Messages
+/// Writes are encrypted 256 KiB at a time, or less while other connections use up the buffers of buffer_budget.hpp.
+/// An idle connection holds none. Certificates are checked against the world's wall clock. Messages
 /// speak of "the server" or "the client": the caller adds the address.
 ///
 /// In TLS 1.3 a client's handshake ends before the server has checked its certificate, so the client's first read may

@@ -87,7 +87,6 @@ result<void> rebuild_indexes(recovery_state& state, std::size_t index) {
   one.indexes->times.maybe_append(one.largest_time.value_or(time_position{}));
   MOLDAU_TRY(write_indexes(state.files, one, take_index_write(one)));
   one.indexes.reset();
-  one.log_file.close();
   if (!is_whole) return {};
   state.out.producers.set_map_end(next);
   return std::ranges::binary_search(state.scan.snapshots, next) ? result<void>() : write_snapshot(state, next);

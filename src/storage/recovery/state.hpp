@@ -62,7 +62,9 @@ struct recovery_state {
   [[nodiscard]] std::string snapshot_path(offset at) const {
     return rt::join_path(out.directory, segment_file_name(at, names::snapshot));
   }
+  /// Only the last segment keeps its file open: a log may have more segments than the process has descriptors.
   [[nodiscard]] result<std::shared_ptr<rt::file>> open_log(segment& one) const {
+    if (&one != out.segments.back().get()) return files.open(one.path(names::log), rt::open_mode::write);
     return one.log_file.open(files, one.path(names::log), rt::open_mode::write);
   }
 };

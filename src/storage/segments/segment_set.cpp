@@ -49,13 +49,20 @@ void segment_set::choose_roll_jitter() {
   if (jitter > 0) roll_jitter_ms_ = static_cast<std::int64_t>(world_.random() % static_cast<std::uint64_t>(jitter));
 }
 
+bool segment_set::can_take(std::size_t size_bytes, offset last) const {
+  const segment& in = *active_;
+  if (last - in.base > std::numeric_limits<std::int32_t>::max()) return false;
+  if (in.size == 0) return true;
+  return in.size + size_bytes <= largest_segment &&
+         (in.indexes->offsets.size() + 1) * offset_index::entry_size <= options_.segment_index_bytes &&
+         (in.indexes->times.size() + 2) * time_index::entry_size <= options_.segment_index_bytes;
+}
+
 bool segment_set::must_roll(std::size_t size_bytes, offset last, std::int64_t max_timestamp_ms) const {
   const segment& in = *active_;
-  if (in.size == 0) return last - in.base > std::numeric_limits<std::int32_t>::max();
-  if (in.size + size_bytes > std::min<std::uint64_t>(options_.segment_bytes, largest_segment)) return true;
-  if (last - in.base > std::numeric_limits<std::int32_t>::max()) return true;
-  if ((in.indexes->offsets.size() + 1) * offset_index::entry_size > options_.segment_index_bytes) return true;
-  if ((in.indexes->times.size() + 2) * time_index::entry_size > options_.segment_index_bytes) return true;
+  if (!can_take(size_bytes, last)) return true;
+  if (in.size == 0) return false;
+  if (in.size + size_bytes > options_.segment_bytes) return true;
   // By the records' own clock where they have one, as Kafka does.
   const std::int64_t since = in.first_timestamp_ms.value_or(-1);
   if (since < 0 || max_timestamp_ms < 0) {
@@ -85,7 +92,8 @@ void segment_set::finish_oldest_rolled() {
   MOLDAU_ASSERT(old.synced == old.size);
   old.indexes.reset();
   old.pending_snapshot = {};
-  // Retention would close these only minutes later, and a roll that finds no descriptor fails the directory.
+  old.inode_permit.reset();
+  // Retention would close these only minutes later, and writes wait while no descriptor is free.
   for (const auto& one : rolled_) {
     if (one->synced == one->size) one->log_file.close();
   }

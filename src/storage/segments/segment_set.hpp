@@ -56,7 +56,9 @@ class segment_set {
 
   /// Call it after the options have changed.
   void choose_roll_jitter();
-  /// Whether a batch needs a new segment.
+  /// Whether the active segment's positions, offsets and indexes have room for a batch.
+  [[nodiscard]] bool can_take(std::size_t size_bytes, offset last) const;
+  /// Whether a batch needs a new segment, for that reason or by `segment.bytes` or `segment.ms`.
   [[nodiscard]] bool must_roll(std::size_t size_bytes, offset last, std::int64_t max_timestamp_ms) const;
   /// Starts a new active segment, without files. `producers` is their snapshot at `base`.
   void roll(offset base, std::vector<std::byte> producers);

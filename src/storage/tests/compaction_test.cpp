@@ -145,6 +145,39 @@ TEST_F(compacted_log, KeepsTheLastValueOfEachKey) {
   EXPECT_LT(seen, 30U);
 }
 
+TEST_F(compacted_log, KeepsAValueThatADamagedKeyWouldReplace) {
+  put("key-0", "only");
+  put("key-1", "other");
+  roll(rig);
+  settle();
+  const std::string path = rt::join_path(rig.options.directory, segment_file_name(offset(0), names::log));
+  ASSERT_TRUE(rig.host.disk().corrupt(path, rig.host.disk().content_of(path)->find("key-1") + 4, std::byte{1}));
+  const std::string damaged = *rig.host.disk().content_of(path);
+  ASSERT_FALSE(damaged.contains("key-1"));
+
+  const auto reached = rig.run(rig.log->compact(*rig.run(rig.log->compaction_needed(offset(0)))));
+  ASSERT_FALSE(reached);
+  EXPECT_EQ(reached.error().code, errc::corrupt_message);
+  EXPECT_EQ(rig.host.disk().content_of(path), damaged);
+}
+
+TEST_F(compacted_log, GrowsItsActiveSegmentWhileThereAreNoInodes) {
+  std::shared_ptr<void> permit;
+  rig.storage.admit_segment = [&](std::string_view) { return permit; };
+  const auto has_rolled = [&] {
+    const auto files = *rig.world().files().list(rig.options.directory);
+    return std::ranges::count_if(files, [](const auto& one) { return one.name.ends_with(names::log); }) > 1;
+  };
+  for (int i = 0; i < 20; ++i) put("key", "value");
+  EXPECT_FALSE(has_rolled());
+  permit = std::make_shared<int>();
+  put("key", "last");
+  settle();
+  EXPECT_TRUE(has_rolled());
+  EXPECT_EQ(permit.use_count(), 1);
+  EXPECT_EQ(state(), expected);
+}
+
 TEST_F(compacted_log, ReadsTheSameAfterAKillAndAgainCompacted) {
   for (int i = 0; i < 100; ++i) put("key-" + std::to_string(i % 5), "value-" + std::to_string(i));
   const offset reached = compact();

@@ -71,6 +71,10 @@ void log_writer::plan_marker_change() {
   if (rolls) {
     // Journal rule 4: the job syncs these before it removes the marker.
     write_.unsynced = unsynced_;
+    // The job closes those; these need no sync.
+    for (const auto& one : uses_.segments.rolled()) {
+      if (one->synced == one->size) one->log_file.close();
+    }
     if (marker_.is_wanted()) marker_.cancel_request();
     if (!marker_.exists()) return;
     write_.marker_to_remove = marker_.marker();
@@ -105,7 +109,8 @@ void log_writer::end_write() {
     }
   }
   // A segment's file is closed only after a sync has covered all of it.
-  for (const auto& closed : write_.found_closed) MOLDAU_ASSERT(closed->synced == closed->written);
+  for (const auto& closed : write_.found_closed)
+    MOLDAU_ASSERT(closed->synced == closed->written || closed->is_synced_by_roll);
   if (write_.marker_to_remove) marker_.end_removal();
   if (write_.marker_to_create) marker_.end_creation(write_.is_marker_created);
   write_.clear();

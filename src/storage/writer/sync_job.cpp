@@ -61,7 +61,7 @@ void sync_job::finish() {
     // A sync covers only bytes that were written before it.
     MOLDAU_ASSERT(one.to <= one.of->written);
     // A segment's file is closed only after another sync has covered all of it.
-    MOLDAU_ASSERT(!one.was_closed || one.to <= one.of->synced);
+    MOLDAU_ASSERT(!one.was_closed || one.to <= one.of->synced || one.of->is_synced_by_roll);
     one.of->synced = std::max(one.of->synced, one.to);
   }
   parts_.clear();

@@ -49,6 +49,9 @@ result<void> create_next_segment(rt::file_system& files, write_job& job, segment
   for (const auto& earlier : job.unsynced) {
     if (const auto file = earlier->log_file.get()) {
       MOLDAU_TRY(file->sync_data());
+      // The next segment takes its descriptor, so that all logs can roll at once.
+      earlier->is_synced_by_roll = true;
+      earlier->log_file.close();
     } else {
       job.found_closed.push_back(earlier);
     }

@@ -11,6 +11,13 @@ if(NOT MOLDAU_SANITIZE)
   moldau_test(faults.recovery_memory UNITTEST test_recovery_memory ${common})
   moldau_test(faults.idle_memory UNITTEST test_network.Network.test_ten_thousand_idle_connections ${common}
               ENVIRONMENT MOLDAU_OPTIMISED=1)
+  moldau_test(faults.compaction_memory UNITTEST test_memory_limits.Compaction ${common})
+  moldau_test(faults.stalled_tls SLOW UNITTEST test_memory_limits.StalledTlsConsumers ${common})
+  # The sanitizer needs descriptors of its own.
+  moldau_test(faults.descriptors UNITTEST test_descriptors ${common})
+  if(MOLDAU_X86_64)
+    moldau_test(faults.quotas SLOW UNITTEST test_quotas.Host PACKAGES test_quotas ${common})
+  endif()
   # Real file systems on loop devices; these need root.
   moldau_test(faults.power_cuts SLOW UNITTEST test_power_cuts.PowerCuts PACKAGES test_disks ${common})
   moldau_test(faults.real_disks SLOW UNITTEST test_power_cuts.Shortages PACKAGES test_disks ${common})

@@ -91,6 +91,20 @@ class Journal(FaultTest):
         self.broker.start()
         self.assertEqual(self.tool(self.broker, "consume", "data", "-o", "beginning", "-e").lines, self.values)
 
+    def test_the_tool_keeps_the_journal_of_a_folder_that_was_moved_to_another_directory(self):
+        whole = self.cut_power()
+        other = self.broker.folder / "other"
+        other.mkdir()
+        shutil.copy(self.broker.data / "meta.properties", other)
+        moved = self.segment.parent.rename(other / "data-0")
+        done = run("log", "replay", self.broker.data, other)
+        self.assertEqual(done.code, 1)
+        self.assertIn(f"{moved} may lack acknowledged records", done.err)
+
+        moved.rename(self.segment.parent)
+        self.assertEqual(run("log", "replay", f"{self.broker.data},{other}").code, 0)
+        self.assertEqual((self.segment.read_bytes(), self.journal_files()), (whole, []))
+
     def test_restores_records_that_a_power_cut_took_from_the_segment(self):
         self.start()
         self.until("the journal takes writes", lambda: self.append() or self.journaled_writes() > 0)

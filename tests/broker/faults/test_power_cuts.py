@@ -7,6 +7,7 @@ import os
 import time
 import unittest
 
+import wire
 from testbed.cases import FaultTest
 from testbed.load import Load, check_records
 from testbed.mounts import enter_mount_namespace
@@ -121,6 +122,17 @@ class Shortages(WithDisks):
         self.tool(self.broker, "topic", "delete", "wide")
         self.until("the cluster is healthy", lambda: self.health()["healthy"])
         self.assertEqual(self.tool(self.broker, "consume", "kept", "-o", "beginning", "-e").lines, ["before"])
+
+    def test_segments_that_roll_quickly_leave_inodes_for_a_restart(self):
+        self.start_on([self.disk("disk", "ext4", format_options=("-N", "256"))], {})
+        self.tool(self.broker, "topic", "create", "data", "-p", 1, "-c", "segment.ms=1")
+        with wire.Client(self.broker.port) as client:
+            acknowledged = 0
+            while client.produce("data", 0, wire.batch(wire.record(b"x"), timestamp_ms=10 * acknowledged))[0] == wire.NONE:
+                acknowledged += 1
+        self.until("the shortage is named", lambda: self.broker.check_alive() or "free inodes" in self.broker.said())
+        self.broker.restart(hard=True)
+        self.assertEqual(len(self.tool(self.broker, "consume", "data", "-o", "beginning", "-e").lines), acknowledged)
 
     def test_a_hung_disk_stays_alone(self):
         healthy, hung = self.disk("healthy", "ext4"), self.disk("hung", "ext4")

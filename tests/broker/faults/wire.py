@@ -102,13 +102,13 @@ class Client:
         self.socket.sendall(data)
 
     def read(self, size):
-        data = b""
+        data = bytearray()
         while len(data) < size:
             part = self.socket.recv(size - len(data))
             if not part:
                 raise ConnectionError("the broker has closed the connection")
             data += part
-        return data
+        return bytes(data)
 
     def answer(self):
         """The next response, without its correlation id."""
