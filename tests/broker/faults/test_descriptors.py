@@ -19,7 +19,7 @@ def tiny_batch(number):
 
 class Descriptors(FaultTest):
     def start(self, properties=None):
-        self.broker = self.broker_on(self.folder, properties)
+        self.broker = self.broker_on(self.folder, {"moldau.cores": 1, **(properties or {})})
         command = self.broker.command()
         self.broker.command = lambda: ["prlimit", f"--nofile={LIMIT}", *command]
         self.broker.start()
@@ -46,7 +46,7 @@ class Descriptors(FaultTest):
 
     def test_all_partitions_roll_at_once(self):
         partitions = LIMIT // 2
-        self.start({"moldau.cores": 1})
+        self.start()
         self.tool(self.broker, "topic", "create", "data", "-p", partitions, "-c", "segment.ms=1")
         with wire.Client(self.broker.port) as client:
             for number in range(3):

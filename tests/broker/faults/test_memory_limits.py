@@ -41,6 +41,7 @@ class StalledTlsConsumers(FaultTest):
         # As on a network: with loopback's segments the kernel would buffer gigabytes.
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
         plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         plain.settimeout(60)
         plain.connect(("127.0.0.1", port))
         return context.wrap_socket(plain, server_hostname="localhost")
