@@ -34,7 +34,7 @@ class Host(FaultTest):
             file.truncate(1 << 30)
         subprocess.run(["mkfs.xfs", "-q", image], check=True)
         paths = {"PATH": os.environ["PATH"], "MOLDAU_BIN": os.path.abspath(os.environ["MOLDAU_BIN"]),
-                 "PYTHONPATH": os.pathsep.join(map(os.path.abspath, sys.path))}
+                 "PYTHONPATH": os.pathsep.join(map(os.path.abspath, os.environ["PYTHONPATH"].split(os.pathsep)))}
         init.write_text(INIT.format(environment=shlex.join(f"{name}={value}" for name, value in paths.items()), disk=DISK,
                                     tests=shlex.quote(str(Path(__file__).resolve().parent)), python=sys.executable, passed=PASSED))
         init.chmod(0o755)
