@@ -35,7 +35,8 @@ class Memory(ClusterTest):
         node, = self.start_with_metrics(1, {"moldau.cores": 16, "moldau.memory.bytes": 128 * MIB})
         self.until("the budget is printed", lambda: "memory budget 128 MiB, from moldau.memory.bytes" in node.log_text())
         self.assertEqual(self.metric(node, "moldau_memory_budget_bytes"), 128 * MIB)
-        parts = [self.planned(node, part) for part in ("requests", "responses", "tail_cache", "replication", "cleaner", "tls")]
+        parts = [self.planned(node, part)
+                 for part in ("requests", "responses", "tail_cache", "replication", "cleaner", "tls")]
         self.assertGreater(min(parts), 0)
         self.assertLess(sum(parts), 64 * MIB)
         self.assertAlmostEqual(self.request_limit(node), parts[0], delta=16)

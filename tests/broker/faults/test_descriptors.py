@@ -51,8 +51,9 @@ class Descriptors(FaultTest):
         with wire.Client(self.broker.port) as client:
             for number in range(3):
                 batch = tiny_batch(number)
-                body = wire.text(None) + struct.pack(">hii", -1, 30_000, 1) + wire.text("data") + struct.pack(">i", partitions)
-                client.call(wire.PRODUCE, 7, body + b"".join(struct.pack(">ii", p, len(batch)) + batch for p in range(partitions)))
+                head = wire.text(None) + struct.pack(">hii", -1, 30_000, 1) + wire.text("data")
+                batches = [struct.pack(">ii", partition, len(batch)) + batch for partition in range(partitions)]
+                client.call(wire.PRODUCE, 7, head + struct.pack(">i", partitions) + b"".join(batches))
             for partition in range(partitions):
                 self.assertEqual(client.produce("data", partition, tiny_batch(2)), (wire.NONE, 3))
 

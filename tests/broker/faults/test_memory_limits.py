@@ -24,8 +24,9 @@ class Compaction(FaultTest):
         before_mb = broker.memory_mb("VmHWM")
         # The second record replaces the first, so the batch is rewritten.
         records = wire.zstd_of_zeros(wire.record(b"old") + wire.record_head(value_bytes, delta=1), value_bytes + 1)
+        batch = wire.batch(records, 2, wire.ZSTD, timestamp_ms=1000)
         with wire.Client(broker.port) as client:
-            self.assertEqual(client.produce("data", 0, wire.batch(records, 2, wire.ZSTD, timestamp_ms=1000)), (wire.NONE, 0))
+            self.assertEqual(client.produce("data", 0, batch), (wire.NONE, 0))
             self.assertEqual(client.produce("data", 0, wire.batch(wire.record(b"next", key=b"other"))), (wire.NONE, 2))
             self.until("the batch has one record left", lambda: client.fetch("data", 0, 0)[2][57:61] == b"\0\0\0\1")
         growth_mb = broker.memory_mb("VmHWM") - before_mb

@@ -36,11 +36,12 @@ class Host(FaultTest):
         paths = {"PATH": os.environ["PATH"], "MOLDAU_BIN": os.path.abspath(os.environ["MOLDAU_BIN"]),
                  "PYTHONPATH": os.pathsep.join(map(os.path.abspath, os.environ["PYTHONPATH"].split(os.pathsep)))}
         init.write_text(INIT.format(environment=shlex.join(f"{name}={value}" for name, value in paths.items()), disk=DISK,
-                                    tests=shlex.quote(str(Path(__file__).resolve().parent)), python=sys.executable, passed=PASSED))
+                                    tests=shlex.quote(str(Path(__file__).resolve().parent)), python=sys.executable,
+                                    passed=PASSED))
         init.chmod(0o755)
         # The kernel ends its whole process group when it halts.
-        done = subprocess.run(["linux.uml", "mem=512M", f"uml_dir={self.folder}", "root=/dev/root", "rootfstype=hostfs", "ro",
-                               f"ubda={image}", f"init={init}", "con=null", "con0=null,fd:1", "quiet"],
+        done = subprocess.run(["linux.uml", "mem=512M", f"uml_dir={self.folder}", "root=/dev/root", "rootfstype=hostfs",
+                               "ro", f"ubda={image}", f"init={init}", "con=null", "con0=null,fd:1", "quiet"],
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               errors="replace", timeout=600, start_new_session=True, check=False)
         self.assertTrue(PASSED in done.stdout, done.stdout[-8000:])
