@@ -1,0 +1,34 @@
+package moldau.suite;
+
+import java.io.IOException;
+import java.util.concurrent.TimeUnit;
+
+/** Polls a node until it gives the expected response. */
+public final class Waiting {
+    static final int TIMEOUT_SECONDS = 120;
+
+    public interface Condition {
+        boolean holds() throws IOException;
+    }
+
+    /** A failed connection counts as "not yet". */
+    public static void until(String description, Condition condition) {
+        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
+        IOException lastError = null;
+        while (System.nanoTime() < deadline) {
+            try {
+                if (condition.holds()) {
+                    return;
+                }
+            } catch (IOException error) {
+                lastError = error;
+            }
+            try {
+                Thread.sleep(50);
+            } catch (InterruptedException interrupt) {
+                throw new IllegalStateException("Interrupted while waiting until " + description, interrupt);
+            }
+        }
+        throw new IllegalStateException("Timeout while waiting until " + description, lastError);
+    }
+}

@@ -1,0 +1,52 @@
+"""Reads known_failures.table, and compares results with it."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.interop.kafka_suite.worker import Result
+
+TABLE = Path(__file__).with_name("known_failures.table")
+# These tests can't pass on any node that runs as a process of its own, or that is a release. They aren't counted.
+NOT_FROM_OUTSIDE = ("jvm", "unreleased")
+REASONS = (*NOT_FROM_OUTSIDE, "plug-in", "wording", "chosen", "feature", "fault")
+
+
+@dataclass(frozen=True)
+class Row:
+    reason: str
+    note: str
+
+
+def parse(text: str) -> dict[str, Row]:
+    rows: dict[str, Row] = {}
+    for line in text.splitlines():
+        if not line.strip() or line.startswith("#"):
+            continue
+        words = line.split(maxsplit=2)
+        if len(words) != 3 or words[1] not in REASONS or words[0] in rows:
+            raise ValueError(f"A row needs a new test, one of the reasons {', '.join(REASONS)}, and a note: {line}")
+        rows[words[0]] = Row(words[1], words[2])
+    return rows
+
+
+def find_problems(rows: Mapping[str, Row], tests: Collection[str], results: Mapping[str, Result]) -> list[str]:
+    """`tests` names all tests that exist, and `results` has those that ran."""
+    problems = [f"{name} is in the table, but doesn't exist" for name in rows if name not in tests]
+    for name, result in sorted(results.items()):
+        if result.crashes:
+            problems.append(f"{name} crashed a node: {result.crashes[0]}")
+        elif result.failures and name not in rows:
+            problems.append(f"{name} failed: {result.failures[0]}")
+        elif not result.failures and name in rows:
+            problems.append(f"{name} passes: remove it from the table")
+    return problems
+
+
+def summarize(rows: Mapping[str, Row], results: Mapping[str, Result]) -> str:
+    failed = [rows[name].reason if name in rows else "unlisted"
+              for name, result in results.items() if result.failures or result.crashes]
+    from_outside = len(results) - sum(reason in NOT_FROM_OUTSIDE for reason in failed)
+    counts = ", ".join(f"{failed.count(reason)} {reason}" for reason in (*REASONS, "unlisted") if reason in failed)
+    return (f"{len(results) - len(failed)} of the {from_outside} tests that can run from outside pass. "
+            f"Failures: {counts or 'none'}.")
