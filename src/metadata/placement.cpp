@@ -37,7 +37,8 @@ broker_id replica_placer::rack::next(std::size_t epoch) {
 replica_placer::replica_placer(const image& from, std::function<std::uint64_t()> random) : random_(std::move(random)) {
   std::map<std::optional<std::string>, rack> racks;
   for (const auto& [id, b] : *from.brokers) {
-    if (b->in_controlled_shutdown || all_cordoned(*b)) continue;
+    // The mark of a shutdown stays until the next registration. A stopped broker counts like a crashed one.
+    if ((b->in_controlled_shutdown && !b->fenced) || all_cordoned(*b)) continue;
     ++brokers_;
     rack& r = racks[b->rack];
     if (!b->fenced) ++unfenced_;

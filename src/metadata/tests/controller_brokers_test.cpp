@@ -347,6 +347,16 @@ TEST_F(ControllerBrokers, WaitsInAControlledShutdownUntilTheOthersKnowTheNewLead
   EXPECT_TRUE(beat(1, moved, true).response.should_shut_down) << "later heartbeats don't ask for more";
 }
 
+TEST_F(ControllerBrokers, PlacesReplicasOnABrokerThatHasFinishedItsShutdown) {
+  add_broker(1);
+  add_broker(2);
+  ASSERT_TRUE(heartbeat(2, true).should_shut_down);
+  ASSERT_TRUE(controller_->latest().find_broker(broker_id(2))->in_controlled_shutdown);
+  ASSERT_EQ(create({asked_topic("t", 1, 2)}).topics.front().error_code, errc::none);
+  EXPECT_THAT(partition_of("t").replicas, ElementsAre(broker_id(1), broker_id(2)));
+  EXPECT_THAT(partition_of("t").isr, ElementsAre(broker_id(1)));
+}
+
 TEST_F(ControllerBrokers, FencesABrokerThatIsSilentAndMovesItsLeadership) {
   add_broker(1);
   add_broker(2);
