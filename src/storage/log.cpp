@@ -50,7 +50,6 @@ log::log(log_context context, loaded_log&& loaded)
   set_options(loaded.options);
   adopt(std::move(loaded));
   high_watermark_ = log_start_;
-  producers_expired_ms_ = world_.wall_ms();
   writer_.join_group();
 }
 

@@ -311,8 +311,10 @@ class log final {
   [[nodiscard]] rt::task<result<void>> discard_all(offset start);
 
   /// Deletes whole segments by retention time, size and log start, as far as the high watermark allows. Returns how
-  /// many went. Also forgets producers that have been silent too long.
+  /// many went.
   [[nodiscard]] rt::task<result<std::size_t>> apply_retention();
+  /// Forgets the producers that have been silent for `producer.id.expiration.ms` and have no open transaction.
+  [[nodiscard]] rt::task<result<void>> expire_producers();
   /// How much compaction would have to do, and whether it is due.
   struct compaction_need {
     /// Where the part begins that hasn't been cleaned, and where what may not be cleaned yet does.
@@ -400,7 +402,6 @@ class log final {
   segment_set segments_;
   epoch_cache epochs_;
   producer_state producers_;
-  std::int64_t producers_expired_ms_ = 0;
   tail_cache tail_;
   log_writer writer_;
 

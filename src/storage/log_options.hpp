@@ -64,7 +64,7 @@ struct log_options {
 struct storage_options {
   /// `producer.id.expiration.ms`: how long an idle producer's sequence numbers are remembered.
   std::int64_t producer_id_expiration_ms = 24LL * 60 * 60 * 1000;
-  /// `producer.id.expiration.check.interval.ms`.
+  /// How often idle producers are looked for.
   std::int64_t producer_id_expiration_check_interval_ms = 600'000;
   /// `log.flush.offset.checkpoint.interval.ms`: how often indexes are synced and recovery points written down.
   std::int64_t checkpoint_interval_ms = 60'000;

@@ -46,15 +46,19 @@ rt::task<result<void>> log::delete_below_start() {
   co_return co_await remove_segments(segments_.find_below(log_start_), "they lie below the log start");
 }
 
+rt::task<result<void>> log::expire_producers() {
+  MOLDAU_CO_TRY(usable());
+  const auto held = co_await changing_.lock();
+  MOLDAU_CO_TRY(usable());
+  producers_.expire(world_.wall_ms(), storage_.producer_id_expiration_ms);
+  co_return result<void>{};
+}
+
 rt::task<result<std::size_t>> log::apply_retention() {
   MOLDAU_CO_TRY(usable());
   const auto held = co_await changing_.lock();
   MOLDAU_CO_TRY(usable());
   const std::int64_t now_ms = world_.wall_ms();
-  if (now_ms - producers_expired_ms_ >= storage_.producer_id_expiration_check_interval_ms) {
-    producers_expired_ms_ = now_ms;
-    producers_.expire(now_ms, storage_.producer_id_expiration_ms);
-  }
   // Every segment was open once, to be written, and some have been read since. Kept open for as long as they are kept,
   // they would leave no descriptors to clients and to new topics after some weeks.
   segments_.close_finished_files();

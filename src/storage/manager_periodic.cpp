@@ -253,6 +253,12 @@ void log_manager::start() {
                                    },
                                    1);
                              }));
+  background_.spawn(periodic([this] { return options_.storage.producer_id_expiration_check_interval_ms; },
+                             [this]() -> rt::task<void> {
+                               [[maybe_unused]] const auto done =
+                                   co_await for_each_log([](log& one) { return one.expire_producers(); }, 1,
+                                                         [](const log& one) { return !one.producers().empty(); });
+                             }));
   if (options_.storage.cleaner_enable) {
     background_.spawn(
         periodic([this] { return options_.storage.cleaner_backoff_ms; }, [this] { return compact_all(); }));

@@ -244,6 +244,17 @@ TEST_F(ProduceTest, AnswersADuplicateWithItsFirstOffset) {
   EXPECT_EQ(produce_to("orders", idempotent(id, 0, 3)).base, offset(3)) << "the duplicate wasn't appended";
 }
 
+TEST_F(ProduceTest, ForgetsASilentProducerSoonAfterItsExpiration) {
+  start("producer.id.expiration.ms=10000\n");
+  ASSERT_EQ(create_topic("orders"), errc::none);
+  const producer_id id = new_producer();
+  ASSERT_EQ(produce_to("orders", idempotent(id, 0, 0)).base, offset(0));
+  world_.run_for(std::chrono::seconds(9));
+  EXPECT_EQ(produce_to("orders", idempotent(id, 0, 0)).base, offset(0)) << "a duplicate";
+  world_.run_for(std::chrono::seconds(3));
+  EXPECT_EQ(produce_to("orders", idempotent(id, 0, 0)).base, offset(1));
+}
+
 TEST_F(ProduceTest, RefusesASequenceWithAGap) {
   start();
   ASSERT_EQ(create_topic("orders"), errc::none);

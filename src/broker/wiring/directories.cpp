@@ -374,6 +374,8 @@ storage::log_options to_log_options(const config::topic_config& from) {
 storage::storage_options to_storage_options(const config::broker_config& from) {
   storage::storage_options out;
   out.producer_id_expiration_ms = from.int32("producer.id.expiration.ms");
+  out.producer_id_expiration_check_interval_ms =
+      std::clamp<std::int64_t>(out.producer_id_expiration_ms / 10, 1'000, 600'000);
   out.checkpoint_interval_ms = from.int32("log.flush.offset.checkpoint.interval.ms");
   out.checkpoint_bytes = static_cast<std::uint64_t>(from.int64("moldau.log.checkpoint.bytes"));
   out.retention_check_interval_ms = from.wait_ms("log.retention.check.interval.ms");

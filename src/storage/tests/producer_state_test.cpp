@@ -283,12 +283,10 @@ TEST(ProducerState, SurvivesADamagedSnapshot) {
 TEST(ProducerState, ForgetsWhoHasBeenSilent) {
   log_rig rig;
   rig.storage.producer_id_expiration_ms = 1000;
-  rig.storage.producer_id_expiration_check_interval_ms = 0;
-  rig.options.options.retention_ms = -1;
   ASSERT_TRUE(rig.open());
   ASSERT_TRUE(rig.append(produced(7, 1, 0)));
   rig.simulator.run_for(std::chrono::seconds(2));
-  ASSERT_TRUE(rig.run(rig.log->apply_retention()));
+  ASSERT_TRUE(rig.run(rig.log->expire_producers()));
   EXPECT_TRUE(rig.log->producers().empty());
 }
 
