@@ -236,14 +236,14 @@ result<join_result> group_coordinator::join_consumer_group(consumer_group& group
   if (!may_migrate || request.protocol_type != embedded_protocol_type || !shares_protocol(group, offered)) {
     return fail(errc::inconsistent_group_protocol);
   }
-  const shared_bytes metadata = offered.front().metadata;
-  const auto said = decode_embedded<consumer_protocol_subscription>(metadata);
-  if (!said) return fail(errc::inconsistent_group_protocol);
   const bool is_new = request.member_id.empty();
   const std::string id = is_new ? new_consumer_id() : std::string(request.member_id);
   if (is_new && !request.group_instance_id && from.api_version >= member_id_required_since) {
     return join_result{.error = errc::member_id_required, .member_id = id};
   }
+  const shared_bytes metadata = offered.front().metadata;
+  const auto said = decode_embedded<consumer_protocol_subscription>(metadata);
+  if (!said) return fail(errc::inconsistent_group_protocol);
   consumer_subscription subscription{.client_id = std::string(from.client_id),
                                      .client_host = std::string(from.client_host),
                                      .rebalance_timeout_ms = request.rebalance_timeout_ms == -1

@@ -55,7 +55,7 @@ void group_coordinator::join(const join_group_request& request, const caller& fr
   consumer_group* const modern = consumer(request.group_id);
   if (modern != nullptr && !modern->members().empty()) {
     auto joined = join_consumer_group(*modern, request, from, protocols_of(request));
-    if (!joined) return done(refuse(joined.error().code, request.member_id));
+    if (!joined) return done(refuse(joined.error().code));
     runtime_.after_writes([done = std::move(done), out = *std::move(joined)](errc error) mutable {
       done(error == errc::none ? std::move(out) : refuse(append_error_to_response(error), out.member_id));
     });

@@ -340,6 +340,22 @@ TEST_F(ShareGroupsTest, RewindsAStartBeyondTheEndOfTheLog) {
   EXPECT_EQ(fetch(worker), "3-3/1 ");
 }
 
+TEST_F(ShareGroupsTest, CountsEpochsAsKafkaAndDropsALeftTopicBeforeTheNextAssignment) {
+  const auto beat = [&](std::int32_t epoch, std::string_view topic) {
+    protocol::share_group_heartbeat_request request{.group_id = "g", .member_id = "m", .member_epoch = epoch};
+    request.subscribed_topic_names = {{topic}};
+    const auto reply = ask<protocol::share_group_heartbeat_response>(request, 1);
+    world_.run_for(100ms);
+    return std::pair(reply.message.member_epoch, reply.message.assignment.value().topic_partitions.size());
+  };
+  configure("share.assignment.interval.ms", "15000");
+  EXPECT_EQ(beat(0, "missing"), std::pair(2, 0UZ));
+  EXPECT_EQ(beat(2, "t"), std::pair(2, 0UZ)) << "its partition isn't initialized yet";
+  world_.run_for(2s);
+  EXPECT_EQ(beat(2, "t"), std::pair(3, 1UZ));
+  EXPECT_EQ(beat(3, "missing"), std::pair(3, 0UZ));
+}
+
 TEST_F(ShareGroupsTest, StartsByDuration) {
   configure("share.auto.offset.reset", "by_duration:PT1M");
   world_.run_for(70s);

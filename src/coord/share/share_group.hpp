@@ -72,9 +72,10 @@ struct share_group {
   [[nodiscard]] std::vector<record> tombstones() const;
 
   std::string id;
-  std::int32_t epoch = 0;
+  /// Both epochs begin at 1, because a member epoch of 0 asks to join.
+  std::int32_t epoch = 1;
   std::int64_t metadata_hash = 0;
-  std::int32_t assignment_epoch = 0;
+  std::int32_t assignment_epoch = 1;
   std::int64_t assigned_at_ms = 0;
   std::map<std::string, share_member, std::less<>> members = {};
   share_targets targets = {};

@@ -119,7 +119,14 @@ result<share_heartbeat_result> group_coordinator::renew_share_member(const share
   if (!was_settled) MOLDAU_TRY(update_share_targets(group));
   const share_member& member = group.members.at(id);
   const auto target = group.targets.find(id);
-  const partition_set assignment = target == group.targets.end() ? partition_set() : target->second;
+  partition_set assignment = target == group.targets.end() ? partition_set() : target->second;
+  if (group.epoch > group.assignment_epoch) {
+    // Until the next assignment, the target may have topics that were deleted or that the member has left.
+    std::erase_if(assignment, [&](const topic_id_partition& one) {
+      const metadata::topic* topic = image().find_topic(one.topic);
+      return topic == nullptr || !member.subscription.topics.contains(topic->name);
+    });
+  }
   // A member with the previous epoch has missed the last assignment.
   const bool needs_assignment =
       request.subscribed_topic_names || request.member_epoch != member.epoch || assignment != member.assigned;
@@ -159,7 +166,9 @@ result<void> group_coordinator::update_share_targets(const share_group& group) {
   }
   const std::int64_t age_ms = now_.wall_ms - group.assigned_at_ms;
   const bool is_too_soon = age_ms >= 0 && age_ms < share_settings_.assignment_interval.of(image(), group.id);
-  if (group.epoch <= group.assignment_epoch || (is_too_soon && !assigned.empty())) return {};
+  // A group's first partitions don't wait for the interval.
+  const bool has_first_partitions = assigned.empty() && !assignable.empty();
+  if (group.epoch <= group.assignment_epoch || (is_too_soon && !has_first_partitions)) return {};
   return append_now(group.target_records(assign_simple(group, topics), now_.wall_ms));
 }
 

@@ -321,6 +321,17 @@ TEST_F(GroupMigration, RefusesAGroupWhoseAssignorKeepsDataOfItsOwn) {
   EXPECT_EQ(on.heartbeat(old, 1), errc::none);
 }
 
+TEST_F(GroupMigration, GivesAClassicMemberItsIdBeforeReadingItsSubscription) {
+  on.beat({"new"});
+  const auto asked = on.join({.metadata = ""});
+  on.settle();
+  const join_result first = asked->value();
+  EXPECT_EQ(first.error, errc::member_id_required);
+  const join_result second = on.join({.member = first.member_id, .metadata = ""})->value();
+  EXPECT_EQ(second.error, errc::inconsistent_group_protocol);
+  EXPECT_EQ(second.member_id, "");
+}
+
 TEST_F(GroupMigration, FollowsThePolicy) {
   const std::string old = start_classic();
   on.settings.may_upgrade = on.settings.may_downgrade = false;

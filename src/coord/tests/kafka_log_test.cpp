@@ -215,7 +215,8 @@ TEST(KafkasLog, LetsAClassicMemberReplaceAConsumerGroupWhoseSessionsAreOver) {
   kafka_log log;
   log.coordinator->loaded({});
   log.coordinator->poll({.monotonic_ms = 44'999});
-  EXPECT_EQ(join_modern(log, {.monotonic_ms = 44'999}), errc::inconsistent_group_protocol) << "it names no topics";
+  EXPECT_EQ(join_modern(log, {.monotonic_ms = 44'999}), errc::member_id_required);
+  EXPECT_EQ(log.coordinator->find_classic("modern"), nullptr);
   log.coordinator->poll({.monotonic_ms = 45'000});
   EXPECT_EQ(join_modern(log, {.monotonic_ms = 45'000}), errc::member_id_required);
   EXPECT_NE(log.coordinator->find_classic("modern"), nullptr);
