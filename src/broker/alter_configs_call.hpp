@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <string>
@@ -14,6 +15,7 @@
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "config/broker_config.hpp"
+#include "config/text.hpp"
 #include "metadata/image.hpp"
 #include "metadata/resource_config.hpp"
 
@@ -21,14 +23,17 @@
 
 namespace moldau::broker {
 
+[[nodiscard]] inline bool adds_cordons(const property_change& change) {
+  return change.name == "cordoned.log.dirs" && (change.operation == metadata::config_operation::set ||
+                                                change.operation == metadata::config_operation::append);
+}
+
 /// Refuses to cordon a directory that this node doesn't have. The controller doesn't know other nodes' `log.dirs`.
 [[nodiscard]] inline result<void> check_cordoned_directories(shard& at, request& what, std::string_view node,
                                                              const std::vector<property_change>& changes) {
   if (node != std::to_string(at.owner().id().value())) return {};
   for (const property_change& change : changes) {
-    const bool adds =
-        change.operation == metadata::config_operation::set || change.operation == metadata::config_operation::append;
-    if (change.name != "cordoned.log.dirs" || !adds) continue;
+    if (!adds_cordons(change)) continue;
     config::broker_config proposed = at.config();
     const auto wrong = proposed.apply_dynamic({}, {{std::string(change.name), std::string(change.value)}});
     if (wrong.empty()) continue;
@@ -36,6 +41,26 @@ namespace moldau::broker {
     MOLDAU_TRY(authorize_configs(at, what, metadata::acl_operation::alter_configs,
                                  static_cast<std::int8_t>(metadata::config_resource_type::broker), node));
     return fail(errc::invalid_request, wrong.front().message);
+  }
+  return {};
+}
+
+/// A request that comes straight to the controller has skipped the broker's check of the directories. So it may only
+/// lift cordons, which also works while that broker is down.
+[[nodiscard]] inline result<void> check_cordons_at_controller(shard& at, request& what, std::string_view node,
+                                                              const config::settings& present,
+                                                              const std::vector<property_change>& changes) {
+  if (!what.peer->controller || what.peer->is_forwarded) return {};
+  const auto found = present.find("cordoned.log.dirs");
+  const auto cordoned = config::split_list(found == present.end() ? std::string_view() : found->second);
+  const auto is_cordoned = [&](const auto& directory) { return std::ranges::count(cordoned, directory) > 0; };
+  for (const property_change& change : changes) {
+    if (!adds_cordons(change) || std::ranges::all_of(config::split_list(change.value), is_cordoned)) continue;
+    // The refusal tells which directories are cordoned.
+    MOLDAU_TRY(authorize_configs(at, what, metadata::acl_operation::alter_configs,
+                                 static_cast<std::int8_t>(metadata::config_resource_type::broker), node));
+    return fail(errc::invalid_config,
+                "A controller can only remove directories from cordoned.log.dirs. To add one, connect to a broker.");
   }
   return {};
 }
@@ -76,6 +101,7 @@ rt::task<answer> check_and_alter_configs(shard& at, request& what, Request& mess
       const config::settings present = at.image().config_of(of_broker, node);
       const std::vector<property_change> changes = property_changes_of(resource, present);
       outcome = check_cordoned_directories(at, what, node, changes);
+      if (outcome) outcome = check_cordons_at_controller(at, what, node, present, changes);
       if (outcome) outcome = co_await check_security_changes(at, what, node, changes);
     } else if (refused.contains(node)) {
       outcome = fail(errc::invalid_request, "Each resource must appear at most once.");

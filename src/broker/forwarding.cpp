@@ -116,6 +116,7 @@ rt::task<result<forwarded_response>> serve_as_controller(shard& at, const peer_i
   if (at.view().access != nullptr && !at.owner().are_acls_loaded()) co_return fail(errc::not_controller);
   peer_info peer{.listener = client.listener,
                  .controller = true,
+                 .is_forwarded = true,
                  .host = client.host,
                  .address = client.address,
                  .principal = client.principal};

@@ -31,6 +31,8 @@ struct peer_info {
   std::string listener;
   /// It is one of the controller's: only what the schemas give to controllers is served.
   bool controller = false;
+  /// A broker has passed the request on to this controller, after its own checks.
+  bool is_forwarded = false;
   /// "/127.0.0.1", as Kafka prints a client's host.
   std::string host;
   /// The client's address as ACLs name it (`canonical_address`).

@@ -66,7 +66,9 @@ result<void> check_acl_can_match(const acl& wanted) {
   if (!wanted.principal.starts_with("User:") || wanted.principal == "User:") {
     return never("every principal has the type User and a name, so write it like User:alice or User:team:alice");
   }
-  if (wanted.host != acl_wildcard && !is_client_address(wanted.host)) {
+  // One that allows such a host lets nobody in, so scripts that pass a host name to kafka-acls may go on.
+  const bool denies = static_cast<acl_permission>(wanted.permission) == acl_permission::deny;
+  if (denies && !can_match_a_client(wanted.host)) {
     return never("the host must be * or one IP address, with IPv4 written like 10.0.0.7");
   }
   constexpr std::string_view topic_letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
@@ -79,7 +81,7 @@ result<void> check_acl_can_match(const acl& wanted) {
   }
   // Tools allow one list of operations on several kinds of resource, which does no harm.
   const auto operation = static_cast<acl_operation>(wanted.operation);
-  if (static_cast<acl_permission>(wanted.permission) == acl_permission::deny && !is_operation_on(resource, operation)) {
+  if (denies && !is_operation_on(resource, operation)) {
     return never(fmt::format("no request needs {} on a {}", name_of(operation), name_of(resource)));
   }
   return {};
@@ -126,6 +128,10 @@ bool acl_filter::matches(const acl& candidate) const {
     return name->starts_with(candidate.resource_name);
   }
   return *name == candidate.resource_name || candidate.resource_name == acl_wildcard;
+}
+
+bool can_match_a_client(std::string_view host) {
+  return host == acl_wildcard || is_client_address(std::string(host));
 }
 
 result<void> check_new_acl(const acl& wanted) {

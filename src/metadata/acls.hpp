@@ -68,6 +68,9 @@ struct acl_filter {
   [[nodiscard]] bool matches(const acl& candidate) const;
 };
 
+/// Whether an ACL's host is the wildcard or an IP address. A host name matches no client.
+[[nodiscard]] bool can_match_a_client(std::string_view host);
+
 /// Errors: `invalid_request`, with the reason why this can't be stored.
 [[nodiscard]] result<void> check_new_acl(const acl& wanted);
 

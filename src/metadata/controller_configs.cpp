@@ -124,6 +124,10 @@ result<void> controller::check_configs(const config_resource& resource, const co
       return fail(errc::invalid_config,
                   "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.");
     }
+    if (resource.type == config_resource_type::broker && change.name == "cordoned.log.dirs" && change.value &&
+        !has_cordoned_directories(metadata_version())) {
+      return fail(errc::invalid_config, "cordoned.log.dirs needs metadata.version 4.3-IV0 or later.");
+    }
     // KIP-966: with eligible leaders on, the minimum of the ISR must be the same on every broker.
     if (resource.type == config_resource_type::broker && change.name == min_isr && elr_enabled()) {
       if (!resource.name.empty()) {
@@ -162,7 +166,10 @@ result<void> controller::check_configs(const config_resource& resource, const co
     if (!resource.name.empty()) {
       std::int32_t id = 0;
       std::from_chars(resource.name.data(), resource.name.data() + resource.name.size(), id);
-      if (latest_.find_broker(broker_id(id)) == nullptr && !latest_.controllers->contains(broker_id(id))) {
+      // The only voter of a quorum doesn't register, and others may not have done so yet.
+      const broker_id node(id);
+      const bool is_voter = options_.is_voter && options_.is_voter(node);
+      if (!is_voter && latest_.find_broker(node) == nullptr && !latest_.controllers->contains(node)) {
         return fail(errc::broker_id_not_registered, fmt::format("No node with id {} found.", id));
       }
     }

@@ -22,6 +22,7 @@
 #include "security/sasl/messages.hpp"
 #include "security/tls/connection.hpp"
 #include "wire/protocol/api_keys.hpp"
+#include "wire/protocol/api_versions_response.hpp"
 #include "wire/protocol/sasl_authenticate_request.hpp"
 #include "wire/protocol/sasl_authenticate_response.hpp"
 #include "wire/protocol/sasl_handshake_request.hpp"
@@ -150,6 +151,13 @@ rt::task<answer> authenticator::reject(const request& what) {
     has_failed_ = true;
   } else if (exchange_ != nullptr) {
     note_failure(fmt::format("it sent {} in the middle of its login", api));
+    const auto& versions = wire::protocol::info(wire::protocol::api_key::api_versions);
+    if (api == versions.name && what.api_version >= 0 && what.api_version <= versions.max_version) {
+      co_await close_after_response();
+      wire::protocol::api_versions_response out;
+      out.error_code = errc::illegal_sasl_state;
+      co_return answer_with(shard_, what, encode_response(what, out));
+    }
   } else {
     note_failure(fmt::format("it sent {} without logging in: its security.protocol must be {}", api,
                              tls_ != nullptr ? "SASL_SSL" : "SASL_PLAINTEXT"));

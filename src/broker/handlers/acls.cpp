@@ -16,6 +16,8 @@
 namespace moldau::broker {
 namespace {
 
+using wire::protocol::create_acls_request;
+using wire::protocol::create_acls_response;
 using wire::protocol::describe_acls_request;
 using wire::protocol::describe_acls_response;
 
@@ -60,10 +62,19 @@ rt::task<describe_acls_response> answer_describe_acls(shard& at, request& what, 
   co_return out;
 }
 
-template <typename Request>
-rt::task<answer> change_acls(shard& at, request& what) {
-  if (at.view().access != nullptr) co_return co_await serve_by_controller<Request>(at, what);
-  co_return what.api->errors->refuse(at, what, {errc::security_disabled, std::string(no_authorizer)});
+answer refuse_without_authorizer(shard& at, request& what) {
+  return what.api->errors->refuse(at, what, {errc::security_disabled, std::string(no_authorizer)});
+}
+
+/// Logs one line for a request, however many such ACLs it has.
+void warn_of_host_names(const shard& at, const create_acls_request& message, const create_acls_response& out) {
+  for (std::size_t i = 0; i < std::min(message.creations.size(), out.results.size()); ++i) {
+    const auto& created = message.creations[i];
+    if (out.results[i].error_code != errc::none || metadata::can_match_a_client(created.host)) continue;
+    at.log().warn("the new ACL for {:?} on the host {:?} allows nothing: a host must be * or one IP address",
+                  created.principal.substr(0, 200), created.host.substr(0, 200));
+    return;
+  }
 }
 
 }  // namespace
@@ -73,11 +84,16 @@ rt::task<answer> describe_acls(shard& at, request& what) {
 }
 
 rt::task<answer> create_acls(shard& at, request& what) {
-  return change_acls<wire::protocol::create_acls_request>(at, what);
+  if (at.view().access == nullptr) co_return refuse_without_authorizer(at, what);
+  const auto message = decode_request<create_acls_request>(at, what);
+  if (!message) co_return answer::close_connection();
+  co_return co_await answer_by_controller(
+      at, what, *message, [&](const create_acls_response& out) { warn_of_host_names(at, *message, out); });
 }
 
 rt::task<answer> delete_acls(shard& at, request& what) {
-  return change_acls<wire::protocol::delete_acls_request>(at, what);
+  if (at.view().access == nullptr) co_return refuse_without_authorizer(at, what);
+  co_return co_await serve_by_controller<wire::protocol::delete_acls_request>(at, what);
 }
 
 }  // namespace moldau::broker

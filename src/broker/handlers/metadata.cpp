@@ -125,6 +125,22 @@ void add_this_broker(const node& self, const request& what, metadata_response& o
   to.port = listener->port;
 }
 
+/// Version 0 has no list of offline replicas. Its clients expect only replicas on the listed brokers, and an error if
+/// some are missing.
+void omit_unavailable_replicas(metadata_response& out) {
+  std::set<broker_id> listed;
+  for (const auto& broker : out.brokers) listed.insert(broker.node_id);
+  const auto is_unavailable = [&](broker_id replica) { return !listed.contains(replica); };
+  for (auto& topic : out.topics) {
+    for (auto& partition : topic.partitions) {
+      std::erase_if(partition.isr_nodes, is_unavailable);
+      if (std::erase_if(partition.replica_nodes, is_unavailable) > 0 && partition.error_code == errc::none) {
+        partition.error_code = errc::replica_not_available;
+      }
+    }
+  }
+}
+
 metadata_response tell(shard& at, request& what, const metadata_request& message) {
   if (asks_too_much(what, message)) return refuse_all(message, errc::invalid_request);
   // The strings of the answer live in this image.
@@ -197,6 +213,7 @@ rt::task<answer> metadata(shard& at, request& what) {
   if (!message) co_return answer::close_connection();
   if (!asks_too_much(what, *message)) co_await make_missing(at, what, *message);
   metadata_response out = tell(at, what, *message);
+  if (what.api_version == 0) omit_unavailable_replicas(out);
   error_counts errors = settle_errors(out);
   std::size_t size = out.encoded_size(what.api_version);
   if (size >= large_response_bytes && !at.answers().try_grow(size, what.answer_memory)) {

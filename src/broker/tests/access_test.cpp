@@ -117,6 +117,14 @@ TEST_F(AccessTest, AclsThatCouldNeverMatchAreRefused) {
   }
 }
 
+TEST_F(AccessTest, AnAclThatAllowsAHostNameIsStoredWithAWarningAndAllowsNothing) {
+  start_open();
+  ASSERT_EQ(create_topic("orders"), errc::none);
+  add(acl_for(acl_resource::topic, "orders", acl_operation::all, acl_permission::allow, "client"));
+  EXPECT_TRUE(world_.logs().contains("broker", R"(on the host "client" allows nothing)"));
+  EXPECT_EQ(produce_values("orders", {"a"}).error, errc::topic_authorization_failed);
+}
+
 TEST_F(AccessTest, AFollowersFetchNeedsClusterAction) {
   start_open();
   ASSERT_EQ(create_topic("orders"), errc::none);

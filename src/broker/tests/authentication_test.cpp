@@ -23,6 +23,8 @@
 #include "wire/protocol/alter_configs_response.hpp"
 #include "wire/protocol/alter_user_scram_credentials_request.hpp"
 #include "wire/protocol/alter_user_scram_credentials_response.hpp"
+#include "wire/protocol/api_versions_request.hpp"
+#include "wire/protocol/api_versions_response.hpp"
 #include "wire/protocol/describe_configs_request.hpp"
 #include "wire/protocol/describe_configs_response.hpp"
 #include "wire/protocol/describe_user_scram_credentials_request.hpp"
@@ -212,6 +214,16 @@ TEST_F(AuthenticationTest, NoRequestIsServedBeforeTheLoginHasSucceeded) {
     world_.run_for(5s);
   }
   EXPECT_EQ(produce_values("t", {"next"}).base, offset(1));
+}
+
+TEST_F(AuthenticationTest, ApiVersionsAfterTheHandshakeGetsAnErrorAndEndsTheLogin) {
+  start_with("SASL_PLAINTEXT", plain_users);
+  test_client& halfway = dial();
+  ASSERT_EQ(shake_hands(halfway, "PLAIN"), errc::none);
+  const auto got = on_client(halfway.call<protocol::api_versions_response>(protocol::api_versions_request{}, 0));
+  ASSERT_TRUE(got);
+  EXPECT_EQ(got->message.error_code, errc::illegal_sasl_state);
+  EXPECT_EQ(shake_hands(halfway, "PLAIN"), errc::closed);
 }
 
 TEST_F(AuthenticationTest, AnonymousConnectionsGetLittleMemoryAndTime) {

@@ -18,8 +18,12 @@
 #include "wire/protocol/elect_leaders_response.hpp"
 #include "wire/protocol/envelope_request.hpp"
 #include "wire/protocol/envelope_response.hpp"
+#include "wire/protocol/incremental_alter_configs_request.hpp"
+#include "wire/protocol/incremental_alter_configs_response.hpp"
 #include "wire/protocol/list_partition_reassignments_request.hpp"
 #include "wire/protocol/list_partition_reassignments_response.hpp"
+#include "wire/protocol/metadata_request.hpp"
+#include "wire/protocol/metadata_response.hpp"
 #include "wire/protocol/unregister_broker_request.hpp"
 #include "wire/protocol/unregister_broker_response.hpp"
 
@@ -47,6 +51,15 @@ class ControllerListenerTest : public testing::broker_fixture {
       r.features.push_back({.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
     }
     return r;
+  }
+  errc set_at_controller(std::string_view node, std::string_view name, std::string_view value) {
+    listener_protocol::incremental_alter_configs_request request;
+    auto& resource = request.resources.emplace_back();
+    resource.resource_type = 4;
+    resource.resource_name = node;
+    resource.configs.push_back({.name = name, .config_operation = 0, .value = value});
+    const auto reply = ask<listener_protocol::incremental_alter_configs_response>(request, 1, port_of_controllers);
+    return reply.message.responses.at(0).error_code;
   }
   std::size_t brokers_told() {
     return ask<listener_protocol::describe_cluster_response>(listener_protocol::describe_cluster_request{}, 1)
@@ -87,6 +100,39 @@ TEST_F(ControllerListenerTest, TakesInABrokerThatRegistersAndSendsHeartbeats) {
   leave.broker_id = broker_id(2);
   EXPECT_EQ(ask<listener_protocol::unregister_broker_response>(leave, 0).message.error_code, errc::none);
   EXPECT_EQ(brokers_told(), 1U);
+}
+
+TEST_F(ControllerListenerTest, LiftsCordonsButAddsNone) {
+  start("log.dirs=/data,/more\n");
+  EXPECT_EQ(set_at_controller("1", "cordoned.log.dirs", "/data"), errc::invalid_config);
+  ASSERT_EQ(set_broker_config("1", "cordoned.log.dirs", "/data,/more"), errc::none);
+  EXPECT_EQ(set_at_controller("1", "cordoned.log.dirs", "/more"), errc::none);
+  EXPECT_EQ(set_at_controller("1", "cordoned.log.dirs", "/data,/more"), errc::invalid_config);
+  EXPECT_EQ(set_at_controller("1", "cordoned.log.dirs", ""), errc::none);
+}
+
+TEST_F(ControllerListenerTest, MetadataVersion0OmitsReplicasOnFencedBrokers) {
+  start();
+  ASSERT_EQ(
+      ask<listener_protocol::broker_registration_response>(registration(), 4, port_of_controllers).message.error_code,
+      errc::none);
+  listener_protocol::create_topics_request create;
+  create.timeout_ms = 5000;
+  auto& topic = create.topics.emplace_back();
+  topic.name = "orders";
+  topic.num_partitions = -1;
+  topic.replication_factor = -1;
+  topic.assignments.push_back({partition_id(0), {broker_id(1), broker_id(2)}});
+  ASSERT_EQ(ask<listener_protocol::create_topics_response>(create, 7).message.topics.at(0).error_code, errc::none);
+
+  listener_protocol::metadata_request request;
+  request.topics.emplace().emplace_back().name = "orders";
+  const auto old = ask<listener_protocol::metadata_response>(request, 0).message.topics.at(0).partitions.at(0);
+  EXPECT_EQ(old.error_code, errc::replica_not_available);
+  EXPECT_EQ(old.replica_nodes, std::vector{broker_id(1)});
+  const auto later = ask<listener_protocol::metadata_response>(request, 1).message.topics.at(0).partitions.at(0);
+  EXPECT_EQ(later.error_code, errc::none);
+  EXPECT_EQ(later.replica_nodes.size(), 2U);
 }
 
 TEST_F(ControllerListenerTest, AdministratorsElectLeadersThroughAnyBroker) {

@@ -54,7 +54,8 @@ class cluster : public testing::Test {
                            .random = [this] { return ++random_; },
                            .partitions_left = [this](std::size_t) { return partitions_left_; },
                            .session_timeout_ms = 9000,
-                           .max_idle_interval_ms = 0});
+                           .max_idle_interval_ms = 0,
+                           .is_voter = is_voter_});
     const auto files = format_metadata_directory({.node = broker_id(1), .standalone = false});
     std::string bootstrap;
     for (const auto& part : files[0].contents) bootstrap += as_text(part);
@@ -132,6 +133,7 @@ class cluster : public testing::Test {
   std::unique_ptr<controller> controller_;
   wire::arena arena_;
   std::size_t partitions_left_ = SIZE_MAX;
+  std::function<bool(broker_id)> is_voter_;
   std::uint64_t random_ = 41;
   std::int64_t now_ms_ = 0;
   /// Every record that was written, and the types of those that the last call wrote.

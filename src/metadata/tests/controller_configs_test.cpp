@@ -8,6 +8,7 @@
 #include "metadata/records.hpp"
 #include "record_ids.hpp"
 #include "wire/metadata/config_record.hpp"
+#include "wire/metadata/feature_level_record.hpp"
 #include "wire/protocol/alter_configs_request.hpp"
 #include "wire/protocol/alter_configs_response.hpp"
 #include "wire/protocol/incremental_alter_configs_request.hpp"
@@ -162,6 +163,24 @@ TEST_F(ControllerConfigs, CordonsAnotherBrokersDirectoryThatItDoesNotHaveItself)
   EXPECT_EQ(controller_->latest().config_of(config_resource_type::broker, "2"),
             (config_map{{"cordoned.log.dirs", "/disk3"}}));
   alter(broker_type, "1", "cordoned.log.dirs", set, "/disk3", errc::invalid_request);
+}
+
+TEST_F(ControllerConfigs, ChangesAVoterThatHasNotRegistered) {
+  is_voter_ = [](broker_id node) { return node == broker_id(3000); };
+  start({});
+  alter(broker_type, "3000", "max.connections", set, "10");
+  alter(broker_type, "3001", "max.connections", set, "10", errc::broker_id_not_registered);
+}
+
+TEST_F(ControllerConfigs, RefusesCordonsThatTheMetadataVersionCannotStore) {
+  auto committed = std::make_shared<image>();
+  for (const auto& record : log_) ASSERT_TRUE(apply_record(*committed, as_bytes(record), nullptr));
+  const wire::metadata::feature_level_record older{.name = "metadata.version", .feature_level = 29};
+  ASSERT_TRUE(apply_record(*committed, encode_record(older, 0), nullptr));
+  committed->seal();
+  activate(committed, offset(100));
+  alter(broker_type, "1", "cordoned.log.dirs", set, "*", errc::invalid_config);
+  alter(broker_type, "1", "cordoned.log.dirs", remove, std::nullopt);
 }
 
 TEST_F(ControllerConfigs, LeavesLoggersToTheirNode) {
