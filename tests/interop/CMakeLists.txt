@@ -18,6 +18,17 @@ foreach(suite java confluent aiokafka franz sarama kafkajs kcat tools directory 
 endforeach()
 moldau_test(interop.secure_clients PYTHON secure_clients_test.py -v TIMEOUT 600 ${common})
 
+# Apache Kafka's own tests. The whole suite is too long for the sanitized build, whose release stage runs the sample.
+set(kafka_suite -m tests.interop.kafka_suite.run)
+moldau_test(interop.kafka_suite_table KIND tools UNITTEST tests.interop.kafka_suite.test_table)
+moldau_test(interop.kafka_suite_jars KIND interop PYTHON -m tests.interop.kafka_suite.jars SETUP kafka_suite LOCKS maven)
+moldau_test(interop.kafka_suite_sample KIND interop PROGRAM REQUIRES kafka_suite
+            PYTHON ${kafka_suite} --again --jobs 1 --folder ${CMAKE_CURRENT_BINARY_DIR}/kafka_sample @kafka_suite/sample.list)
+if(NOT MOLDAU_SANITIZE)
+  moldau_test(interop.kafka_suite KIND interop PROGRAM REQUIRES kafka_suite TIMEOUT 7200
+              PYTHON ${kafka_suite} --folder ${CMAKE_CURRENT_BINARY_DIR}/kafka_suite)
+endif()
+
 # Our client against both brokers, alone, in groups with other clients, and while leaders change.
 list(APPEND common PART client TIMEOUT 300 ENVIRONMENT MOLDAU_CLIENT=$<TARGET_FILE:interop_client>)
 foreach(suite "moldau moldau" "moldau kafka" "mixed moldau" "mixed kafka" "leaders kafka" "consumer_groups moldau")

@@ -65,7 +65,7 @@ CI_SECONDS = 1600
 EVERY_PART_ABOUT = "CMakeLists.txt CMakePresets.json testing/python tests/fuzz"
 PARTS = {
     "common": Goal(60, "include/moldau/core schemas"),
-    "broker": Goal(600),
+    "broker": Goal(1400),
     "cluster": Goal(360, "apps/moldau-sim"),
     "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples "
                         "apps/moldau-sim examples tests/interop"),

@@ -141,4 +141,5 @@ nav:
       - internals/transactions.md
       - internals/client-recovery.md
       - internals/console.md
+      - internals/kafka-suite.md
       - internals/librdkafka-suite.md

@@ -15,6 +15,14 @@ LIBRARIES = f"{HOME}/lib/*"
 # The harness comes first: it replaces one of Kafka's classes.
 CLASSPATH = f"{HARNESS}:{LIBRARIES}"
 TEST_JARS = ("kafka-clients-integration-tests", "kafka-tools", "kafka-server", "kafka_2.13")
+# The classes of Streams and Connect that are part of the suite. They start their clusters themselves.
+EMBEDDED_CLASSES = (
+    *(f"org.apache.kafka.streams.integration.{name}IntegrationTest" for name in (
+        "FineGrainedAutoReset", "GlobalKTableEOS", "KStreamAggregationDedup", "PurgeRepartitionTopic", "RegexSource",
+        "StandbyTaskEOS", "Suppression")),
+    *(f"org.apache.kafka.connect.integration.{name}IntegrationTest" for name in (
+        "ExampleConnect", "InternalTopics", "SourceConnectors")),
+)
 CLUSTER_ANNOTATION = re.compile(rb"common/test/api/Cluster(Test|Tests|Template);")
 
 
@@ -38,7 +46,7 @@ def build_harness() -> None:
 
 def write_test_list() -> None:
     listed = install.run("java", *install.QUICK_JVM, "-cp", CLASSPATH, "moldau.suite.TestList",
-                         *classes_with_cluster_tests(), attempts=1)
+                         *classes_with_cluster_tests(), *EMBEDDED_CLASSES, attempts=1)
     (HOME / "tests.txt").write_text(listed)
 
 
@@ -52,3 +60,7 @@ def ensure() -> dict[str, str]:
     tests = {name.rpartition(".")[2].replace("#", "."): name for name in sorted(full_names)}
     assert len(tests) == len(full_names), "two test classes have the same name"
     return tests
+
+
+if __name__ == "__main__":
+    print(f"{len(ensure())} tests")

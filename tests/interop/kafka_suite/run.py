@@ -17,7 +17,7 @@ import threading
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from testbed import install
+from testbed import ROOT, install
 
 from tests.interop.kafka_suite import jars, table
 from tests.interop.kafka_suite.worker import Result, Worker
@@ -29,7 +29,8 @@ def parse_arguments() -> argparse.Namespace:
                         help="the tests to run, with wildcards, or @FILE with one on each line; by default all")
     parser.add_argument("--broker", choices=("moldau", "kafka"), default="moldau",
                         help="with kafka, the table doesn't apply, and every failure is reported")
-    parser.add_argument("--folder", type=Path, default=Path("kafka-suite"), help="for results, and for logs of failed tests")
+    parser.add_argument("--folder", type=Path, default=ROOT / "build" / "kafka-suite",
+                        help="for the results, and the logs of failed tests")
     parser.add_argument("--jobs", type=int, default=6, help="JVMs that run at once; the tests mostly wait")
     parser.add_argument("--timeout", type=float, default=600, help="seconds for one test, with all its configurations")
     parser.add_argument("--both-layouts", action="store_true",

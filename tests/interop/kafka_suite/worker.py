@@ -20,6 +20,9 @@ from tests.interop.kafka_suite import jars
 
 # Enough for the largest cluster, several times.
 PORT_COUNT = 32
+# Standard output carries the results. Verifying Kafka's classes would only slow the start.
+JVM = ["-Xms128m", "-Xmx1g", *install.QUICK_JVM, "-XX:+DisplayVMOutputToStderr", "-XX:-PrintWarnings",
+       "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", LOG4J_OFF]
 
 
 @dataclass(frozen=True)
@@ -43,10 +46,11 @@ class Worker:
 
     def start(self) -> subprocess.Popen[bytes]:
         self.folder = tempfile.mkdtemp(prefix="moldau-kafka-suite-")
-        command = ["java", "-Xms128m", "-Xmx1g", *install.QUICK_JVM, LOG4J_OFF, f"-Djava.io.tmpdir={self.folder}",
-                   *self.options, "-cp", jars.CLASSPATH, "moldau.suite.Worker"]
+        command = ["java", *JVM, f"-Djava.io.tmpdir={self.folder}", *self.options,
+                   "-cp", jars.CLASSPATH, "moldau.suite.Worker"]
         # The JVM leads a process group, so that its nodes can be killed with it.
-        return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=self.folder, process_group=0)
+        return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=self.folder,
+                                start_new_session=True)
 
     def run(self, test: str, logs: Path, timeout_seconds: float) -> Result:
         process = self.process = self.process or self.start()

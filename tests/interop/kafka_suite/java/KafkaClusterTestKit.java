@@ -102,7 +102,7 @@ public class KafkaClusterTestKit implements AutoCloseable {
     }
 
     public MockFaultHandler fatalFaultHandler() {
-        throw new UnsupportedOperationException("inside the JVM: the servers' fault handler");
+        return ServerViews.faultHandler();
     }
 
     public MockFaultHandler nonFatalFaultHandler() {

@@ -31,17 +31,16 @@ public final class NodeProcess {
     final int id;
     final ClusterLayout layout;
     final KafkaConfig config;
-    private final Path log;
+    private volatile Path log;
     private volatile Process process;
     private volatile boolean withBroker;
+    private volatile boolean wasReady;
 
     public NodeProcess(int id, ClusterLayout layout) {
         this.id = id;
         this.layout = layout;
         withBroker = layout.isBroker(id);
         config = new KafkaConfig(layout.properties(id, withBroker), false);
-        log = logFolder.resolve("node-" + id + ".log");
-        NODES_OF_TEST.add(this);
     }
 
     /** Kills the nodes that the test has left, and describes those that had ended by themselves. */
@@ -62,6 +61,9 @@ public final class NodeProcess {
     }
 
     public synchronized void launch() {
+        // A cluster in a static field is started again for each test of its class.
+        log = logFolder.resolve("node-" + id + ".log");
+        NODES_OF_TEST.add(this);
         try {
             Properties properties = new Properties();
             properties.putAll(layout.properties(id, withBroker));
@@ -71,6 +73,7 @@ public final class NodeProcess {
             try (Writer writer = Files.newBufferedWriter(file)) {
                 properties.store(writer, null);
             }
+            wasReady = false;
             process = new ProcessBuilder(command).directory(layout.folder().toFile()).redirectErrorStream(true)
                 .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile())).start();
         } catch (IOException error) {
@@ -103,12 +106,11 @@ public final class NodeProcess {
     public void awaitReady() {
         Waiting.until("node " + id + " is ready", () -> {
             if (!process.isAlive()) {
-                String description = describeExit();
-                process = null;
-                throw new IllegalStateException(description);
+                throw new IllegalStateException(describeExit());
             }
             return withBroker ? listsBrokers(List.of(id)) : askController(new ApiVersionsRequest.Builder()) != null;
         });
+        wasReady = true;
     }
 
     public boolean listsBrokers(Collection<Integer> ids) throws IOException {
@@ -177,7 +179,10 @@ public final class NodeProcess {
     /** Records a crash if the process has ended by itself. */
     private boolean isRunning() {
         if (process != null && !process.isAlive()) {
-            CRASHES.add(describeExit());
+            // A node may refuse to start. Java reports a signal as a status above 128.
+            if (wasReady || process.exitValue() > 128) {
+                CRASHES.add(describeExit());
+            }
             return false;
         }
         return process != null;

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
@@ -35,6 +36,7 @@ import org.apache.kafka.common.requests.DescribeQuorumRequest;
 import org.apache.kafka.common.requests.DescribeQuorumResponse;
 import org.apache.kafka.common.requests.MetadataRequest;
 import org.apache.kafka.common.requests.MetadataResponse;
+import org.apache.kafka.common.test.MockFaultHandler;
 import org.apache.kafka.controller.Controller;
 import org.apache.kafka.coordinator.group.Group;
 import org.apache.kafka.coordinator.group.GroupCoordinator;
@@ -65,7 +67,8 @@ public final class ServerViews {
             .action("shutdown", node::stopBroker)
             .action("awaitShutdown", () -> Waiting.until("broker " + node.id + " stops", () -> !node.runsBroker()))
             .getter("isShutdown", () -> !node.runsBroker())
-            .getter("brokerState", () -> node.runsBroker() ? BrokerState.RUNNING : BrokerState.NOT_RUNNING)
+            // Kafka's broker stays in this state after its stop.
+            .getter("brokerState", () -> node.runsBroker() ? BrokerState.RUNNING : BrokerState.SHUTTING_DOWN)
             .method("boundPort", arguments -> port(node, arguments))
             .getter("metadataCache", () -> metadataCache(node))
             .getter("logManager", () -> logManager(node))
@@ -94,12 +97,18 @@ public final class ServerViews {
             .build();
     }
 
+    /** A node's faults show as its exit, which the worker reports. */
+    public static MockFaultHandler faultHandler() {
+        return new View<>(MockFaultHandler.class).action("setIgnore", () -> { }).build();
+    }
+
     private <T> View<T> server(Class<T> type, NodeProcess node, String listener) {
         return new View<>(type)
             .getter("config", () -> node.config)
             .getter("clusterId", () -> clusterId)
             .getter("authorizerPlugin", () -> authorizer(node, listener))
             .getter("socketServer", () -> new View<>(SocketServer.class)
+                .getter("config", () -> node.config)
                 .method("boundPort", arguments -> port(node, arguments)).build());
     }
 
@@ -173,8 +182,11 @@ public final class ServerViews {
     }
 
     private Partition partition(NodeProcess node, TopicPartition partition) {
-        return new View<>(Partition.class).getter("leaderIdIfLocal", () -> Option.apply(
-            leaderAndIsr(node, partition).map(LeaderAndIsr::leader).filter(id -> id == node.id).orElse(null))).build();
+        Callable<Boolean> leads = () -> leaderAndIsr(node, partition).filter(state -> state.leader() == node.id).isPresent();
+        return new View<>(Partition.class)
+            .getter("leaderIdIfLocal", () -> Option.apply(leads.call() ? node.id : null))
+            .getter("leaderLogIfLocal", () -> Option.apply(leads.call() ? new View<>(UnifiedLog.class).build() : null))
+            .build();
     }
 
     private static Properties offsetsTopicProperties(NodeProcess node) {

@@ -10,10 +10,11 @@ import org.apache.kafka.common.test.api.ClusterTest;
 import org.apache.kafka.common.test.api.ClusterTests;
 import org.apache.kafka.common.test.api.Flaky;
 import org.junit.jupiter.api.Disabled;
+import org.junit.platform.commons.annotation.Testable;
+import org.junit.platform.commons.support.AnnotationSupport;
 import org.junit.platform.commons.support.HierarchyTraversalMode;
-import org.junit.platform.commons.support.ReflectionSupport;
 
-/** Prints `class#method` for the cluster tests of the given classes, except those that Kafka has disabled or marked as flaky. */
+/** Prints `class#method` for the tests of the given classes, except those that Kafka has disabled or marked as flaky. */
 public final class TestList {
     public static void main(String[] classNames) throws ClassNotFoundException {
         for (String name : classNames) {
@@ -24,8 +25,11 @@ public final class TestList {
         }
     }
 
+    /** In a class with cluster tests, the other tests need no node. A class without any starts a cluster itself. */
     static List<Method> methods(Class<?> type) {
-        return ReflectionSupport.findMethods(type, method -> isClusterTest(method) && !isExcluded(method), HierarchyTraversalMode.TOP_DOWN);
+        List<Method> all = AnnotationSupport.findAnnotatedMethods(type, Testable.class, HierarchyTraversalMode.TOP_DOWN);
+        boolean startsOwnCluster = all.stream().noneMatch(TestList::isClusterTest);
+        return all.stream().filter(method -> (startsOwnCluster || isClusterTest(method)) && !isExcluded(method)).toList();
     }
 
     private static boolean isClusterTest(Method method) {
