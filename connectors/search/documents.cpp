@@ -161,10 +161,13 @@ result<bulk_item> item_for(const record& one, const search_options& options) {
     to += ",\"_id\":";
     data::append_json_string(to, out.id);
     const bool has_key = !options.ignores_keys && !has_topic(options.topics_without_keys, one.topic);
+    out.has_offset_in_id = !has_key;
     // Merged documents have the cluster's own versions, which an offset can't be compared with.
     if (options.has_versions && has_key && !is_stream && !options.upserts) {
       MOLDAU_TRY_ASSIGN(const std::string version, version_of(one, options));
-      to += ",\"version\":" + version + ",\"version_type\":\"external\"";
+      // The same offset is the same record, or else one of a newer topic.
+      const char* const comparison = options.version_header.empty() ? "external_gte" : "external";
+      to += ",\"version\":" + version + ",\"version_type\":\"" + comparison + "\"";
       out.has_version = true;
     }
   }

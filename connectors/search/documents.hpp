@@ -16,6 +16,7 @@ struct bulk_item {
   std::string id;
   std::string lines;
   bool has_version = false;
+  bool has_offset_in_id = false;
 };
 
 enum class offset_use : std::uint8_t { none, ids, versions };

@@ -37,11 +37,21 @@ refusal::kind refusal::classify() const {
   }
   if (is_one_of({"invalid_index_name_exception", "routing_missing_exception"})) return kind::fatal;
   if (status == 409) return kind::conflict;
-  if (status != 400 && status != 413) return kind::fatal;
+  if (status == 401 || status == 403 || type == "index_not_found_exception") return kind::fatal;
+  if (status != 400 && status != 413) return kind::unknown;
   const bool is_malformed =
       is_one_of({"mapper_parsing_exception", "document_parsing_exception", "strict_dynamic_mapping_exception",
                  "illegal_argument_exception", "action_request_validation_exception", "parsing_exception"});
   return is_malformed ? kind::malformed : kind::rejected;
+}
+
+std::optional<std::int64_t> refusal::current_version() const {
+  constexpr std::string_view label = "current version [";
+  // The reason begins with the document's id, which may hold any text.
+  const std::size_t at = reason.rfind(label);
+  if (at == std::string::npos) return std::nullopt;
+  const std::string_view rest = std::string_view(reason).substr(at + label.size());
+  return connect::detail::parse<std::int64_t>(rest.substr(0, rest.find(']')));
 }
 
 std::string refusal::text() const {

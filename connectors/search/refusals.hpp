@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "common/http/http_client.hpp"
@@ -20,6 +21,8 @@ struct refusal {
     conflict,
     /// Rights, settings or a missing index. Good documents would be refused too, so the task fails.
     fatal,
+    /// Only a probe can tell whether the document or the cluster is at fault.
+    unknown,
   };
 
   int status = 0;
@@ -30,6 +33,8 @@ struct refusal {
   [[nodiscard]] static refusal of(const http_response& response);
 
   [[nodiscard]] kind classify() const;
+  /// Of a conflict: the version that the index has.
+  [[nodiscard]] std::optional<std::int64_t> current_version() const;
   [[nodiscard]] std::string text() const;
   /// A retriable error if it is transient, otherwise a fatal one. `action` begins the message.
   [[nodiscard]] std::unexpected<error> to_error(const std::string& action) const;

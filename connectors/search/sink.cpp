@@ -1,11 +1,13 @@
 #include "sink.hpp"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <random>
 #include <utility>
 
+#include "bulk_response.hpp"
+#include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
+#include "data/json.hpp"
 
 namespace moldau::connectors::search {
 
@@ -15,18 +17,21 @@ using namespace connect;  // NOLINT(google-build-using-namespace)
 
 constexpr std::int64_t longest_backoff_ms = 30'000;
 
-std::string text_in(const nlohmann::json& from, const char* name) {
-  const auto found = from.find(name);
-  return found != from.end() && found->is_string() ? found->get<std::string>() : std::string();
-}
-
 bool is_transient(const http_response& response) {
   return response.status >= 400 && refusal::of(response).classify() == refusal::kind::transient;
+}
+
+std::tuple<std::string, std::int32_t, std::int64_t> place_of(const record& one) {
+  return {one.original_topic, one.original_partition, one.original_offset};
 }
 
 std::string place_text(const record& one) {
   return one.original_topic + "-" + std::to_string(one.original_partition) + " offset " +
          std::to_string(one.original_offset);
+}
+
+std::string refusal_text(const bulk_item& item, const refusal& why) {
+  return place_text(*item.from) + ": the index " + item.index + " refuses the document: " + why.text();
 }
 
 }  // namespace
@@ -116,6 +121,24 @@ result<void> search_sink_task::prepare_index(const record& first, const std::str
   return {};
 }
 
+request_function search_sink_task::requests() {
+  return
+      [this](const char* method, const std::string& path, const std::string& body) { return ask(method, path, body); };
+}
+
+result<void> search_sink_task::check_topic_id(const record& one, const std::string& index) {
+  if (claimed_.contains({index, one.original_topic})) return {};
+  const std::string id = topic_lookup(*context_).topic_id(one.original_topic, one.original_partition);
+  if (const auto claimed = id.empty() ? result<void>() : claim_index(requests(), index, one.original_topic, id);
+      !claimed) {
+    if (claimed.error().code != errc::invalid_record) return claimed;
+    context_->log(severity::warning, claimed.error().message + ". Records of another topic called " +
+                                         one.original_topic + " could replace its documents unnoticed");
+  }
+  claimed_.emplace(index, one.original_topic);
+  return {};
+}
+
 result<void> search_sink_task::invalid(const record& one, const error& why) {
   const std::string message = place_text(one) + ": " + why.message;
   if (!options_.drops_invalid) return context_->report(one, {why.code, message});
@@ -127,14 +150,33 @@ result<void> search_sink_task::skip(const record& one, const std::string& messag
   return options_.keeps_skipped ? context_->report(one, {errc::invalid_record, message}) : result<void>();
 }
 
+result<std::vector<topic_offset>> search_sink_task::pre_commit(std::vector<topic_offset> handed_over) {
+  for (topic_offset& one : handed_over) {
+    MOLDAU_TRY_ASSIGN(one.offset, skipped_.safe_offset(one));
+  }
+  return handed_over;
+}
+
 void search_sink_task::close(std::span<const topic_offset> partitions) {
   // The same offsets may come back as other records, from a re-created topic, and the index may be gone by then.
   for (const topic_offset& one : partitions) {
     std::erase_if(written_, [&](const place& each) {
       return std::get<0>(each) == one.topic && std::get<1>(each) == one.partition;
     });
+    skipped_.forget(one);
   }
   prepared_.clear();
+  claimed_.clear();
+  suspects_.clear();
+}
+
+void search_sink_task::mark_done(const bulk_item& item) {
+  written_.insert(place_of(*item.from));
+  skipped_.confirm(item);
+}
+
+void search_sink_task::count_conflict(const std::string& message) {
+  if (conflicts_++ == 0) first_conflict_ = message;
 }
 
 void search_sink_task::log_conflicts() {
@@ -155,7 +197,7 @@ result<void> search_sink_task::put(std::span<const record> records) {
     return items.empty() ? result<void>() : send(std::exchange(items, {}));
   };
   for (const record& one : records) {
-    const place here(one.original_topic, one.original_partition, one.original_offset);
+    const place here = place_of(one);
     if (written_.contains(here)) continue;
     if (one.value.is_null() && options_.nulls != null_values::remove) {
       if (options_.nulls == null_values::ignore) continue;
@@ -173,6 +215,9 @@ result<void> search_sink_task::put(std::span<const record> records) {
       continue;
     }
     if (!one.value.is_null()) MOLDAU_TRY(prepare_index(one, item->index));
+    if (item->has_offset_in_id && !one.value.is_null() && options_.data_stream.empty()) {
+      MOLDAU_TRY(check_topic_id(one, item->index));
+    }
     const auto size = static_cast<std::int64_t>(item->lines.size());
     if (options_.batch_bytes > 0 && bytes + size > options_.batch_bytes) MOLDAU_TRY(flush());
     bytes += size;
@@ -181,7 +226,11 @@ result<void> search_sink_task::put(std::span<const record> records) {
   }
   MOLDAU_TRY(flush());
   written_.clear();
-  return {};
+  suspects_.clear();
+  // Otherwise `pre_commit` would find this only at the next commit.
+  if (records.empty()) return {};
+  const record& last = records.back();
+  return skipped_.check({last.original_topic, last.original_partition, last.original_offset + 1});
 }
 
 result<void> search_sink_task::send(std::vector<bulk_item> items) {
@@ -210,12 +259,11 @@ result<void> search_sink_task::send(std::vector<bulk_item> items) {
 result<std::vector<bulk_item>> search_sink_task::send_once(std::vector<bulk_item> items, std::string& why) {
   std::string body;
   for (const bulk_item& one : items) body += one.lines;
-  const std::string path = "/_bulk?filter_path=errors,items.*.status,items.*.error.type,items.*.error.reason";
-  result<http_response> answer = client_->send("POST", path, body, "application/x-ndjson");
+  result<http_response> answer = client_->send("POST", bulk_path, body, "application/x-ndjson");
   for (std::int64_t attempt = 0; !answer && answer.error().retriable() && attempt < options_.retries; ++attempt) {
     context_->log(severity::warning, answer.error().message + "; trying again");
     if (!wait_before(attempt)) break;
-    answer = client_->send("POST", path, body, "application/x-ndjson");
+    answer = client_->send("POST", bulk_path, body, "application/x-ndjson");
   }
   if (!answer) return std::unexpected(answer.error());
   if (answer->status < 400) return read_outcomes(std::move(items), answer->body, why);
@@ -225,16 +273,19 @@ result<std::vector<bulk_item>> search_sink_task::send_once(std::vector<bulk_item
     why = refused_all.text();
     return items;
   }
-  // One document can have these refuse the whole request.
+  // One document can have the whole request refused.
   const bool is_too_large = answer->status == 413;
-  if (!is_too_large && refused_all.type != "action_request_validation_exception") {
-    return refused_all.to_error("The bulk request failed");
-  }
+  const bool is_about_documents = is_too_large || refused_all.type == "action_request_validation_exception";
+  if (!is_about_documents && !probe(items[0])) return refused_all.to_error("The bulk request failed");
   if (items.size() > 1) return send_halves(std::move(items), why);
   if (is_too_large) refused_all.reason = "the cluster takes no request of " + std::to_string(body.size()) + " bytes";
+  if (!is_about_documents && items[0].from->value.is_null()) return refused_all.to_error("The bulk request failed");
+  if (!is_about_documents && suspects_.insert(place_of(*items[0].from)).second) {
+    why = refused_all.text();
+    return items;
+  }
   MOLDAU_TRY(refused(items[0], refused_all));
-  const record& one = *items[0].from;
-  written_.emplace(one.original_topic, one.original_partition, one.original_offset);
+  mark_done(items[0]);
   return std::vector<bulk_item>();
 }
 
@@ -251,51 +302,94 @@ result<std::vector<bulk_item>> search_sink_task::send_halves(std::vector<bulk_it
 
 result<std::vector<bulk_item>> search_sink_task::read_outcomes(std::vector<bulk_item> items, const std::string& body,
                                                                std::string& why) {
-  const auto parsed = nlohmann::json::parse(body, nullptr, false);
-  const auto is_outcome = [](const nlohmann::json& one) {
-    return one.is_object() && one.size() == 1 && one.front().contains("status") && one.front()["status"].is_number();
-  };
-  if (!parsed.is_object() || !parsed.contains("items") || !parsed["items"].is_array() ||
-      parsed["items"].size() != items.size() ||
-      !std::all_of(parsed["items"].begin(), parsed["items"].end(), is_outcome)) {
-    return fatal("The answer to a bulk request isn't one: " + body.substr(0, 200));
+  MOLDAU_TRY_ASSIGN(const std::vector<item_outcome> outcomes, parse_bulk_response(body, items.size()));
+  bool has_written = false;
+  for (std::size_t i = items.size(); i-- > 0 && !has_written;) {
+    has_written = outcomes[i].why.status / 100 == 2 && !items[i].from->value.is_null();
+    if (has_written) last_written_ = {items[i].index, items[i].lines.substr(items[i].lines.find('\n') + 1)};
   }
   std::vector<bulk_item> left;
+  std::vector<stream_conflict> conflicts;
   // What follows for the same document comes again too, so that the last one stays the last.
   std::set<std::pair<std::string, std::string>> delayed;
   for (std::size_t i = 0; i < items.size(); ++i) {
     const record& one = *items[i].from;
-    const nlohmann::json& about = parsed["items"][i].front();
-    refusal outcome{.status = about["status"].get<int>()};
-    if (about.contains("error")) {
-      outcome.type = text_in(about["error"], "type");
-      outcome.reason = text_in(about["error"], "reason");
-    }
+    const refusal& outcome = outcomes[i].why;
+    const refusal::kind kind = outcome.classify();
     const bool is_done =
-        (outcome.status / 100 == 2 && !about.contains("error")) || (outcome.status == 404 && one.value.is_null());
+        (outcome.status / 100 == 2 && !outcomes[i].has_error) || (outcome.status == 404 && one.value.is_null());
     // A merge that lost against other writers can be done again.
-    const bool shall_retry = !is_done && (outcome.classify() == refusal::kind::transient ||
-                                          (outcome.classify() == refusal::kind::conflict && options_.upserts));
+    bool shall_retry =
+        !is_done && (kind == refusal::kind::transient || (kind == refusal::kind::conflict && options_.upserts));
+    if (!is_done && kind == refusal::kind::unknown && !one.value.is_null()) {
+      // A data stream takes no conditional write, so only its other documents can show that it works.
+      const bool is_index_working =
+          options_.data_stream.empty()
+              ? probe(items[i]) == 409
+              : suspects_.contains(place_of(one)) || (has_written && last_written_.first == items[i].index);
+      if (!is_index_working) return fatal(refusal_text(items[i], outcome));
+      shall_retry = suspects_.insert(place_of(one)).second;
+    }
     if (shall_retry || (!items[i].id.empty() && delayed.contains({items[i].index, items[i].id}))) {
       if (shall_retry) why = "the index " + items[i].index + " answers with " + outcome.text();
       delayed.emplace(items[i].index, items[i].id);
       left.push_back(std::move(items[i]));
-      continue;
+    } else if (!is_done && kind == refusal::kind::conflict && !options_.data_stream.empty()) {
+      conflicts.push_back({&items[i], outcomes[i].index});
+    } else {
+      if (!is_done) MOLDAU_TRY(refused(items[i], outcome));
+      mark_done(items[i]);
     }
-    if (!is_done) MOLDAU_TRY(refused(items[i], outcome));
-    written_.emplace(one.original_topic, one.original_partition, one.original_offset);
   }
+  MOLDAU_TRY(resolve(conflicts));
   return left;
 }
 
+std::optional<int> search_sink_task::probe(const bulk_item& item) {
+  std::string lines = R"({"index":{"_index":)";
+  data::append_json_string(lines, item.index);
+  lines += R"(,"_id":)";
+  data::append_json_string(lines, item.id.empty() ? "moldau-probe" : item.id);
+  lines += R"(,"if_seq_no":9000000000000000000,"if_primary_term":9000000000000000000}})";
+  // An ingest pipeline may need a document's usual fields. An upsert's line isn't the document itself.
+  lines += "\n" + (last_written_.first == item.index && !options_.upserts ? last_written_.second : "{}\n");
+  const auto response = client_->send("POST", bulk_path, lines, "application/x-ndjson");
+  if (!response || response->status >= 400) return std::nullopt;
+  const auto outcomes = parse_bulk_response(response->body, 1);
+  return outcomes ? std::optional(outcomes->front().why.status) : std::nullopt;
+}
+
+result<void> search_sink_task::resolve(std::span<const stream_conflict> conflicts) {
+  if (conflicts.empty()) return {};
+  MOLDAU_TRY_ASSIGN(const std::vector<bool> is_repeated, find_repeated(requests(), conflicts));
+  for (std::size_t i = 0; i < conflicts.size(); ++i) {
+    const bulk_item& item = *conflicts[i].item;
+    const std::string start = place_text(*item.from) + ": the data stream " + item.index + " already has ";
+    if (is_repeated[i]) {
+      count_conflict(start + "this document");
+    } else {
+      MOLDAU_TRY(context_->report(
+          *item.from, {errc::invalid_record, start + "another document with the id " + item.id +
+                                                 ", as after a repeated key or from another topic of this name. Set "
+                                                 "use.autogenerated.ids=true"}));
+    }
+    mark_done(item);
+  }
+  return {};
+}
+
 result<void> search_sink_task::refused(const bulk_item& item, const refusal& why) {
-  const std::string message =
-      place_text(*item.from) + ": the index " + item.index + " refuses the document: " + why.text();
+  const std::string message = refusal_text(item, why);
   const refusal::kind kind = why.classify();
-  if (kind == refusal::kind::fatal) return fatal(message);
-  // A newer record of this key is there already, or this very one. Data streams take each id only once.
-  if (kind == refusal::kind::conflict && (item.has_version || !options_.data_stream.empty())) {
-    if (conflicts_++ == 0) first_conflict_ = message;
+  const bool is_clusters_fault = kind == refusal::kind::fatal || kind == refusal::kind::unknown;
+  if (is_clusters_fault && !suspects_.contains(place_of(*item.from))) return fatal(message);
+  if (kind == refusal::kind::conflict && item.has_version) {
+    if (options_.version_header.empty()) {
+      const auto version = why.current_version();
+      if (!version) return fatal(message + ". Set document.versions=none");
+      MOLDAU_TRY(skipped_.add(item, *version, *context_));
+    }
+    count_conflict(message);
     return {};
   }
   if (kind == refusal::kind::malformed && options_.malformed != bad_documents::fail) {

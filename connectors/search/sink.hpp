@@ -2,16 +2,20 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "common/http/http_client.hpp"
 #include "documents.hpp"
+#include "known_ids.hpp"
 #include "refusals.hpp"
 #include "search_config.hpp"
+#include "skipped_records.hpp"
 
 namespace moldau::connectors::search {
 
@@ -36,20 +40,31 @@ class search_sink_task : public connect::sink_task {
  public:
   result<void> start(const connect::settings& with, connect::sink_context& context) override;
   result<void> put(std::span<const connect::record> records) override;
+  result<std::vector<connect::topic_offset>> pre_commit(std::vector<connect::topic_offset> handed_over) override;
   void close(std::span<const connect::topic_offset> partitions) override;
 
  private:
   using place = std::tuple<std::string, std::int32_t, std::int64_t>;
 
   result<void> prepare_index(const connect::record& first, const std::string& index);
+  /// For documents whose ids are made of offsets.
+  result<void> check_topic_id(const connect::record& one, const std::string& index);
   result<void> send(std::vector<bulk_item> items);
   /// Gives those that must be sent again.
   result<std::vector<bulk_item>> send_once(std::vector<bulk_item> items, std::string& why);
   /// Finds the items for which a whole request was refused.
   result<std::vector<bulk_item>> send_halves(std::vector<bulk_item> items, std::string& why);
   result<std::vector<bulk_item>> read_outcomes(std::vector<bulk_item> items, const std::string& body, std::string& why);
+  /// Sends a good document to the item's shard, under a condition that never holds. Returns the status of that write,
+  /// which is 409 if the shard takes writes; nothing if the whole request fails.
+  std::optional<int> probe(const bulk_item& item);
   /// For a refusal that a retry wouldn't change.
   result<void> refused(const bulk_item& item, const refusal& why);
+  /// Skips the records that a data stream already holds, and reports the others.
+  result<void> resolve(std::span<const stream_conflict> conflicts);
+  void count_conflict(const std::string& message);
+  void mark_done(const bulk_item& item);
+  [[nodiscard]] request_function requests();
   /// Leaves a record out as the connector's own settings ask. A dead-letter topic still gets it.
   result<void> skip(const connect::record& one, const std::string& message, bool logs);
   void log_conflicts();
@@ -63,6 +78,14 @@ class search_sink_task : public connect::sink_task {
   connect::sink_context* context_ = nullptr;
   std::unique_ptr<http_client> client_;
   std::set<std::string> prepared_;
+  /// The pairs of index and topic that `check_topic_id` has passed.
+  std::set<std::pair<std::string, std::string>> claimed_;
+  skipped_records skipped_;
+  /// Records of this `put` that were refused for an unknown reason while the cluster took other writes. A second
+  /// refusal is their own fault.
+  std::set<place> suspects_;
+  /// The index and the line of the last document that was written.
+  std::pair<std::string, std::string> last_written_;
   /// Records of a `put` that has to come again, and are written.
   std::set<place> written_;
   /// Records that lost against a document of the index since the last log line, and the first of them.

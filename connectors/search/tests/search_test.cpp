@@ -4,9 +4,11 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <ranges>
 
 #include "../../common/tests/random_values.hpp"
 #include "../../common/tests/scripted_server.hpp"
+#include "../../common/topic_lookup.hpp"
 #include "../aiven.hpp"
 #include "../sink.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -98,7 +100,7 @@ TEST(SearchDocuments, GeneratedValuesGiveLinesOfJsonOrAreRefused) {
 TEST(SearchDocuments, IdsVersionsAndTextFollowTheRecord) {
   const value body = value::map({{"a\"b", "x\ny"}, {"n", parse_decimal("1.50").value()}, {"d", value::date(1)}});
   EXPECT_EQ(lines_of(document(7, "k\"1", body), {}),
-            "{\"index\":{\"_index\":\"orders\",\"_id\":\"k\\\"1\",\"version\":7,\"version_type\":\"external\"}}\n"
+            "{\"index\":{\"_index\":\"orders\",\"_id\":\"k\\\"1\",\"version\":7,\"version_type\":\"external_gte\"}}\n"
             "{\"a\\\"b\":\"x\\ny\",\"n\":1.50,\"d\":86400000}\n");
   EXPECT_EQ(lines_of(document(7, value(), body), {{"key.ignore", "true"}}).substr(0, 50),
             "{\"index\":{\"_index\":\"orders\",\"_id\":\"Orders+0+7\"}}\n{");
@@ -106,7 +108,7 @@ TEST(SearchDocuments, IdsVersionsAndTextFollowTheRecord) {
             "{\"update\":{\"_index\":\"orders\",\"_id\":\"5\",\"retry_on_conflict\":5}}\n"
             "{\"doc\":{\"a\":1},\"doc_as_upsert\":true}\n");
   EXPECT_EQ(lines_of(document(7, "k", value()), {}),
-            "{\"delete\":{\"_index\":\"orders\",\"_id\":\"k\",\"version\":7,\"version_type\":\"external\"}}\n");
+            "{\"delete\":{\"_index\":\"orders\",\"_id\":\"k\",\"version\":7,\"version_type\":\"external_gte\"}}\n");
   EXPECT_EQ(lines_of(document(7, "k", value::map({{"a", 1}})),
                      {{"data.stream.type", "LOGS"}, {"data.stream.dataset", "shop"}}),
             "{\"create\":{\"_index\":\"logs-shop-orders\",\"_id\":\"k\"}}\n{\"@timestamp\":5,\"a\":1}\n");
@@ -278,6 +280,62 @@ TEST_F(SearchSink, OneDocumentThatSpoilsARequestIsFoundAndTheOthersAreWritten) {
   }
   EXPECT_EQ(written, 3);
   EXPECT_EQ(worker_.reported.size(), 3U);
+}
+
+TEST_F(SearchSink, AnUnknownErrorIsTheDocumentsFaultIfItsShardTakesOtherWrites) {
+  for (const bool refuses_request : {false, true}) {
+    std::ptrdiff_t written = 0;
+    {
+      const scripted_server server([&](const scripted_server::request& asked) -> std::pair<int, std::string> {
+        if (!asked.line.contains("_bulk")) return {200, "{}"};
+        if (asked.body.contains("if_seq_no")) return {200, bulk_answer({409})};
+        if (refuses_request && asked.body.contains("spoiler")) return {403, "<html>Request blocked</html>"};
+        std::vector<int> statuses;
+        for (const auto line : std::views::split(asked.body, '\n')) {
+          const std::string_view text(line);
+          if (text.starts_with("{\"n\"")) statuses.push_back(text.contains("spoiler") ? 500 : 201);
+        }
+        written += std::ranges::count(statuses, 201);
+        return {200, bulk_answer(statuses)};
+      });
+      start(server.url());
+      const std::vector<record> records = {document(0, "a", value::map({{"n", "spoiler"}})),
+                                           document(1, "b", value::map({{"n", 1}}))};
+      const auto done = task_.put(records);
+      ASSERT_TRUE(done) << done.error().message;
+    }
+    EXPECT_EQ(written, 1);
+    ASSERT_EQ(worker_.reported.size(), 1U);
+    EXPECT_EQ(std::exchange(worker_.reported, {})[0].first.offset, 0);
+  }
+}
+
+TEST_F(SearchSink, ASkippedRecordHoldsItsOffsetUntilTheNewerOneArrives) {
+  const scripted_server server([](const scripted_server::request& asked) -> std::pair<int, std::string> {
+    if (!asked.body.contains("old")) return {200, bulk_answer({200})};
+    return {200, R"({"items":[{"index":{"status":409,"error":{"reason":"[a]: current version [3] is higher"}}}]})"};
+  });
+  start(server.url());
+  const auto put = [&](std::int64_t offset, const char* key, const char* text) {
+    const auto done = task_.put(std::vector{document(offset, key, value::map({{"n", text}}))});
+    if (!done) return done.error().message;
+    return std::to_string(task_.pre_commit({{"Orders", 0, offset + 1}}).value()[0].offset);
+  };
+  const std::vector<topic_offset> partition = {{"Orders", 0, -1}};
+  worker_.store(topic_lookup::query("end_offset", "Orders", 0), 4);
+  EXPECT_EQ(put(1, "a", "old"), "1");
+  EXPECT_EQ(put(2, "b", "new"), "1");
+  EXPECT_EQ(put(3, "a", "new"), "4");
+
+  // Another topic has another key at that offset, or a record that never reaches the task.
+  task_.close(partition);
+  EXPECT_EQ(put(1, "a", "old"), "1");
+  EXPECT_TRUE(put(3, "b", "new").starts_with("Orders-0 offset 1 can't be written"));
+  EXPECT_FALSE(task_.pre_commit({{"Orders", 0, 4}}));
+
+  task_.close(partition);
+  worker_.store(topic_lookup::query("end_offset", "Orders", 0), 3);
+  EXPECT_TRUE(put(1, "a", "old").contains("Set document.versions=none"));
 }
 
 TEST_F(SearchSink, IgnoredDocumentsStillReachADeadLetterTopic) {

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <functional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "common/http/http_client.hpp"
+#include "documents.hpp"
+
+/// Tells whether an id that the index already has belongs to the same record.
+namespace moldau::connectors::search {
+
+/// Sends a method, a path and a JSON body.
+using request_function = std::function<result<http_response>(const char*, const std::string&, const std::string&)>;
+
+/// For an index whose ids are made of offsets: stores the topic's id in the `_meta` of its mapping.
+/// Errors: `errc::invalid_record` if the cluster refuses that; fatal if the index has another topic's id.
+[[nodiscard]] result<void> claim_index(const request_function& ask, const std::string& index, const std::string& topic,
+                                       const std::string& topic_id);
+
+/// A document that a data stream has refused because it has its id.
+struct stream_conflict {
+  const bulk_item* item = nullptr;
+  std::string backing_index;
+};
+
+/// For each conflict, whether the stored document is from the same record.
+[[nodiscard]] result<std::vector<bool>> find_repeated(const request_function& ask,
+                                                      std::span<const stream_conflict> conflicts);
+
+}  // namespace moldau::connectors::search
