@@ -26,6 +26,13 @@ std::string in_quotes(std::string_view text, char quote) {
   return out + quote;
 }
 
+/// Whether the server blames its input or an expression over it, which both come before it writes a part.
+bool is_from_evaluating_rows(std::string_view message) {
+  // A dictionary's source may be down, which an insert without rows doesn't show.
+  if (message.contains("FUNCTION dict")) return false;
+  return message.contains("while executing 'FUNCTION") || message.contains("(at row ");
+}
+
 std::unexpected<error> error_in(const http_response& response) {
   const std::string_view body = response.body;
   int code = connect::detail::parse<int>(response.header("x-clickhouse-exception-code")).value_or(0);
@@ -46,8 +53,8 @@ std::unexpected<error> error_in(const http_response& response) {
   }
   const bool is_gateway_error =
       code == 0 && (response.status == 408 || response.status == 429 || response.status >= 500);
-  return is_gateway_error || std::ranges::count(temporary_codes, code) > 0 ? connect::retriable(message)
-                                                                           : connect::fatal(message);
+  if (is_gateway_error || std::ranges::count(temporary_codes, code) > 0) return connect::retriable(message);
+  return is_about_rows && is_from_evaluating_rows(body) ? fail(suspected_rows, message) : connect::fatal(message);
 }
 
 result<http_response> post(http_client& client, std::vector<std::string_view> body, const query_settings& settings) {

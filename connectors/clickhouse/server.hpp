@@ -32,6 +32,9 @@ struct server_options {
   query_settings insert_settings;
 };
 
+/// An insert has failed with an unknown code while the server parsed its rows or evaluated an expression over them.
+inline constexpr errc suspected_rows = errc::invalid_request;
+
 /// ClickHouse's HTTP interface.
 ///
 /// Errors are retriable if they may pass; a statement may have taken effect then. `errc::invalid_record` means that the

@@ -38,7 +38,8 @@ result<void> table_writer::insert(std::span<queued_record> records, const std::s
     }
     MOLDAU_TRY(report(batch));
     if (body_.empty()) return {};
-    auto sent = send(token);
+    auto sent = send(body_, token);
+    if (!sent && sent.error().code == suspected_rows) sent = send_after_probe(token);
     if (sent || sent.error().retriable()) return sent;
     MOLDAU_TRY_ASSIGN(const bool has_changed, refresh());
     if (!has_changed) return sent;
@@ -75,7 +76,14 @@ result<void> table_writer::report(const encoded_batch& batch) {
   return {};
 }
 
-result<void> table_writer::send(const std::string& token) {
+result<void> table_writer::send_after_probe(const std::string& token) {
+  auto sent = send({}, token + "-probe");
+  if (!sent) return sent.error().retriable() ? sent : connect::fatal(sent.error().message);
+  sent = send(body_, token);
+  return sent || sent.error().code != suspected_rows ? sent : connect::bad_data(sent.error().message);
+}
+
+result<void> table_writer::send(std::string_view rows, const std::string& token) {
   std::string names;
   for (const std::string& name : rows_.column_names()) names += (names.empty() ? "" : ",") + quote_name(name);
   std::string format = has_header() ? "RowBinaryWithNamesAndTypes" : "RowBinaryWithDefaults";
@@ -83,7 +91,7 @@ result<void> table_writer::send(const std::string& token) {
   query_settings settings = {{"insert_deduplication_token", token}};
   if (rows_.has_json()) settings.emplace("input_format_binary_read_json_as_string", "1");
   const std::string header = has_header() ? rows_.header() : "";
-  return server_.insert("INSERT INTO " + table_.name.sql() + " (" + names + ") FORMAT " + format, {header, body_},
+  return server_.insert("INSERT INTO " + table_.name.sql() + " (" + names + ") FORMAT " + format, {header, rows},
                         std::move(settings));
 }
 

@@ -54,7 +54,9 @@ class table_writer {
 
   encoded_batch encode(std::span<queued_record> records);
   result<void> report(const encoded_batch& batch);
-  result<void> send(const std::string& token);
+  result<void> send(std::string_view rows, const std::string& token);
+  /// The rows are at fault if the same statement succeeds without them, and fails again with them.
+  result<void> send_after_probe(const std::string& token);
   /// Reads the table again. True if its columns have changed.
   result<bool> refresh();
   [[nodiscard]] bool has_header() const { return !rows_.has_defaults() || table_.allows_header_with_defaults; }

@@ -377,6 +377,30 @@ TEST_F(AgainstClickHouse, TheOffsetsOfAnotherTopicHideNoRecord) {
   EXPECT_EQ(sql("SELECT count() FROM t"), "4");
 }
 
+TEST_F(AgainstClickHouse, ARowThatFailsAnExpressionIsRefusedWhateverTheErrorCode) {
+  // The codes are PARAMETER_OUT_OF_BOUND and CANNOT_COMPILE_REGEXP.
+  create(
+      "id UInt8, bit UInt8 MATERIALIZED bitTest(1, if(id = 3, 99, 0)), "
+      "CONSTRAINT c CHECK match('a', if(id = 6, '(', 'a'))");
+  running_task sink(settings_for(url(), {{"exactlyOnce", "true"}}));
+  ASSERT_EQ(outcome(sink.task.put(numbered(1, 8))), "ok");
+  EXPECT_EQ(sql("SELECT arraySort(groupArray(id)) FROM t"), "[1,2,4,5,7]");
+  EXPECT_EQ(sink.worker.reported.size(), 2U);
+}
+
+TEST_F(AgainstClickHouse, AnExpressionThatAlsoFailsWithoutRowsFailsTheTask) {
+  create("id UInt8");
+  http_client forward(login());
+  const scripted_server proxy([&](const scripted_server::request& got) -> scripted_server::response {
+    if (got.line.contains("RowBinary")) return {500, "Code: 36. No such table: while executing 'FUNCTION joinGet"};
+    const http_response response = forward.send("POST", got.target(), got.body).value();
+    return {response.status, response.body};
+  });
+  running_task sink(settings_for(proxy.url()));
+  EXPECT_THAT(outcome(sink.task.put(numbered(1, 3))), HasSubstr("No such table"));
+  EXPECT_TRUE(sink.worker.reported.empty());
+}
+
 TEST_F(AgainstClickHouse, ARefusedRowRepeatsNoOtherIfTheServerParsesSmallBlocks) {
   create("id UInt8, CONSTRAINT c CHECK id != 7");
   // Validation refuses these settings. Here they stand for the user's profile on the server.
