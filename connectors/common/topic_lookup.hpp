@@ -30,12 +30,43 @@ class topic_lookup : private connect::worker_context {
     return ask_number(query("group_offset", topic, partition));
   }
 
+  /// For a record that the sink has written from `offset`, but that didn't arrive when the partition was read again.
+  /// True if the partition has something else there, which a transform may have dropped, or which is a transaction's
+  /// marker. False if it has that record, or if retention or compaction may have removed it. Errors are retriable.
+  [[nodiscard]] result<bool> has_replaced_record(std::string_view topic, std::int32_t partition, std::int64_t offset,
+                                                 std::int64_t timestamp_ms) const {
+    MOLDAU_TRY_ASSIGN(const connect::value found, ask_record(topic, partition, offset));
+    if (found.is_null()) return false;
+    if (found["offset"].is_null() || found["offset"].integer() != offset) return !found["may_be_removed"].boolean();
+    return !found["timestamp"].is_null() && found["timestamp"].integer() != timestamp_ms;
+  }
+
+  /// The timestamp of the first record at or after `offset`, if there is one. Errors are retriable.
+  [[nodiscard]] result<std::optional<std::int64_t>> timestamp_from(std::string_view topic, std::int32_t partition,
+                                                                   std::int64_t offset) const {
+    MOLDAU_TRY_ASSIGN(const connect::value found, ask_record(topic, partition, offset));
+    return found["timestamp"].is_null() ? std::nullopt : std::optional(found["timestamp"].integer());
+  }
+
   /// The argument of `abi::host::stored_offset`, and so of `test_worker::store`.
   [[nodiscard]] static connect::value query(std::string_view name, std::string_view topic, std::int32_t partition) {
     return connect::value::map({{"query", name}, {"topic", topic}, {"partition", partition}});
   }
 
+  [[nodiscard]] static connect::value record_query(std::string_view topic, std::int32_t partition,
+                                                   std::int64_t offset) {
+    return connect::value::map({{"query", "record"}, {"topic", topic}, {"partition", partition}, {"offset", offset}});
+  }
+
  private:
+  /// This connects to the brokers and fetches.
+  [[nodiscard]] result<connect::value> ask_record(std::string_view topic, std::int32_t partition,
+                                                  std::int64_t offset) const {
+    connect::value found = ask(record_query(topic, partition, offset));
+    if (found["error"].is_null()) return found;
+    return connect::retriable("Reading " + std::string(topic) + "-" + std::to_string(partition) + " at offset " +
+                              std::to_string(offset) + ": " + std::string(found["error"].text()));
+  }
   [[nodiscard]] connect::value ask(const connect::value& request) const {
     return connect::value(host_.stored_offset(host_.self, &request.raw()));
   }
@@ -48,6 +79,16 @@ class topic_lookup : private connect::worker_context {
 /// False if either id is unknown.
 [[nodiscard]] inline bool are_different_topics(std::string_view id, std::string_view other_id) {
   return !id.empty() && !other_id.empty() && id != other_id;
+}
+
+/// For a sink that applies changes by key, and would write a restored partition from before the restore's end.
+[[nodiscard]] inline std::unexpected<error> refuse_replay_after_restore(const std::string& partition,
+                                                                        std::int64_t offset) {
+  return connect::fatal(
+      "The partition " + partition + " has lost records that were written, as after a restore. Its record at offset " +
+      std::to_string(offset) +
+      " is no newer than those, so writing from there could undo them. Stop the connector, set its offset by REST to "
+      "the first record that was produced after the restore, and resume it");
 }
 
 }  // namespace moldau::connectors

@@ -28,6 +28,8 @@ result<bool> read_deleted_marker(const value& marker) {
 
 bool is_change_envelope(const value& one) {
   if (one["op"].kind() != value_kind::string || one.find("source") == nullptr) return false;
+  // An audit table's own columns may have these names.
+  if (is_captured_row(one) || one.find(document_id) != nullptr) return false;
   const auto is_row = [](const value* row) {
     return row != nullptr && (row->is_null() || row->kind() == value_kind::structure || row->kind() == value_kind::map);
   };
@@ -43,6 +45,11 @@ result<change> read_envelope(const value& envelope) {
 }
 
 }  // namespace
+
+bool is_captured_row(const value& row) {
+  const schema& type = row.type();
+  return type && (type.name().ends_with(".Value") || type.name().ends_with(".Key") || type.index_of(document_id));
+}
 
 bool is_rewritten_delete(const value& row) {
   return is_same_name("true", row[deleted_marker].text(), true);

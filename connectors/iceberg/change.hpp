@@ -7,6 +7,9 @@
 
 namespace moldau::connectors::iceberg {
 
+/// The key of a document from MongoDB.
+inline constexpr std::string_view document_id = "_id";
+
 /// The effect of a record on a table. It points into the record.
 struct change {
   bool is_delete = false;
@@ -20,6 +23,9 @@ struct change {
 
 /// Without upserts, every value is a row. Errors: `bad_data`.
 [[nodiscard]] result<change> read_change(const connect::record& one, const sink_options& options);
+
+/// Whether its schema shows that it is a row or a key from change data capture, or a document from MongoDB.
+[[nodiscard]] bool is_captured_row(const value& row);
 
 /// Whether it is a delete as `ExtractNewRecordState` rewrites it: the old row, with `__deleted` as text.
 [[nodiscard]] bool is_rewritten_delete(const value& row);

@@ -89,12 +89,14 @@ result<void> try_commit(const table_client& table, const table_state& base, cons
   all.insert(base.progress.begin(), base.progress.end());
   connect::properties properties = staged.properties;
   store_progress(properties, progress_property(table.connector, table.branch), all);
-  return table.update(
-      base,
-      {value::map(
-          {{"type", "assert-ref-snapshot-id"}, {"ref", table.branch}, {"snapshot-id", base.branch["snapshot-id"]}})},
-      {value::map({{"action", "add-snapshot"}, {"snapshot", value::map(snapshot)}}), value::map(ref),
-       value::map({{"action", "set-properties"}, {"updates", properties_json(properties)}})});
+  std::vector<value> requirements = {value::map(
+      {{"type", "assert-ref-snapshot-id"}, {"ref", table.branch}, {"snapshot-id", base.branch["snapshot-id"]}})};
+  if (staged.sole_spec_id) {
+    requirements.push_back(value::map({{"type", "assert-default-spec-id"}, {"default-spec-id", *staged.sole_spec_id}}));
+  }
+  return table.update(base, std::move(requirements),
+                      {value::map({{"action", "add-snapshot"}, {"snapshot", value::map(snapshot)}}), value::map(ref),
+                       value::map({{"action", "set-properties"}, {"updates", properties_json(properties)}})});
 }
 
 }  // namespace
@@ -126,6 +128,9 @@ result<void> commit_snapshot(const table_client& table, const staged_snapshot& s
     MOLDAU_TRY(check_progress(table, base, staged.from));
     if (!std::ranges::all_of(staged.manifests, [&](const auto& one) { return base.spec_ids.contains(one.spec_id); })) {
       return fail(stale_progress, "A partition spec of the table " + table.name + " was removed");
+    }
+    if (staged.sole_spec_id && base.spec_ids.size() > 1) {
+      return fail(stale_progress, "The table " + table.name + " has a new partition spec");
     }
     if (failure) {
       // Some catalogs call a sequence number that another branch has taken a bad request.

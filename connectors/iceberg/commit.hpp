@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -32,6 +33,8 @@ struct staged_snapshot {
   table_progress to = {};
   /// Table properties that the commit also sets.
   connect::properties properties = {};
+  /// Set if the deletes reach all rows only while this is the table's only partition spec.
+  std::optional<std::int32_t> sole_spec_id = {};
   /// An earlier call of `commit_snapshot` may have succeeded.
   bool is_repeated = false;
 };

@@ -61,7 +61,11 @@ result<std::optional<source_position>> replay_guard::admit(const std::string& ta
   const bool is_below = one.original_offset < stored.next_offset;
   if ((known == tables.end() && is_below) ||
       (!is_in(replay_state::replaced) && are_different_topics(stored.topic_id, next.topic_id))) {
-    known = tables.insert_or_assign(table, begin_replay(table, stored, one)).first;
+    const replay begun = begin_replay(table, stored, one);
+    if (begun.state == replay_state::replaced) {
+      MOLDAU_TRY(check_restart(partition, stored, one.original_offset, one.timestamp_ms));
+    }
+    known = tables.insert_or_assign(table, begun).first;
   }
   if (is_in(replay_state::replaced)) {
     return source_position{.generation = stored.generation + 1, .topic_id = std::move(next.topic_id)};
@@ -76,7 +80,10 @@ result<std::optional<source_position>> replay_guard::admit(const std::string& ta
         " is newer than that commit, which names no topic id. Stop the connector and set its offset by REST: to " +
         std::to_string(stored.next_offset) + " if this is the same topic, and otherwise to 0");
   }
-  known->second.first_skipped = std::min(known->second.first_skipped, one.original_offset);
+  if (one.original_offset <= known->second.first_skipped) {
+    known->second.first_skipped = one.original_offset;
+    known->second.first_skipped_timestamp_ms = one.timestamp_ms;
+  }
   return std::nullopt;
 }
 
@@ -129,6 +136,37 @@ result<void> replay_guard::check_rollback(const std::string& table, const table_
   return out;
 }
 
+result<void> replay_guard::check_restart(const source_partition& partition, const source_position& stored,
+                                         std::int64_t offset, std::optional<std::int64_t> timestamp_ms) const {
+  if (!upserts_ || !timestamp_ms || timestamp_ms > stored.last_timestamp_ms || stored.topic_id.empty() ||
+      stored.topic_id != topics_.topic_id(partition.first, partition.second)) {
+    return {};
+  }
+  return refuse_replay_after_restore(partition_text(partition), offset);
+}
+
+result<void> replay_guard::replace(const std::string& table, const source_partition& partition, replay& own) {
+  MOLDAU_TRY(check_restart(partition, own.stored, own.first_skipped, own.first_skipped_timestamp_ms));
+  own.state = replay_state::replaced;
+  rewind(partition, std::min(own.first_skipped, own.stored.next_offset - 1));
+  return fail(stale_progress, held_text(table, partition, own.stored) +
+                                  ", but the topic now has another record there, so it was replaced or restored");
+}
+
+result<void> replay_guard::confirm_before(const source_partition& partition, std::int64_t offset) {
+  const auto tables = replays_.find(partition);
+  if (tables == replays_.end()) return {};
+  for (auto& [table, own] : tables->second) {
+    if (own.state != replay_state::skipping || offset < own.stored.next_offset || !own.stored.last_timestamp_ms)
+      continue;
+    MOLDAU_TRY_ASSIGN(const bool is_replaced,
+                      topics_.has_replaced_record(partition.first, partition.second, own.stored.next_offset - 1,
+                                                  *own.stored.last_timestamp_ms));
+    if (is_replaced) return replace(table, partition, own);
+  }
+  return {};
+}
+
 result<void> replay_guard::confirm(const connect::record& one) {
   const auto tables = replays_.empty() ? replays_.end() : replays_.find(partition_of(one));
   if (tables == replays_.end()) return {};
@@ -140,10 +178,8 @@ result<void> replay_guard::confirm(const connect::record& one) {
       ++at;
     } else if (one.original_offset == last && own.stored.last_timestamp_ms &&
                own.stored.last_timestamp_ms != one.timestamp_ms) {
-      own.state = replay_state::replaced;
-      rewind(tables->first, std::min(own.first_skipped, last));
-      out = fail(stale_progress, held_text(table, tables->first, own.stored) +
-                                     ", but the topic now has another record there, so it was replaced or restored");
+      out = replace(table, tables->first, own);
+      if (out.error().code != stale_progress) return out;
       ++at;
     } else if (own.stored.missing_until != 0) {
       own.state = replay_state::refilling;
@@ -201,7 +237,7 @@ void replay_guard::forget(const source_partition& partition) {
 std::int64_t replay_guard::safe_offset(const source_partition& partition, std::int64_t handed_over) {
   const auto tables = replays_.find(partition);
   if (tables == replays_.end()) return handed_over;
-  // Transforms may have dropped the last record, or it is gone.
+  // The last record didn't arrive, and `confirm_before` has found no other in its place.
   std::erase_if(tables->second, [&](const auto& one) {
     return one.second.state == replay_state::skipping && handed_over >= one.second.stored.next_offset;
   });

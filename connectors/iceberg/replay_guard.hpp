@@ -22,7 +22,8 @@ namespace moldau::connectors::iceberg {
 class replay_guard {
  public:
   /// `context` must outlive this object.
-  explicit replay_guard(const connect::sink_context& context) : context_(context), topics_(context) {}
+  replay_guard(const connect::sink_context& context, bool upserts)
+      : context_(context), topics_(context), upserts_(upserts) {}
 
   /// For a record of a partition of which the table's batch has none yet. Returns the position that the record
   /// continues, or nothing to skip it. Errors: `stale_progress`; fatal if the table doesn't show what it holds.
@@ -30,7 +31,11 @@ class replay_guard {
                                                              const connect::record& one);
   /// Looks for records that a rollback has removed, in all partitions that the task has read. Errors: as above.
   [[nodiscard]] result<void> check_rollback(const std::string& table, const table_progress& stored);
-  /// Call it for every record, after its tables have seen it. Errors: `stale_progress`.
+  /// Call it before the tables see the record at `offset`, and before the group commits that offset. It looks up each
+  /// last record of a table that didn't arrive. Errors: also retriable ones.
+  [[nodiscard]] result<void> confirm_before(const source_partition& partition, std::int64_t offset);
+  [[nodiscard]] bool is_replaying() const { return !replays_.empty(); }
+  /// Call it for every record, after its tables have seen it. Errors: as for `admit`.
   [[nodiscard]] result<void> confirm(const connect::record& one);
   void note_commit(const std::string& table, const table_progress& committed);
 
@@ -60,16 +65,23 @@ class replay_guard {
     replay_state state = replay_state::skipping;
     source_position stored = {};
     std::int64_t first_skipped = 0;
+    std::optional<std::int64_t> first_skipped_timestamp_ms = {};
   };
 
   [[nodiscard]] result<void> refill(const std::string& table, const source_partition& partition,
                                     const source_position& stored, std::int64_t reading_at);
   [[nodiscard]] replay begin_replay(const std::string& table, const source_position& stored,
                                     const connect::record& one);
+  /// The topic has another record before the table's position. Returns `stale_progress`, or `check_restart`'s error.
+  [[nodiscard]] result<void> replace(const std::string& table, const source_partition& partition, replay& own);
+  /// Errors: fatal if upserts from this record on could undo those that a restore has lost.
+  [[nodiscard]] result<void> check_restart(const source_partition& partition, const source_position& stored,
+                                           std::int64_t offset, std::optional<std::int64_t> timestamp_ms) const;
   void rewind(const source_partition& partition, std::int64_t offset);
 
   const connect::sink_context& context_;
   topic_lookup topics_;
+  bool upserts_;
   /// By partition and table.
   std::map<source_partition, std::map<std::string, replay>> replays_;
   std::map<source_partition, std::int64_t> next_offsets_;

@@ -29,6 +29,11 @@ bool table_router::follows_its_delete(const connect::record& one, bool is_delete
   return before && before.mapped().offset < one.original_offset && before.mapped().key == one.key;
 }
 
+bool table_router::is_keyless_tombstone_of_delete(const connect::record& one) {
+  const auto what = one.key.is_null() && !one.value.is_null() ? read_change(one, options_) : change();
+  return follows_its_delete(one, what && what->is_delete) && one.value.is_null();
+}
+
 std::int64_t table_router::restart_offset(const source_partition& partition, std::int64_t offset) const {
   const auto found = last_deletes_.find(partition);
   return found == last_deletes_.end() ? offset : std::min(offset, found->second.offset);
@@ -51,8 +56,11 @@ result<std::span<const std::string>> table_router::tables_of(const connect::reco
   const std::span<const std::string> none;
   const bool is_tombstone = one.value.is_null();
   if (is_tombstone && !options_.upserts) return none;
-  if (options_.routes_by_topic) return tables_for(one.topic);
-  if (options_.route_field.empty()) return options_.tables;
+  if (options_.routes_by_topic || options_.route_field.empty()) {
+    if (options_.upserts && is_keyless_tombstone_of_delete(one)) return none;
+    if (options_.routes_by_topic) return tables_for(one.topic);
+    return options_.tables;
+  }
   const value* const route = find_member(is_tombstone ? one.key : one.value, options_.route_field);
   const auto what = options_.upserts ? read_change(one, options_) : change();
   const bool is_delete_event = !is_tombstone && what && what->is_delete;

@@ -14,8 +14,8 @@ namespace moldau::connectors::iceberg {
 
 /// Chooses the tables of each record.
 ///
-/// A tombstone usually lacks the route field. It may be dropped only if it follows a delete event with its key, so a
-/// partition is never read again from between the two.
+/// A tombstone usually lacks the route field, and may lack a key. It may be dropped only if it follows a delete event
+/// with the same key, so a partition is never read again from between the two.
 class table_router {
  public:
   struct delete_event {
@@ -46,6 +46,8 @@ class table_router {
  private:
   /// Notes the record, and returns whether it follows a delete event with the same key.
   bool follows_its_delete(const connect::record& one, bool is_delete_event);
+  /// The same for the changes of a source table without a key, whose tombstones name no row.
+  bool is_keyless_tombstone_of_delete(const connect::record& one);
   result<std::span<const std::string>> tables_for(std::string_view route);
 
   const sink_options& options_;

@@ -35,15 +35,21 @@ char* row_buffer::add_row(const std::string& partition, std::string_view row) {
   return is_current;
 }
 
-char*& row_buffer::retire(const std::string& key) {
+char*& row_buffer::retire(const std::string& key, const std::string& key_partition) {
   const auto [entry, is_new] = keys_.try_emplace(key, nullptr);
-  if (is_new) held_bytes_ += key.size() + entry_overhead_bytes;
+  if (is_new) {
+    std::vector<const char*>& group = keys_by_partition_[key_partition];
+    if (group.empty()) held_bytes_ += key_partition.size() + entry_overhead_bytes + file_overhead_bytes_;
+    group.push_back(entry->first.data());
+    held_bytes_ += key.size() + entry_overhead_bytes + sizeof(char*);
+  }
   if (entry->second != nullptr) *entry->second = '\0';
   return entry->second;
 }
 
-void row_buffer::upsert(const std::string& key, const std::string& partition, std::string_view row) {
-  char*& is_current = retire(key);
+void row_buffer::upsert(const std::string& key, const std::string& key_partition, const std::string& partition,
+                        std::string_view row) {
+  char*& is_current = retire(key, key_partition);
   is_current = add_row(partition, row);
 }
 
@@ -67,13 +73,6 @@ std::vector<row_buffer::file_rows> row_buffer::files(std::size_t file_bytes_max)
       }
     }
   }
-  return out;
-}
-
-std::vector<const char*> row_buffer::keys() const {
-  std::vector<const char*> out;
-  out.reserve(keys_.size());
-  for (const auto& [key, row] : keys_) out.push_back(key.data());
   return out;
 }
 

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "change.hpp"
 #include "common/assert.hpp"
 #include "conversion.hpp"
 #include "members.hpp"
@@ -51,7 +52,7 @@ row_encoder::row_encoder(const field& root, const schema_rules& rules, std::span
 result<void> row_encoder::encode(const schema& type, const value& row, std::string& out) {
   out.clear();
   slots_.clear();
-  is_captured_ = row.type() && (row.type().name().ends_with(".Value") || row.type().name().ends_with(".Key"));
+  is_captured_ = is_captured_row(row);
   for (watched_column& one : watched_) one.position.reset();
   return encode_structure(root_, type, row, out);
 }

@@ -1,5 +1,6 @@
 #include "row_keys.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "data/java_text.hpp"
@@ -16,6 +17,16 @@ value object_in_text(const value& key) {
   const bool has_envelope =
       parsed.map_size() == 2 && parsed.find("schema") != nullptr && parsed["payload"].kind() == value_kind::map;
   return has_envelope ? parsed["payload"] : parsed;
+}
+
+/// In MongoDB, 7 and "7" are the ids of two documents, which one column would merge.
+result<void> check_document_id(const field& columns, const value& row) {
+  const field* const column = find_child(columns, document_id, false);
+  if (column == nullptr || !row.type() || row[document_id].is_null()) return {};
+  const bool is_text = row[document_id].kind() == value_kind::string;
+  if (column->kind == type_kind::uuid || is_text == (column->kind == type_kind::string)) return {};
+  return bad_data("The key column _id has the type " + type_name(*column) + ", but this _id is " +
+                  (is_text ? "text" : "not text") + ", so it could replace another document's row");
 }
 
 /// Whether the record's key has this column, which is then in the source's replica identity.
@@ -38,6 +49,12 @@ std::vector<std::string> key_member_names(const connect::record& one) {
   const members key(one.key_schema, one.key);
   for (std::size_t i = 0; key.is_valid() && i < key.size(); ++i) out.emplace_back(key.name(i));
   return out;
+}
+
+bool key_decides_partition(const table_state& table, const field& key_columns) {
+  if (table.spec.fields.empty() || table.spec_ids.size() > 1) return false;
+  return std::ranges::all_of(
+      table.spec.fields, [&](const partition_field& one) { return find_by_id(key_columns, one.source.id) != nullptr; });
 }
 
 result<field> row_keys::choose_columns(const table_schema& table, const std::vector<std::string>& id_columns,
@@ -108,6 +125,7 @@ result<void> row_keys::check_old_row(const connect::record& one, const change& w
 }
 
 result<void> row_keys::encode_row(const schema& type, const value& row, std::string& out) {
+  MOLDAU_TRY(check_document_id(columns_, row));
   auto done = encoder_.encode(type, row, out);
   if (!done) done.error().message.insert(0, "The row's key is invalid: ");
   return done;

@@ -6,6 +6,7 @@
 
 #include "change.hpp"
 #include "row_encoder.hpp"
+#include "table_state.hpp"
 
 namespace moldau::connectors::iceberg {
 
@@ -48,5 +49,9 @@ class row_keys {
   row_encoder encoder_;
   std::string record_key_;
 };
+
+/// Whether the table is partitioned, and a row's partition follows from its key. After a change of the spec it
+/// doesn't, because compaction moves rows between specs.
+[[nodiscard]] bool key_decides_partition(const table_state& table, const field& key_columns);
 
 }  // namespace moldau::connectors::iceberg

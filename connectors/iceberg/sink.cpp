@@ -20,7 +20,7 @@ void sink_task::start_with(sink_options options, connect::sink_context& context,
   context_ = &context;
   services_ = std::move(with);
   router_.emplace(options_, context);
-  replays_.emplace(context);
+  replays_.emplace(context, options_.upserts);
 }
 
 std::size_t sink_task::held_bytes() const {
@@ -46,8 +46,8 @@ void sink_task::seek_to_unsafe() {
 
 void sink_task::discard() {
   writers_.clear();
-  must_seek_ = !unsafe_from_.empty();
   seek_to_unsafe();
+  must_seek_ = !unsafe_from_.empty();
 }
 
 result<void> sink_task::open(std::span<const connect::topic_offset> partitions) {
@@ -111,6 +111,9 @@ result<void> sink_task::write(std::span<const connect::record> records) {
   held_bytes_ = held_bytes();
   for (const connect::record& one : records) {
     if (held_bytes_ > options_.buffer_bytes) MOLDAU_TRY(free_memory());
+    if (replays_->is_replaying()) {
+      MOLDAU_TRY(replays_->confirm_before({one.original_topic, one.original_partition}, one.original_offset));
+    }
     MOLDAU_TRY(write(one));
     MOLDAU_TRY(replays_->confirm(one));
   }
@@ -143,7 +146,7 @@ void sink_task::warn_of_global_deletes(const std::string& table) {
   context_->log(
       connect::severity::warning,
       "The table " + table +
-          " is partitioned, and its deletes apply to all partitions. Don't compact it with "
+          " has partitions that don't follow from its key, so its deletes apply to all of them. Don't compact it with "
           "remove-dangling-deletes before Iceberg 1.12, which drops such deletes and so brings old rows back");
 }
 
@@ -180,7 +183,12 @@ result<void> sink_task::commit_if_due() {
 }
 
 result<std::vector<connect::topic_offset>> sink_task::pre_commit(std::vector<connect::topic_offset> handed_over) {
-  if (const auto committed = commit_if_due(); !committed) {
+  result<void> committed;
+  for (const connect::topic_offset& one : handed_over) {
+    if (committed) committed = replays_->confirm_before({one.topic, one.partition}, one.offset);
+  }
+  if (committed) committed = commit_if_due();
+  if (!committed) {
     discard();
     if (committed.error().code != stale_progress) return std::unexpected(committed.error());
     context_->log(connect::severity::warning, committed.error().message + "; reading the uncommitted records again");

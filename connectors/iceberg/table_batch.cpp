@@ -23,6 +23,27 @@ std::vector<std::int32_t> partition_source_ids(const partition_spec& spec) {
   return out;
 }
 
+/// Appends one field of a partition, from the value of its source column.
+result<void> append_partition_field(std::string& to, const partition_field& by, const std::optional<scalar>& source) {
+  const bool is_null = !source || by.transform.kind == transform_kind::always_null;
+  to.push_back(is_null ? '\0' : '\1');
+  if (is_null) return {};
+  const auto transformed = by.transform.apply(by.source, *source);
+  if (!transformed) return bad_data("The partition value " + by.output.name + " is beyond the range of its type");
+  append_scalar(to, by.output.kind, *transformed);
+  return {};
+}
+
+/// Reads a column of an encoded key, whose columns are all required.
+std::optional<scalar> key_value(const field& columns, const std::string& key, std::int32_t column_id) {
+  const char* from = key.data();
+  for (const field& column : columns.children) {
+    const scalar one = take_scalar(from, column.kind);
+    if (column.id == column_id) return one;
+  }
+  return std::nullopt;
+}
+
 /// Searches at any depth. With a `column`, it skips the fields that the column lacks.
 bool holds_placeholder(const value& one, const field* column, const sink_options& options) {
   if (options.placeholder.matches(one)) return true;
@@ -57,6 +78,7 @@ table_batch::table_batch(const table_client& table, const sink_options& options,
       staged_{.table_uuid = state_.uuid, .metadata_folder = writing_.metadata_folder} {
   state_.snapshot_ids.clear();
   if (key_columns) {
+    if (key_decides_partition(state_, *key_columns)) staged_.sole_spec_id = state_.spec.id;
     keys_.emplace(*std::move(key_columns), !options.of_table(table.name).id_columns.empty(),
                   options.rules.ignores_case);
   }
@@ -115,8 +137,7 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
     if (holds_placeholder(row_keys::uses_record_key(one, what) ? one.key : *what.row, &keys_->columns(), options_)) {
       return bad_data("The key of the deleted row holds unavailable.value.placeholder");
     }
-    rows_.remove(key_);
-    return {};
+    return remove(key_);
   }
   if (keys_) MOLDAU_TRY(refuse_placeholders(what));
   MOLDAU_TRY(encoder_.encode(*what.row_type, *what.row, row_));
@@ -129,9 +150,10 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
   if (what.previous != nullptr && !members(one.key_schema, one.key).is_valid()) {
     MOLDAU_TRY(keys_->encode_row(what.previous->type(), *what.previous, previous_key_));
     if (previous_key_ != key_) MOLDAU_TRY(keys_->check_old_row(one, what, *what.previous));
-    rows_.remove(previous_key_);
+    MOLDAU_TRY(remove(previous_key_));
   }
-  rows_.upsert(key_, partition_, row_);
+  key_partition_ = has_global_deletes() ? std::string_view() : std::string_view(partition_);
+  rows_.upsert(key_, key_partition_, partition_, row_);
   if (!has_unrelated_keys_ && keys_->has_unrelated_key(one, key_)) {
     has_unrelated_keys_ = true;
     staged_.properties[unrelated_keys_property_] = "true";
@@ -157,12 +179,23 @@ result<void> table_batch::encode_partition() {
   for (std::size_t i = 0; i < state_.spec.fields.size(); ++i) {
     const partition_field& by = state_.spec.fields[i];
     const auto source = by.transform.kind == transform_kind::always_null ? std::nullopt : encoder_.watched(i, row_);
-    partition_.push_back(source ? '\1' : '\0');
-    if (!source) continue;
-    const auto transformed = by.transform.apply(by.source, *source);
-    if (!transformed) return bad_data("The partition value " + by.output.name + " is beyond the range of its type");
-    append_scalar(partition_, by.output.kind, *transformed);
+    MOLDAU_TRY(append_partition_field(partition_, by, source));
   }
+  return {};
+}
+
+result<void> table_batch::encode_key_partition(const std::string& key) {
+  key_partition_.clear();
+  if (has_global_deletes()) return {};
+  for (const partition_field& by : state_.spec.fields) {
+    MOLDAU_TRY(append_partition_field(key_partition_, by, key_value(keys_->columns(), key, by.source.id)));
+  }
+  return {};
+}
+
+result<void> table_batch::remove(const std::string& key) {
+  MOLDAU_TRY(encode_key_partition(key));
+  rows_.remove(key, key_partition_);
   return {};
 }
 
@@ -186,8 +219,12 @@ result<void> table_batch::write_files() {
     written.push_back(std::move(file));
   }
   if (keys_) {
-    MOLDAU_TRY_ASSIGN(data_file file, write_file(keys_->columns(), rows_.keys()));
-    delete_files_.push_back(std::move(file));
+    std::vector<data_file> deletes;
+    for (const auto& [partition, keys] : rows_.keys()) {
+      MOLDAU_TRY_ASSIGN(deletes.emplace_back(), write_file(keys_->columns(), keys));
+      deletes.back().partition = partition;
+    }
+    delete_files_ = std::move(deletes);
     // A later delete in this snapshot wouldn't reach these rows.
     is_sealed_ = true;
   }
@@ -210,11 +247,12 @@ result<void> table_batch::write_manifests() {
     MOLDAU_TRY_ASSIGN(manifests.emplace_back(), write_manifest(state_.spec, data_files_, {}));
   }
   if (keys_) {
-    MOLDAU_CONNECTOR_ASSERT(delete_files_.size() == 1 && state_.unpartitioned_spec_id.has_value());
+    MOLDAU_CONNECTOR_ASSERT(!delete_files_.empty() && (staged_.sole_spec_id || state_.unpartitioned_spec_id));
     std::vector<std::int32_t> ids;
     for (const field& column : keys_->columns().children) ids.push_back(column.id);
     const partition_spec unpartitioned{.id = state_.unpartitioned_spec_id.value_or(0)};
-    MOLDAU_TRY_ASSIGN(manifests.emplace_back(), write_manifest(unpartitioned, delete_files_, ids));
+    const partition_spec& spec = has_global_deletes() ? unpartitioned : state_.spec;
+    MOLDAU_TRY_ASSIGN(manifests.emplace_back(), write_manifest(spec, delete_files_, ids));
   }
   for (const data_file& one : data_files_) staged_.file_bytes += one.size_bytes;
   for (const data_file& one : delete_files_) staged_.file_bytes += one.size_bytes;

@@ -16,8 +16,9 @@ namespace moldau::connectors::iceberg {
 
 /// The records of one future snapshot, all under one schema and one partition spec.
 ///
-/// With upserts it holds the last row of each key, and an equality delete for every key. Those deletes are
-/// unpartitioned, so they find a row in any partition, and they affect only earlier snapshots.
+/// With upserts it holds the last row of each key, and an equality delete for every key. Those deletes affect only
+/// earlier snapshots. They go to the key's partition if the key decides it. Otherwise they are global: they have the
+/// unpartitioned spec, and so find a row in any partition.
 class table_batch {
  public:
   /// The references must outlive this object. `key_columns` is set for upserts.
@@ -39,12 +40,16 @@ class table_batch {
   [[nodiscard]] bool is_empty() const { return staged_.to.empty(); }
   /// A sealed batch takes no more records.
   [[nodiscard]] bool is_sealed() const { return is_sealed_; }
+  [[nodiscard]] bool has_global_deletes() const { return keys_ && !staged_.sole_spec_id; }
   [[nodiscard]] std::size_t held_bytes() const;
 
  private:
   void select_partition(const connect::record& one);
   result<void> buffer(const connect::record& one, const change& what);
   result<void> encode_partition();
+  /// Sets `key_partition_` for the delete of an encoded key.
+  result<void> encode_key_partition(const std::string& key);
+  result<void> remove(const std::string& key);
   [[nodiscard]] result<void> refuse_placeholders(const change& what) const;
   [[nodiscard]] result<data_file> write_file(const field& root, std::span<const char* const> rows) const;
   result<manifest_file> write_manifest(const partition_spec& spec, std::span<const data_file> files,
@@ -77,6 +82,7 @@ class table_batch {
   std::string key_;
   std::string previous_key_;
   std::string partition_;
+  std::string key_partition_;
 };
 
 }  // namespace moldau::connectors::iceberg

@@ -113,6 +113,10 @@ result<std::optional<table_state>> open_table(const table_client& table, const s
     auto state = table.load();
     if (state) {
       if (!options.upserts || state->unpartitioned_spec_id) return *std::move(state);
+      MOLDAU_TRY_ASSIGN(const field keys,
+                        row_keys::choose_columns(state->columns, options.of_table(table.name).id_columns, first,
+                                                 options.rules.ignores_case));
+      if (key_decides_partition(*state, keys)) return *std::move(state);
       const auto added = table.add_unpartitioned_spec(*state);
       if (!added && added.error().code != commit_conflict) return std::unexpected(added.error());
     } else if (state.error().code != errc::not_found) {

@@ -8,7 +8,7 @@
 namespace moldau::connectors::iceberg {
 
 /// Loads a table for its first record. It creates a missing one if the options allow that, and adds the unpartitioned
-/// spec that deletes need. Returns nothing for a delete from a table that is yet to be created.
+/// spec that global deletes need. Returns nothing for a delete from a table that is yet to be created.
 /// Errors: the catalog's, and `bad_data`.
 [[nodiscard]] result<std::optional<table_state>> open_table(const table_client& table, const sink_options& options,
                                                             const connect::record& first, const change& what);

@@ -30,7 +30,7 @@ class table_writer {
   [[nodiscard]] bool has_uncommitted() const { return batch_ && !batch_->is_empty(); }
   /// Whether the open batch deletes across the partitions of a partitioned table.
   [[nodiscard]] bool has_global_deletes() const {
-    return options_.upserts && batch_ && !batch_->state().spec.fields.empty();
+    return batch_ && batch_->has_global_deletes() && batch_->state().spec_ids.size() > 1;
   }
   [[nodiscard]] std::size_t held_bytes() const { return batch_ ? batch_->held_bytes() : 0; }
 

@@ -104,13 +104,17 @@ result<bool> partition_writer::choose_start(bool is_published, std::int64_t& sta
   return false;
 }
 
-bool partition_writer::verify(const connect::record& one) {
+result<bool> partition_writer::verify(const connect::record& one) {
   commit_record& last = stored_.record;
   const std::int64_t group_offset = *unwritten_from_;
-  phase_ = phase::writing;
   // A later record comes first if compaction or retention has removed the last one.
-  const bool is_other_topic =
-      are_different_topics(last.topic_id, topic_lookup(with_.context).topic_id(topic_, partition_));
+  const topic_lookup topics(with_.context);
+  bool is_other_topic = are_different_topics(last.topic_id, topics.topic_id(topic_, partition_));
+  if (!is_other_topic && one.original_offset > last.last_offset && last.last_timestamp_ms >= 0) {
+    MOLDAU_TRY_ASSIGN(is_other_topic,
+                      topics.has_replaced_record(topic_, partition_, last.last_offset, last.last_timestamp_ms));
+  }
+  phase_ = phase::writing;
   if ((one.original_offset > last.last_offset && !is_other_topic) ||
       (one.original_offset == last.last_offset && one.timestamp_ms.value_or(-1) == last.last_timestamp_ms)) {
     log(connect::severity::info, "the offsets " + std::to_string(group_offset) + " to " +
@@ -170,7 +174,8 @@ result<bool> partition_writer::admit(const connect::record& one) {
   }
   if (phase_ == phase::unloaded) MOLDAU_TRY(recover(one));
   if (awaits_seek_) return false;
-  return phase_ == phase::writing || verify(one);
+  if (phase_ == phase::writing) return true;
+  return verify(one);
 }
 
 result<void> partition_writer::add(const connect::record& one, std::int64_t now_ms) {

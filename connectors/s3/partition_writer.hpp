@@ -104,7 +104,7 @@ class partition_writer {
   result<void> recover(const connect::record& arrived);
   /// Moves `start` to the offset to read next. Returns true if that record is only read to verify it.
   result<bool> choose_start(bool is_published, std::int64_t& start);
-  [[nodiscard]] bool verify(const connect::record& one);
+  result<bool> verify(const connect::record& one);
   /// Other connectors may write the same names, so this looks only at this one's folders for the topic of `arrived`.
   void abort_abandoned_uploads(const connect::record& arrived);
   void seek(std::int64_t offset);

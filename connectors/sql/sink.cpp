@@ -153,15 +153,32 @@ bool sql_sink_task::align(const partition_name& which, owned_partition& of) {
   return true;
 }
 
+result<void> sql_sink_task::check_restart(const record& first, const owned_partition& of) const {
+  const bool applies_changes = options_.mode != insert_mode::insert || options_.deletes;
+  if (!applies_changes || of.stored_topic_id.empty() || of.stored_topic_id != topic_id_of(first)) return {};
+  const std::int64_t offset = of.restart_offset.value_or(0);
+  MOLDAU_TRY_ASSIGN(const std::optional<std::int64_t> timestamp_ms,
+                    topic_lookup(*context_).timestamp_from(first.original_topic, first.original_partition, offset));
+  if (!timestamp_ms || timestamp_ms > of.last_timestamp_ms) return {};
+  return refuse_replay_after_restore(first.original_topic + "-" + std::to_string(first.original_partition), offset);
+}
+
 /// Checks the first record after `align`. False: the topic is a new one, and the consumer starts over.
 result<bool> sql_sink_task::verify_topic(const record& first, owned_partition& of) {
   const std::int64_t restart_offset = *of.restart_offset;
   const bool is_last_written = first.original_offset == of.known_next - 1;
   // Compaction or retention may have removed that record, and a shorter topic is read from its start.
   const bool is_later = first.original_offset >= of.known_next;
-  const bool is_same_topic = is_later ? !are_different_topics(of.stored_topic_id, topic_id_of(first))
-                                      : is_last_written && first.timestamp_ms == of.last_timestamp_ms;
+  bool is_same_topic = is_later ? !are_different_topics(of.stored_topic_id, topic_id_of(first))
+                                : is_last_written && first.timestamp_ms == of.last_timestamp_ms;
+  if (is_later && is_same_topic && of.last_timestamp_ms) {
+    MOLDAU_TRY_ASSIGN(const bool is_replaced,
+                      topic_lookup(*context_).has_replaced_record(first.original_topic, first.original_partition,
+                                                                  of.known_next - 1, *of.last_timestamp_ms));
+    is_same_topic = !is_replaced;
+  }
   if (!is_same_topic) {
+    MOLDAU_TRY(check_restart(first, of));
     context_->log(
         severity::warning,
         place_of(first) +

@@ -81,6 +81,8 @@ class sql_sink_task final : public connect::sink_task {
   result<void> prepare_offsets();
   result<void> load(const partition_name& which, owned_partition& into);
   bool align(const partition_name& which, owned_partition& of);
+  /// Errors: fatal if the records from `of.restart_offset` on could undo those that a restore has lost.
+  result<void> check_restart(const connect::record& first, const owned_partition& of) const;
   result<bool> verify_topic(const connect::record& first, owned_partition& of);
   result<void> collect_rows(std::span<const connect::record> records, std::set<partition_name>& rewound,
                             std::vector<pending_row>& rows, positions& ends);

@@ -69,6 +69,7 @@ class fake_lake final : public catalog, public file_store {
     std::string uuid = unique_name();
     std::vector<value> schemas;
     std::vector<value> specs;
+    std::size_t default_spec = 0;
     std::vector<value> snapshots;
     value refs;
     connect::properties properties;
@@ -107,7 +108,7 @@ class fake_lake final : public catalog, public file_store {
                                        {"schemas", value::array(of.schemas)},
                                        {"current-schema-id", of.schemas.back()["schema-id"]},
                                        {"partition-specs", value::array(of.specs)},
-                                       {"default-spec-id", of.specs.front()["spec-id"]},
+                                       {"default-spec-id", of.specs.at(of.default_spec)["spec-id"]},
                                        {"snapshots", value::array(snapshots)},
                                        {"refs", of.refs},
                                        {"properties", properties_json(of.properties)}});
@@ -181,21 +182,21 @@ class fake_lake final : public catalog, public file_store {
   std::multiset<std::string> rows(const std::string& name) {
     std::multiset<std::string> out;
     if (!tables.contains(name) || tables[name].snapshots.empty()) return out;
-    std::vector<std::pair<std::int64_t, value>> added;
-    std::vector<std::pair<std::int64_t, value>> deleted;
+    std::vector<stored_row> added;
+    std::vector<stored_row> deleted;
     for (const manifest_file& manifest : manifests(name)) {
-      if (manifest.content == 1)
-        EXPECT_TRUE(tables[name].specs.at(static_cast<std::size_t>(manifest.spec_id))["fields"].items().empty());
       for (const auto& row : rows_of(manifest)) (manifest.content == 0 ? added : deleted).push_back(row);
     }
-    for (const auto& [sequence_number, row] : added) {
-      const auto hides = [&](const auto& key) {
-        for (std::size_t i = 0; i < key.second.map_size(); ++i) {
-          if (row[key.second.map_key(i).text()] != key.second.map_value(i)) return false;
+    for (const stored_row& row : added) {
+      const auto hides = [&](const stored_row& key) {
+        for (std::size_t i = 0; i < key.content.map_size(); ++i) {
+          if (row.content[key.content.map_key(i).text()] != key.content.map_value(i)) return false;
         }
-        return key.first > sequence_number;
+        const bool is_global = tables[name].specs.at(static_cast<std::size_t>(key.spec_id))["fields"].items().empty();
+        return key.sequence_number > row.sequence_number &&
+               (is_global || (key.spec_id == row.spec_id && key.partition == row.partition));
       };
-      if (std::ranges::none_of(deleted, hides)) out.insert(text_of(tables[name], row));
+      if (std::ranges::none_of(deleted, hides)) out.insert(text_of(tables[name], row.content));
     }
     return out;
   }
@@ -211,8 +212,14 @@ class fake_lake final : public catalog, public file_store {
   }
 
  private:
-  /// Each with its file's sequence number.
-  const std::vector<std::pair<std::int64_t, value>>& rows_of(const manifest_file& manifest) {
+  struct stored_row {
+    std::int64_t sequence_number = 0;
+    std::int64_t spec_id = 0;
+    value partition;
+    value content;
+  };
+
+  const std::vector<stored_row>& rows_of(const manifest_file& manifest) {
     const auto [entry, is_new] = manifest_rows_.try_emplace(manifest.location);
     if (!is_new) return entry->second;
     for (const avro_record& one : read_avro_file(files.at(manifest.location)).value()) {
@@ -220,7 +227,9 @@ class fake_lake final : public catalog, public file_store {
       EXPECT_EQ(std::ssize(content.items()), one.at(2)["record_count"].integer());
       const std::int64_t sequence_number = one.at(3).is_null() ? manifest.sequence_number : one.at(3).integer();
       EXPECT_GE(sequence_number, manifest.min_sequence_number);
-      for (const value& row : content.items()) entry->second.emplace_back(sequence_number, row);
+      for (const value& row : content.items()) {
+        entry->second.push_back({sequence_number, manifest.spec_id, one.at(2)["partition"], row});
+      }
     }
     return entry->second;
   }
@@ -241,6 +250,8 @@ class fake_lake final : public catalog, public file_store {
     if (type == "assert-table-uuid") return requirement["uuid"].text() == of.uuid;
     if (type == "assert-ref-snapshot-id")
       return requirement["snapshot-id"] == of.refs[requirement["ref"].text()]["snapshot-id"];
+    if (type == "assert-default-spec-id")
+      return requirement["default-spec-id"].integer() == of.specs.at(of.default_spec)["spec-id"].integer();
     if (type == "assert-current-schema-id") return requirement["current-schema-id"] == of.schemas.back()["schema-id"];
     if (type == "assert-last-assigned-field-id")
       return requirement["last-assigned-field-id"].integer() == of.last_column_id;
@@ -272,7 +283,7 @@ class fake_lake final : public catalog, public file_store {
     return {};
   }
 
-  std::map<std::string, std::vector<std::pair<std::int64_t, value>>> manifest_rows_;
+  std::map<std::string, std::vector<stored_row>> manifest_rows_;
 };
 
 inline connect::settings sink_settings(connect::properties given) {

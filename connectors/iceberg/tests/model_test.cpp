@@ -22,6 +22,7 @@ class sink_model {
                                            {"iceberg.table.db.a.route-regex", "a|both"},
                                            {"iceberg.table.db.b.route-regex", "b|both"},
                                            {"iceberg.table.db.a.partition-by", "truncate(v, 20)"},
+                                           {"iceberg.table.db.b.partition-by", seed % 3 == 0 ? "" : "bucket(id, 2)"},
                                            {"iceberg.tables.auto-create-enabled", "true"},
                                            {"iceberg.tables.evolve-schema-enabled", "true"},
                                            {"iceberg.tables.upsert-mode-enabled", upserts ? "true" : "false"},

@@ -54,6 +54,8 @@ class IcebergReplay : public testing::Test {
   result<bool> poll() {
     if (!running) {
       const connect::properties given = {{"iceberg.tables.dynamic-enabled", "true"},
+                                         {"iceberg.tables.upsert-mode-enabled", upserts ? "true" : "false"},
+                                         {"iceberg.tables.default-id-columns", upserts ? "id" : ""},
                                          {"iceberg.tables.route-field", "to"},
                                          {"iceberg.tables.auto-create-enabled", "true"},
                                          {"iceberg.control.commit.interval-ms", "1000"}};
@@ -66,8 +68,13 @@ class IcebergReplay : public testing::Test {
       running->worker.store(topic_lookup::query("end_offset", "t", partition++), log.end);
       for (int count = 0; const connect::record& one : log.records) {
         if (one.original_offset < log.position || count++ >= 3) continue;
-        records.push_back(one);
         log.position = one.original_offset + 1;
+        if (one.value["id"].integer() != filtered_id) {
+          records.push_back(one);
+          continue;
+        }
+        running->worker.store(topic_lookup::record_query("t", one.original_partition, one.original_offset),
+                              value::map({{"offset", one.original_offset}, {"timestamp", filtered_id}}));
       }
     }
     if (!records.empty()) MOLDAU_TRY(running->task.put(records));
@@ -126,6 +133,9 @@ class IcebergReplay : public testing::Test {
   std::string topic_id = "first";
   std::int64_t table_count = 1;
   std::int64_t next_id = 0;
+  /// A transform drops this record.
+  std::int64_t filtered_id = -1;
+  bool upserts = false;
 };
 
 TEST_F(IcebergReplay, ARewoundGroupSkipsTheHeldRecordsAndLogsIt) {
@@ -165,6 +175,40 @@ TEST_F(IcebergReplay, NewRecordsAtOldOffsetsOfARestoredTopicAreWritten) {
     produce(count);
     expect_each_record_once();
   }
+}
+
+TEST_F(IcebergReplay, ARestoreIsNoticedIfATransformDropsTheRecordAtTheLastOffset) {
+  // The dropped record is the partition's last one, or others follow it.
+  for (const int count : {5, 7}) {
+    lake = std::make_shared<fake_lake>();
+    replace_topic("first");
+    next_id = 0;
+    filtered_id = 14;
+    produce(10);
+    expect_each_record_once();
+    restore(5);
+    produce(count);
+    EXPECT_EQ(consume(), "");
+    std::multiset<std::int64_t> expected = all_ids();
+    expected.erase(filtered_id);
+    EXPECT_EQ(ids(), expected);
+  }
+}
+
+TEST_F(IcebergReplay, UpsertsFromBeforeARestoreAreNotRepeated) {
+  upserts = true;
+  produce(10);
+  expect_each_record_once();
+  // The partition is shorter than the table's position, and then longer.
+  for (const int count : {2, 9}) {
+    restore(5);
+    produce(count);
+    rewind(3);
+    EXPECT_THAT(consume(), HasSubstr("offset 3 is no newer than those"));
+  }
+  rewind(5);
+  EXPECT_EQ(consume(), "");
+  EXPECT_EQ(ids().size(), 19U);
 }
 
 TEST_F(IcebergReplay, ATruncationUnderARunningTaskIsNoticed) {

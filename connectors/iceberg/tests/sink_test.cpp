@@ -86,6 +86,77 @@ TEST_F(IcebergSink, AnUpdateWithoutARecordKeyDeletesItsOldKey) {
   EXPECT_THAT(committed(), ElementsAre("id=2"));
 }
 
+TEST_F(IcebergSink, ATombstoneWithoutAKeyIsDroppedOnlyAfterADeleteEvent) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  for (const std::string id : {"1", "2"}) send(R"({"source":{},"op":"c","after":{"id":)" + id + "}}");
+  send(R"({"source":{},"op":"d","before":{"id":1}})");
+  EXPECT_EQ(commit(), next_offset - 1);
+  send("null");
+  EXPECT_THAT(refusals(), IsEmpty());
+  send("null");
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("A tombstone's key must hold")));
+  EXPECT_THAT(committed(), ElementsAre("id=2"));
+}
+
+TEST_F(IcebergSink, DeletesStayInThePartitionThatTheirKeyDecides) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-partition-by", "bucket(id, 4), r"}});
+  const auto key = [](int id) { return value::map({{"r", id % 2 == 0 ? "even" : "odd"}, {"id", std::int64_t{id}}}); };
+  for (int id = 0; id < 8; ++id) ASSERT_TRUE(put(key(id), key(id)));
+  commit();
+  for (int id = 2; id < 8; ++id) ASSERT_TRUE(put({}, key(id)));
+  ASSERT_TRUE(put(key(1), key(1)));
+  EXPECT_THAT(committed(), ElementsAre("r=even id=0", "r=odd id=1"));
+  EXPECT_EQ(lake->tables["db.t"].specs.size(), 1U);
+  EXPECT_THAT(running->worker.lines, IsEmpty());
+}
+
+TEST_F(IcebergSink, DeletesBecomeGlobalWhenThePartitionSpecChanges) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-partition-by", "bucket(id, 4)"}});
+  send(R"({"id":1})", R"({"id":1})");
+  commit();
+  send("null", R"({"id":1})");
+  // The spec changes just before the commit arrives. A compaction may then move the row out of its partition.
+  std::vector<value>& specs = lake->tables["db.t"].specs;
+  lake->deliver = [&](const auto& apply) {
+    if (specs.size() == 1) specs.push_back(json(R"({"spec-id":1,"fields":[]})"));
+    lake->tables["db.t"].default_spec = 1;
+    return apply();
+  };
+  EXPECT_EQ(commit(), 1);
+  ASSERT_TRUE(running->task.put({}));
+  next_offset = 1;
+  send("null", R"({"id":1})");
+  EXPECT_THAT(committed(), IsEmpty());
+  EXPECT_EQ(lake->manifests("db.t").front().spec_id, 1);
+}
+
+TEST_F(IcebergSink, ACapturedRowWithTheFieldNamesOfAnEnvelopeIsARow) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}});
+  const schema audit = schema::structure("shop.public.audit.Value")
+                           .field("id", schema::int64())
+                           .field("op", schema::string())
+                           .field("source", schema::string())
+                           .field("after", schema::string().optional());
+  ASSERT_TRUE(put(value::structure(audit, {std::int64_t{1}, "d", "web", value()}), json(R"({"id":1})")));
+  EXPECT_THAT(committed(), ElementsAre("id=1 op=d source=web"));
+}
+
+TEST_F(IcebergSink, ADocumentsIdAndDatesKeepTheirTypes) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}});
+  const auto key = [](const schema& type, const value& id) {
+    return value::structure(schema::structure("shop.orders.Key").field("_id", type), {id});
+  };
+  const auto put_document = [&](const schema& type, const value& paid) {
+    const schema document = schema::structure("shop.orders").field("_id", schema::string()).field("paid", type);
+    return put(value::structure(document, {"7", paid}), key(schema::string(), "7"));
+  };
+  ASSERT_TRUE(put_document(schema::date(), value::date(3)));
+  ASSERT_TRUE(put_document(schema::int32(), 5));
+  ASSERT_TRUE(put({}, key(schema::int32(), 7)));
+  EXPECT_THAT(refusals(), ElementsAre(HasSubstr("paid of type date can't hold"), HasSubstr("this _id is not text")));
+  EXPECT_THAT(committed(), ElementsAre("_id=7 paid=3"));
+}
+
 TEST_F(IcebergSink, FlattenedEventsDeleteByMarkerOperationOrTombstone) {
   start({{"iceberg.tables.cdc-field", "__op"}, {"iceberg.tables.default-id-columns", "id"}});
   for (int id = 1; id <= 4; ++id) send(R"({"__op":"I","__deleted":"false","id":)" + std::to_string(id) + "}");

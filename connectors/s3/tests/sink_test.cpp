@@ -33,6 +33,7 @@ class S3Sink : public ::testing::Test {
     driver_ = std::make_unique<sink_driver>(bucket_, now_ms_, options_of<Keys>(given), logs_,
                                             std::vector<std::int64_t>(logs_.size(), committed));
     driver_->worker.store(topic_lookup::query("topic_id", "t", 0), topic_id_);
+    driver_->worker.store(topic_lookup::record_query("t", 0, 3), record_at_3_);
     return driver_->put_all()[0];
   }
   void reset_offsets(bool is_new_topic) {
@@ -45,6 +46,8 @@ class S3Sink : public ::testing::Test {
   fake_bucket bucket_;
   std::int64_t now_ms_ = 0;
   std::string topic_id_;
+  /// The worker's response to a lookup of that offset.
+  connect::value record_at_3_;
   sink_driver::partition_logs logs_;
   std::unique_ptr<sink_driver> driver_;
 };
@@ -198,6 +201,17 @@ TEST_F(S3Sink, WithoutTheLastWrittenRecordTheTopicIdDecides) {
   add_numbers(100, 104);
   logs_[0].back().original_offset = 4;
   topic_id_ = "second";
+  run({});
+  EXPECT_THAT(bucket_.data(), Contains(Pair("topics/t/partition=0/t+0+r001+0000000000.json", "100\n101\n")));
+}
+
+TEST_F(S3Sink, ARestoreIsNoticedIfATransactionsMarkerHasTheLastOffset) {
+  add_numbers(0, 4);
+  run({});
+  logs_.clear();
+  add_numbers(100, 104);
+  logs_[0].back().original_offset = 4;
+  record_at_3_ = connect::value::map({{"offset", 4}, {"timestamp", 3000}, {"may_be_removed", false}});
   run({});
   EXPECT_THAT(bucket_.data(), Contains(Pair("topics/t/partition=0/t+0+r001+0000000000.json", "100\n101\n")));
 }

@@ -338,6 +338,28 @@ TEST_P(SqlSinkCases, ARestoredTopicIsWrittenFromTheGroupsOffset) {
   EXPECT_EQ(rows("SELECT id FROM t"), "32");
 }
 
+TEST_P(SqlSinkCases, ARestoreIsNoticedIfATransformDropsTheRecordAtTheLastOffset) {
+  worker_.store(topic_lookup::query("topic_id", "t", 0), "first");
+  consume(topic_from(10, 3));
+  worker_.store(topic_lookup::record_query("t", 0, 2), value::map({{"offset", 2}, {"timestamp", 22}}));
+  std::vector<record> restored = topic_from(20, 3);
+  restored.back().original_offset = 3;
+  consume(restored);
+  EXPECT_EQ(rows("SELECT id FROM t ORDER BY id"), "10;11;12;20;21;22");
+}
+
+TEST_P(SqlSinkCases, UpsertsFromBeforeARestoreAreNotRepeated) {
+  worker_.store(topic_lookup::query("topic_id", "t", 0), "first");
+  consume(topic_from(10, 3));
+  worker_.store(topic_lookup::record_query("t", 0, 0), value::map({{"offset", 0}, {"timestamp", 10}}));
+  start_sink({{"insert.mode", "upsert"}, {"pk.mode", "record_value"}, {"pk.fields", "id"}});
+  const topic_offset assigned{"t", 0, -1};
+  ASSERT_TRUE(sink_->open({&assigned, 1}));
+  const auto done = sink_->put(std::vector{topic_from(20, 3).back()});
+  ASSERT_FALSE(done);
+  EXPECT_TRUE(done.error().message.contains("offset 0 is no newer than those")) << done.error().message;
+}
+
 TEST_P(SqlSinkCases, AValueOfAnotherTypeIsNotReinterpreted) {
   run("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT)");
   start_sink({{"insert.mode", "upsert"}, {"pk.mode", "record_value"}, {"pk.fields", "id"}});

@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "connect/converters/json_converter.hpp"
 #include "connect/former_member.hpp"
+#include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_ids.hpp"
 #include "connect/tasks/topic_rules.hpp"
 
@@ -248,6 +249,10 @@ value sink_runner::describe_partition(const value& query) {
     const auto found =
         status_.wait(admin_->group_offsets(group_id_, std::vector{partition}), stall::brokers, "the brokers");
     return found && found->contains(partition) ? value(found->at(partition).offset.value()) : value();
+  }
+  if (query["query"].text() == "record") {
+    auto found = look_up_record(env_, status_, *admin_, partition, query["offset"].integer());
+    return found ? *std::move(found) : value::map({{"error", found.error().message}});
   }
   if (query["query"].text() != "end_offset") return {};
   const std::optional<std::int64_t> end = read_end_offset(env_, status_, *admin_, partition);

@@ -11,6 +11,7 @@ import os
 import random
 import shutil
 import tempfile
+import time
 import unittest
 from pathlib import Path
 
@@ -80,7 +81,7 @@ class Scenario(Pipeline):
                 "connector.class": "org.apache.iceberg.connect.IcebergSinkConnector", "iceberg.tables": self.table,
                 "iceberg.tables.auto-create-enabled": "true", "iceberg.tables.evolve-schema-enabled": "true",
                 "iceberg.tables.upsert-mode-enabled": "true",
-                "iceberg.tables.default-partition-by": self.random.choice(["", "bucket(id, 2)"])},
+                "iceberg.tables.default-partition-by": self.random.choice(["", "bucket(id, 2)", "truncate(name, 1)"])},
             "sql": {
                 "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "connection.user": "ada",
                 "connection.url": f"jdbc:postgresql://127.0.0.1:{self.postgres.port}/{self.name}_copy",
@@ -174,6 +175,9 @@ class Scenario(Pipeline):
         # MongoDB's sink stores no offsets, so a replay would undo the changes that a restored topic lacks.
         for name in ("iceberg", "sql") if self.topic_has_gap else self.allowed_failures:
             self.connectors[name]["consumer.override.group.id"] = f"{name}-{len(self.actions)}"
+            # Unless a sink has passed the restore, nothing tells it any more where the new records begin.
+            if self.topic_has_gap:
+                self.allowed_failures[name].append("as after a restore")
         self.start_worker()
 
     def recreate_topic(self):
@@ -256,8 +260,11 @@ class Copies(unittest.TestCase):
         unequal = []
         for seed in seeds:
             with self.subTest(seed=seed), contextlib.closing(Scenario(self, seed)) as scenario:
+                began = time.monotonic()
                 if not scenario.run():
                     unequal.append(seed)
+                outcome = f"{sorted(scenario.ended)} failed as expected" if scenario.ended else "equal"
+                print(f"seed {seed}: {outcome} after {time.monotonic() - began:.0f} s", flush=True)
         self.assertLessEqual(len(unequal), (len(seeds) + 4) // 5, unequal)
 
     def test_the_guide_copies_mongodb_to_iceberg(self):
