@@ -39,6 +39,8 @@ inline constexpr std::string_view accept_journal_loss = "accept-journal-loss";
 inline constexpr std::string_view incarnations = ".moldau-incarnations";
 /// In a partition's folder while its log may lack records that it had confirmed (`log_integrity`). Ours alone.
 inline constexpr std::string_view integrity = ".moldau-integrity";
+/// In the folder of a log that has lost records while it had no other replica. It stays for good. Ours alone.
+inline constexpr std::string_view lost_records = ".moldau-lost-records";
 /// In a partition's folder: its finished segments (segment_inventory.hpp). Apache Kafka and older versions don't update
 /// it when they compact, but its suffix makes them remove it when they open the log.
 inline constexpr std::string_view inventory = ".moldau-segments.deleted";

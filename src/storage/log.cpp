@@ -44,6 +44,7 @@ log::log(log_context context, loaded_log&& loaded)
   partition_ = loaded.partition;
   topic_id_ = loaded.topic_id;
   integrity_ = loaded.integrity;
+  has_lost_records_ = loaded.has_lost_records;
   missing_from_ = loaded.missing_from;
   checks_segments_ = loaded.checks_segments;
   is_replicated_ = loaded.replicated;

@@ -81,7 +81,8 @@ struct log_open_options {
   offset must_reach{0};
   /// All below it had been written once: a log that ends before it, whatever became of the rest, fails the opening.
   offset written_end{0};
-  /// Other brokers have copies, so losses are noted in the folder (`log_integrity`). The next two count only then.
+  /// Other brokers have copies, so losses are noted in the folder (`log_integrity`). Otherwise only `has_lost_records`
+  /// is.
   bool replicated = false;
   /// The caller's own knowledge; recovery may find worse.
   log_integrity integrity = log_integrity::intact;
@@ -291,6 +292,8 @@ class log final {
   [[nodiscard]] rt::task<result<std::vector<segment_age>>> segment_ages();
 
   [[nodiscard]] log_integrity integrity() const { return integrity_; }
+  /// Whether it has ever lost records as the only replica, so that later records may have reused their offsets.
+  [[nodiscard]] bool has_lost_records() const { return has_lost_records_; }
   /// The replica is in sync: it has every committed record again.
   void mark_intact();
   /// The same for a replica that has caught up. Returns when the note of a loss is gone from the disk.
@@ -434,6 +437,7 @@ class log final {
   bool is_summary_outdated_ = true;
 
   log_integrity integrity_ = log_integrity::intact;
+  bool has_lost_records_ = false;
   std::optional<offset> damaged_near_;
   std::optional<offset> missing_from_;
   bool checks_segments_ = false;

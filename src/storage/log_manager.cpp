@@ -540,6 +540,7 @@ rt::task<result<void>> log_manager::create_in(std::size_t directory, topic_id_pa
     integrity = log_integrity::incomplete;
     world_.log().warn("{} is gone: an empty log takes its place, and is filled from the other replicas", path);
   } else if (lost != missing_.end()) {
+    integrity = log_integrity::incomplete;
     world_.log().error(
         "{} is gone, and with it all records up to offset {}: an empty log takes its place. If there is a copy, stop "
         "the broker and restore it",

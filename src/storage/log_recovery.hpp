@@ -40,6 +40,7 @@ struct loaded_log {
   std::uint64_t truncated_bytes = 0;
   /// Always `intact` unless the log is replicated.
   log_integrity integrity = log_integrity::intact;
+  bool has_lost_records = false;
   /// The offset at which the log should start, if its oldest segments are missing.
   std::optional<offset> missing_from;
   std::vector<segment_gap> gaps;

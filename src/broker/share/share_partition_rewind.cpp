@@ -28,6 +28,11 @@ void truncate_share_state(coord::share_state& state, offset end) {
   state.complete_count = static_cast<std::int32_t>(std::min<std::int64_t>(complete, INT32_MAX));
 }
 
+/// The stored epoch alone proves nothing: Kafka and earlier releases don't store one with a reset.
+bool may_have_lost_records_since(const replica::partition& of, leader_epoch written_in) {
+  return of.state().unclean_epoch > written_in || (of.log().has_lost_records() && of.epoch() > written_in);
+}
+
 }  // namespace
 
 rt::task<result<leader_epoch>> share_partition::check_for_truncation() {
@@ -37,7 +42,7 @@ rt::task<result<leader_epoch>> share_partition::check_for_truncation() {
   if (partition() == nullptr) co_return fail(errc::fenced_leader_epoch);
   if (summary.state.start == no_offset) co_return epoch_;
   const leader_epoch written_in = summary.state.epoch;
-  if (partition()->state().unclean_epoch <= written_in) co_return written_in;
+  if (!may_have_lost_records_since(*partition(), written_in)) co_return written_in;
   // Without an epoch: a read that stored this leader's would destroy the evidence before the rewind is stored.
   request.operation = coord::share_operation::read;
   auto read = co_await ask_share_coordinator(shard_, request);
@@ -53,8 +58,7 @@ rt::task<result<void>> share_partition::rewind_if_truncated(coord::share_state& 
   if (found == nullptr) co_return fail(errc::fenced_leader_epoch);
   const offset state_end = end_of_share_state(stored);
   const offset log_end = found->log().log_end();
-  // The epoch alone proves nothing: Kafka and earlier releases don't store one with a reset.
-  if (state_end <= log_end && found->state().unclean_epoch <= written_in) co_return result<void>{};
+  if (state_end <= log_end && !may_have_lost_records_since(*found, written_in)) co_return result<void>{};
   const offset epoch_end = found->end_offset_for_epoch(written_in).end_offset;
   const offset valid_end = epoch_end == no_offset ? log_end : epoch_end;
   if (state_end <= valid_end) co_return result<void>{};

@@ -63,6 +63,13 @@ offset summarized_start(const recovery_state& state) {
   return epochs.empty() ? state.summary->log_start : std::min(state.summary->log_start, epochs.front().start_offset);
 }
 
+result<void> note_lost_records(recovery_state& state) {
+  if (!state.checks_files() || std::exchange(state.out.has_lost_records, true)) return {};
+  auto noted = state.files.write_file_atomically(rt::join_path(state.options.directory, names::lost_records), {});
+  // A full disk must not keep the broker from starting. This process still knows of the loss.
+  return !noted && noted.error().code == errc::disk_full ? result<void>{} : noted;
+}
+
 }  // namespace
 
 result<void> open_folder(recovery_state& state) {
@@ -72,10 +79,11 @@ result<void> open_folder(recovery_state& state) {
     state.log.warn("{} doesn't belong to a segment and is removed", path);
   if (state.options.replicated) {
     MOLDAU_TRY_ASSIGN(state.out.integrity, read_integrity(state.files, state.options.directory));
-    // Before the folder gets its topic id: without that, the next start puts it aside.
-    MOLDAU_TRY(note_loss(state, identity.names_topic && state.scan.segments.empty() ? log_integrity::incomplete
-                                                                                    : state.options.integrity));
   }
+  state.out.has_lost_records = state.files.exists(rt::join_path(state.options.directory, names::lost_records));
+  // Before the folder gets its topic id: without that, the next start puts it aside.
+  MOLDAU_TRY(note_loss(state, identity.names_topic && state.scan.segments.empty() ? log_integrity::incomplete
+                                                                                  : state.options.integrity));
   if (!identity.has_partition_metadata && !state.out.topic_id.is_zero()) {
     MOLDAU_TRY(state.files.write_file_atomically(rt::join_path(state.options.directory, names::partition_metadata),
                                                  as_bytes(encode_partition_metadata(state.out.topic_id))));
@@ -100,7 +108,8 @@ void list_segments(recovery_state& state) {
 }
 
 result<void> note_loss(recovery_state& state, log_integrity found) {
-  if (!state.options.replicated || found <= state.out.integrity) return {};
+  if (!state.options.replicated) return found == log_integrity::incomplete ? note_lost_records(state) : result<void>{};
+  if (found <= state.out.integrity) return {};
   state.out.integrity = found;
   return write_integrity(state.files, state.options.directory, found);
 }

@@ -58,7 +58,8 @@ class ShareCluster : public ::testing::Test {
   std::int64_t lag() { return world_.run(operator_.host(), describe_share_offsets(context_)).at(jobs_).second; }
 
   /// "FIRST-LAST/COUNT " for each range.
-  std::string fetch() {
+  std::string fetch() { return fetch(connections_); }
+  std::string fetch(broker_sessions& through) {
     const broker_id leader = queue().leader;
     const wire::protocol::share_fetch_request request{.group_id = share_context::group,
                                                       .member_id = "worker",
@@ -67,7 +68,8 @@ class ShareCluster : public ::testing::Test {
                                                       .min_bytes = 1,
                                                       .max_records = 100,
                                                       .topics = {{queue_id(), {{partition_id(0)}}}}};
-    const auto response = call<wire::protocol::share_fetch_response>(leader, request, 2);
+    const auto response =
+        world_.run(operator_.host(), through.call<wire::protocol::share_fetch_response>(leader, request, 2)).value();
     std::string out;
     for (const auto& topic : response.message.responses) {
       for (const auto& one : topic.partitions.at(0).acquired_records) {
@@ -140,6 +142,33 @@ TEST_F(ShareCluster, DeliversJobsAtTheOffsetsOfTruncatedOnesAfterTheLogHasGrownP
   enqueue(5);
   EXPECT_EQ(lag(), 6);
   EXPECT_EQ(fetch(), "1-1/1 3-7/1 ");
+}
+
+TEST_F(ShareCluster, DeliversJobsAtTheOffsetsThatTheOnlyReplicaLostAfterACleanStop) {
+  ASSERT_EQ(operator_.perform(operator_.reassign(jobs_, std::vector<std::size_t>{first})), errc::none);
+  brokers_.live(5s);
+  enqueue(3);
+  testing::sim::disk& disk = brokers_.at(first).host().disk();
+  const std::string segment = "/data/jobs-0/00000000000000000000.log";
+  const auto restart = [&](const std::optional<std::string>& restored) {
+    brokers_.at(first).stop();
+    ASSERT_TRUE(brokers_.live_until([&] { return !brokers_.at(first).host().running(); }, 1min));
+    if (restored) disk.put(segment, as_bytes(*restored));
+    ASSERT_TRUE(brokers_.all_ready());
+    brokers_.live(5s);
+  };
+  restart({});
+  const auto three_jobs = disk.content_of(segment);
+  enqueue(3);
+  EXPECT_EQ(fetch(), "0-5/1 ");
+  EXPECT_EQ(accept(0, 5), errc::none);
+  restart(three_jobs);
+  enqueue(5);
+  // The evidence must outlast another start.
+  restart({});
+  session_epochs_.clear();
+  broker_sessions again(context_, "worker");
+  EXPECT_EQ(fetch(again), "3-7/1 ");
 }
 
 TEST_F(ShareCluster, HonoursAResetAfterAnUncleanElection) {
