@@ -67,6 +67,7 @@ class Scenario(Pipeline):
         # By sink: the texts of which its failure must have one.
         self.allowed_failures = {"iceberg": [], "sql": [], "mongodb": []}
         self.ended, self.actions, self.topic_has_gap = set(), [], False
+        self.may_need_offset, self.restored_end = set(), 0
         self.postgres.run(f"CREATE DATABASE {self.name}; CREATE DATABASE {self.name}_copy;")
         self.sql("CREATE TABLE items (id int PRIMARY KEY DEFERRABLE, name text, zip int);"
                  "ALTER TABLE items REPLICA IDENTITY FULL;")
@@ -139,7 +140,10 @@ class Scenario(Pipeline):
         for name in sorted(self.allowed_failures.keys() - self.ended):
             def is_done(name=name):
                 assert not self.failure("source"), self.failure("source")
-                if failure := self.failure(name):
+                failure = self.failure(name)
+                if name in self.may_need_offset and "as after a restore" in failure:
+                    self.continue_after_restore(name)
+                elif failure:
                     assert any(one in failure for one in self.allowed_failures[name]), f"{self.actions}: {failure}"
                     self.ended.add(name)
                 return name in self.ended or self.rows(name) == expected
@@ -177,8 +181,21 @@ class Scenario(Pipeline):
             self.connectors[name]["consumer.override.group.id"] = f"{name}-{len(self.actions)}"
             # Unless a sink has passed the restore, nothing tells it any more where the new records begin.
             if self.topic_has_gap:
-                self.allowed_failures[name].append("as after a restore")
+                self.may_need_offset.add(name)
+                # Offsets can be set only once the static member's session has expired.
+                self.connectors[name]["consumer.override.session.timeout.ms"] = 10000
         self.start_worker()
+
+    def continue_after_restore(self, name):
+        """Follows the advice of the task's failure."""
+        path = f"/connectors/{name}"
+        offsets = {"offsets": [{"partition": {"kafka_topic": TOPIC, "kafka_partition": 0},
+                                "offset": {"kafka_offset": self.restored_end}}]}
+        self.worker.ask("PUT", f"{path}/stop")
+        wait_until("the offset is set", lambda: self.worker.ask("PATCH", f"{path}/offsets", offsets).status == 200, 60,
+                   details=self.worker.log_tail)
+        self.worker.ask("PUT", f"{path}/resume")
+        self.may_need_offset.remove(name)
 
     def recreate_topic(self):
         self.stop_when_copied()
@@ -207,6 +224,7 @@ class Scenario(Pipeline):
         shutil.rmtree(folder)
         copy.rename(folder)
         self.broker.start()
+        self.restored_end = len(against(self.broker, "consume", TOPIC, "-e", "-f", "%o\\n").lines)
         self.change_rows()
         self.start_worker()
         self.topic_has_gap = True
