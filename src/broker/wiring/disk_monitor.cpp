@@ -189,7 +189,7 @@ rt::task<void> disk_monitor::measure(directory_state& one) {
   if (!one.is_full && (one.usable_bytes < one.reserve || lacks_inodes)) {
     // The quota may have been set or changed since the start.
     one.file_system.quota =
-        co_await world_.offload([&] { return rt::host_disks::of(world_).file_system_of(one.path).quota; });
+        co_await one.disk->offload([&] { return rt::host_disks::of(world_).file_system_of(one.path).quota; });
   }
   update_full(one);
 }

@@ -112,7 +112,15 @@ void log_writer::end_write() {
   for (const auto& closed : write_.found_closed)
     MOLDAU_ASSERT(closed->synced == closed->written || closed->is_synced_by_roll);
   if (write_.marker_to_remove) marker_.end_removal();
-  if (write_.marker_to_create) marker_.end_creation(write_.is_marker_created);
+  if (write_.marker_to_create) {
+    marker_.end_creation(write_.is_marker_created);
+    const bool has_warned = std::exchange(lacks_marker_, !write_.is_marker_created);
+    if (lacks_marker_ && !has_warned) {
+      uses_.world.log().warn(
+          "the disk is full: {} has no room for its journal marker, so its writes sync their own segment",
+          uses_.directory);
+    }
+  }
   write_.clear();
   written_.advance(write_.end);
   if (listener_ != nullptr) listener_->on_written();

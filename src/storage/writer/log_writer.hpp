@@ -149,6 +149,8 @@ class log_writer final : private sync_group::member {
 
   write_state state_ = write_state::idle;
   marker_state marker_;
+  /// The last attempt to create the marker has failed.
+  bool lacks_marker_ = false;
   // A worker uses these between `begin_*` and `end_*`.
   write_job write_;
   sync_job round_sync_;
