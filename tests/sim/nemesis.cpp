@@ -269,8 +269,9 @@ void nemesis::strike(fault what) {
   const auto has_offline_directory = [&] {
     return broker_.ready() && broker_.node()->failed_directories() > 0 && !broker_.node()->logs().has_failed(0);
   };
-  if (host.running() && disk.failures_to_come() == 0 && !may_go_on && !has_offline_directory())
-    wait_for_end(stop_limit);
+  // A broker that has begun to stop may still wait for a job from the time of a slow disk.
+  const bool must_end = broker_.failure() || (disk.failures_to_come() == 0 && !may_go_on && !has_offline_directory());
+  if (host.running() && must_end) wait_for_end(stop_limit);
   if (has_offline_directory()) {
     host.kill();
     records_.process_ended();
