@@ -441,7 +441,15 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   }
   auto records = log.try_read(wanted);
   if (!records && records.error().code == errc::would_block) {
+    const leader_epoch epoch = partition->epoch();
     records = co_await log.read(wanted);
+    // Compaction may have removed records meanwhile whose successors lie beyond the watermarks from before the read.
+    // A consumer that stops at those would miss their keys.
+    if (records && !is_from_follower() && log.options().cleanup_compact && end_of(*partition) > one.seen_end) {
+      if (records->size_bytes == 0 || partition->epoch() != epoch) co_return co_await read(there, one, ahead_bytes);
+      one.high_watermark = partition->high_watermark();
+      one.last_stable = partition->last_stable_offset();
+    }
     // The segment has left the disk meanwhile, with its aborted transactions. The next fetch reads the object store.
     if (partition->remote() != nullptr && wanted.from < log.log_start()) {
       one.has_more = true;
