@@ -41,7 +41,9 @@ rt::task<void> delete_before(shard& at, replica::partition* partition, trimmed_p
   }
   if (what.before == high_watermark_wanted) what.before = partition->high_watermark();
   if (what.before < offset(0) || what.before > partition->high_watermark()) {
-    what.answer->error_code = errc::offset_out_of_range;
+    // A new leader's high watermark may still be below records that the previous leader has acknowledged.
+    const bool may_be_committed = what.before >= offset(0) && what.before <= log.log_end() && !partition->knows_end();
+    what.answer->error_code = may_be_committed ? errc::leader_not_available : errc::offset_out_of_range;
     co_return;
   }
   if (log.options().is_tiered && what.before > partition->log_start()) {
