@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "client/cluster/meaning.hpp"
 #include "client/interceptors.hpp"
@@ -25,6 +26,18 @@ class moment final : public clock {
 
 /// As `metadata.max.idle.ms` is in Java by default.
 constexpr auto topic_idle_max = std::chrono::minutes(5);
+/// A broker may not know of a partition yet that has just been added through another one.
+constexpr auto new_partition_grace = std::chrono::seconds(1);
+
+/// An error while the oldest record for a partition beyond `partitions` is within that time.
+error awaited_partition(producer_topic& topic, std::size_t partitions, rt::time_point now) {
+  const std::lock_guard held(topic.mutex);
+  const auto beyond = std::ranges::find_if(topic.kept, [&](const kept_record& one) {
+    return one.partition && std::cmp_greater_equal(one.partition->value(), partitions);
+  });
+  if (beyond == topic.kept.end() || now - beyond->sent_at >= new_partition_grace) return {errc::none, {}};
+  return no_partition(topic.name(), *beyond->partition, partitions);
+}
 
 }  // namespace
 
@@ -87,6 +100,9 @@ rt::task<void> producer::impl::look_up_topics(std::vector<producer_topic*> topic
 /// After a question for the topic: whether it is done with. Who sends to it from then on has it looked up anew.
 bool producer::impl::settle(producer_topic& topic, const result<void>& asked) {
   error why = asked ? trouble_with(topic) : asked.error();
+  if (why.code == errc::none && !cluster_->is_closed()) {
+    why = awaited_partition(topic, cluster_->view().topic(topic.name())->partitions.size(), now());
+  }
   if (why.code == errc::none) {
     place_kept(topic);
   } else {
