@@ -178,9 +178,11 @@ rt::task<void> disk_monitor::measure(directory_state& one) {
   const bool lacks_inodes = one.reserve > 0 && one.usable_bytes >= one.reserve && inodes &&
                             inodes->free < storage::inode_reserve(inodes->total);
   one.scarce_inodes = lacks_inodes ? std::optional(inodes->free) : std::nullopt;
-  one.segments_max = inodes && one.reserve > 0
-                         ? created_segments + bounded(storage::segments_within_inodes(inodes->total, inodes->free))
-                         : unknown_free_bytes;
+  // Half of them until the next reading: new logs, checkpoints and other programs take inodes too.
+  one.segments_max =
+      inodes && one.reserve > 0
+          ? created_segments + bounded((storage::segments_within_inodes(inodes->total, inodes->free) + 1) / 2)
+          : unknown_free_bytes;
   one.exhausted_at = written + one.usable_bytes;
   const std::int64_t room = std::max(one.usable_bytes - one.reserve, one.usable_bytes / disk_reading_share);
   one.reading_due_at = one.bytes->admitted + room / disk_reading_share;
@@ -232,6 +234,7 @@ std::shared_ptr<void> disk_monitor::admit_segment(std::string_view folder) {
   const std::shared_ptr<traffic> counts = in == nullptr ? std::make_shared<traffic>() : in->bytes;
   if (in != nullptr && counts->admitted_segments++ >= in->segments_max) {
     --counts->admitted_segments;
+    if (!in->is_full && !is_reading_due_.exchange(true)) world_.post([this] { wake_.notify_all(); });
     return nullptr;
   }
   return {counts.get(), [counts](const traffic*) { ++counts->created_segments; }};
