@@ -61,7 +61,7 @@ class connect_run {
     if (!std::exchange(is_asked_to_end_, true) && !has_started_) rt::spawn(abandon_slow_start());
     if (!has_started_ || std::exchange(is_ending_, true)) return;
     rt::spawn([](connect_run& self) -> rt::task<void> {
-      co_await self.worker_.stop();
+      co_await self.worker_.stop([&self] { std::_Exit(self.exit_code_); });
       // A thread that never comes back from its plug-in would keep the process alive.
       if (self.worker_.has_stuck_tasks()) std::_Exit(self.exit_code_);
       self.host_.stop();

@@ -14,6 +14,10 @@
 namespace moldau::connect {
 namespace {
 
+/// Time for the last offsets and statuses, and for leaving the group. By default a stop then takes at most 20 s, which
+/// is less than Kubernetes allows.
+constexpr std::chrono::seconds stop_margin{15};
+
 bool is_https_listener(std::string_view text) {
   return detail::equals_without_case(text.substr(0, 8), "https://");
 }
@@ -316,12 +320,21 @@ void worker::renew_keys() {
   key_timer_ = in_.home.post_at(in_.home.now() + std::chrono::seconds(1), [this] { renew_keys(); });
 }
 
-rt::task<void> worker::stop() {
+rt::task<void> worker::stop(std::function<void()> on_timeout) {
   key_timer_.reset();
   for (const auto& one : servers_) co_await one->stop();
   servers_.clear();
-  co_await renewing_.drained();
+  const auto limit = std::chrono::milliseconds(in_.config.integer("task.shutdown.graceful.timeout.ms")) + stop_margin;
+  const auto timer = in_.home.post_at(in_.home.now() + limit, [&] {
+    if (!on_timeout) return;
+    in_.home.log().named("connect").error(
+        "The worker didn't stop within {} s, so it exits now. Are the brokers at {} reachable? Records whose offsets "
+        "aren't stored yet will be read again",
+        std::chrono::duration_cast<std::chrono::seconds>(limit).count(), in_.config.text("bootstrap.servers"));
+    on_timeout();
+  });
   if (work_) co_await work_->stop();
+  co_await renewing_.drained();
   if (group_) co_await group_->stop();
   if (configs_) co_await configs_->stop();
   if (statuses_) co_await statuses_->stop();

@@ -49,7 +49,8 @@ class worker {
 
   /// Returns once REST answers and the connectors of files have started. Errors: why it can't work; then `stop` it.
   rt::task<result<void>> start();
-  rt::task<void> stop();
+  /// Calls `on_timeout` if the stop hasn't ended 15 s after the tasks' own timeout, as when all brokers are down.
+  rt::task<void> stop(std::function<void()> on_timeout = {});
 
   /// Where REST listens: `listeners`, then `admin.listeners`.
   [[nodiscard]] std::vector<rt::endpoint> endpoints() const;
