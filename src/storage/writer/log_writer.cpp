@@ -117,7 +117,7 @@ void log_writer::end_write() {
     const bool has_warned = std::exchange(lacks_marker_, !write_.is_marker_created);
     if (lacks_marker_ && !has_warned) {
       uses_.world.log().warn(
-          "the disk is full: {} has no room for its journal marker, so its writes sync their own segment",
+          "{} has no disk space or file descriptor for its journal marker, so its writes sync their own segment",
           uses_.directory);
     }
   }
