@@ -395,6 +395,18 @@ TEST_F(ChangingCluster, ACreationEndsWhenTheBrokerShowsTheTopic) {
   EXPECT_EQ(in.cluster().faults_left(), 0U);
 }
 
+TEST_F(ChangingCluster, SettingOffsetsIsRetriedUntilTheCoordinatorKnowsThePartition) {
+  auto by = admin::make(options()).value();
+  in.cluster().inject({.of = api::offset_commit, .times = 3, .code = errc::unknown_topic_or_partition});
+  EXPECT_TRUE(wait(by.alter_group_offsets("g", {{partition(0), {.offset = offset(5)}}})).value().at(partition(0)));
+  EXPECT_EQ(in.cluster().count(api::offset_commit), 4U);
+
+  const auto missing = wait(by.alter_group_offsets("g", {{partition(4), {.offset = offset(5)}}})).value();
+  ASSERT_FALSE(missing.at(partition(4)));
+  EXPECT_EQ(missing.at(partition(4)).error().code, errc::unknown_topic_or_partition);
+  EXPECT_EQ(in.cluster().count(api::offset_commit), 5U) << "a partition that doesn't exist isn't retried";
+}
+
 TEST_F(ChangingCluster, AConfigChangeEndsWhenTheBrokerShowsIt) {
   auto by = admin::make(options()).value();
   in.cluster().inject({.of = api::describe_configs, .times = 3, .code = errc::unknown_topic_or_partition});

@@ -236,8 +236,8 @@ rt::task<result<std::map<topic_partition, committed_offset>>> admin::impl::group
 rt::task<result<outcomes<topic_partition>>> admin::impl::alter_group_offsets(
     call_token call, std::string group, std::map<topic_partition, committed_offset> offsets) {
   const auto self = shared_from_this();
-  group_metadata who{.group_id = std::move(group), .member_id = {}, .instance_id = {}};
-  co_return co_await commit_offsets(cluster_, std::move(who), std::move(offsets), std::move(call));
+  const group_metadata who{.group_id = std::move(group), .member_id = {}, .instance_id = {}};
+  co_return co_await retry_for_new_partitions(call, [&] { return commit_offsets(cluster_, who, offsets, call); });
 }
 
 rt::task<result<outcomes<topic_partition>>> admin::impl::delete_group_offsets(call_token call, std::string group,

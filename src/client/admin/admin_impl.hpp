@@ -218,6 +218,9 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
   using expected_topics = std::map<std::string, expected_topic>;
   using config_changes = std::map<config_resource, std::vector<config_change>>;
   rt::task<void> await_topics(call_token call, expected_topics expected);
+  using offsets_change = std::function<rt::task<result<outcomes<topic_partition>>>()>;
+  /// Retries `change` while the coordinator refuses a partition that the pinned broker already shows.
+  rt::task<result<outcomes<topic_partition>>> retry_for_new_partitions(call_token call, offsets_change change);
   rt::task<void> await_configs(call_token call, config_changes expected);
   /// Until all of `acls` are there, or all are gone.
   rt::task<void> await_acls(call_token call, std::vector<acl_binding> acls, bool are_present);

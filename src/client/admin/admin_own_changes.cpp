@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <optional>
 #include <ranges>
 #include <set>
 
@@ -95,6 +96,31 @@ rt::task<void> admin::impl::await_topics(call_token call, expected_topics expect
     // Later calls ask again instead of using a leader from before the change.
     for (const std::string& name : names) cluster_->view().drop(name);
     if (expected.empty() || (!asked && !may_retry(asked.error().code)) || !co_await timer.wait()) break;
+  }
+}
+
+rt::task<result<outcomes<topic_partition>>> admin::impl::retry_for_new_partitions(call_token call,
+                                                                                  offsets_change change) {
+  const auto exists = [this](const topic_partition& at) {
+    const topic_view* known = cluster_->view().topic(at.topic);
+    return known != nullptr && std::cmp_less(at.partition.value(), known->partitions.size());
+  };
+  std::optional<visibility_timer> timer;
+  while (true) {
+    MOLDAU_CO_TRY_ASSIGN(outcomes<topic_partition> out, co_await change());
+    std::vector<topic_partition> refused;
+    std::set<std::string> names;
+    for (const auto& [at, outcome] : out) {
+      if (outcome || outcome.error().code != errc::unknown_topic_or_partition || at.partition.value() < 0) continue;
+      refused.push_back(at);
+      names.insert(at.topic);
+    }
+    if (refused.empty()) co_return out;
+    const auto asked = co_await cluster_->refresh(names);
+    const bool is_coordinator_behind = asked && std::ranges::any_of(refused, exists);
+    for (const std::string& name : names) cluster_->view().drop(name);
+    if (!timer) timer.emplace(*cluster_, call);
+    if (!is_coordinator_behind || !co_await timer->wait()) co_return out;
   }
 }
 

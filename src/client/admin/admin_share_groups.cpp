@@ -139,16 +139,20 @@ rt::task<result<outcomes<topic_partition>>> admin::impl::alter_share_group_offse
     }
     request.topics.back().partitions.push_back({.partition_index = partition.partition, .start_offset = start});
   }
-  auto ask = plainly<response>(std::move(request));
-  MOLDAU_CO_TRY_ASSIGN(const auto got, co_await ask_coordinator<response>(call, group, std::move(ask), top_level_code));
-  MOLDAU_CO_TRY(share_group_outcome(got->error_code, got->error_message, group));
-  outcomes<topic_partition> out;
-  for (const auto& topic : got->responses) {
-    for (const auto& one : topic.partitions) {
-      out[{std::string(topic.topic_name), one.partition_index}] = share_partition_outcome(topic.topic_name, one);
+  const auto alter = [&]() -> rt::task<result<outcomes<topic_partition>>> {
+    auto ask = plainly<response>(request);
+    MOLDAU_CO_TRY_ASSIGN(const auto got,
+                         co_await ask_coordinator<response>(call, group, std::move(ask), top_level_code));
+    MOLDAU_CO_TRY(share_group_outcome(got->error_code, got->error_message, group));
+    outcomes<topic_partition> out;
+    for (const auto& topic : got->responses) {
+      for (const auto& one : topic.partitions) {
+        out[{std::string(topic.topic_name), one.partition_index}] = share_partition_outcome(topic.topic_name, one);
+      }
     }
-  }
-  co_return out;
+    co_return out;
+  };
+  co_return co_await retry_for_new_partitions(call, alter);
 }
 
 rt::task<result<outcomes<std::string>>> admin::impl::delete_share_group_offsets(call_token call, std::string group,

@@ -180,7 +180,6 @@ class backup_model {
       const std::string group = groups.at(random_.below(groups.size()));
       std::int64_t& position = partition.group_offsets[group];
       position = pick(std::max(position, partition.start()), partition.end());
-      await_metadata(at);
       source.commit(group, at, position);
     } else if (choice < 87) {
       if (topic.is_compacted()) return;
@@ -238,21 +237,6 @@ class backup_model {
     rig_.source->all(rig_.source->admin().alter_reassignments({{at, replicas}}));
     // It is refused if that broker leads already, or is still copying.
     must(rig_.time.wait(rig_.source->admin().elect_leaders(client::election::preferred, std::vector{at})));
-  }
-
-  /// As in Kafka, a coordinator refuses offsets of a new partition until its broker has the metadata.
-  void await_metadata(const topic_partition& at) {
-    scenarios::broker_group& brokers = rig_.source_brokers;
-    for (std::size_t i = 0; i < brokers.size(); ++i) {
-      const auto knows = [&] {
-        broker::node& node = *brokers.at(i).node();
-        // The last core is the last to get it.
-        const metadata::topic* topic =
-            node.shard_of(node.core_count() - 1).view().image->find_topic(live_.at(at.topic));
-        return topic != nullptr && topic->find(at.partition) != nullptr;
-      };
-      ASSERT_TRUE(brokers.live_until(knows, std::chrono::seconds(5)));
-    }
   }
 
   void await_replicas() {
