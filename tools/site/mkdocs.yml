@@ -38,6 +38,7 @@ nav:
       - guide/kubernetes.md
   - Replace Kafka:
       - guide/limits.md
+      - guide/how-it-is-tested.md
       - guide/replace-in-compose.md
       - guide/leaving-kafka.md
       - guide/mirror.md
