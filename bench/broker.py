@@ -10,6 +10,10 @@ doesn't.
 With --quick or --without-kafka the `java.*` rows run only if --rows names them.
 
 `*.raw.*`, `cpu_per_gb.*` and `tls.*` run on tmpfs, all else in build/bench on the real disk.
+
+Aims, as ours ÷ Kafka's: fetch.raw ≥ 2, or 0.9 of the limit; cpu_per_gb ≤ 0.35; produce.librdkafka ≥ 1.3;
+consume.librdkafka ≥ 1.1; memory.load ≤ 0.1; tls ≥ 2. Others: produce.disk_share ≥ 0.9; memory.idle_mb ≤ 30;
+start.ms ≤ 50.
 """
 
 import contextlib

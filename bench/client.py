@@ -8,6 +8,9 @@ consumer that only decompresses.
 Both producers are idempotent, with acks=all, and get the same linger, batch size and room for what waits; both consumers
 the same sizes of fetches and room for what was fetched, and neither compares checksums. Values are made alike in every
 client, of words that recur and letters by chance (bench/client/values.hpp). The broker's directory is on tmpfs.
+
+Aims, as ours ÷ librdkafka's: per_cpu ≥ 2; produce.wall ≥ 1.3; consume.wall ≥ 1.1; with compression,
+produce.per_cpu ≥ 1.2 and produce.wall ≥ 1.1; latency.p99 ≤ 1; memory ≤ 0.7. Others: allocations_per_record ≤ 0.001.
 """
 
 import functools

@@ -9,6 +9,10 @@ docs/internals/benchmarks.md defines them.
 
 The peer `kafka` has its defaults, `kafka_tuned` other threads, socket buffers and JVM options, and `kafka_flush`
 flush.messages=1. `client_limit` is the same producer beside a broker that does nothing.
+
+Aims, as ours ÷ Kafka's: produce ≥ 2, or 0.9 of the client's or the disk's limit; spread.produce ≥ 2;
+transactions ≥ 1.5; cpu_per_gb ≤ 0.25; p99 ≤ 0.5; memory ≤ 0.1; failover ≤ 0.15; many.failover ≤ 0.2. Of the rows with
+other baselines: many.write_cost ≤ 1.2; tiered.read ≥ 0.7; tiered.produce ≥ 0.85.
 """
 
 import argparse

@@ -11,6 +11,9 @@ COPY, and `sql_sink.vs_bulk` ÷ those of one that sends INSERT statements in a p
 second from a table into a topic ÷ those of one that only reads them.
 connect_s3.py describes `s3_sink.vs_upload`, clickhouse_sink.py `clickhouse_sink.vs_insert`, and connect_cdc.py `cdc.*`.
 connect_mongodb.py describes `mongodb.*`, and connect_iceberg.py `iceberg.*`.
+
+Aims, as ours ÷ the peer's: the file connectors and cdc ≥ 5; mongodb and iceberg ≥ 4; memory ≤ 0.1; start ≤ 0.05;
+vs_copy ≥ 0.6; vs_cursor and vs_bulk ≥ 0.8; vs_upload and vs_insert ≥ 0.7.
 """
 
 import argparse

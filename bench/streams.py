@@ -7,6 +7,10 @@ streams.nexmark.{q1,q3,q5,q7,q8}.{per_cpu,wall}, streams.failover and streams.fa
 docs/internals/benchmarks.md defines them.
 
 The peer `kafka` has its default record cache. `kafka_uncached` has none, and runs only the workloads that use one.
+
+Aims, as ours ÷ Kafka's: filter, flat_map, stream_stream and nexmark ≥ 5; count, window and stream_table ≥ 8;
+count_large ≥ 2, within the memory budget; restore ≤ 0.25; memory ≤ 0.3; first_output ≤ 0.1. Others: failover under
+1 s; exactly_once.share ≥ 0.85.
 """
 
 import argparse
