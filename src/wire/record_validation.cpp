@@ -1,7 +1,8 @@
 // Differences from Kafka's validator (LogValidator, and what UnifiedLog and ProduceRequest check before it):
-// - Kafka opens every compressed batch; we open it only where the topic is compacted or the codec changes. Otherwise
-//   the count, the largest timestamp and the first one are taken from the header, and only those are held against the
-//   timestamp bounds: a compressed batch whose records don't parse is found by whoever reads it, as with followers.
+// - Kafka opens every compressed batch; we open it only where the topic is compacted, the codec changes or the header
+//   lacks the largest timestamp. Otherwise the count, the largest timestamp and the first one are taken from the
+//   header, and only those are held against the timestamp bounds: a compressed batch whose records don't parse is found
+//   by whoever reads it, as with followers.
 // - Offset deltas must be 0, 1, 2...; Kafka doesn't look at them in uncompressed batches and rewrites compressed ones.
 // - What a batch may come to when opened is bounded (MESSAGE_TOO_LARGE); in Kafka it isn't.
 // - Bytes after the batch are refused (INVALID_RECORD); Kafka drops them silently if they are less than a batch.
@@ -190,6 +191,12 @@ verdict check_header_timestamps(batch_view batch, const produce_rules& rules) {
   return {};
 }
 
+/// Sarama leaves the largest timestamp for the broker to fill in. Retention and searches by time depend on it.
+bool lacks_max_timestamp(batch_view batch, const produce_rules& rules) {
+  return rules.timestamp_type == moldau::timestamp_type::create_time &&
+         batch.max_timestamp_ms() < batch.base_timestamp_ms();
+}
+
 /// The one batch there must be, its frame checked.
 std::expected<batch_view, produce_error> only_batch(bytes_view records, const produce_rules& rules) {
   if (records.empty()) return refuse(errc::invalid_record, "a produce request must hold a batch for each partition");
@@ -247,7 +254,8 @@ verdict check_header(batch_view batch, const produce_rules& rules) {
 bool must_decompress(bytes_view records, const produce_rules& rules) {
   const auto batch = first_batch(records);
   if (!batch || batch->is_legacy() || batch->compression() == codec::none) return false;
-  return rules.is_compacted || (rules.stored_codec && *rules.stored_codec != batch->compression());
+  return rules.is_compacted || (rules.stored_codec && *rules.stored_codec != batch->compression()) ||
+         lacks_max_timestamp(*batch, rules);
 }
 
 std::expected<validated_batch, produce_error> validate_produce(bytes_view records, const produce_rules& rules,
@@ -260,7 +268,7 @@ std::expected<validated_batch, produce_error> validate_produce(bytes_view record
   const codec came_with = batch->compression();
   // Control records stay as they were written, as in Kafka.
   out.needs_rebuild = rules.stored_codec && *rules.stored_codec != came_with && !batch->is_control();
-  if (came_with != codec::none && !out.needs_rebuild && !rules.is_compacted) {
+  if (came_with != codec::none && !out.needs_rebuild && !rules.is_compacted && !lacks_max_timestamp(*batch, rules)) {
     if (verdict v = check_header_timestamps(*batch, rules); !v) return std::unexpected(std::move(v).error());
     out.max_timestamp_ms = batch->max_timestamp_ms();
   } else {

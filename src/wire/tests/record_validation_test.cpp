@@ -256,6 +256,18 @@ TEST_F(ProduceValidation, HoldsTheHeadersTimestampsAgainstTheBoundsOfABatchThatS
   EXPECT_TRUE(validate(batch({no_timestamp}, gzip)));
 }
 
+TEST_F(ProduceValidation, FindsTheLargestTimestampIfTheClientLeftItUnset) {
+  for (const codec type : all_codecs) {
+    for (const std::int64_t unset : {no_timestamp, std::int64_t{0}}) {
+      const auto valid =
+          validate_changed([&](std::byte* at) { bytes::store_be(at + batch_layout::max_timestamp, unset); }, type);
+      ASSERT_TRUE(valid) << name(type) << valid.error().message;
+      EXPECT_EQ(valid->max_timestamp_ms, now_ms + 2) << name(type);
+      EXPECT_EQ(must_decompress(changed_, rules_), type != codec::none);
+    }
+  }
+}
+
 TEST_F(ProduceValidation, TellsAtMostAHundredRecordErrors) {
   rules_.is_compacted = true;
   const auto outcome = validate(batch(std::vector<std::int64_t>(5000, now_ms), {}, std::nullopt));
