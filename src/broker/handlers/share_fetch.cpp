@@ -26,6 +26,8 @@ using wire::protocol::share_fetch_response;
 constexpr std::int8_t record_limit_mode = 1;
 constexpr std::ptrdiff_t share_memory_divisor = 4;
 constexpr std::ptrdiff_t share_reservation_bytes_min = std::ptrdiff_t{256} * 1024;
+/// How long a fetch with records waits for the state of further partitions. The records' locks run meanwhile.
+constexpr std::chrono::milliseconds share_load_wait_with_records{250};
 
 struct share_fetched_partition {
   topic_id_partition id;
@@ -89,6 +91,9 @@ class share_fetch_call {
   [[nodiscard]] bool is_abandoned() const {
     return what_.peer->gone || shard_.stopping() || *call_.session().has_ended;
   }
+
+  /// The first batch may exceed the limit.
+  [[nodiscard]] bool has_room() const { return size_bytes_ == 0 || size_bytes_ < max_bytes_; }
 
   /// Lists the session's partitions, from the one whose turn it is. They are in the order of their cores, so a fetch
   /// can keep to that order and still visit only one core twice.
@@ -218,11 +223,11 @@ class share_fetch_call {
     for (std::size_t i = 0; i < items.size() && records_left_ > 0; ++i) {
       share_fetched_partition& one = items[i];
       std::shared_ptr<share_partition> partition = attach(one);
-      if (partition != nullptr && counted_bytes == 0 && size_bytes_ == 0 && partition->is_delivery_pending()) {
+      if (partition != nullptr && counted_bytes == 0 && has_room() && partition->is_delivery_pending()) {
         // The later partitions load meanwhile.
         for (std::size_t later = i + 1; !has_waited && later < items.size(); ++later) attach(items[later]);
         has_waited = true;
-        co_await partition->await_load();
+        co_await partition->await_load(load_deadline_);
         if (*call_.session().has_ended) break;
         partition = attach(one);
       }
@@ -252,6 +257,7 @@ class share_fetch_call {
     one.is_loading = partition.load_error().has_value();
     if (one.is_loading) one.outcome = std::unexpected(*partition.load_error());
     if (one.claim.acquired.empty()) co_return;
+    if (size_bytes_ == 0) load_deadline_ = service.home().world().now() + share_load_wait_with_records;
     records_left_ = one.claim.records_left;
     size_bytes_ += one.delivery.size_bytes;
     for (const acquired_range& range : one.claim.acquired) {
@@ -313,6 +319,8 @@ class share_fetch_call {
   share_fetch_request& message_;
   share_call call_;
   rt::time_point deadline_;
+  /// Ends the waits for partitions' state, once the response has records.
+  rt::time_point load_deadline_ = rt::time_point::max();
   std::vector<share_fetched_partition> items_;
   /// The index of the first item before the rotation.
   std::size_t turn_ = 0;

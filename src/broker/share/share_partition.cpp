@@ -63,10 +63,10 @@ bool share_partition::is_delivery_pending() const {
   return next && next->first < readable_end(*found);
 }
 
-rt::task<void> share_partition::await_load() {
-  while (is_load_timely()) {
-    const auto timeout =
-        shard_.world().post_at(rt::time_point(std::chrono::milliseconds(load_due_ms_)), [this] { notify(false); });
+rt::task<void> share_partition::await_load(rt::time_point deadline) {
+  while (is_load_timely() && shard_.world().now() < deadline) {
+    const rt::time_point due(std::chrono::milliseconds{load_due_ms_});
+    const auto timeout = shard_.world().post_at(std::min(due, deadline), [this] { notify(false); });
     co_await stored_.wait();
   }
 }

@@ -55,8 +55,8 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
   /// Whether a load that should end soon holds back records. A fetch that passed the partition by would never get
   /// them, if its member polls less often than the lease lasts.
   [[nodiscard]] bool is_delivery_pending() const;
-  /// Returns when the present load has ended, has failed once, or is overdue.
-  [[nodiscard]] rt::task<void> await_load();
+  /// Returns when the present load has ended, has failed once or is overdue, and at `deadline` at the latest.
+  [[nodiscard]] rt::task<void> await_load(rt::time_point deadline = rt::time_point::max());
   /// Why there is nothing to deliver, if the state can't be loaded.
   [[nodiscard]] const std::optional<error>& load_error() const { return load_error_; }
   /// About how many bytes could be delivered, up to `enough`.

@@ -285,6 +285,32 @@ TEST_F(ShareGroupsTest, GivesEachPartitionItsTurnAtAnyRhythm) {
   }
 }
 
+TEST_F(ShareGroupsTest, DeliversFromAllPartitionsInOneFetchAfterAPause) {
+  constexpr std::int32_t partitions = 6;
+  ASSERT_EQ(create_topic("u", partitions), errc::none);
+  subscribed_ = "u";
+  topic_ = node_->shard_of(0).image().find_topic("u")->id;
+  member worker = join("worker");
+  EXPECT_FALSE(fetch_one_of(worker, partitions, 500));
+  for (const std::int32_t wait_ms : {0, 500}) {
+    for (std::int32_t i = 0; i < partitions; ++i) {
+      const shared_bytes batch = testing::batch_of({"job"}, client_.wall_ms());
+      ASSERT_EQ(produce(produce_request("u", batch, -1, i)).error, errc::none);
+    }
+    world_.run_for(3s);
+    const protocol::share_fetch_request request{.group_id = "g",
+                                                .member_id = worker.id,
+                                                .share_session_epoch = worker.epoch++,
+                                                .max_wait_ms = wait_ms,
+                                                .min_bytes = 1,
+                                                .max_records = 100};
+    const auto response = on_client(worker.connection.call<protocol::share_fetch_response>(request, 2)).value();
+    EXPECT_EQ(std::ranges::count_if(response.message.responses.at(0).partitions,
+                                    [](const auto& one) { return one.acquired_records.size() == 1; }),
+              partitions);
+  }
+}
+
 TEST_F(ShareGroupsTest, AcceptsAcknowledgementsAboveTheFetchQuotaButDeliversNothing) {
   protocol::alter_client_quotas_request quota;
   quota.entries.push_back({.entity = {{.entity_type = "user", .entity_name = "ANONYMOUS"}},
