@@ -145,6 +145,17 @@ TEST_F(DirectoriesTest, AreNotTakenForEachOther) {
   EXPECT_TRUE(start_error_->message.contains("/data and /more have the same directory.id")) << start_error_->message;
 }
 
+TEST_F(DirectoriesTest, OfZooKeeperModeAreRefusedWithThatCause) {
+  before_start_ = [](rt::file_system& files) {
+    EXPECT_TRUE(files.make_directories("/data/orders-0"));
+    EXPECT_TRUE(files.write_file_atomically("/data/meta.properties",
+                                            as_bytes("version=0\nbroker.id=1\ncluster.id=4L6g3nShT-eMCtK--X86sw\n")));
+  };
+  start("log.dirs=/data\n");
+  ASSERT_TRUE(start_error_);
+  EXPECT_TRUE(start_error_->message.contains("/data was written by Kafka in ZooKeeper mode")) << start_error_->message;
+}
+
 TEST_F(DirectoriesTest, AreOfANewClusterOnlyAtTheFirstStart) {
   start();
   EXPECT_TRUE(node_->is_new_cluster());

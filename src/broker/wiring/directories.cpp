@@ -196,6 +196,12 @@ result<std::string> find_metadata_loss(rt::file_system& files, const directory_m
       if (partition_folder.empty()) partition_folder = rt::join_path(path, entry.name);
     }
   }
+  if (!partition_folder.empty() && is_formatted && all.at(metadata_path)->version == 0) {
+    return fmt::format(
+        "{} was written by Kafka in ZooKeeper mode, so its topics are known only to ZooKeeper. Migrate the cluster to "
+        "KRaft with Kafka 3.9 first, or copy its topics to a new cluster with moldau mirror.",
+        metadata_path);
+  }
   // The metadata log is made before any other. A new one would forget every topic.
   if (!partition_folder.empty()) {
     return fmt::format(
