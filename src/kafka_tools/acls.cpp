@@ -114,6 +114,10 @@ result<std::vector<resource_pattern>> named_resources(const arguments& given) {
       out.push_back({type, std::string(config::trimmed(name)), pattern});
     }
   }
+  // Kafka ignores a word after --cluster, so scripts often name the only cluster resource there.
+  if (const std::string name = given.value("cluster").value_or(""); !name.empty() && name != "kafka-cluster") {
+    cli::io::tell("kafka-acls: the name after --cluster is ignored: the resource is always kafka-cluster\n");
+  }
   if (given.has("cluster") && pattern == acl_pattern::prefixed) return usage_error("--cluster can't be prefixed");
   if (given.has("cluster idempotent")) out.push_back({acl_resource::cluster, "kafka-cluster", acl_pattern::literal});
   return out;
@@ -262,10 +266,11 @@ result<void> run_acls(const arguments& given, const environment&) {
 }  // namespace
 
 const tool acls_tool{.name = "kafka-acls",
-                     .options = {.flags = "list add remove force cluster producer consumer idempotent",
+                     .options = {.flags = "list add remove force producer consumer idempotent",
                                  .single = "bootstrap-server command-config resource-pattern-type",
                                  .repeated = "topic group transactional-id delegation-token user-principal operation "
-                                             "allow-principal deny-principal allow-host deny-host principal"},
+                                             "allow-principal deny-principal allow-host deny-host principal",
+                                 .optional = "cluster"},
                      .run = run_acls,
                      .error_prefix = "Error while executing ACL command: "};
 

@@ -87,6 +87,7 @@ result<client::producer_options> producer_options_of(const arguments& given) {
   MOLDAU_TRY_ASSIGN(auto properties, settings.client_properties());
   for (const auto& [option, property] : {std::pair{"request-required-acks", "acks"},
                                          {"batch-size", "batch.size"},
+                                         {"max-partition-memory-bytes", "batch.size"},
                                          {"timeout", "linger.ms"},
                                          {"max-block-ms", "max.block.ms"},
                                          {"max-memory-bytes", "buffer.memory"},
@@ -164,9 +165,10 @@ result<void> run_console_producer(const arguments& given, const environment&) {
 const tool console_producer_tool{
     .name = "kafka-console-producer",
     .options = {.flags = "sync",
-                .single = "bootstrap-server broker-list command-config producer.config reader-config topic "
-                          "request-required-acks batch-size timeout max-block-ms max-memory-bytes "
-                          "message-send-max-retries retry-backoff-ms request-timeout-ms metadata-expiry-ms",
+                .single =
+                    "bootstrap-server broker-list command-config producer.config reader-config topic "
+                    "request-required-acks batch-size timeout max-block-ms max-memory-bytes max-partition-memory-bytes "
+                    "message-send-max-retries retry-backoff-ms request-timeout-ms metadata-expiry-ms",
                 .repeated = "command-property producer-property reader-property property",
                 .optional = "compression-codec"},
     .run = run_console_producer};

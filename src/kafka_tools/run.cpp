@@ -40,8 +40,16 @@ result<void> run_tool(const tool& chosen, std::span<const char* const> words, co
 }  // namespace
 
 std::optional<int> run(std::span<const char* const> words, const environment& system) {
-  const std::array all{&acls_tool,    &configs_tool,         &console_consumer_tool, &console_producer_tool,
-                       &storage_tool, &consumer_groups_tool, &get_offsets_tool,      &topics_tool};
+  const std::array all{&acls_tool,
+                       &configs_tool,
+                       &console_consumer_tool,
+                       &console_producer_tool,
+                       &storage_tool,
+                       &consumer_groups_tool,
+                       &get_offsets_tool,
+                       &topics_tool,
+                       &broker_api_versions_tool,
+                       &metadata_quorum_tool};
   if (words.empty()) return std::nullopt;
   const auto* found = std::ranges::find(all, std::string_view(words.front()), &tool::name);
   if (found == all.end()) return std::nullopt;

@@ -4,6 +4,7 @@
 
 #include "cli/io/io_sources.hpp"
 #include "config/broker_config.hpp"
+#include "config/text.hpp"
 #include "kafka_tools/output.hpp"
 #include "kafka_tools/tools.hpp"
 #include "metadata/format.hpp"
@@ -67,24 +68,50 @@ result<config::broker_config> load_server_config(const arguments& given) {
 }
 
 result<void> check_quorum_options(const arguments& given, const config::broker_config& config) {
-  if (given.has("standalone")) {
-    MOLDAU_TRY(given.forbid("no-initial-controllers", "standalone"));
-    if (!config.is_controller()) return usage_error("--standalone needs a node with the role controller");
-    if (!config.quorum_voters().empty()) return usage_error("--standalone can't be used with controller.quorum.voters");
-  } else if (config.is_controller() && config.quorum_voters().empty() && !given.has("no-initial-controllers")) {
-    return usage_error("without controller.quorum.voters, a controller needs --standalone or --no-initial-controllers");
+  constexpr std::string_view choices = "standalone initial-controllers no-initial-controllers";
+  if (!given.has(choices)) {
+    if (!config.is_controller() || !config.quorum_voters().empty()) return {};
+    return usage_error(
+        "without controller.quorum.voters, a controller needs --standalone, --initial-controllers or "
+        "--no-initial-controllers");
   }
-  return {};
+  MOLDAU_TRY_ASSIGN(const std::string choice, given.one_of(choices));
+  if (choice == "no-initial-controllers") return {};
+  if (!config.is_controller()) return usage_error(fmt::format("--{} needs a node with the role controller", choice));
+  if (config.quorum_voters().empty()) return {};
+  return usage_error(fmt::format("--{} can't be used with controller.quorum.voters", choice));
+}
+
+/// Reads the entries ID@HOST:PORT:DIRECTORY of --initial-controllers. Empty without that option.
+result<raft::voter_set> initial_controllers(const arguments& given, const config::broker_config& config) {
+  raft::voter_set out;
+  if (!given.has("initial-controllers")) return out;
+  for (const std::string& entry : config::split_list(given.value("initial-controllers").value_or(""))) {
+    const std::size_t colon = entry.rfind(':');
+    const auto address = raft::voter_set::parse(entry.substr(0, colon), config.controller_listeners().front().listener);
+    const auto directory = uuid::parse(entry.substr(colon + 1));
+    if (!address || address->size() != 1 || !directory || *directory == uuid()) {
+      return usage_error("write each of --initial-controllers as ID@HOST:PORT:DIRECTORY_ID");
+    }
+    raft::voter voter = *address->begin();
+    if (out.find(voter.key.id) != nullptr) return usage_error("--initial-controllers names a node twice");
+    voter.key.directory = *directory;
+    voter.max_kraft_version = raft::max_kraft_version;
+    out = out.with(std::move(voter));
+  }
+  if (out.find(config.node_id()) == nullptr) return usage_error("--initial-controllers must include this node");
+  return out;
 }
 
 /// The files of a new metadata directory, apart from meta.properties.
 result<std::vector<metadata::formatted_file>> metadata_files(const arguments& given,
                                                              const config::broker_config& config,
-                                                             directory_id directory, const environment& system) {
+                                                             directory_id directory, const raft::voter_set& voters,
+                                                             const environment& system) {
   metadata::format_options options{.node = config.node_id(),
                                    .directory = directory,
                                    .controller_endpoints = {},
-                                   .standalone = given.has("standalone"),
+                                   .standalone = given.has("standalone") || !voters.empty(),
                                    .now_ms = cli::io::wall_ms()};
   // The node updates its endpoints when it starts.
   for (const config::endpoint& one : config.advertised_controller_listeners()) {
@@ -96,10 +123,18 @@ result<std::vector<metadata::formatted_file>> metadata_files(const arguments& gi
   }
   auto files = metadata::format_metadata_directory(options);
   for (metadata::formatted_file& file : files) {
-    if (file.path != raft::bootstrap_file_name) continue;
-    raft::snapshot_writer bootstrap({.id = raft::bootstrap_snapshot_id, .voters = std::nullopt}, options.now_ms);
-    bootstrap.append(records);
-    file.contents = bootstrap.finish();
+    if (file.path == raft::bootstrap_file_name) {
+      raft::snapshot_writer bootstrap({.id = raft::bootstrap_snapshot_id, .voters = std::nullopt}, options.now_ms);
+      bootstrap.append(records);
+      file.contents = bootstrap.finish();
+    } else if (!voters.empty()) {
+      raft::snapshot_writer quorum({.id = raft::bootstrap_snapshot_id,
+                                    .last_contained_log_timestamp_ms = options.now_ms,
+                                    .kraft_version = 1,
+                                    .voters = voters},
+                                   options.now_ms);
+      file.contents = quorum.finish();
+    }
   }
   return files;
 }
@@ -139,6 +174,7 @@ result<bool> is_formatted(rt::file_system& files, const std::string& directory,
 result<void> format_storage(const arguments& given, const environment& system) {
   MOLDAU_TRY_ASSIGN(const auto config, load_server_config(given));
   MOLDAU_TRY(check_quorum_options(given, config));
+  MOLDAU_TRY_ASSIGN(const raft::voter_set voters, initial_controllers(given, config));
   storage::meta_properties meta;
   meta.node_id = config.node_id();
   MOLDAU_TRY_ASSIGN(meta.cluster_id, given.required("cluster-id"));
@@ -164,10 +200,11 @@ result<void> format_storage(const arguments& given, const environment& system) {
     return {};
   }
   for (const std::string& directory : directories) {
-    meta.directory_id = new_uuid(system);
     const bool holds_metadata = directory == config.metadata_log_dir();
+    const raft::voter* own = holds_metadata ? voters.find(config.node_id()) : nullptr;
+    meta.directory_id = own != nullptr ? own->key.directory : new_uuid(system);
     if (holds_metadata) {
-      MOLDAU_TRY_ASSIGN(const auto files, metadata_files(given, config, *meta.directory_id, system));
+      MOLDAU_TRY_ASSIGN(const auto files, metadata_files(given, config, *meta.directory_id, voters, system));
       for (const metadata::formatted_file& file : files) {
         std::string content;
         for (const shared_bytes& piece : file.contents) content += as_text(piece.view());
@@ -192,7 +229,7 @@ result<void> run_storage(const arguments& given, const environment& system) {
 
 const tool storage_tool{.name = "kafka-storage",
                         .options = {.flags = "ignore-formatted standalone no-initial-controllers",
-                                    .single = "config cluster-id",
+                                    .single = "config cluster-id initial-controllers",
                                     .repeated = "add-scram",
                                     .commands = "format random-uuid"},
                         .run = run_storage};

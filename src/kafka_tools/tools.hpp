@@ -17,11 +17,13 @@ struct tool {
 };
 
 extern const tool acls_tool;
+extern const tool broker_api_versions_tool;
 extern const tool configs_tool;
 extern const tool console_consumer_tool;
 extern const tool console_producer_tool;
 extern const tool consumer_groups_tool;
 extern const tool get_offsets_tool;
+extern const tool metadata_quorum_tool;
 extern const tool storage_tool;
 extern const tool topics_tool;
 

@@ -34,7 +34,8 @@ result<void> create_topic(const arguments& given, const cli::context& settings, 
   MOLDAU_TRY_ASSIGN(topic.partitions, given.number<std::int32_t>("partitions", -1));
   MOLDAU_TRY_ASSIGN(topic.replication_factor, given.number<std::int16_t>("replication-factor", -1));
   MOLDAU_TRY_ASSIGN(topic.assignments, replica_assignment(given));
-  MOLDAU_TRY_ASSIGN(topic.configs, given.properties("", "config"));
+  MOLDAU_TRY_ASSIGN(const property_map configs, given.properties("", "config"));
+  for (const auto& [name, value] : configs) topic.configs[std::string(config::trimmed(name))] = config::trimmed(value);
   if (topic.name.contains('.') || topic.name.contains('_')) {
     print_out(
         "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To "

@@ -4,6 +4,7 @@ Each script runs twice, against two fresh moldau nodes: with Kafka's tools and w
 be equal, apart from ids, ports, times and the order of lines that Java takes from a hash table.
 """
 
+import itertools
 import os
 import re
 import shlex
@@ -29,7 +30,7 @@ topics --create --topic orders --partitions 3 --replication-factor 1 --config re
 topics --create --topic orders
 topics --create --topic orders --if-not-exists
 topics --create --topic a.b_c --replica-assignment 1,1 --config cleanup.policy=compact,delete
-topics --create --topic other
+topics --create --topic other --config "segment.ms = 9000000"
 !topics --create --topic many --replication-factor 3
 !topics --create --topic bad --config no.such=1
 !topics --create --topic bad --partitions 0
@@ -49,6 +50,9 @@ topics --describe --under-min-isr-partitions
 topics --describe --at-min-isr-partitions --topic other
 ~topics --describe --topics-with-overrides
 topics --alter --topic orders --partitions 4
+get-offsets --topic-partitions orders:1-3,a.*:1
+get-offsets --topic-partitions orders:-1,orders:3-,other
+get-offsets --topic o.* --partitions 0,2
 !topics --alter --topic orders --partitions 2
 topics --alter --topic missing --partitions 2 --if-exists
 topics --delete --topic missing
@@ -99,6 +103,7 @@ acls --add --allow-principal User:alice --operation Read --topic orders
 ~acls --add --allow-principal User:erin --producer --idempotent --transactional-id tx --topic '*'
 acls --add --deny-principal User:eve --deny-host 192.0.2.1 --cluster
 acls --add --allow-principal User:alice --operation Read --topic orders
+acls --add --allow-principal User:frank --cluster kafka-cluster --operation Describe
 acls --add --allow-principal User:alice --operation DescribeConfigs --topic other
 !acls --add --allow-principal User:alice --operation Write --group g
 !acls --add --allow-principal alice --topic t
@@ -119,7 +124,8 @@ topics --create --topic t
 console-producer --topic t < one\n\ntwo\r\n
 console-producer --topic t --reader-property parse.key=true --reader-property key.separator=: --sync < k:v:w\n:x\n
 console-producer --topic t --reader-property parse.key=true --reader-property null.marker=NIL < k\tNIL\nNIL\tv\n
-console-producer --topic t --reader-property parse.headers=true --compression-codec gzip < a:1,b:2\tv\n
+console-producer --topic t --reader-property parse.headers=true --compression-codec gzip \
+  --max-partition-memory-bytes 1000 < a:1,b:2\tv\n
 console-producer --topic t --reader-property parse.key=true --reader-property ignore.error=true < bare\n
 !console-producer --topic t --reader-property parse.key=true < k\tlast\nbare\nk\tnever\n
 console-consumer --topic t --from-beginning --max-messages 10
@@ -228,12 +234,24 @@ class ImageTools(unittest.TestCase):
                 members.enter_context(Member(node, "live", "t"))
             self.compare(MEMBERS)
 
+    def test_health_checks_find_the_lines_that_they_search_for(self):
+        for line, searched in (("broker-api-versions", r"^\S.*\(id: .*"),
+                               ("metadata-quorum describe --status", r"^\w+:(?= )(?:(?<=Id:).*)?"),
+                               ("metadata-quorum describe --replication", r"^NodeId.*|^\d+\s+\S{22}|Leader")):
+            tool, *arguments = line.split()
+            theirs, ours = (run(tool, "--bootstrap-server", self.nodes[0].bootstrap, *arguments, stdin="")
+                            for run in (self.kafka.run, self.run_stand_in))
+            expected, found = ([one.split() for one in re.findall(searched, done[1], re.MULTILINE)] for done in (theirs, ours))
+            self.assertTrue(expected, theirs)
+            self.assertEqual((ours[0], found), (0, expected), ours)
+
     def test_both_brokers_start_on_the_stand_ins_format_and_have_its_users(self):
         users = ("--add-scram", "SCRAM-SHA-256=[name=a,password=x]", "-S", 'SCRAM-SHA-512=[name="b",password="y"]')
-        for kind in ("kafka", "moldau"):
-            node = Node(kind, self.nodes[0].folder / kind)
+        for kind, is_standalone in itertools.product(("kafka", "moldau"), (True, False)):
+            node = Node(kind, self.nodes[0].folder / f"{kind}-{is_standalone}")
             self.addCleanup(node.kill)
-            done = self.run_stand_in("storage", "format", "--standalone", "-t", "Zm9ybWF0dGVkLWJ5LXVzIQ", "-c",
+            quorum = "--standalone" if is_standalone else f"-I=1@127.0.0.1:{node.controller_port}:ZGlyZWN0b3J5LW9uZS4uLg"
+            done = self.run_stand_in("storage", "format", quorum, "-t", "Zm9ybWF0dGVkLWJ5LXVzIQ", "-c",
                                      node.config, *users, stdin="")
             self.assertEqual(done[0], 0, done)
             node.start()

@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 from testbed import ROOT
+from testbed.waiting import wait_until
 
 SCRIPTS = ROOT / "packaging/container/scripts"
 # It stands in for the program: `config show` and Kafka's tools are the real ones, and other commands print their words.
@@ -379,18 +380,34 @@ class Tools(Scripts):
 
     def test_options_are_translated(self):
         for kafka, moldau in {
-            "kafka-broker-api-versions.sh -bootstrap-server PLAINTEXT://a:1,:2 --command-config=f":
-                "--bootstrap-server=a:1,localhost:2 --command-config=f cluster describe",
+            "kafka-server-start.sh f --override a=1": "start f --override a=1",
             "connect-standalone.sh w c": "connect standalone w c",
         }.items():
             self.assertEqual(self.tool(kafka).stdout.split(), moldau.split())
+
+    def test_a_daemon_returns_at_once_and_writes_to_a_file(self):
+        (self.folder / "kafka-server-start").symlink_to(SCRIPTS / "kafka-tool")
+        done = self.call([self.folder / "kafka-server-start", "-daemon", "f"], {"LOG_DIR": "logs"})
+        self.assertEqual((done.returncode, done.stdout), (0, ""), done.stderr)
+        wait_until("the daemon to run", lambda: (self.folder / "logs/kafka-server-start.out").read_text() == "start\nf\n")
+
+    def test_initial_controllers_give_the_node_its_directory_id(self):
+        self.write("server", f"process.roles=controller\nnode.id=2\nlog.dirs={self.folder}/data\nlisteners=C://b:1\n"
+                             "controller.listener.names=C\ncontroller.quorum.bootstrap.servers=a:1,b:1\n")
+        first, second = "1@a:1:ZGlyZWN0b3J5LW9uZS4uLg", "2@b:1:ZGlyZWN0b3J5LXR3by4uLg"
+        for voters, cause in ((first, "include this node"), (f"{second},{second}", "twice"), ("2@b:1", "DIRECTORY_ID"),
+                              (f"{second} --standalone", "exactly one")):
+            self.assertIn(cause, self.tool(f"kafka-storage format -c server -t id -I {voters}").stderr)
+        self.assertFalse((self.folder / "data").exists())
+        self.assertEqual(self.tool(f"kafka-storage format -c server -t id -I {first},{second}").returncode, 0)
+        self.assertIn("directory.id=ZGlyZWN0b3J5LXR3by4uLg\n", (self.folder / "data/meta.properties").read_text())
 
     def test_other_options_are_refused_by_name(self):
         for line, name in {"kafka-topics --list --zookeeper z": "--zookeeper", "cub zk-ready z 1": "zk-ready",
                            "kafka-topics.sh --create --topic a --topic b": "--topic twice",
                            "kafka-acls --list --bootstrap-controller=a:1": "--bootstrap-controller",
                            "kafka-configs --describe --entity-type ips": "ips", "kafka-storage info": "info",
-                           "kafka-storage format --initial-controllers hunter2": "--initial-controllers",
+                           "kafka-storage format --release-version hunter2": "--release-version",
                            "kafka-console-consumer --topic t --formatter my.Own": "my.Own",
                            "kafka-console-producer --topic t --property no.such=hunter2": "no.such"}.items():
             done = self.tool(line)
