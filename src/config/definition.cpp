@@ -149,7 +149,16 @@ const definition* find_broker_definition(std::string_view name) {
   return index ? broker_definitions()[*index] : nullptr;
 }
 const definition* find_topic_definition(std::string_view name) {
-  return find(topic_definitions(), name);
+  // Kafka accepts it but doesn't list it. Applications' tests use it to get segments below 1 MiB.
+  static constexpr definition internal_segment_bytes{.name = "internal.segment.bytes",
+                                                     .type = value_type::int32,
+                                                     .default_value = std::nullopt,
+                                                     .valid = table::at_least(100),
+                                                     .weight = importance::low,
+                                                     .update = update_mode::cluster_wide,
+                                                     .state = support::built,
+                                                     .doc = "For tests: overrides segment.bytes, also below 1 MiB."};
+  return name == internal_segment_bytes.name ? &internal_segment_bytes : find(topic_definitions(), name);
 }
 
 std::span<const std::string_view> topic_synonyms(std::string_view topic_property) {

@@ -104,7 +104,8 @@ topic_config effective_topic_config(const broker_config& broker, const settings&
   out.preallocate = in.boolean("preallocate");
   out.retention_bytes = in.int64("retention.bytes");
   out.retention_ms = in.int64("retention.ms");
-  out.segment_bytes = in.int32("segment.bytes");
+  const bool has_internal_size = std::holds_alternative<std::int64_t>(in.get("internal.segment.bytes"));
+  out.segment_bytes = in.int32(has_internal_size ? "internal.segment.bytes" : "segment.bytes");
   out.segment_index_bytes = in.int32("segment.index.bytes");
   out.segment_jitter_ms = in.int64("segment.jitter.ms");
   out.segment_ms = in.int64("segment.ms");
@@ -140,7 +141,9 @@ result<void> validate_topic_config(const broker_config& broker, const settings& 
 
 std::vector<described_config> describe_topic(const broker_config& broker, const settings& overrides) {
   std::vector<described_config> out;
-  for (const definition* def : topic_definitions()) {
+  std::vector<const definition*> listed(topic_definitions().begin(), topic_definitions().end());
+  if (overrides.contains("internal.segment.bytes")) listed.push_back(find_topic_definition("internal.segment.bytes"));
+  for (const definition* def : listed) {
     described_config entry;
     entry.name = def->name;
     entry.value = to_text(effective(broker, overrides, *def));

@@ -42,7 +42,10 @@ result<void> consumer_reconciler::subscribe(std::string_view member, const consu
   const consumer_subscription& before = known == nullptr ? none : known->subscription;
   const bool has_regex_changed = before.regex != next.regex;
   has_subscription_changed_ = has_regex_changed || before.topics != next.topics;
-  if (has_subscription_changed_ || before.assignor != next.assignor) needs_epoch_ = true;
+  // A first expression that matches nothing yet changes no assignment.
+  const bool has_other_matches =
+      has_regex_changed && (!before.regex.empty() || !group_.topics_matching(next.regex).empty());
+  if (has_other_matches || before.topics != next.topics || before.assignor != next.assignor) needs_epoch_ = true;
   edit_.set_subscription(member, next);
   if (has_regex_changed) edit_.remove_unused_regexes();
   if (next.regex.empty()) return {};

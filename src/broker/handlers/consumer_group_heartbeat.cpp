@@ -16,7 +16,9 @@ using wire::protocol::consumer_group_heartbeat_response;
 
 result<void> check_consumer_heartbeat(shard& at, request& what, const consumer_group_heartbeat_request& message) {
   if (const std::string_view why = coord::why_consumer_protocol_is_off(at.image(), at.config()); !why.empty()) {
-    return fail(errc::unsupported_version, std::string(why));
+    // As in Kafka, the response has no message.
+    at.log().warn("a consumer of group {:?} is refused. {}", message.group_id.substr(0, 200), why);
+    return fail(errc::unsupported_version);
   }
   if (!authorize(at, what, privileges::read_group, message.group_id)) {
     return std::unexpected(authorization_error(what, privileges::read_group));

@@ -55,7 +55,7 @@ rt::task<described_consumer_group> describe_one_modern_group(shard& at, request&
                                                              bool is_share) {
   const std::string_view why =
       (is_share ? coord::why_share_groups_are_off : coord::why_consumer_protocol_is_off)(at.image(), at.config());
-  if (!why.empty()) co_return undescribed(errc::unsupported_version, why);
+  if (!why.empty()) co_return undescribed(errc::unsupported_version);
   if (!authorize(at, what, privileges::describe_group, id)) co_return undescribed(errc::group_authorization_failed);
   if (id.empty()) co_return undescribed(errc::invalid_group_id);
   auto found = co_await ask_group<described_consumer_group>(

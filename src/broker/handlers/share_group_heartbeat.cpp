@@ -22,7 +22,9 @@ rt::task<void> run_share_work_in_background(shard& at, coord::share_work work) {
 rt::task<result<coord::consumer_heartbeat_result>> send_share_heartbeat(shard& at, request& what,
                                                                         const share_group_heartbeat_request& message) {
   if (const std::string_view why = coord::why_share_groups_are_off(at.image(), at.config()); !why.empty()) {
-    co_return fail(errc::unsupported_version, std::string(why));
+    // As in Kafka, the response has no message.
+    at.log().warn("a consumer of group {:?} is refused. {}", message.group_id.substr(0, 200), why);
+    co_return fail(errc::unsupported_version);
   }
   if (!authorize(at, what, privileges::read_group, message.group_id)) {
     co_return std::unexpected(authorization_error(what, privileges::read_group));

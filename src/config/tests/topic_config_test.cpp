@@ -48,6 +48,17 @@ TEST(TopicConfig, OpensALogWhoseSettingsItCannotRead) {
   EXPECT_EQ(effective_topic_config(broker(), {{"segment.bytes", "huge"}, {"from.the.future", "1"}}), topic_config{});
 }
 
+TEST(TopicConfig, TakesTheInternalSegmentSizeAndDescribesItOnlyWhenItIsSet) {
+  const settings small{{"internal.segment.bytes", "1000"}, {"segment.bytes", "2000000"}};
+  EXPECT_EQ(refusal(small), "accepted");
+  EXPECT_NE(refusal({{"internal.segment.bytes", "0"}}), "accepted");
+  EXPECT_EQ(effective_topic_config(broker(), small).segment_bytes, 1000);
+  const auto described = describe_topic(broker(), small);
+  EXPECT_EQ(described.size(), describe_topic(broker(), {}).size() + 1);
+  EXPECT_EQ(described.back().name, "internal.segment.bytes");
+  EXPECT_EQ(described.back().value, "1000");
+}
+
 TEST(TopicConfig, AllowsNoCleanupAtAll) {
   const topic_config config = effective_topic_config(broker(), {{"cleanup.policy", ""}});
   EXPECT_FALSE(config.cleanup_compact || config.cleanup_delete);

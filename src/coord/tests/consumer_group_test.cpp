@@ -130,9 +130,11 @@ TEST_F(ConsumerGroups, MatchRegularExpressionsAgainstTopicsThatTheClientMayDescr
   on.set_topic("orders-secret", 1);
   on.set_topic("old-orders-a", 1);
   const topic_rights rights{[](std::string_view topic) { return topic != "orders-secret"; }};
-  EXPECT_EQ(on.beat({.member = "a", .regex = "orders-.*", .rights = rights}).assignment, partition_set());
+  const auto joined = on.beat({.member = "a", .regex = "orders-.*", .rights = rights});
+  EXPECT_EQ(joined.assignment, partition_set());
+  EXPECT_EQ(joined.member_epoch, 1);
   on.set_topic("orders-a", 1);
-  const auto matched = on.beat({.member = "a", .epoch = 2, .rights = rights});
+  const auto matched = on.beat({.member = "a", .epoch = 1, .rights = rights});
   EXPECT_EQ(matched.assignment, on.partitions("orders-a", {0}));
 
   on.change_cluster([](metadata::image& next) { next.acls.edit()[uuid()] = {}; });

@@ -9,7 +9,7 @@ from tests.interop.kafka_suite.worker import Result
 TABLE = Path(__file__).with_name("known_failures.table")
 # These tests can't pass on any node that runs as a process of its own, or that is a release. They aren't counted.
 NOT_FROM_OUTSIDE = ("jvm", "unreleased")
-REASONS = (*NOT_FROM_OUTSIDE, "plug-in", "wording", "order", "chosen", "feature", "fault")
+REASONS = (*NOT_FROM_OUTSIDE, "plug-in", "wording", "chosen", "feature")
 
 
 @dataclass(frozen=True)
