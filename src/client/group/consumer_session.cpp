@@ -297,8 +297,10 @@ rt::task<void> consumer_session::handle_refusal(error why) {
         " Another consumer has this group.instance.id, or ended without closing: then polls succeed once "
         "its session has expired.";
   } else if (why.code == errc::unsupported_version) {
-    why.message = fmt::format("the broker doesn't serve group.protocol=consumer, so use group.protocol=classic ({})",
-                              why.message);
+    why.message = fmt::format(
+        "the broker doesn't serve group.protocol=consumer: check group.version and the broker's log, or use "
+        "group.protocol=classic ({})",
+        why.message);
   }
   fail_with({why.code, fmt::format("group '{}': {}", options_.group_id, why.message)});
 }
