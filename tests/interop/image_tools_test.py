@@ -124,8 +124,8 @@ topics --create --topic t
 console-producer --topic t < one\n\ntwo\r\n
 console-producer --topic t --reader-property parse.key=true --reader-property key.separator=: --sync < k:v:w\n:x\n
 console-producer --topic t --reader-property parse.key=true --reader-property null.marker=NIL < k\tNIL\nNIL\tv\n
-console-producer --topic t --reader-property parse.headers=true --compression-codec gzip \
-  --max-partition-memory-bytes 1000 < a:1,b:2\tv\n
+console-producer --topic t --reader-property parse.headers=true --compression-codec gzip < a:1,b:2\tv\n
+!console-producer --topic t --max-partition-memory-bytes 1000
 console-producer --topic t --reader-property parse.key=true --reader-property ignore.error=true < bare\n
 !console-producer --topic t --reader-property parse.key=true < k\tlast\nbare\nk\tnever\n
 console-consumer --topic t --from-beginning --max-messages 10
