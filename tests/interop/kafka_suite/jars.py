@@ -18,10 +18,12 @@ TEST_JARS = ("kafka-clients-integration-tests", "kafka-tools", "kafka-server", "
 # The classes of Streams and Connect that are part of the suite. They start their clusters themselves.
 EMBEDDED_CLASSES = (
     *(f"org.apache.kafka.streams.integration.{name}IntegrationTest" for name in (
-        "FineGrainedAutoReset", "GlobalKTableEOS", "KStreamAggregationDedup", "PurgeRepartitionTopic", "RegexSource",
-        "StandbyTaskEOS", "Suppression")),
+        "DeadLetterQueue", "EOSUncleanShutdown", "FineGrainedAutoReset", "GlobalKTable", "GlobalKTableEOS",
+        "KafkaStreamsCloseOptions", "KStreamAggregationDedup", "KTableSourceTopicRestart", "LagFetch",
+        "PurgeRepartitionTopic", "RegexSource", "ResetPartitionTime", "StandbyTaskEOS", "Suppression",
+        "SwallowUnknownTopicError", "VersionedKeyValueStore")),
     *(f"org.apache.kafka.connect.integration.{name}IntegrationTest" for name in (
-        "ExampleConnect", "InternalTopics", "SourceConnectors")),
+        "ErrorHandling", "ExampleConnect", "InternalTopics", "SinkConnectors", "SourceConnectors")),
 )
 CLUSTER_ANNOTATION = re.compile(rb"common/test/api/Cluster(Test|Tests|Template);")
 
