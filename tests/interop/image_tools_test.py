@@ -241,7 +241,8 @@ class ImageTools(unittest.TestCase):
             tool, *arguments = line.split()
             theirs, ours = (run(tool, "--bootstrap-server", self.nodes[0].bootstrap, *arguments, stdin="")
                             for run in (self.kafka.run, self.run_stand_in))
-            expected, found = ([one.split() for one in re.findall(searched, done[1], re.MULTILINE)] for done in (theirs, ours))
+            expected, found = ([one.split() for one in re.findall(searched, done[1], re.MULTILINE)]
+                               for done in (theirs, ours))
             self.assertTrue(expected, theirs)
             self.assertEqual((ours[0], found), (0, expected), ours)
 
