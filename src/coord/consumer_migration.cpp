@@ -119,9 +119,7 @@ result<upgraded_member> read_classic_member(const classic_group& group, const cl
   const auto assignment = decode_embedded<consumer_protocol_assignment>(member.assignment);
   if (!assignment) return malformed();
   if (assignment->user_data && !assignment->user_data->empty()) {
-    return fail(errc::malformed,
-                "an unsupported custom assignor is in use. Please refer to the documentation or switch to a default "
-                "assignor before re-attempting the upgrade");
+    return fail(errc::malformed, "an unsupported custom assignor is in use. Switch to a default assignor first");
   }
   for (const topic_id_partition& one : with_topic_ids(assignment->assigned_partitions, image)) out.assigned.insert(one);
   return out;
