@@ -127,7 +127,8 @@ class state_reader {
   result<void> add_assigned_topics(const std::vector<client::listed_group>& groups) {
     std::vector<std::string> ids;
     for (const client::listed_group& one : groups) {
-      if (one.protocol_type == "consumer" && one.state != "Empty") ids.push_back(one.id);
+      const bool has_assignments = one.protocol_type == "consumer" || one.protocol_type == "streams";
+      if (has_assignments && one.state != "Empty") ids.push_back(one.id);
     }
     MOLDAU_TRY_ASSIGN(const auto described, with_.time.wait(with_.admin.describe_groups(std::move(ids))));
     for (const auto& [id, group] : described) {

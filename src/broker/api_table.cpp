@@ -208,6 +208,8 @@ constexpr api_entry all[] = {
     {api_key::write_share_group_state, &write_share_group_state, per_resource({cluster_action})},
     {api_key::delete_share_group_state, &delete_share_group_state, per_resource({cluster_action})},
     {api_key::read_share_group_state_summary, &read_share_group_state_summary, per_resource({cluster_action})},
+    {api_key::streams_group_heartbeat, &streams_group_heartbeat, per_resource({read_group, describe_topic})},
+    {api_key::streams_group_describe, &streams_group_describe, per_resource({describe_group, describe_topic})},
     {api_key::describe_share_group_offsets, &describe_share_group_offsets,
      per_resource({describe_group, describe_topic})},
     {api_key::alter_share_group_offsets, &alter_share_group_offsets, per_resource({read_group, read_topic})},

@@ -85,6 +85,8 @@ rt::task<answer> share_acknowledge(shard& at, request& what);
 rt::task<answer> share_fetch(shard& at, request& what);
 rt::task<answer> share_group_describe(shard& at, request& what);
 rt::task<answer> share_group_heartbeat(shard& at, request& what);
+rt::task<answer> streams_group_describe(shard& at, request& what);
+rt::task<answer> streams_group_heartbeat(shard& at, request& what);
 rt::task<answer> sync_group(shard& at, request& what);
 rt::task<answer> txn_offset_commit(shard& at, request& what);
 rt::task<answer> unregister_broker(shard& at, request& what);

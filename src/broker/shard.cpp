@@ -286,6 +286,7 @@ void shard::note_client(const request& what) {
     case api_key::heartbeat:
     case api_key::consumer_group_heartbeat:
     case api_key::share_group_heartbeat:
+    case api_key::streams_group_heartbeat:
     case api_key::sync_group:
       within = next_heartbeat_within;
       break;

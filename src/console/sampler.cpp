@@ -262,8 +262,7 @@ void cluster_sampler::read_groups(cluster_sample& out) {
     }
     for (const client::listed_group& group : *groups) {
       const bool is_new = out.groups.insert({group.id, {.kind = kind_of(group), .state = group.state}}).second;
-      // The client can't describe the groups of KIP-1071.
-      if (is_new && group.type != "streams") names.push_back(group.id);
+      if (is_new) names.push_back(group.id);
     }
   }
   auto described = admin_.describe_groups(std::move(names)).get();
@@ -272,7 +271,8 @@ void cluster_sampler::read_groups(cluster_sample& out) {
     if (description) {
       add_description(out.groups.at(name), *std::move(description));
     } else if (description.error().code == errc::group_id_not_found) {
-      out.groups.erase(name);
+      // A coordinator without the streams protocol lists such a group, but can't describe it.
+      if (out.groups.at(name).kind != group_kind::streams) out.groups.erase(name);
     } else {
       warn_missing(out, "members of groups", description.error());
     }

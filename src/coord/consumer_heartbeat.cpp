@@ -134,7 +134,7 @@ result<consumer_heartbeat_result> group_coordinator::renew_consumer(const consum
                                                                     const caller& from, const topic_rights& rights) {
   const bool is_joining = request.member_epoch == 0;
   const auto existing = require_consumer_group(request.group_id);
-  const bool is_other_type = find_foreign(request.group_id) != nullptr || require_share_group(request.group_id);
+  const bool is_other_type = find_streams(request.group_id) != nullptr || require_share_group(request.group_id);
   if (!existing && (!is_joining || is_other_type)) return std::unexpected(existing.error());
   // A new group takes its place only once its records are in the log.
   auto created = existing ? nullptr : std::make_unique<consumer_group>(std::string(request.group_id));

@@ -6,6 +6,7 @@
 
 #include "coord/consumer_reconcile.hpp"
 #include "coord/group_coordinator.hpp"
+#include "coord/streams/streams_records.hpp"
 #include "metadata/image.hpp"
 #include "wire/coordinator/group_metadata_key.hpp"
 #include "wire/coordinator/offset_commit_key.hpp"
@@ -32,7 +33,7 @@ bool is_same(std::string_view a, std::string_view b) {
 
 /// All that `listed_group::state` and `type` may be.
 constexpr std::string_view states[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable",
-                                       "Dead",  "Assigning",          "Reconciling"};
+                                       "Dead",  "Assigning",          "Reconciling",         "NotReady"};
 constexpr std::string_view types[] = {"classic", "consumer", "share", "streams"};
 
 unsigned bit_of(std::span<const std::string_view> known, std::string_view name) {
@@ -63,13 +64,13 @@ bool group_filter::takes(const listed_group& one) const {
 bool group_coordinator::entry::is_empty() const {
   if (classic) return classic->is(classic_state::empty);
   if (share) return share->members.empty();
-  return consumer ? consumer->members().empty() : !foreign->has_members();
+  return consumer ? consumer->members().empty() : streams->is_empty();
 }
 
 std::vector<record> group_coordinator::entry::tombstones() const {
   if (classic) return {group_tombstone(classic->id())};
   if (share) return share->tombstones();
-  return consumer ? tombstones_of(*consumer) : foreign->tombstones();
+  return consumer ? tombstones_of(*consumer) : streams_records::group_tombstones(*streams);
 }
 
 std::vector<listed_group> group_coordinator::list(const group_filter& wanted) const {
@@ -79,17 +80,16 @@ std::vector<listed_group> group_coordinator::list(const group_filter& wanted) co
     if (entry.classic) {
       one.protocol_type = entry.classic->protocol_type().value_or("");
       one.state = name(entry.classic->state());
-      one.type = name(group_type::classic);
+      one.type = "classic";
     } else if (entry.consumer) {
-      one.type = one.protocol_type = name(group_type::consumer);
+      one.type = one.protocol_type = "consumer";
       one.state = entry.consumer->state();
     } else if (entry.share) {
-      one.type = one.protocol_type = name(group_type::share);
+      one.type = one.protocol_type = "share";
       one.state = entry.share->state();
     } else {
-      // The type's name is that of its protocol too.
-      one.type = one.protocol_type = name(entry.foreign->type());
-      one.state = entry.foreign->state();
+      one.type = one.protocol_type = "streams";
+      one.state = entry.streams->state().name();
     }
     if (wanted.takes(one)) out.push_back(std::move(one));
   }
@@ -190,9 +190,8 @@ void group_coordinator::drop_expired() {
   std::vector<record> written;
   for (const auto& [id, entry] : groups_) {
     const classic_group* classic = entry.classic.get();
-    const foreign_group* other = entry.foreign.get();
-    // Share groups never expire. The subscriptions of streams groups aren't known here.
-    if (entry.share || (other != nullptr && (other->has_members() || other->sessions_ended()))) continue;
+    // Share groups never expire.
+    if (entry.share) continue;
     // A group of members that isn't empty expires only what no member consumes, and only where that can be told.
     const bool empty = entry.is_empty();
     if (!empty && classic != nullptr &&
@@ -212,8 +211,9 @@ void group_coordinator::drop_expired() {
       for (const auto& [topic, partitions] : *topics) {
         // An empty group's subscription is known to be none.
         const bool subscribed =
-            entry.consumer ? entry.consumer->is_subscribed_to(topic)
-                           : classic != nullptr && classic->protocol_type() && classic->is_subscribed_to(topic);
+            entry.consumer  ? entry.consumer->is_subscribed_to(topic)
+            : entry.streams ? entry.streams->is_subscribed_to(topic)
+                            : classic != nullptr && classic->protocol_type() && classic->is_subscribed_to(topic);
         for (const auto& [partition, what] : partitions) {
           if (!subscribed && expired(what) && !offsets_.is_pending(id, topic, partition)) {
             written.push_back(

@@ -16,8 +16,6 @@ namespace records = wire::coordinator;
 
 /// The newest version without tagged fields, which Kafka writes.
 constexpr std::int16_t group_value_version = 3;
-/// Kafka's default of `group.streams.session.timeout.ms`.
-constexpr std::int64_t foreign_session_timeout_ms = 45'000;
 
 }  // namespace
 
@@ -50,9 +48,7 @@ group_coordinator::group_coordinator(group_options options, runtime::appender ap
 void group_coordinator::loaded(instant now) {
   const turn here(*this, now);
   for (auto& [id, entry] : groups_) {
-    if (entry.foreign && entry.foreign->has_members()) {
-      start_timer(timer_kind::foreign_sessions, {}, {}, foreign_session_timeout_ms);
-    }
+    if (entry.streams) start_streams_timers(*entry.streams);
     if (entry.consumer) start_consumer_timers(*entry.consumer);
     if (entry.share) {
       for (const auto& [name, member] : entry.share->members) {
@@ -102,10 +98,8 @@ void group_coordinator::poll(instant now) {
       start_timer(timer_kind::retention, {}, {}, options_.retention_check_interval_ms);
       continue;
     }
-    if (due->kind == timer_kind::foreign_sessions) {
-      for (auto& [id, entry] : groups_) {
-        if (entry.foreign) entry.foreign->end_sessions();
-      }
+    if (const streams_group* streams = find_streams(due->group)) {
+      expire_streams_member(*streams, *due);
       continue;
     }
     if (consumer_group* modern = consumer(due->group)) {
@@ -131,7 +125,6 @@ void group_coordinator::poll(instant now) {
         break;
       case timer_kind::revocation:
       case timer_kind::retention:
-      case timer_kind::foreign_sessions:
         break;
     }
   }
@@ -165,11 +158,6 @@ consumer_group* group_coordinator::consumer(std::string_view group) {
   return found == groups_.end() ? nullptr : found->second.consumer.get();
 }
 
-const foreign_group* group_coordinator::find_foreign(std::string_view group) const {
-  const auto found = groups_.find(group);
-  return found == groups_.end() ? nullptr : found->second.foreign.get();
-}
-
 classic_group* group_coordinator::classic(std::string_view group) {
   const auto found = groups_.find(group);
   return found == groups_.end() ? nullptr : found->second.classic.get();
@@ -193,6 +181,10 @@ void group_coordinator::erase_group(std::string_view group) {
   }
   if (found->second.consumer) {
     for (const auto& [id, member] : found->second.consumer->members()) cancel_member_timers(found->first, id);
+  }
+  if (found->second.streams) {
+    for (const auto& [id, member] : found->second.streams->state().members) cancel_member_timers(found->first, id);
+    timers_.cancel({timer_kind::join, found->first, {}});
   }
   groups_.erase(found);
 }
@@ -256,8 +248,8 @@ void group_coordinator::apply(bytes_view key, std::optional<bytes_view> value, r
         apply_consumer(key, value);
       } else if (share_group::has_record_type(type)) {
         apply_share(key, value);
-      } else {
-        apply_foreign(type, key, value);
+      } else if (streams_group::has_record_type(type)) {
+        apply_streams(key, value, place.offset);
       }
   }
 }
@@ -307,7 +299,7 @@ void group_coordinator::apply_group(bytes_view key, std::optional<bytes_view> va
     return;
   }
   entry& place = groups_[std::string(of->group)];
-  place.foreign.reset();
+  place.streams.reset();
   place.share.reset();
   place.consumer.reset();
   place.classic = std::make_unique<classic_group>(std::string(of->group), *read);
@@ -330,31 +322,6 @@ void group_coordinator::apply_consumer(bytes_view key, std::optional<bytes_view>
   } else if (group.is_gone()) {
     erase_group_but_offsets(id);
   }
-}
-
-void group_coordinator::apply_foreign(std::int16_t type, bytes_view key, std::optional<bytes_view> value) {
-  const auto owner = foreign_group::type_of(type);
-  if (!owner) return;
-  wire::reader in(key);
-  static_cast<void>(in.i16());
-  const std::string_view id = in.string(false);
-  if (!in.ok()) return;
-  auto found = groups_.find(id);
-  if (found == groups_.end()) {
-    if (!value) return;
-    found = groups_.emplace(std::string(id), entry()).first;
-  }
-  entry& place = found->second;
-  if (place.consumer || place.share || (place.classic && !place.classic->is_simple())) return;
-  if (place.classic) {
-    // A simple group stands for offsets alone, and they are this group's.
-    if (!value) return;
-    place.classic.reset();
-  }
-  if (place.foreign && place.foreign->type() != *owner) return;
-  if (!place.foreign) place.foreign = std::make_unique<foreign_group>(*owner);
-  place.foreign->apply(type, key, value);
-  if (place.foreign->is_gone()) groups_.erase(found);
 }
 
 }  // namespace moldau::coord

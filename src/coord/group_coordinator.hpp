@@ -17,13 +17,14 @@
 #include "coord/consumer_settings.hpp"
 #include "coord/consumer_topics.hpp"
 #include "coord/coordinator.hpp"
-#include "coord/foreign_group.hpp"
 #include "coord/group_api.hpp"
 #include "coord/offset_store.hpp"
 #include "coord/runtime.hpp"
 #include "coord/share/share_api.hpp"
 #include "coord/share/share_group.hpp"
 #include "coord/share/share_settings.hpp"
+#include "coord/streams/streams_api.hpp"
+#include "coord/streams/streams_settings.hpp"
 #include "coord/timers.hpp"
 #include "wire/protocol/heartbeat_request.hpp"
 #include "wire/protocol/join_group_request.hpp"
@@ -32,12 +33,14 @@
 namespace moldau::wire::protocol {
 struct consumer_group_heartbeat_request;
 struct share_group_heartbeat_request;
+struct streams_group_heartbeat_request;
 }  // namespace moldau::wire::protocol
 
 namespace moldau::coord {
 
 class consumer_edit;
 class consumer_reconciler;
+struct streams_request;
 
 struct group_options {
   /// `group.initial.rebalance.delay.ms`.
@@ -64,7 +67,7 @@ struct group_options {
 };
 
 /// The group coordinator of one partition of `__consumer_offsets`: classic groups, consumer groups (KIP-848), share
-/// groups (KIP-932) and committed offsets. `coordinator` says how it is driven.
+/// groups (KIP-932), streams groups (KIP-1071) and committed offsets. `coordinator` says how it is driven.
 class group_coordinator final : public coordinator, private state_machine {
  public:
   group_coordinator(group_options options, runtime::appender append, base::logger log);
@@ -109,6 +112,12 @@ class group_coordinator final : public coordinator, private state_machine {
   /// The partitions that have been initialized.
   [[nodiscard]] partition_set share_partitions(std::string_view id) const;
 
+  // Streams groups.
+  void set_streams_settings(const streams_settings& settings) { streams_settings_ = settings; }
+  void streams_heartbeat(const wire::protocol::streams_group_heartbeat_request& message, const caller& from,
+                         instant now, reply<streams_heartbeat_result> done);
+  [[nodiscard]] described_streams_group describe_streams(std::string_view id) const;
+
   // The classic protocol, also in a consumer group.
   void join(const wire::protocol::join_group_request& request, const caller& from, instant now,
             reply<join_result> done);
@@ -144,15 +153,16 @@ class group_coordinator final : public coordinator, private state_machine {
   // For tests and tools.
   [[nodiscard]] const classic_group* find_classic(std::string_view group) const;
   [[nodiscard]] const consumer_group* find_consumer(std::string_view group) const;
-  [[nodiscard]] const foreign_group* find_foreign(std::string_view group) const;
+  [[nodiscard]] const streams_group* find_streams(std::string_view group) const;
   [[nodiscard]] const offset_store& offsets() const { return offsets_; }
 
  private:
   /// KIP-394: from this version of JoinGroup on, a new member is first given its id.
   static constexpr std::int16_t member_id_required_since = 4;
 
-  /// `join` and `sync` are a classic group's, or in a consumer group a classic member's.
-  enum class timer_kind : std::uint8_t { session, join, sync, revocation, retention, foreign_sessions };
+  /// `join` and `sync` are a classic group's, or in a consumer group a classic member's. In a streams group
+  /// `join` is the initial delay.
+  enum class timer_kind : std::uint8_t { session, join, sync, revocation, retention };
   struct timer_key {
     timer_kind kind;
     std::string group;
@@ -164,7 +174,7 @@ class group_coordinator final : public coordinator, private state_machine {
     std::unique_ptr<classic_group> classic;
     std::unique_ptr<consumer_group> consumer;
     std::unique_ptr<share_group> share;
-    std::unique_ptr<foreign_group> foreign;
+    std::unique_ptr<streams_group> streams;
 
     [[nodiscard]] bool is_empty() const;
     [[nodiscard]] std::vector<record> tombstones() const;
@@ -193,7 +203,7 @@ class group_coordinator final : public coordinator, private state_machine {
   void apply_group(bytes_view key, std::optional<bytes_view> value);
   void apply_consumer(bytes_view key, std::optional<bytes_view> value);
   void apply_share(bytes_view key, std::optional<bytes_view> value);
-  void apply_foreign(std::int16_t type, bytes_view key, std::optional<bytes_view> value);
+  void apply_streams(bytes_view key, std::optional<bytes_view> value, offset at);
 
   [[nodiscard]] classic_group* classic(std::string_view group);
   [[nodiscard]] consumer_group* consumer(std::string_view group);
@@ -289,6 +299,22 @@ class group_coordinator final : public coordinator, private state_machine {
   void reply_with_work(result<share_work> work, reply<result<share_work>> done);
   void abandon_share_work(const share_work& work);
 
+  // Streams groups; see streams/streams_heartbeat.cpp.
+  [[nodiscard]] result<streams_group*> require_streams_group(std::string_view id) const;
+  result<streams_heartbeat_result> renew_streams_member(const streams_request& request);
+  [[nodiscard]] result<void> admit_streams_member(const streams_group& group, const streams_request& request) const;
+  /// Checks the request against the group, which it may create. Stores the member, the topology and the group's epoch.
+  result<std::shared_ptr<const topology_plan>> store_streams_member(const streams_request& request);
+  /// Adds a status if the target is outdated, but has to wait.
+  result<void> update_streams_target(const streams_group& group, const topology_plan& plan,
+                                     std::vector<streams_status>& statuses);
+  /// Returns whether the member's tasks have changed.
+  result<bool> reconcile_streams_member(const streams_group& group, const streams_request& request);
+  result<streams_heartbeat_result> leave_streams_group(const streams_request& request);
+  result<void> remove_streams_member(const streams_group& group, const std::string& member, std::string_view reason);
+  void expire_streams_member(const streams_group& group, const timer_key& due);
+  void start_streams_timers(const streams_group& group);
+
   void drop_expired();
   [[nodiscard]] errc check_commit(const commit_request& request, const caller& from) const;
   [[nodiscard]] errc check_fetch(const fetch_request& request, bool& unknown) const;
@@ -303,6 +329,7 @@ class group_coordinator final : public coordinator, private state_machine {
   topic_catalog topics_;
   consumer_settings consumer_settings_;
   share_group_settings share_settings_;
+  streams_settings streams_settings_;
   instant now_;
 };
 

@@ -49,7 +49,8 @@ void group_coordinator::join(const join_group_request& request, const caller& fr
       request.session_timeout_ms > options_.max_session_timeout_ms) {
     return done(refuse(errc::invalid_session_timeout, request.member_id));
   }
-  if (find_foreign(request.group_id) != nullptr || require_share_group(request.group_id)) {
+  const streams_group* const streams = find_streams(request.group_id);
+  if ((streams != nullptr && !streams->is_empty()) || require_share_group(request.group_id)) {
     return done(refuse(errc::inconsistent_group_protocol));
   }
   consumer_group* const modern = consumer(request.group_id);
@@ -64,11 +65,13 @@ void group_coordinator::join(const join_group_request& request, const caller& fr
   classic_group* group = classic(request.group_id);
   if (group == nullptr) {
     if (!request.member_id.empty()) return done(refuse(errc::unknown_member_id, request.member_id));
-    if (modern != nullptr) {
-      // An empty consumer group makes way for a classic one.
-      runtime_.write(tombstones_of(*modern), [](errc) {});
+    if (modern != nullptr || streams != nullptr) {
+      // An empty consumer or streams group makes way for a classic one.
+      runtime_.write(groups_.find(request.group_id)->second.tombstones(), [](errc) {});
       runtime_.flush();
-      if (consumer(request.group_id) != nullptr) return done(refuse(errc::coordinator_not_available));
+      if (consumer(request.group_id) != nullptr || find_streams(request.group_id) != nullptr) {
+        return done(refuse(errc::coordinator_not_available));
+      }
     }
     group = &make_classic(request.group_id);
     // The group's first record, so that what follows it (ids that were given out) has a group in the log too.

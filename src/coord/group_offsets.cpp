@@ -72,6 +72,22 @@ errc check_consumer_commit(const consumer_group& group, const commit_request& re
   return is_transactional ? errc::illegal_generation : epoch_mismatch(*member);
 }
 
+errc check_streams_commit(const streams_group& group, const commit_request& request, const caller& from) {
+  if (request.generation < 0 && group.is_empty()) return errc::none;
+  const streams_member* member = group.find(request.member_id);
+  if (member == nullptr) return errc::unknown_member_id;
+  const bool is_transactional = request.transaction.is_set();
+  if (!is_transactional && from.api_version < group_id_not_found_since) return errc::unsupported_version;
+  const auto was_owned = [&](const offset_to_commit& one) {
+    return group.has_owned(*member, one.topic, one.partition, request.generation);
+  };
+  const std::int32_t epoch = member->current.epoch;
+  if (request.generation == epoch || (request.generation < epoch && std::ranges::all_of(request.offsets, was_owned))) {
+    return errc::none;
+  }
+  return is_transactional ? errc::illegal_generation : errc::stale_member_epoch;
+}
+
 }  // namespace
 
 errc group_coordinator::check_commit(const commit_request& request, const caller& from) const {
@@ -87,14 +103,7 @@ errc group_coordinator::check_commit(const commit_request& request, const caller
     return errc::group_id_not_found;
   }
   if (found->second.consumer) return check_consumer_commit(*found->second.consumer, request, from);
-  if (const foreign_group* other = found->second.foreign.get()) {
-    if (request.generation < 0 && !other->has_members()) return errc::none;
-    const std::int32_t* epoch = other->member_epoch(request.member_id);
-    if (epoch == nullptr) return errc::unknown_member_id;
-    if (is_transactional) return *epoch == request.generation ? errc::none : errc::illegal_generation;
-    if (from.api_version < group_id_not_found_since) return errc::unsupported_version;
-    return *epoch == request.generation ? errc::none : errc::stale_member_epoch;
-  }
+  if (found->second.streams) return check_streams_commit(*found->second.streams, request, from);
   const classic_group& group = *found->second.classic;
   if (request.generation < 0 && group.is(classic_state::empty)) return errc::none;
   if (request.generation >= 0 || !request.member_id.empty() || request.instance_id) {
@@ -169,9 +178,9 @@ errc group_coordinator::check_fetch(const fetch_request& request, bool& unknown)
     if (member == nullptr) return errc::unknown_member_id;
     return member->current.epoch == request.member_epoch ? errc::none : epoch_mismatch(*member);
   }
-  const std::int32_t* epoch = found->second.foreign->member_epoch(request.member_id.value_or(""));
-  if (epoch == nullptr) return errc::unknown_member_id;
-  return *epoch == request.member_epoch ? errc::none : errc::stale_member_epoch;
+  const streams_member* member = found->second.streams->find(request.member_id.value_or(""));
+  if (member == nullptr) return errc::unknown_member_id;
+  return member->current.epoch == request.member_epoch ? errc::none : errc::stale_member_epoch;
 }
 
 void group_coordinator::fetch_offsets(const fetch_request& request, instant now, reply<fetch_result> done) {
@@ -227,10 +236,9 @@ void group_coordinator::delete_offsets(const delete_offsets_request& request, in
   if (group != nullptr && !group->is(classic_state::empty) && !group->uses_consumer_protocol()) {
     return refuse(errc::non_empty_group);
   }
-  // The subscriptions of streams groups aren't known here: their members count as reading every topic.
   const auto subscribed = [&](std::string_view topic) {
     if (found->second.consumer) return found->second.consumer->is_subscribed_to(topic);
-    return group != nullptr ? group->is_subscribed_to(topic) : found->second.foreign->has_members();
+    return group != nullptr ? group->is_subscribed_to(topic) : found->second.streams->is_subscribed_to(topic);
   };
   commit_result out;
   std::vector<record> written;

@@ -89,11 +89,11 @@ class partition {
   void check() const {
     for (const listed_group& one : coordinator_.list({})) {
       const auto* classic = coordinator_.find_classic(one.id);
-      const auto* foreign = coordinator_.find_foreign(one.id);
+      const auto* streams = coordinator_.find_streams(one.id);
       const auto* consumer = coordinator_.find_consumer(one.id);
       const described_consumer_group share = coordinator_.describe_share(one.id);
       const bool is_share = share.error == errc::none;
-      MOLDAU_ASSERT((classic != nullptr) + (foreign != nullptr) + (consumer != nullptr) + is_share == 1);
+      MOLDAU_ASSERT((classic != nullptr) + (streams != nullptr) + (consumer != nullptr) + is_share == 1);
       const described_group described = coordinator_.describe(one.id, 6);
       MOLDAU_ASSERT((described.error == errc::none) == (classic != nullptr));
       if (classic != nullptr) {
@@ -105,7 +105,8 @@ class partition {
       } else if (is_share) {
         MOLDAU_ASSERT(share.members.empty() == (one.state == "Empty"));
       } else {
-        MOLDAU_ASSERT(!foreign->is_gone() && !foreign->tombstones().empty());
+        MOLDAU_ASSERT(!streams->is_gone());
+        MOLDAU_ASSERT(coordinator_.describe_streams(one.id).state == streams->state());
       }
     }
   }

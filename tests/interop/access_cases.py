@@ -160,6 +160,16 @@ def share_cases(ids):
     ]
 
 
+def streams_cases() -> list[Case]:
+    subtopology = {"subtopology_id": "0", "source_topics": ["t"]}
+    join = {"group_id": "application", "member_id": "thread", "rebalance_timeout_ms": 1000, "process_id": "process",
+            "topology": {"subtopologies": [subtopology]}, "active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
+    return [
+        Case("StreamsGroupHeartbeat", join, ("Read Group application", "Describe Topic t")),
+        Case("StreamsGroupDescribe", {"group_ids": ["g"]}, ("Describe Group g",)),
+    ]
+
+
 def transaction_cases() -> list[Case]:
     """The id "known" has no transaction, and another producer id than these requests."""
     producer = {"transactional_id": "known", "producer_id": 1 << 40}
@@ -264,5 +274,5 @@ def node_cases():
 
 def all_cases(ids):
     """`ids`: the ids of TOPICS by name."""
-    return (data_cases(ids) + group_cases(ids) + share_cases(ids) + transaction_cases() + config_cases() + admin_cases(ids)
-            + node_cases())
+    return (data_cases(ids) + group_cases(ids) + share_cases(ids) + streams_cases() + transaction_cases() + config_cases()
+            + admin_cases(ids) + node_cases())

@@ -47,5 +47,6 @@ def broker_blocks(definitions: dict[str, Any]) -> dict[str, str]:
               "client metrics": property_table(definitions["client_metrics"], "dynamic", "not_built")}
     for scope in ("broker", "topic", "group"):
         blocks[f"{scope} honoured"] = property_table(definitions[scope], scope, "built")
+    for scope in ("broker", "topic"):
         blocks[f"{scope} ignored"] = property_table(definitions[scope], scope, "not_built", "java")
     return blocks

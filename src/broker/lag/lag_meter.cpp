@@ -15,6 +15,7 @@
 #include "broker/share/state_calls.hpp"
 #include "broker/wiring/broker_link.hpp"
 #include "broker/wiring/group_service.hpp"
+#include "coord/streams/streams_response.hpp"
 #include "wire/protocol/consumer_protocol_assignment.hpp"
 #include "wire/reader.hpp"
 
@@ -34,6 +35,17 @@ void add_committed_offsets(const coord::offset_store::topics& committed, const m
   }
 }
 
+std::set<topic_id_partition> active_input_partitions(const coord::streams_state& group, const metadata::image& image) {
+  std::set<topic_id_partition> out;
+  for (const auto& [id, member] : group.members) {
+    const coord::hosted_partitions inputs = coord::input_partitions(group, member, image);
+    for (const auto& [name, partitions] : inputs.active) {
+      for (const partition_id partition : partitions) out.insert({image.find_topic(name)->id, partition});
+    }
+  }
+  return out;
+}
+
 std::set<topic_id_partition> assigned_partitions(const coord::group_coordinator& coordinator, const std::string& group,
                                                  const metadata::image& image) {
   using wire::protocol::consumer_protocol_assignment;
@@ -43,6 +55,7 @@ std::set<topic_id_partition> assigned_partitions(const coord::group_coordinator&
       for (const auto& [partition, epoch] : member.current.assigned) out.insert(partition);
     }
   }
+  if (const auto* streams = coordinator.find_streams(group)) return active_input_partitions(streams->state(), image);
   const auto* classic = coordinator.find_classic(group);
   if (classic == nullptr || !classic->uses_consumer_protocol()) return out;
   for (const auto& [id, member] : classic->members()) {
@@ -76,6 +89,7 @@ std::vector<group_lag> coordinated_groups(shard& at) {
       group_lag& group = out.emplace_back(group_lag{.id = listed.id, .is_share_group = listed.type == "share"});
       if (const auto* classic = coordinator->find_classic(group.id)) group.members = classic->members().size();
       if (const auto* consumer = coordinator->find_consumer(group.id)) group.members = consumer->members().size();
+      if (const auto* streams = coordinator->find_streams(group.id)) group.members = streams->state().members.size();
       if (!group.is_share_group) {
         if (const auto* offsets = coordinator->offsets().find(group.id)) {
           add_committed_offsets(*offsets, at.image(), group);

@@ -151,6 +151,10 @@
 #include "wire/protocol/share_group_describe_response.hpp"
 #include "wire/protocol/share_group_heartbeat_request.hpp"
 #include "wire/protocol/share_group_heartbeat_response.hpp"
+#include "wire/protocol/streams_group_describe_request.hpp"
+#include "wire/protocol/streams_group_describe_response.hpp"
+#include "wire/protocol/streams_group_heartbeat_request.hpp"
+#include "wire/protocol/streams_group_heartbeat_response.hpp"
 #include "wire/protocol/sync_group_request.hpp"
 #include "wire/protocol/sync_group_response.hpp"
 #include "wire/protocol/txn_offset_commit_request.hpp"
@@ -502,6 +506,13 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
       [](auto& r, std::int16_t) { r = {.group_id = "queue", .member_id = "m", .subscribed_topic_names = {{"t"}}}; });
   check<share_group_describe_request, share_group_describe_response>(
       [](auto& r, std::int16_t) { r = {{"queue", "g", "no-such"}, true}; });
+  check<streams_group_heartbeat_request, streams_group_heartbeat_response>([](auto& r, std::int16_t) {
+    r = {.group_id = "app", .member_id = "m", .rebalance_timeout_ms = 1000};
+    r.topology.emplace().subtopologies.push_back({.subtopology_id = "0", .source_topics = {"t"}});
+    r.active_tasks = r.standby_tasks = r.warmup_tasks.emplace();
+  });
+  check<streams_group_describe_request, streams_group_describe_response>(
+      [](auto& r, std::int16_t) { r = {{"app", "g", "no-such"}, true}; });
   const auto name_partitions = [&](auto& r, std::int16_t) {
     r.group_id = "stored";
     r.topics.push_back({topic_, {{first}, {missing}}});

@@ -321,11 +321,11 @@ TEST_F(LimitsTest, OfTheCleanerChangeAtRunTime) {
 TEST_F(LimitsTest, ThatAreNotBuiltAreSetWithAWarningEach) {
   const auto warnings = [&] {
     return std::ranges::count_if(world_.logs().lines(), [](const sim::log_line& line) {
-      return line.message.contains("group.streams.assignment.interval.ms has no effect yet");
+      return line.message.contains("metric.reporters has no effect");
     });
   };
   start();
-  ASSERT_EQ(set_broker_config("", "group.streams.assignment.interval.ms", "2000"), errc::none);
+  ASSERT_EQ(set_broker_config("", "metric.reporters", "a.b.C"), errc::none);
   EXPECT_EQ(warnings(), 1);
   ASSERT_EQ(set_broker_config("", "log.cleaner.backoff.ms", "999"), errc::none);
   EXPECT_EQ(warnings(), 1) << "what is known already isn't told with each change";

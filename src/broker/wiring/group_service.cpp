@@ -30,6 +30,7 @@ std::unique_ptr<coord::coordinator> group_service::make_coordinator(partition_id
                                                          world_.log().named("groups"));
   made->set_cluster(shard_.view().image, coord::consumer_settings::of(shard_.config()),
                     coord::share_group_settings::of(shard_.config()));
+  made->set_streams_settings(coord::streams_settings::of(shard_.config()));
   return made;
 }
 
@@ -57,8 +58,10 @@ void group_service::on_publish(const std::map<topic_id, std::string>& topics_del
   warn_if_brokers_are_missing();
   const auto settings = coord::consumer_settings::of(shard_.config());
   const auto share_settings = coord::share_group_settings::of(shard_.config());
+  const auto streams_settings = coord::streams_settings::of(shard_.config());
   for (const auto& [partition, one] : slots_) {
     if (one->coordinator) coordinator_in(*one).set_cluster(shard_.view().image, settings, share_settings);
+    if (one->coordinator) coordinator_in(*one).set_streams_settings(streams_settings);
   }
   refresh();
   if (topics_deleted.empty()) return;

@@ -118,7 +118,7 @@ json group_json(const client::described_group& group, const std::vector<progress
     if (member.instance_id) shown["instance_id"] = *member.instance_id;
     if (member.epoch) {
       shown["epoch"] = *member.epoch;
-      shown["type"] = member.is_classic ? "classic" : "consumer";
+      shown["type"] = member.is_classic ? "classic" : group.type;
     }
     if (member.target_assignment) shown["target_assignment"] = assignment_json(*member.target_assignment);
     out["members"].push_back(std::move(shown));
@@ -145,12 +145,12 @@ void print_group(const client::described_group& group, const std::vector<progres
     fmt::print("{}  {}  {}  coordinator {}{}{}\n", printable(group.id), group.state,
                counted(group.members.size(), "member", "members"), group.coordinator.value(),
                group.protocol.empty() ? "" : "  assignor " + group.protocol,
-               group.epoch ? fmt::format("  consumer protocol, epoch {}", *group.epoch) : "");
+               group.epoch ? fmt::format("  {} protocol, epoch {}", group.type, *group.epoch) : "");
   }
   if (members && group.epoch) {
     table out({"  MEMBER", "CLIENT", "HOST", "PROTOCOL", "EPOCH", "PARTITIONS", "TARGET"});
     for (const auto& member : group.members) {
-      out.add({"  " + member.id, member.client_id, member.host, member.is_classic ? "classic" : "consumer",
+      out.add({"  " + member.id, member.client_id, member.host, member.is_classic ? "classic" : group.type,
                or_dash(member.epoch), partitions_text(member.assignment),
                partitions_text(member.target_assignment.value_or(std::vector<topic_partition>()))});
     }
@@ -174,17 +174,17 @@ void print_group(const client::described_group& group, const std::vector<progres
   fmt::print("{}", out.to_text());
 }
 
-/// Streams groups are listed, but a request to describe them says that they don't exist. So does a consumer
-/// group whose coordinator lacks that protocol: it has offsets, and comes without its members and coordinator.
+/// A coordinator that lacks a group's protocol lists the group, but a request to describe it says that it doesn't
+/// exist. A consumer or streams group has offsets then, and comes without its members and coordinator.
 result<client::described_group> find_listed(const std::vector<client::listed_group>& all, const std::string& id,
                                             error why) {
   const auto found = std::ranges::find(all, id, &client::listed_group::id);
   if (found == all.end() || found->type.empty() || found->type == "classic") return std::unexpected(std::move(why));
-  if (found->type != "consumer") {
+  if (found->type != "consumer" && found->type != "streams") {
     return fail(errc::inconsistent_group_protocol,
                 fmt::format("'{}' is a {} group: these can only be listed", id, found->type));
   }
-  io::note(fmt::format("'{}' is a consumer group, but its coordinator can't show its members", id));
+  io::note(fmt::format("'{}' is a {} group, but its coordinator can't show its members", id, found->type));
   client::described_group out{.id = id, .state = found->state, .protocol_type = found->protocol_type};
   out.type = found->type;
   return out;

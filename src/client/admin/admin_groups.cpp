@@ -125,10 +125,13 @@ rt::task<result<outcomes<std::string, described_group>>> admin::impl::describe_g
     // Until KIP-1043 a group that isn't there was described as dead.
     if (found.error_code == errc::group_id_not_found ||
         (found.error_code == errc::none && found.group_state == "Dead")) {
-      // The same is said of consumer and share groups.
+      // The same is said of consumer, share and streams groups.
       auto other = co_await describe_consumer_group(call, id, with);
       if (!other && other.error().code == errc::group_id_not_found) {
         other = co_await describe_share_group(call, id, with);
+      }
+      if (!other && other.error().code == errc::group_id_not_found) {
+        other = co_await describe_streams_group(call, id, with);
       }
       out[id] = std::move(other);
       co_return;

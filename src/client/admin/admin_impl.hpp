@@ -91,6 +91,10 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
   rt::task<result<outcomes<topic_partition>>> delete_group_offsets(call_token call, std::string group,
                                                                    std::vector<topic_partition> partitions);
 
+  // admin_streams_groups.cpp
+  /// Errors: `group_id_not_found` for a group of another type too, and on a broker without streams groups.
+  rt::task<result<described_group>> describe_streams_group(call_token call, std::string id, describe_options with);
+
   // admin_share_groups.cpp
   /// Errors: `group_id_not_found` for a group of another type too, and on a broker without share groups.
   rt::task<result<described_group>> describe_share_group(call_token call, std::string id, describe_options with);

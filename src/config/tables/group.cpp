@@ -40,7 +40,7 @@ constexpr definition group_table[] = {
      "Bytes of write buffer that Kafka's group coordinator keeps for reuse."},
     {"group.coordinator.rebalance.protocols", list, "classic,consumer,streams",
      list_of("consumer,classic,share,streams"), medium, read_only, built,
-     "Group protocols that are offered. It must name classic; share and streams have no effect yet."},
+     "Group protocols that are offered. It must name classic; share has no effect."},
     {"group.coordinator.threads", int32, "4", at_least(1), high, read_only, unneeded,
      "Threads of Kafka's group coordinator; moldau runs each on its partition's core."},
     {"group.initial.rebalance.delay.ms", int32, "3000", any, medium, read_only, built,

@@ -387,9 +387,8 @@ TEST(BrokerConfig, KnowsWhatIsSetAtRunTimeWithoutEffect) {
                                  {{"metric.reporters", "a.b.C"}, {"log.local.retention.ms", "-2"}})
                   .empty());
   const auto idle = config.dynamic_without_effect();
-  ASSERT_EQ(idle.size(), 2U);
-  EXPECT_EQ(idle[0].message, "group.streams.assignment.interval.ms has no effect yet.");
-  EXPECT_EQ(idle[1].name, "metric.reporters");
+  ASSERT_EQ(idle.size(), 1U);
+  EXPECT_EQ(idle[0].name, "metric.reporters");
 }
 
 TEST(BrokerConfig, DescribesEveryPropertyForClients) {

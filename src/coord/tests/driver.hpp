@@ -208,6 +208,7 @@ class driver {
   /// The cluster as the next `restart` finds it.
   std::shared_ptr<const metadata::image> image;
   consumer_settings settings;
+  streams_settings streams;
   std::vector<record> log;
   /// What the next appends fail with.
   errc append_error = errc::none;
@@ -232,6 +233,7 @@ class driver {
         },
         base::logger());
     if (image) coordinator_->set_cluster(image, settings);
+    coordinator_->set_streams_settings(streams);
   }
 
   group_options options_;

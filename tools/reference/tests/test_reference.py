@@ -86,8 +86,7 @@ class Pages(PageTest):
         self.assertFalse(changes, "run ./dev docs\n" + "\n".join(changes))
 
     def test_no_page_says_that_an_honoured_property_or_its_feature_is_missing(self):
-        for name in ("topic.md", "group.md"):
-            self.assertEqual(denied_though_honoured(PAGES[name]), [], name)
+        self.assertEqual(denied_though_honoured(PAGES["topic.md"]), [])
         denial = "## Ignored\n\nmoldau lacks tiered\nstorage. `remote.storage.enable=true` is refused.\n"
         self.assertEqual(denied_though_honoured(PAGES["topic.md"].replace("## Ignored\n", denial)),
                          ["remote.storage.enable", "tiered storage"])

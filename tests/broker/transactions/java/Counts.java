@@ -2,12 +2,24 @@ import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.errors.StreamsUncaughtExceptionHandler.StreamThreadExceptionResponse;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.state.Stores;
 
 /** Counts the words of the topic "words" into "counts" exactly once, through a repartition topic and a changelog. */
 public class Counts {
+    static Topology topology() {
+        StreamsBuilder builder = new StreamsBuilder();
+        builder.<String, String>stream("words")
+            .groupBy((key, word) -> word)
+            .count(Materialized.as(Stores.inMemoryKeyValueStore("by-word")))
+            .toStream()
+            .mapValues((word, count) -> word + "=" + count)
+            .to("counts");
+        return builder.build();
+    }
+
     public static void main(String[] arguments) {
         Properties settings = new Properties();
         settings.put("bootstrap.servers", arguments[0]);
@@ -21,14 +33,7 @@ public class Counts {
         // A restarted program takes its predecessor's place without waiting for the session to end.
         settings.put("main.consumer.group.instance.id", "only");
 
-        StreamsBuilder builder = new StreamsBuilder();
-        builder.<String, String>stream("words")
-            .groupBy((key, word) -> word)
-            .count(Materialized.as(Stores.inMemoryKeyValueStore("by-word")))
-            .toStream()
-            .mapValues((word, count) -> word + "=" + count)
-            .to("counts");
-        KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+        KafkaStreams streams = new KafkaStreams(topology(), settings);
         streams.setUncaughtExceptionHandler(failure -> {
             failure.printStackTrace();
             Runtime.getRuntime().halt(1);
