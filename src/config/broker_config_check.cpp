@@ -140,6 +140,12 @@ void broker_config_builder::check_groups() {
   if (const auto found = find_consumer_group_mistake(out); found && !broken.contains(found->property)) {
     warnings.push_back({line_of(found->property), std::string(found->property), std::string(found->message)});
   }
+  const std::string streams_heartbeat = "group.streams.heartbeat.interval.ms";
+  if (out.int32(streams_heartbeat) >= out.int32("group.streams.session.timeout.ms")) {
+    warnings.push_back(
+        {line_of(streams_heartbeat), streams_heartbeat,
+         "Streams groups are off: " + streams_heartbeat + " must be less than group.streams.session.timeout.ms."});
+  }
   const std::string name = "group.coordinator.rebalance.protocols";
   if (const auto& protocols = out.list(name); std::ranges::find(protocols, "classic") == protocols.end()) {
     warnings.push_back({line_of(name), name, name + " doesn't name classic, but classic groups are always served."});

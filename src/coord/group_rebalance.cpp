@@ -256,6 +256,15 @@ void group_coordinator::leave(std::string_view id, std::span<const leaving_membe
   if (consumer_group* modern = consumer(id)) return respond(remove_from_consumer_group(*modern, members));
   classic_group* group = classic(id);
   out.members.resize(members.size(), errc::unknown_member_id);
+  if (const streams_group* streams = find_streams(id)) {
+    // Its members leave by a heartbeat, so this comes from an admin.
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      if (streams->find(members[i].id) == nullptr) continue;
+      const auto removed = remove_streams_member(*streams, std::string(members[i].id), "an admin removed it");
+      out.members[i] = removed ? errc::none : removed.error().code;
+    }
+    return respond(std::move(out));
+  }
   if (group == nullptr) return done(std::move(out));
   bool left = false;
   for (std::size_t i = 0; i < members.size(); ++i) {

@@ -1,8 +1,10 @@
 // __consumer_offsets: any keys and values, in and out of transactions, replayed into a group coordinator, which then
-// lives on for a while. What it writes on its own leads another coordinator that replays everything to the same offsets
-// and groups.
+// takes any heartbeats of streams groups and lives on for a while. What it writes on its own leads another coordinator
+// that replays everything to the same offsets and groups.
 
+#include <array>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -10,6 +12,8 @@
 
 #include "coord/group_coordinator.hpp"
 #include "fuzz.hpp"
+#include "metadata/image.hpp"
+#include "wire/protocol/streams_group_heartbeat_request.hpp"
 
 namespace {
 
@@ -23,6 +27,8 @@ constexpr std::int64_t wall_start_ms = 1'700'000'000'000;
 struct entry {
   bool ends_transaction = false;
   bool commit = false;
+  /// Its key is the body of a StreamsGroupHeartbeat request.
+  bool is_heartbeat = false;
   moldau::producer_id transaction = no_producer_id;
   record what;
 };
@@ -31,7 +37,7 @@ std::vector<entry> entries_of(fuzz::input in) {
   std::vector<entry> out;
   while (!in.empty()) {
     const std::uint8_t how = in.u8();
-    entry one{.ends_transaction = (how & 8U) != 0, .commit = (how & 4U) != 0};
+    entry one{.ends_transaction = (how & 8U) != 0, .commit = (how & 4U) != 0, .is_heartbeat = (how & 24U) == 16};
     if ((how & 2U) != 0) one.transaction = producer_id(how >> 6U);
     if (one.ends_transaction) {
       out.push_back(std::move(one));
@@ -41,6 +47,23 @@ std::vector<entry> entries_of(fuzz::input in) {
     if ((how & 1U) != 0) one.what.value = shared_bytes::copy_of(in.part());
     out.push_back(std::move(one));
   }
+  return out;
+}
+
+/// The topics "t", "u" and "v", with one, two and three partitions.
+std::shared_ptr<const metadata::image> small_cluster() {
+  auto out = std::make_shared<metadata::image>();
+  std::int32_t size = 0;
+  for (const char* name : {"t", "u", "v"}) {
+    auto topic = std::make_shared<metadata::topic>();
+    topic->name = name;
+    topic->id = topic_id(std::array<std::byte, 16>{static_cast<std::byte>(++size)});
+    for (partition_id id{0}; id.value() < size; ++id) {
+      topic->partitions.push_back(std::make_shared<const metadata::partition>(metadata::partition{.id = id}));
+    }
+    out->add_topic(topic);
+  }
+  out->seal();
   return out;
 }
 
@@ -55,10 +78,17 @@ class partition {
               next_ = next_ + static_cast<std::int64_t>(records.size());
               return next_;
             },
-            base::logger()) {}
+            base::logger()) {
+    coordinator_.set_cluster(small_cluster(), {});
+    streams_settings at_once;
+    at_once.initial_delay.default_ms = at_once.assignment_interval.default_ms = 0;
+    at_once.standbys.default_ms = 1;
+    coordinator_.set_streams_settings(at_once);
+  }
 
   void replay(const std::vector<entry>& entries) {
     for (const entry& one : entries) {
+      if (one.is_heartbeat) continue;
       if (one.ends_transaction) {
         coordinator_.end_transaction(one.transaction, one.commit);
       } else {
@@ -73,10 +103,18 @@ class partition {
     for (const record& one : records) entries.push_back({.what = one});
     replay(entries);
   }
-  /// Lets sessions, rebalances and offsets run out.
-  void live() {
+  /// Sends the heartbeats, and lets sessions, rebalances and offsets run out.
+  void live(const std::vector<entry>& entries) {
     coordinator_.loaded(now());
     settle();
+    for (const entry& one : entries) {
+      if (!one.is_heartbeat) continue;
+      wire::reader in(one.what.key);
+      const auto request = wire::protocol::streams_group_heartbeat_request::decode(in, 0);
+      if (request) coordinator_.streams_heartbeat(*request, {}, now(), [](const streams_heartbeat_result&) {});
+      settle();
+    }
+    check();
     for (int i = 0; i < wakings; ++i) {
       const auto next = coordinator_.next_deadline_ms();
       MOLDAU_ASSERT(next && *next > clock_ms_);
@@ -139,7 +177,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   partition first;
   first.replay(entries);
   first.check();
-  first.live();
+  first.live(entries);
   partition second;
   second.replay(entries);
   second.replay(first.written);

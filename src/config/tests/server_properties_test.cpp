@@ -80,6 +80,7 @@ TEST(ServerProperties, StartWithAWarningIfConsumerGroupSettingsAreWrong) {
        std::map<std::string, std::string>{{"group.consumer.assignors", "com.example.Own"},
                                           {"group.consumer.session.timeout.ms", "10000"},
                                           {"group.consumer.heartbeat.interval.ms", "100"},
+                                          {"group.streams.heartbeat.interval.ms", "45000"},
                                           {"group.coordinator.rebalance.protocols", "consumer"}}) {
     EXPECT_THAT(warned_names(std::string(stock) + name + "=" + value + "\n"), ElementsAre(name));
   }

@@ -24,6 +24,7 @@ from testbed.cluster import ClusterTest
 from testbed.node import Node
 from testbed.ports import free_ports
 from testbed.process import die_with_parent
+from testbed.streams_member import join_streams_group
 from testbed.waiting import poll
 from testbed.worker import FILE_SINK, FILE_SOURCE, Worker
 
@@ -136,6 +137,14 @@ class OneNode(unittest.TestCase):
         done = run("-b", self.broker.bootstrap, *words, stdin=stdin.encode() if isinstance(stdin, str) else stdin)
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout.decode()
+
+    def test_a_streams_group_has_its_members(self) -> None:
+        self.tool("topic", "create", "clicks", "-p", 2)
+        self.tool("config", "set", "group", "clicker", "streams.initial.rebalance.delay.ms=0")
+        join_streams_group(self.broker.port, "clicker", "thread", ["clicks"])
+        group = self.console.until("group", lambda it: it["state"] == "Stable", name="clicker")
+        self.assertEqual((group["kind"], [(one["id"], one["partitions"]) for one in group["members"]]),
+                         ("streams", [("thread", 2)]))
 
     def test_topics_groups_and_nodes(self) -> None:
         self.tool("topic", "create", "orders", "-p", 2, "-c", "retention.ms=9007199254740993")

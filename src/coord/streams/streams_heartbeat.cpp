@@ -76,6 +76,7 @@ result<streams_heartbeat_result> group_coordinator::renew_streams_member(const s
   const std::string id(request.message.member_id);
   MOLDAU_TRY_ASSIGN(const std::shared_ptr<const topology_plan> plan, store_streams_member(request));
   streams_group& group = **require_streams_group(request.message.group_id);
+  MOLDAU_ASSERT(group.state().topology && group.find(id) != nullptr);
   start_timer(timer_kind::session, group.id(), id, streams_settings_.session_timeout.of(image(), group.id()));
   streams_group::transient_state& transient = group.transient();
   if (request.message.shutdown_application && !transient.shutdown_requester) transient.shutdown_requester = id;
@@ -89,7 +90,7 @@ result<streams_heartbeat_result> group_coordinator::renew_streams_member(const s
 
   const streams_assignment& current = group.find(id)->current;
   out.member_epoch = current.epoch;
-  if (request.reported == tasks_in(current.assigned)) {
+  if (request.reported && *request.reported == tasks_in(current.assigned)) {
     transient.confirmed_members.insert(id);
   } else if (request.reported) {
     transient.confirmed_members.erase(id);

@@ -199,6 +199,17 @@ TEST_F(StreamsGroup, RemovesSilentAndSlowMembersAlsoAfterARestart) {
   EXPECT_EQ(on.state().name(), "Empty");
 }
 
+TEST_F(StreamsGroup, LetsAnAdminRemoveAMember) {
+  on.converge({&a, &b});
+  const std::vector<leaving_member> members{{.id = "b"}, {.id = "stranger"}};
+  leave_result removed;
+  on->leave("g", members, on.now(), [&](leave_result value) { removed = std::move(value); });
+  on.settle();
+  EXPECT_EQ(removed.members, (std::vector{errc::none, errc::unknown_member_id}));
+  on.step(a);
+  EXPECT_EQ(a.running.size(), 4U);
+}
+
 TEST_F(StreamsGroup, PromotesStandbysAndTellsEveryMemberTheEndpoints) {
   a.port = 1;
   b.port = 2;
