@@ -221,9 +221,10 @@ result<streams_heartbeat_result> group_coordinator::leave_streams_group(const st
 
 result<void> group_coordinator::remove_streams_member(const streams_group& group, const std::string& member,
                                                       std::string_view reason) {
-  const std::string id = group.id();
+  const std::string& id = group.id();
   std::vector<record> records = streams_records::member_tombstones(id, member);
-  records.push_back(streams_records::of_epoch(id, raised(group.state().epoch)));
+  // The epoch comes first, so that the group stays even if this member's records are all that it has.
+  records.insert(records.begin(), streams_records::of_epoch(id, raised(group.state().epoch)));
   MOLDAU_TRY(append_now(std::move(records)));
   log_.info("member {} is removed from streams group {}: {}", member, id, reason);
   cancel_member_timers(id, member);

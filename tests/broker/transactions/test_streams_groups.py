@@ -88,7 +88,8 @@ class StreamsGroups(TransactionTest):
 
         def has_all_endpoints() -> bool:
             known = [one.split(":") for one in self.endpoints_known_to(1)]
-            return [one[:2] for one in known] == [["1", "4"], ["2", "4"]] and sum(int(one[2]) for one in known) == PARTITIONS
+            standbys = sum(int(one[2]) for one in known)
+            return [one[:2] for one in known] == [["1", "4"], ["2", "4"]] and standbys == PARTITIONS
 
         self.until("an instance knows where tasks and standbys are", has_all_endpoints,
                    details=lambda: self.endpoints_known_to(1))
@@ -156,7 +157,8 @@ class StreamsGroups(TransactionTest):
         self.assertEqual([row[0] for row in self.tool(broker, "topic", "list").rows if row[0].startswith("counts-")], [])
         # Kafka can't load a partition whose tombstones are incomplete or out of order.
         broker = reopen("kafka")
-        self.until("Kafka has loaded the group's partition", lambda: self.stable_offset(broker.port, "counts", "words") == -1)
+        self.until("Kafka has loaded the group's partition",
+                   lambda: self.stable_offset(broker.port, "counts", "words") == -1)
 
 
 if __name__ == "__main__":
