@@ -214,9 +214,9 @@ struct described_group {
   broker_id coordinator = no_broker;
   /// If they were asked for.
   std::vector<acl_operation> authorized_operations = {};
-  /// "classic", "consumer" (KIP-848) or "share" (KIP-932).
+  /// "classic", "consumer" (KIP-848), "share" (KIP-932) or "streams" (KIP-1071).
   std::string type = "classic";
-  /// Of a consumer or share group: its epoch, and the epoch of its target assignment.
+  /// Unless it is a classic group: its epoch, and the epoch of its target assignment.
   std::optional<std::int32_t> epoch = {};
   std::optional<std::int32_t> assignment_epoch = {};
 };
