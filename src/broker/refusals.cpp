@@ -23,11 +23,15 @@ constexpr std::uint32_t http_methods[] = {four("GET "), four("POST"), four("PUT 
 }  // namespace
 
 void refusals::tell(std::string reason) {
+  warn_once("disconnected " + std::move(reason));
+}
+
+void refusals::warn_once(std::string line) {
   const std::scoped_lock locked(guard_);
   if (told_.size() >= reasons_max) return;
-  const auto [place, is_new] = told_.insert(std::move(reason));
+  const auto [place, is_new] = told_.insert(std::move(line));
   if (!is_new) return;
-  log_.warn("disconnected {}", *place);
+  log_.warn("{}", *place);
   if (told_.size() == reasons_max) log_.warn("no more reasons for disconnecting clients are logged until a restart");
 }
 

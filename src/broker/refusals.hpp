@@ -22,6 +22,8 @@ class refusals {
   explicit refusals(const base::logger& log) : log_(log) {}
 
   void tell(std::string reason);
+  /// For a refusal that keeps the connection, but whose response has no message.
+  void warn_once(std::string line);
 
  private:
   base::logger log_;

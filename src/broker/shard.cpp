@@ -286,6 +286,7 @@ void shard::note_client(const request& what) {
     case api_key::heartbeat:
     case api_key::consumer_group_heartbeat:
     case api_key::share_group_heartbeat:
+    case api_key::streams_group_heartbeat:
     case api_key::sync_group:
       within = next_heartbeat_within;
       break;
@@ -340,6 +341,11 @@ rt::task<void> shard::close() {
 
 void shard::refused(std::string reason) {
   node_.refusals().tell(std::move(reason));
+}
+
+std::unexpected<error> shard::refuse_group_protocol(std::string_view why) {
+  node_.refusals().warn_once(fmt::format("refused a group's member. {}", why));
+  return fail(errc::unsupported_version);
 }
 
 rt::task<answer> shard::handle(request& what) {

@@ -154,6 +154,8 @@ class shard final : public request_handler {
 
   rt::task<answer> handle(request& what) override;
   void refused(std::string reason) override;
+  /// The error for a heartbeat of a group protocol that is off. As in Kafka it has no message, so `why` is logged.
+  [[nodiscard]] std::unexpected<error> refuse_group_protocol(std::string_view why);
 
  private:
   [[nodiscard]] std::optional<std::int64_t> epoch_if_active(broker_id id) const;
