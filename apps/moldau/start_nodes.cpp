@@ -76,6 +76,9 @@ std::vector<std::string> arguments_of(const cli::start_arguments& told, int numb
       {"log.dirs", fmt::format("./moldau-data/{}", number)}};
   settings.insert(told.overrides.begin(), told.overrides.end());
   settings.emplace("moldau.admin.port", "-1");
+  if (const auto audit = settings.find("moldau.audit.dir"); audit != settings.end() && !audit->second.empty()) {
+    audit->second += fmt::format("/{}", number);
+  }
   for (const char* name : {"moldau.schema.registry.listener", "moldau.rest.listener"}) {
     const auto listener = settings.find(name);
     if (listener == settings.end()) continue;

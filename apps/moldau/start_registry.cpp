@@ -88,7 +88,8 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
   registry::service::options options{.topic = registry_topic(node, config),
                                      .secure = listener.secure,
                                      .users = listener.users,
-                                     .metrics = &node.registry()};
+                                     .metrics = &node.registry(),
+                                     .audit = {node.audit_log(), &node.main_world(), "registry"}};
   if (state_->checks_acls) {
     options.login = rest::cluster_login(node, listener.users, false);
     options.rights_of = [&node](const http::request& request) { return rest::rights_on_subjects({node, request}); };

@@ -78,6 +78,7 @@ def bundle_libraries(tree: Path, origin: Origin) -> list[Path]:
 
     for name in DATABASE_LIBRARIES:
         copy(origin.libraries / name, "lib", "a connector")
+    copy(origin.libraries / "libgssapi_krb5.so.2", "lib", "Kerberos logins")
     # apps/moldau/archive_environment.cpp names these two folders.
     for name in MARIADB_PLUGINS:
         copy(origin.mariadb_plugins / name, "lib/mariadb", "the SQL connector")

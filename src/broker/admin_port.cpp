@@ -15,6 +15,7 @@
 #include "broker/sampling.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "config/users_file.hpp"
+#include "security/audit/http_events.hpp"
 #include "security/basic_login.hpp"
 #include "security/tls/https.hpp"
 
@@ -96,6 +97,7 @@ result<void> admin_port::start(const config::broker_config& config) {
   auto options = admin_server_options(node_.main_world(), config);
   if (!options)
     return fail(errc::invalid_config, fmt::format("cannot secure the admin port: {}", options.error().message));
+  options->observer = security::audit::http_events{node_.audit_log(), &node_.main_world(), "admin"}.observer();
   auto server = std::make_unique<http::server>(node_.main_world(), *std::move(options));
   server->route(http::method::get, "/healthz",
                 [this](const http::request&) -> rt::task<http::response> { return healthz(); });

@@ -8,6 +8,7 @@
 
 #include "broker/access/authorize.hpp"
 #include "broker/access/authorizer.hpp"
+#include "broker/auditing/events.hpp"
 #include "broker/forwarding.hpp"
 #include "broker/metrics.hpp"
 #include "broker/node.hpp"
@@ -91,7 +92,9 @@ rt::task<answer> dispatch(shard& at, request& what, bool is_counted) {
                     "on {}",
                     what.peer->principal, what.peer->listener));
   }
-  answer done = co_await route(at, what);
+  // A request that isn't counted was forwarded within this node, which has logged it already.
+  const bool is_audited = is_counted && at.owner().audit_log() != nullptr;
+  answer done = co_await (is_audited ? route_and_audit(at, what, &route) : route(at, what));
   if (!is_counted) co_return done;
   const rt::time_point now = at.world().now();
   at.metrics().answered(what, done, now);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/access/client_address.hpp"
+#include "broker/auditing/events.hpp"
 #include "broker/dispatch.hpp"
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
@@ -152,8 +153,12 @@ rt::task<result<forwarded_response>> forward_frame(shard& at, const request& wha
   for (;;) {
     auto got = co_await at.world().call_on(0, send);
     if (!got) got = co_await serve_as_controller(at, *what.peer, frame, false);
-    if (got->has_value() || !controller_channel::is_worth_another_try(got->error())) co_return *std::move(got);
+    if (got->has_value() || !controller_channel::is_worth_another_try(got->error())) {
+      audit_request_on_behalf(at, what, frame, got->has_value() ? (*got)->body : bytes_view());
+      co_return *std::move(got);
+    }
     if (!co_await at.world().call_on(0, [&] { return at.owner().controllers().wait_to_ask_again(deadline); })) {
+      audit_request_on_behalf(at, what, frame, {});
       co_return fail(errc::timed_out, got->error().message);
     }
   }

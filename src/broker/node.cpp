@@ -37,6 +37,7 @@
 #include "metadata/records.hpp"
 #include "metadata/remote_log.hpp"
 #include "peer/traffic.hpp"
+#include "security/audit/log.hpp"
 #include "storage/log.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/log_options.hpp"
@@ -198,6 +199,7 @@ rt::task<result<void>> node::start_all() {
   // Listening comes first: a port in use is told before anything is written, and clients that come early wait in the
   // backlog.
   MOLDAU_CO_TRY(bind_listeners());
+  MOLDAU_CO_TRY(open_audit_log());
   MOLDAU_CO_TRY(admin_->start(*options_.config));
   MOLDAU_CO_TRY(co_await security_->start(options_.config));
   MOLDAU_CO_TRY(co_await prepare_directories());
@@ -672,6 +674,7 @@ rt::task<void> node::stop() {
   watchdog_->stop();
   // Last, so that /healthz says until the end what goes on.
   co_await admin_->stop();
+  co_await close_audit_log();
 }
 
 rt::task<void> node::abandon() {
@@ -682,6 +685,7 @@ rt::task<void> node::abandon() {
   if (disks_ != nullptr) co_await disks_->drained();
   if (watchdog_ != nullptr) watchdog_->stop();
   co_await admin_->stop();
+  co_await close_audit_log();
 }
 
 }  // namespace moldau::broker

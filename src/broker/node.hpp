@@ -29,6 +29,9 @@ struct replica_report;
 namespace moldau::peer {
 struct traffic;
 }  // namespace moldau::peer
+namespace moldau::security::audit {
+class log;
+}  // namespace moldau::security::audit
 namespace moldau::storage {
 class log_manager;
 struct log_options;
@@ -174,6 +177,8 @@ class node {
   [[nodiscard]] disk_monitor& disks() { return *disks_; }
   [[nodiscard]] const disk_watchdog& watchdog() const { return *watchdog_; }
   [[nodiscard]] node_security& security() { return *security_; }
+  /// Null unless `moldau.audit.dir` is set.
+  [[nodiscard]] security::audit::log* audit_log() { return audit_log_.get(); }
   [[nodiscard]] broker::refusals& refusals() { return *refusals_; }
   [[nodiscard]] const std::shared_ptr<const connection_factory>& connections() const { return connections_; }
   [[nodiscard]] broker::quota_usage& quota_usage() { return *quota_usage_; }
@@ -213,6 +218,9 @@ class node {
   rt::task<void> hand_over();
 
   // node_access.cpp
+  result<void> open_audit_log();
+  /// Calls `on_stop_blocked` if the log's disk hangs, so it comes after all else.
+  rt::task<void> close_audit_log();
   /// Makes the view's authorizer and quotas match its image.
   void update_access();
   /// A standby controller has the ACLs once it has applied its own registration.
@@ -271,6 +279,7 @@ class node {
   options options_;
   base::logger log_;
   base::metrics registry_;
+  std::unique_ptr<security::audit::log> audit_log_;
   std::unique_ptr<admin_port> admin_;
   std::unique_ptr<prepared_directories> directories_;
   std::unique_ptr<disk_monitor> disks_;

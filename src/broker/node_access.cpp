@@ -8,8 +8,32 @@
 #include "broker/node.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "config/access.hpp"
+#include "security/audit/log.hpp"
 
 namespace moldau::broker {
+
+result<void> node::open_audit_log() {
+  const config::broker_config& config = *options_.config;
+  const security::audit::log_options chosen{.directory = config.string("moldau.audit.dir"),
+                                            .file_max_bytes = config.int64("moldau.audit.file.bytes"),
+                                            .files_max = config.int32("moldau.audit.files")};
+  if (chosen.directory.empty()) return {};
+  const auto with_slash = [&](const std::string& path) { return rt::join_path(full_path(path), ""); };
+  std::vector<std::string> data = config.log_dirs();
+  data.push_back(config.metadata_log_dir());
+  for (const std::string& one : data) {
+    if (!with_slash(chosen.directory).starts_with(with_slash(one))) continue;
+    return fail(errc::invalid_config, "moldau.audit.dir must be outside " + one + ", which may hold only partitions");
+  }
+  MOLDAU_TRY_ASSIGN(audit_log_, security::audit::log::open(main_world(), chosen, registry_));
+  return {};
+}
+
+rt::task<void> node::close_audit_log() {
+  if (audit_log_ == nullptr) co_return;
+  co_await audit_log_->close();
+  if (audit_log_->is_stuck() && options_.on_stop_blocked) options_.on_stop_blocked();
+}
 
 void node::update_access() {
   const metadata::image& image = *view_.image;

@@ -53,6 +53,7 @@ constexpr names_of all_groups[] = {
      "ssl.truststore.location ssl.truststore.password ssl.truststore.type statistics.interval.ms"},
     {for_producer | for_consumer | for_admin,
      "enable.sasl.oauthbearer.unsecure.jwt enable.ssl.certificate.verification https.ca.location https.ca.pem "
+     "sasl.kerberos.keytab sasl.kerberos.principal "
      "sasl.mechanisms sasl.oauthbearer.client.id sasl.oauthbearer.client.secret sasl.oauthbearer.extensions "
      "sasl.oauthbearer.grant.type sasl.oauthbearer.method sasl.password sasl.username ssl.ca.location ssl.ca.pem "
      "ssl.certificate.location ssl.certificate.pem ssl.crl.location ssl.curves.list ssl.key.location ssl.key.pem "

@@ -10,6 +10,7 @@
 #include "connect/await.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/stores/file_offsets.hpp"
+#include "security/audit/http_events.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -41,6 +42,17 @@ result<rt::endpoint> parse_listener(std::string_view property, std::string_view 
 
 bool is_every_address(const rt::endpoint& at) {
   return at.host.empty() || at.host == "0.0.0.0" || at.host == "::";
+}
+
+bool is_audited_change(const http::request& request) {
+  using enum http::method;
+  return request.verb != get && request.verb != head && request.verb != options && request.parameter("plugin").empty();
+}
+
+security::audit::log_options worker_audit_options(const worker_config& config) {
+  return {.directory = std::string(detail::trim(config.text("moldau.audit.dir"))),
+          .file_max_bytes = config.integer("moldau.audit.file.bytes"),
+          .files_max = static_cast<std::int32_t>(config.integer("moldau.audit.files"))};
 }
 
 std::vector<std::string> plugin_path(const worker_config& config, std::vector<std::string> stock) {
@@ -162,6 +174,7 @@ result<void> worker::open_listener(std::string_view property, std::string_view a
   http::server::options chosen{.max_body_bytes = 8 * 1024 * 1024,
                                .error_response = error_response,
                                .check_login = security_->login([this] { return group_ && group_->is_sessioned(); })};
+  chosen.observer = security::audit::http_events{audit_log_.get(), &in_.home, "connect"}.observer(is_audited_change);
   const bool is_https = is_https_listener(address);
   if (is_https) {
     MOLDAU_TRY_ASSIGN(chosen.secure, security_->for_listener(property));
@@ -220,6 +233,8 @@ rt::task<result<void>> worker::start() {
   for (const std::string& line : in_.config.warnings()) log.warn("{}", line);
   const bool has_libraries = co_await in_.home.offload([&] { return known_.has_libraries(); });
   if (!has_libraries) log.warn("There are no connectors. {}", known_.search_advice());
+  MOLDAU_CO_TRY_ASSIGN(audit_log_,
+                       security::audit::log::open(in_.home, worker_audit_options(in_.config), audit_metrics_));
   MOLDAU_CO_TRY_ASSIGN(access_, rest_access::make(in_.home, in_.config));
   MOLDAU_CO_TRY_ASSIGN(security_, rest_security::make(in_.home, in_.config));
   in_.config.share(client::io_thread::start(), log);
@@ -272,7 +287,8 @@ rt::task<result<void>> worker::start() {
                         .admin = *admin_,
                         .cluster_id = cluster->id,
                         .resolve = in_.resolve,
-                        .waits_for_start = shared_configs_ == nullptr};
+                        .waits_for_start = shared_configs_ == nullptr,
+                        .more_metrics = &audit_metrics_};
   if (shared_configs_ != nullptr) {
     api.ask_leader = [this](const http::request& asked) { return link_->ask_leader(asked); };
     api.ask_worker = [this](const std::string& id, const http::request& asked) {
@@ -320,6 +336,7 @@ rt::task<void> worker::stop() {
   key_timer_.reset();
   for (const auto& one : servers_) co_await one->stop();
   servers_.clear();
+  if (audit_log_) co_await audit_log_->close();
   co_await renewing_.drained();
   if (work_) co_await work_->stop();
   if (group_) co_await group_->stop();

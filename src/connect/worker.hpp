@@ -13,6 +13,7 @@
 #include "connect/rest/cluster_link.hpp"
 #include "connect/rest/security.hpp"
 #include "http/server.hpp"
+#include "security/audit/log.hpp"
 
 namespace moldau::connect {
 
@@ -55,8 +56,10 @@ class worker {
   [[nodiscard]] std::vector<rt::endpoint> endpoints() const;
   /// The addresses of `listeners` for a client on this machine, such as "http://localhost:8083".
   [[nodiscard]] const std::vector<std::string>& urls() const { return urls_; }
-  /// Tasks that didn't stop in time, whose threads may never end.
-  [[nodiscard]] bool has_stuck_tasks() const { return work_ && work_->has_stuck_tasks(); }
+  /// Tasks or a write of the audit log that didn't stop in time, whose threads may never end.
+  [[nodiscard]] bool has_stuck_tasks() const {
+    return (work_ && work_->has_stuck_tasks()) || (audit_log_ && audit_log_->is_stuck());
+  }
 
  private:
   class listener;
@@ -87,6 +90,8 @@ class worker {
   std::unique_ptr<cluster_link> link_;
   std::unique_ptr<rt::timer> key_timer_;
   rt::gate renewing_;
+  base::metrics audit_metrics_;
+  std::unique_ptr<security::audit::log> audit_log_;
   std::optional<rest_access> access_;
   std::optional<rest_security> security_;
   /// "http" or "https": how other workers reach this one.

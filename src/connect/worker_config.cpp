@@ -66,6 +66,18 @@ void add_common(config_definition& to) {
     to.push_back(
         {.name = std::string(name), .type = type, .default_value = std::string(value), .doc = std::string(doc)});
   };
+  to.push_back({.name = "moldau.audit.dir", .doc = "The directory of REST's audit log; without it there is none"});
+  to.push_back({.name = "moldau.audit.file.bytes",
+                .type = config_type::int64,
+                .default_value = "67108864",
+                .doc = "Bytes at which a file of the audit log is rotated",
+                .least = 4096});
+  to.push_back({.name = "moldau.audit.files",
+                .type = config_type::int32,
+                .default_value = "5",
+                .doc = "How many files the audit log keeps of each of its three kinds",
+                .least = 2,
+                .most = 1000});
   add_number("offset.flush.interval.ms", config_type::int64, "60000", "Milliseconds between commits of offsets");
   add_number("offset.flush.timeout.ms", config_type::int64, "5000", "The longest that a commit may take");
   add_number("task.shutdown.graceful.timeout.ms", config_type::int64, "5000",

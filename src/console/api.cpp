@@ -178,8 +178,8 @@ void api::add_change(http::server& to, std::string_view path, names known, names
   }
   unlogged.emplace_back("confirm");
   const std::string name(path.substr(std::string_view("/api/").size()));
-  add_route(to, http::method::post, path, std::move(known),
-            [this, name, unlogged = std::move(unlogged), prepare = std::move(prepare)](
+  add_route(to, http::method::post, path, known,
+            [this, name, audited = known, unlogged = std::move(unlogged), prepare = std::move(prepare)](
                 const http::request& request, workspace& of, const parameters& given) -> rt::task<http::response> {
               http::response response = co_await run_slow(prepare(of, given));
               // A form validates as its user types.
@@ -194,6 +194,17 @@ void api::add_change(http::server& to, std::string_view path, names known, names
               if (response.status != 200) line["error"] = member(member(body, "error"), "message");
               if (response.status == 200 && !body.empty()) line["result"] = body;
               options_.log(json_text(line));
+              options_.audit.change(request, response.status, [&](security::audit::json_line& event) {
+                event.open_object("parameters");
+                // Only texts and numbers: nested values hold settings, which may be secret.
+                const json& logged = line["request"];
+                for (const std::string& key : audited) {
+                  const json& value = member(logged, key.c_str());
+                  if (value.is_string()) event.text(key, value.get<std::string>());
+                  if (value.is_number_integer()) event.number(key, value.get<std::int64_t>());
+                }
+                event.close();
+              });
               co_return response;
             });
 }

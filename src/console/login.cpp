@@ -130,6 +130,8 @@ void login_routes::log_login(const http::request& request, const std::string& us
   if (!options_.name.empty()) line["cluster"] = options_.name;
   if (!outcome) line["error"] = outcome.error().message;
   options_.log(json_text(line));
+  // The name of a failed login may be a password in the wrong field.
+  options_.audit.login(request, outcome ? user : "", outcome ? "" : outcome.error().message);
 }
 
 rt::task<http::response> login_routes::log_in_with_password(const http::request& request) {

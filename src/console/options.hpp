@@ -13,6 +13,7 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/schema/registry_client.hpp"
+#include "security/audit/http_events.hpp"
 #include "security/basic_auth.hpp"
 #include "security/oauth/token.hpp"
 #include "security/tls/settings.hpp"
@@ -107,6 +108,10 @@ struct options {
 
   /// Takes a JSON object for each login and each change.
   std::function<void(const std::string&)> log = [](const std::string&) {};
+  /// The directory of the audit log; empty for none.
+  std::string audit_directory = {};
+  /// Set by `serve`.
+  security::audit::http_events audit = {};
 
   /// The path at which this cluster has a route such as "/api/status".
   [[nodiscard]] std::string path_of(std::string_view route) const {

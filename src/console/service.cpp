@@ -141,7 +141,8 @@ result<http::server::options> server_options(rt::world& home, const served_clust
             return error_response(status, error_code_for(status), sentence);
           },
       .check_access = [&chosen](const http::request& request) { return check_access(chosen.access, request); },
-      .check_login = security::basic_login(home, chosen.access.users)};
+      .check_login = security::basic_login(home, chosen.access.users),
+      .observer = chosen.audit.observer()};
   if (chosen.login.is_used()) {
     out.check_login = [&all](http::request& head, const std::string&) {
       const auto named = std::ranges::find_if(
@@ -165,6 +166,7 @@ rt::task<void> shut_down(rt_asio::host& host, served_clusters& all, http::server
     closing.spawn(one.routes.stop());
   }
   co_await closing.drained();
+  if (auto* const audit_log = all.front().settings.audit.to) co_await audit_log->close();
   host.stop();
 }
 
@@ -186,6 +188,10 @@ result<void> serve(std::vector<options> clusters, const std::function<void(const
 
   rt_asio::host host({.cores = 1, .workers = workers});
   rt::world& home = host.core(0);
+  base::metrics unserved_metrics;
+  MOLDAU_TRY_ASSIGN(const auto audit_log,
+                    security::audit::log::open(home, {.directory = chosen.audit_directory}, unserved_metrics));
+  for (options& one : clusters) one.audit = {.to = audit_log.get(), .home = &home, .listener = "console"};
   served_clusters all;
   for (const options& one : clusters) {
     std::shared_ptr<workspace> shared;

@@ -14,6 +14,8 @@ struct login_refusal {
   int status = 401;
   std::string message = {};
   std::vector<name_value> headers = {};
+  /// For the server's logs: the name that the client claimed, if such a user exists.
+  std::string user = {};
 };
 
 /// Checks the login of a request whose body hasn't been read; returns nothing if it may pass, and then may set its

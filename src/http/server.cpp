@@ -87,11 +87,14 @@ rt::task<void> server::accept_all() {
 rt::task<bool> server::start_tls(session& self) {
   if (!options_.secure) co_return true;
   const std::string client = self.peer->remote().to_string();
+  const std::string address = self.peer->remote().host;
   const std::string no_host;
   const auto secured = co_await options_.secure(home_, self.peer, no_host, options_.handshake_timeout_ms);
   // Port checks connect and leave: only refusals are worth a line.
   if (!secured && secured.error().code == errc::invalid_config) {
     log_.info("refused a connection from {}: {}", client, secured.error().message);
+    const login_refusal refusal{.message = secured.error().message};
+    if (options_.observer) options_.observer->on_login({.client_address = address}, &refusal);
   }
   co_return secured.has_value();
 }
@@ -185,12 +188,18 @@ rt::task<std::optional<response>> server::check_header(session& self, const std:
   self.verb = head.verb;
   if (!where) co_return error_response(400, fmt::format("'{}' is no path", self.parser->target_text()));
   head.path = where->path;
+  head.client_address = self.peer->remote().host;
   if (options_.check_access) {
-    if (auto refused = options_.check_access(head)) co_return refused;
+    auto refused = options_.check_access(head);
+    if (refused && options_.observer) options_.observer->on_response(head, *refused);
+    if (refused) co_return refused;
   }
   if (!options_.check_login) co_return std::nullopt;
-  const std::string address = self.peer->remote().host;
-  const auto refusal = co_await options_.check_login(head, address);
+  const auto refusal = co_await options_.check_login(head, head.client_address);
+  if (options_.observer && (refusal || (!head.user.empty() && head.user != self.observed_user))) {
+    options_.observer->on_login(head, refusal ? &*refusal : nullptr);
+    self.observed_user = head.user;
+  }
   self.user = std::move(head.user);
   if (!refusal) co_return std::nullopt;
   response out = error_response(refusal->status, refusal->message);
@@ -249,14 +258,16 @@ rt::task<response> server::answer(session& self, request& asked, target where) {
   asked.client_address = self.peer->remote().host;
   asked.user = std::exchange(self.user, {});
   asked.parameters = std::move(match.parameters);
-  std::string failure;
+  response out;
   try {
-    co_return co_await (*match.found)(asked);
+    out = co_await (*match.found)(asked);
   } catch (const std::exception& thrown) {
-    failure = thrown.what();
+    log_.error("{} {} from {} failed: {}", name(asked.verb), asked.path, self.peer->remote().to_string(),
+               thrown.what());
+    out = error_response(500, "the request failed, see the log");
   }
-  log_.error("{} {} from {} failed: {}", name(asked.verb), asked.path, self.peer->remote().to_string(), failure);
-  co_return error_response(500, "the request failed, see the log");
+  if (options_.observer) options_.observer->on_response(asked, out);
+  co_return out;
 }
 
 rt::task<bool> server::send(session& self, response what, bool keep) {

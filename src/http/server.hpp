@@ -9,6 +9,7 @@
 
 #include "http/login.hpp"
 #include "http/message.hpp"
+#include "http/observer.hpp"
 #include "http/router.hpp"
 #include "http/secure_layer.hpp"
 #include "http/target.hpp"
@@ -75,6 +76,8 @@ class server {
     std::int64_t stream_pause_ms = 100;
     /// Called for each response before it is sent, with the time since its request's header arrived.
     std::function<void(int status, rt::duration took)> on_response;
+    /// May be null.
+    std::shared_ptr<http::observer> observer = {};
   };
 
   server(rt::world& home, options chosen);

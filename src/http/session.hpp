@@ -27,6 +27,8 @@ struct server::session {
   method verb = method::other;
   bool is_http_1_0 = false;
   std::string user;
+  /// The last user whose login the observer has seen.
+  std::string observed_user;
   std::optional<rt::time_point> header_read_at;
   memory_share request_memory;
   memory_share response_memory;

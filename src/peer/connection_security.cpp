@@ -89,7 +89,7 @@ rt::task<result<void>> connection::authenticate(std::int64_t timeout_ms) {
   const auto failed = [this](errc code, std::string_view why) {
     return fail(code, fmt::format("can't log in at {}: {}", remote_.to_string(), why));
   };
-  const auto dialogue = options_.security.login->start();
+  const auto dialogue = options_.security.login->start(remote_.host);
   // First, because fetching a token may take longer than the broker waits between two messages.
   auto message = co_await dialogue->step(std::string());
   if (!message) co_return failed(message.error().code, message.error().message);

@@ -35,7 +35,8 @@ bool is_cross_origin_change(const http::request& request) {
          !connect::detail::equals_without_case(origin->substr(scheme + 3), request.header("Host").value_or(""));
 }
 
-http::server::options server_options(http::secure_layer secure, http::login_check login, base::metrics* metrics) {
+http::server::options server_options(http::secure_layer secure, http::login_check login, base::metrics* metrics,
+                                     const security::audit::http_events& audit) {
   const auto check_access = [](const http::request& request) -> std::optional<http::response> {
     if (is_cross_origin_change(request)) return failure_response(403, "Requests from other origins are refused");
     return std::nullopt;
@@ -47,7 +48,8 @@ http::server::options server_options(http::secure_layer secure, http::login_chec
           .secure = std::move(secure),
           .check_access = check_access,
           .check_login = std::move(login),
-          .on_response = metrics == nullptr ? nullptr : http::count_responses(*metrics, "moldau_registry")};
+          .on_response = metrics == nullptr ? nullptr : http::count_responses(*metrics, "moldau_registry"),
+          .observer = audit.observer()};
 }
 
 }  // namespace
@@ -59,7 +61,8 @@ service::service(rt::world& world, options chosen)
       login_(chosen.login ? std::move(chosen.login) : security::basic_login(world, chosen.users)),
       rights_of_(std::move(chosen.rights_of)),
       topic_(world, std::move(chosen.topic)),
-      server_(world, server_options(std::move(chosen.secure), login_, chosen.metrics)),
+      audit_(chosen.audit),
+      server_(world, server_options(std::move(chosen.secure), login_, chosen.metrics, audit_)),
       state_lock_(world),
       write_lock_(world),
       read_lock_(world) {
@@ -93,6 +96,7 @@ rt::task<http::response> service::serve_for(const http::request& sender, http::o
   if (login_ && !rights_of_) {
     if (const auto given = sender.header("Authorization")) request.headers.emplace_back("Authorization", *given);
     if (const auto refusal = co_await login_(request, sender.client_address)) {
+      audit_.login(request, refusal->user, refusal->message);
       co_return failure_response(refusal->status, refusal->message);
     }
   }
@@ -118,8 +122,16 @@ rt::task<http::response> service::serve(const api_route& route, const http::requ
   if (!reply && reply.error().code == api_code::forbidden) {
     log_.named("authorizer").warn("denied a request to the schema registry: {}", reply.error().message);
   }
-  if (!reply) co_return failure_response(static_cast<int>(reply.error().code), reply.error().message);
-  co_return http::response{.content_type = std::string(response_media_type), .body = std::move(reply->body)};
+  http::response out =
+      reply ? http::response{.content_type = std::string(response_media_type), .body = std::move(reply->body)}
+            : failure_response(static_cast<int>(reply.error().code), reply.error().message);
+  // Serializers register schemas that exist already, which changes nothing.
+  if (reply ? !reply->records.empty() : route.access == api_access::write) {
+    audit_.change(request, out.status, [&](security::audit::json_line& line) {
+      if (query_flag(request, "permanent")) line.flag("permanent", true);
+    });
+  }
+  co_return out;
 }
 
 rt::task<api_result<api_reply>> service::serve_read(const api_route& route, const http::request& request,

@@ -12,6 +12,7 @@
 #include "registry/api.hpp"
 #include "registry/schema_topic.hpp"
 #include "registry/store.hpp"
+#include "security/audit/http_events.hpp"
 #include "security/basic_auth.hpp"
 #include "storage/async_mutex.hpp"
 
@@ -37,6 +38,7 @@ class service {
     std::function<subject_rights(const http::request&)> rights_of = {};
     /// Null, or outlives the service.
     base::metrics* metrics = nullptr;
+    security::audit::http_events audit = {};
   };
 
   service(rt::world& world, options chosen);
@@ -85,6 +87,7 @@ class service {
   const std::function<subject_rights(const http::request&)> rights_of_;
   schema_topic topic_;
   http::router routes_;
+  const security::audit::http_events audit_;
   http::server server_;
 
   /// Guards the three below, and is never held during I/O.

@@ -40,6 +40,7 @@ security::stored_password scram_password(const metadata::image& image, std::stri
     // Another user's credential makes an unknown name take as long.
     candidates.push_back({*mechanism, (own == users.end() ? users.begin() : own)->second, own != users.end()});
     if (own != users.end()) out.version += own->second.stored_key;
+    out.is_known |= own != users.end();
   }
   out.matches = [candidates = std::move(candidates)](const std::string& password) {
     return std::ranges::any_of(candidates, [&](const candidate& one) {

@@ -19,6 +19,7 @@
 #include "rest/cluster_users.hpp"
 #include "rest/responses.hpp"
 #include "rest/schemas.hpp"
+#include "security/audit/http_events.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::rest {
@@ -36,6 +37,10 @@ std::optional<http::response> check_sender(const http::request& head) {
   return std::nullopt;
 }
 
+security::audit::http_events producer_audit_events(broker::node& node) {
+  return {.to = node.audit_log(), .home = &node.main_world(), .listener = "http"};
+}
+
 http::server::options produce_server_options(broker::node& node, const service::options& chosen) {
   http::server::options out{
       .max_body_bytes = chosen.request_bytes_max,
@@ -45,7 +50,8 @@ http::server::options produce_server_options(broker::node& node, const service::
       .check_access = check_sender,
       .check_login = cluster_login(node, chosen.users, chosen.admits_anonymous),
       .decode_body = &decompress_body,
-      .on_response = http::count_responses(node.registry(), "moldau_rest")};
+      .on_response = http::count_responses(node.registry(), "moldau_rest"),
+      .observer = producer_audit_events(node).observer()};
   // Only a record with a schema is parsed into values.
   out.max_json_values = 1'000'000;
   out.json_value_bytes = 16;
@@ -171,7 +177,14 @@ rt::task<http::response> service::produce(const http::request& request, request_
     if (!one.failure) bytes += payload_bytes(one);
   }
   static_cast<void>(charge_quota(rights, bytes));
+  const bool is_new_topic = node_.view().image->find_topic(topic) == nullptr;
   co_await writer_.write(topic, parsed->records);
+  // The node's own producer has created it, so the Kafka listener's event doesn't name this client.
+  if (is_new_topic && node_.view().image->find_topic(topic) != nullptr) {
+    producer_audit_events(node_).change(request, 200, [&](security::audit::json_line& line) {
+      line.text("action", "create").text("resource_type", "Topic").text("resource", topic);
+    });
+  }
   co_return produce_response(*parsed, node_.cluster_id());
 }
 

@@ -31,9 +31,10 @@ std::string basic_credentials(const http::request& request) {
   return given.contains(':') ? given : std::string();
 }
 
-http::login_refusal wrong_login() {
+http::login_refusal wrong_login(std::string known_user = {}) {
   return {.message = "The user name or password is wrong or missing",
-          .headers = {{"WWW-Authenticate", R"(Basic realm="moldau", charset="UTF-8")"}}};
+          .headers = {{"WWW-Authenticate", R"(Basic realm="moldau", charset="UTF-8")"}},
+          .user = std::move(known_user)};
 }
 
 http::login_refusal throttled_login(rt::duration delay) {
@@ -74,7 +75,9 @@ class basic_login_state {
     const stored_password stored = store_ && !names_.contains(name) ? store_(name) : stored_password();
     // With the version in it, earlier verdicts end when the password changes.
     const std::string digest = digest_of(credentials) + stored.version;
-    if (throttle_.has_failed_before(address, digest)) co_return wrong_login();
+    // An unknown name isn't logged: it may be a password in the wrong field.
+    const std::string known_user = names_.contains(name) || stored.is_known ? name : "";
+    if (throttle_.has_failed_before(address, digest)) co_return wrong_login(known_user);
     // A correct password is refused too, or the responses would still tell a guesser which one it is.
     const rt::duration delay = throttle_.delay(address, world_.now());
     if (delay > rt::duration::zero()) co_return throttled_login(delay);
@@ -92,7 +95,7 @@ class basic_login_state {
       record_failure(address, digest);
     }
     hashed_.notify_all();
-    if (!is_correct) co_return wrong_login();
+    if (!is_correct) co_return wrong_login(known_user);
     head.user = name;
     co_return std::nullopt;
   }

@@ -27,6 +27,7 @@ struct stored_password {
   std::string version = {};
   /// Runs on a worker. For an unknown user it should take as long, and return false.
   std::function<bool(const std::string& password)> matches = {};
+  bool is_known = false;
 };
 using password_store = std::function<stored_password(std::string_view user)>;
 

@@ -3,11 +3,15 @@ set(common PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> TIMEO
 foreach(suite nodes start_nodes failover guide members memory metrics recovery secure)
   moldau_test(cluster.${suite} KIND faults UNITTEST test_${suite} ${common})
 endforeach()
+moldau_test(cluster.audit KIND faults UNITTEST test_audit ${common})
+moldau_test(cluster.kerberos KIND faults SLOW UNITTEST test_kerberos PACKAGES test_kerberos ${common})
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
 foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup)
   moldau_test(cluster.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common})
 endforeach()
+moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients REQUIRES interop_peers
+            PACKAGES test_kerberos ${common})
 # It downloads MinIO.
 moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})
 

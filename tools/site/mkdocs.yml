@@ -60,8 +60,10 @@ nav:
   - Security:
       - Secure a cluster: guide/secure-a-cluster.md
       - guide/authentication.md
+      - guide/kerberos.md
       - guide/secure-clients.md
       - guide/access.md
+      - guide/audit-log.md
   - Client:
       - guide/client/index.md
       - guide/client/first-programs.md

@@ -10,6 +10,7 @@
 #include "base/assert.hpp"
 #include "broker/access/authorizer.hpp"
 #include "broker/api_table.hpp"
+#include "broker/auditing/events.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -35,6 +36,12 @@ std::string_view shortened(std::string_view text) {
 }
 
 void log_denial(shard& at, request& what, const access_request& asked, const metadata::acl* by) {
+  audit_request(
+      at, what, security::audit::event_kind::denial, security::audit::outcome::denied,
+      [&](security::audit::json_line& line) {
+        line.text("operation", name_of(asked.operation)).text("resource_type", name_of(asked.resource));
+        line.text("resource", asked.name).text("reason", by != nullptr ? "an ACL denies it" : "no ACL allows it");
+      });
   const base::logger log = at.log().named("authorizer");
   const std::string_view api = what.api->info().name;
   if (++what.denials > audit_lines_per_request_max) {

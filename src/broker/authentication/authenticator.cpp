@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/auditing/events.hpp"
 #include "broker/authentication/node_security.hpp"
 #include "broker/authentication/secure_listener.hpp"
 #include "broker/connection.hpp"
@@ -19,6 +20,7 @@
 #include "bytes/endian.hpp"
 #include "metadata/image.hpp"
 #include "metadata/scram.hpp"
+#include "security/sasl/gssapi.hpp"
 #include "security/sasl/messages.hpp"
 #include "security/tls/connection.hpp"
 #include "wire/protocol/api_keys.hpp"
@@ -89,6 +91,7 @@ rt::task<bool> authenticator::open(connection& owner, peer_info& peer) {
   if (listener_->mechanisms.empty()) {
     is_authenticated_ = true;
     shard_.owner().security().logins().count(world, login_event::succeeded);
+    audit_login(shard_, peer, {.principal = peer.principal, .mechanism = "SSL"});
     co_return true;
   }
   time_limit_ = world.post_at(deadline, [this] {
@@ -147,6 +150,8 @@ rt::task<answer> authenticator::reject(const request& what) {
                        fmt::format("disconnected {} at {}: its session had expired (connections.max.reauth.ms, or the "
                                    "token's lifetime), and it didn't authenticate again",
                                    sasl::printable(peer_->principal), peer_->host));
+    audit_login(shard_, *peer_,
+                {.principal = peer_->principal, .is_reauthentication = true, .failure = "the session has expired"});
     is_authenticated_ = false;
     has_failed_ = true;
   } else if (exchange_ != nullptr) {
@@ -198,6 +203,7 @@ rt::task<answer> authenticator::handshake(request& what) {
 std::unique_ptr<sasl::server_exchange> authenticator::start_exchange() {
   const sasl::mechanism of = chosen_->mechanism;
   if (of == sasl::mechanism::plain) return sasl::make_plain_server(chosen_->users);
+  if (of == sasl::mechanism::gssapi) return sasl::make_gssapi_server(shard_.world(), chosen_->kerberos);
   if (of == sasl::mechanism::oauthbearer) {
     return sasl::make_bearer_server([this](const std::string& token) {
       return shard_.world().task_on(0, [this, token] { return listener_->tokens->validate(token); });
@@ -239,13 +245,19 @@ rt::task<answer> authenticator::authenticate(request& what) {
     const std::string cause = "a connection can't change its user when it authenticates again";
     co_return co_await refuse(what, {.sentence = "Authentication failed: " + cause, .cause = cause});
   }
-  co_return reply(what, login.message, begin_session(login));
+  const std::int64_t lifetime_ms = begin_session(login);
+  // Kafka sends no bare frame after Kerberos' last message.
+  if (is_bare_ && chosen_->mechanism == sasl::mechanism::gssapi) co_return answer::nothing();
+  co_return reply(what, login.message, lifetime_ms);
 }
 
 std::int64_t authenticator::begin_session(const sasl::accepted& login) {
   rt::world& world = shard_.world();
   shard_.owner().security().logins().count(world, is_authenticated_ ? login_event::renewed : login_event::succeeded);
   peer_->principal = "User:" + login.user;
+  audit_login(
+      shard_, *peer_,
+      {.principal = peer_->principal, .mechanism = name(chosen_->mechanism), .is_reauthentication = is_authenticated_});
   is_authenticated_ = true;
   time_limit_.reset();
   std::int64_t lifetime_ms = chosen_->session_ms;
@@ -268,7 +280,7 @@ answer authenticator::reply(const request& to, std::string_view message, std::in
 }
 
 rt::task<answer> authenticator::refuse(const request& to, sasl::refused why) {
-  note_failure(fmt::format("{}: {}", name(chosen_->mechanism), why.cause));
+  note_failure(fmt::format("{}: {}", name(chosen_->mechanism), why.cause), why.user);
   co_await close_after_response();
   if (is_bare_) co_return answer::close_connection();
   wire::protocol::sasl_authenticate_response out;
@@ -277,8 +289,14 @@ rt::task<answer> authenticator::refuse(const request& to, sasl::refused why) {
   co_return answer_with(shard_, to, encode_response(to, out));
 }
 
-void authenticator::note_failure(std::string_view cause) {
+void authenticator::note_failure(std::string_view cause, std::string_view user) {
   if (std::exchange(has_failed_, true)) return;
+  const std::string claimed = user.empty() ? "" : fmt::format("User:{}", user);
+  audit_login(shard_, *peer_,
+              {.principal = is_authenticated_ ? peer_->principal : claimed,
+               .mechanism = chosen_ != nullptr ? name(chosen_->mechanism) : "",
+               .is_reauthentication = is_authenticated_,
+               .failure = cause});
   login_monitor& logins = shard_.owner().security().logins();
   logins.count(shard_.world(),
                std::exchange(is_authenticated_, false) ? login_event::renewal_failed : login_event::failed);

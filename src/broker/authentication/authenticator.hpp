@@ -63,8 +63,8 @@ class authenticator {
   std::int64_t begin_session(const security::sasl::accepted& login);
   [[nodiscard]] answer reply(const request& to, std::string_view message, std::int64_t lifetime_ms);
   rt::task<answer> refuse(const request& to, security::sasl::refused why);
-  /// No further request is served.
-  void note_failure(std::string_view cause);
+  /// No further request is served. `user` is the existing user that the client claimed to be, if any.
+  void note_failure(std::string_view cause, std::string_view user = {});
   /// Waits `connection.failed.authentication.delay.ms`, and has the connection closed after the next response.
   rt::task<void> close_after_response();
 

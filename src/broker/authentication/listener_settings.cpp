@@ -8,9 +8,12 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "broker/authentication/kerberos_rules.hpp"
 #include "config/listener_security.hpp"
 #include "config/text.hpp"
+#include "security/kerberos/library.hpp"
 #include "security/sasl/client_settings.hpp"
+#include "security/sasl/gssapi.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -29,6 +32,7 @@ std::string jaas_property(std::string_view listener, sasl::mechanism of) {
 
 sasl::login_module module_of(sasl::mechanism of) {
   if (sasl::is_scram(of)) return sasl::login_module::scram;
+  if (of == sasl::mechanism::gssapi) return sasl::login_module::kerberos;
   return of == sasl::mechanism::plain ? sasl::login_module::plain : sasl::login_module::oauthbearer;
 }
 
@@ -57,7 +61,7 @@ result<std::vector<sasl::jaas_entry>> jaas_entries(const config::broker_config& 
   if (std::ranges::none_of(entries, is_usable) && std::ranges::any_of(entries, is_foreign)) {
     return fail(errc::invalid_config,
                 fmt::format("the JAAS configuration of {} names a login module that moldau can't run: use Kafka's "
-                            "PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule",
+                            "PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule, or Java's Krb5LoginModule",
                             name(of)));
   }
   // The other entries stay behind: Kafka takes a node's user name and password from any of them.
@@ -124,17 +128,47 @@ result<security::oauth::validator_settings> read_validator(const config::setting
 /// The entry with which a node logs in.
 const sasl::jaas_entry* own_entry(const std::vector<sasl::jaas_entry>& entries, sasl::mechanism of) {
   const auto found = std::ranges::find_if(entries, [&](const sasl::jaas_entry& one) {
-    return of == sasl::mechanism::oauthbearer ? one.kind() == module_of(of) : !one.option("username").empty();
+    if (of == sasl::mechanism::oauthbearer || of == sasl::mechanism::gssapi) return one.kind() == module_of(of);
+    return one.kind() != sasl::login_module::kerberos && !one.option("username").empty();
   });
   return found == entries.end() ? nullptr : &*found;
+}
+
+std::string kerberos_entry_advice(std::string_view listener) {
+  return fmt::format(
+      "set {}=com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab=\"FILE\" "
+      "principal=\"kafka/HOST@REALM\"; or name a JAAS file in moldau.jaas.file",
+      jaas_property(listener, sasl::mechanism::gssapi));
+}
+
+result<std::shared_ptr<sasl::gssapi_service>> read_kerberos_service(const config::settings& given,
+                                                                    const sasl::jaas_entry* own,
+                                                                    std::string_view listener) {
+  auto out = std::make_shared<sasl::gssapi_service>();
+  if (own != nullptr) {
+    MOLDAU_TRY_ASSIGN(out->identity, security::kerberos::read_login_options(*own));
+  }
+  if (!out->identity.uses_keytab) {
+    return fail(errc::invalid_config,
+                fmt::format("sasl.enabled.mechanisms has GSSAPI (Kerberos, the default), which needs a keytab: {}. Or "
+                            "choose from {}",
+                            kerberos_entry_advice(listener), sasl::mechanism_names));
+  }
+  MOLDAU_TRY_ASSIGN(kerberos_rules rules,
+                    kerberos_rules::parse(text_in(given, "sasl.kerberos.principal.to.local.rules")));
+  MOLDAU_TRY_ASSIGN(std::string realm, security::kerberos::check_service(out->identity));
+  out->user_of = [rules = std::move(rules), realm = std::move(realm)](std::string_view principal) {
+    return rules.user_of(principal, realm);
+  };
+  return out;
 }
 
 result<mechanism_settings> read_mechanism(const config::broker_config& config, const sasl::jaas_file& jaas,
                                           std::string_view listener, sasl::mechanism of) {
   const config::settings given = config::security_settings(config, listener, name(of));
-  MOLDAU_TRY(check_java_class(
-      given, "sasl.server.callback.handler.class",
-      {"PlainServerCallbackHandler", "ScramServerCallbackHandler", "OAuthBearerValidatorCallbackHandler"}));
+  MOLDAU_TRY(check_java_class(given, "sasl.server.callback.handler.class",
+                              {"SaslServerCallbackHandler", "PlainServerCallbackHandler", "ScramServerCallbackHandler",
+                               "OAuthBearerValidatorCallbackHandler"}));
   MOLDAU_TRY_ASSIGN(const auto entries, jaas_entries(config, jaas, listener, of));
   mechanism_settings out{.mechanism = of,
                          .session_ms = std::clamp<std::int64_t>(number_in(given, "connections.max.reauth.ms"), 0,
@@ -142,6 +176,10 @@ result<mechanism_settings> read_mechanism(const config::broker_config& config, c
   if (of == sasl::mechanism::oauthbearer) {
     MOLDAU_TRY(check_oauth_urls(config, given));
     MOLDAU_TRY_ASSIGN(out.tokens, read_validator(given, entries));
+    return out;
+  }
+  if (of == sasl::mechanism::gssapi) {
+    MOLDAU_TRY_ASSIGN(out.kerberos, read_kerberos_service(given, own_entry(entries, of), listener));
     return out;
   }
   if (sasl::is_scram(of)) {
@@ -196,8 +234,8 @@ result<std::vector<mechanism_settings>> read_mechanisms(const config::broker_con
     const auto known = sasl::parse_mechanism(each);
     if (!known) {
       return fail(errc::invalid_config,
-                  fmt::format("sasl.enabled.mechanisms has {}{}, which isn't supported: choose from {}", each,
-                              each == "GSSAPI" ? " (Kerberos, the default)" : "", sasl::mechanism_names));
+                  fmt::format("sasl.enabled.mechanisms has {}, which isn't supported: choose from {}", each,
+                              sasl::mechanism_names));
     }
     if (std::ranges::count(out, *known, &mechanism_settings::mechanism) > 0) continue;
     MOLDAU_TRY_ASSIGN(out.emplace_back(), read_mechanism(config, jaas, listener, *known));
@@ -224,8 +262,9 @@ result<config::settings> read_outbound_properties(const config::broker_config& c
     return fail(errc::invalid_config, fmt::format("set {} to {}", mechanism_property, sasl::mechanism_names));
   const bool listens = config.is_controller() || listener == config.inter_broker_listener();
   if (listens && std::ranges::count(enabled_mechanisms(config, listener), chosen) == 0) {
-    return fail(errc::invalid_config, fmt::format("{} is {}, which the listener's sasl.enabled.mechanisms lacks",
-                                                  mechanism_property, chosen));
+    return fail(errc::invalid_config,
+                fmt::format("{0} is {1}, which the listener's sasl.enabled.mechanisms lacks: set {0} to one of those",
+                            mechanism_property, chosen));
   }
   config::settings login = config::security_settings(config, listener, chosen);
   MOLDAU_TRY(check_oauth_urls(config, login));
@@ -237,6 +276,10 @@ result<config::settings> read_outbound_properties(const config::broker_config& c
   MOLDAU_TRY_ASSIGN(const auto entries, jaas_entries(config, jaas, listener, *mechanism));
   if (const sasl::jaas_entry* own = own_entry(entries, *mechanism)) {
     login["sasl.jaas.config"] = sasl::to_string(*own);
+  } else if (*mechanism == sasl::mechanism::gssapi) {
+    return fail(errc::invalid_config,
+                fmt::format("{0} is GSSAPI (Kerberos, the default): {1}. Or set {0} to {2}", mechanism_property,
+                            kerberos_entry_advice(listener), sasl::mechanism_names));
   } else if (*mechanism != sasl::mechanism::oauthbearer) {
     return fail(errc::invalid_config,
                 fmt::format("this node needs a login: put username=\"...\" password=\"...\" into {}",

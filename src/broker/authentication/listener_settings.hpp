@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,10 @@
 #include "security/oauth/validator.hpp"
 #include "security/sasl/jaas.hpp"
 #include "security/sasl/server.hpp"
+
+namespace moldau::security::sasl {
+struct gssapi_service;
+}
 
 /// Reads a listener's SASL settings, and those for connections to other nodes, from the broker's properties and its
 /// JAAS file. Errors are `invalid_config`, and hold no secret.
@@ -25,8 +30,11 @@ struct mechanism_settings {
   security::sasl::plain_users users;
   /// For OAUTHBEARER.
   std::optional<security::oauth::validator_settings> tokens;
+  /// For GSSAPI.
+  std::shared_ptr<security::sasl::gssapi_service> kerberos = {};
 };
 
+/// Blocks: for GSSAPI it loads the Kerberos library and reads the keytab.
 [[nodiscard]] result<std::vector<mechanism_settings>> read_mechanisms(const config::broker_config& config,
                                                                       const security::sasl::jaas_file& jaas,
                                                                       std::string_view listener);

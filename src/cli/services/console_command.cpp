@@ -91,7 +91,8 @@ result<console::options> read_console_options(const context& in, const console_a
                        .interval_ms = given.interval_ms,
                        .version = in.given->version,
                        .quorum = {.is_running = &is_running, .problems = &quorum_problems},
-                       .connect = given.connect};
+                       .connect = given.connect,
+                       .audit_directory = given.audit_directory};
   if (!given.users_file.empty()) {
     MOLDAU_TRY_ASSIGN(const std::string text, io::read_file(given.users_file));
     MOLDAU_TRY_ASSIGN(out.access.users, config::parse_users_file(given.users_file, text));
@@ -198,6 +199,8 @@ void add_console_options(CLI::App& to, console_arguments& given) {
   to.add_option("--users", given.users_file,
                 "Ask for a login from this file of name=password lines; all users have the console's own rights");
   to.add_option("--tls", given.tls_file, "Serve HTTPS with the ssl.* properties of this file");
+  to.add_option("--audit-dir", given.audit_directory,
+                "Keep an audit log of logins, denials and changes in this directory");
   add_list("--allow-host", given.host_names, "A host name that browsers reach the console by");
   to.add_flag("--read-only", given.is_read_only, "Refuse all changes");
   add_list("--connect", given.connect,

@@ -22,6 +22,7 @@ struct console_arguments {
   std::string oidc_file;
   bool registry_gets_login = false;
   std::string tls_file;
+  std::string audit_directory;
   std::vector<std::string> host_names;
   bool is_read_only = false;
   std::vector<std::string> connect;

@@ -80,7 +80,7 @@ TEST(ClientOptions, RefuseWrongSecurityPropertiesWithoutShowingSecrets) {
     return message;
   };
   EXPECT_THAT(mistake({}), HasSubstr("needs a user name and a password"));
-  EXPECT_THAT(mistake({{"sasl.mechanism", "GSSAPI"}}), HasSubstr("GSSAPI isn't supported"));
+  EXPECT_THAT(mistake({{"sasl.mechanism", "NTLM"}}), HasSubstr("NTLM isn't supported"));
   EXPECT_THAT(mistake({{"sasl.pasword", "hunter2"}}), HasSubstr("did you mean sasl.password?"));
   EXPECT_THAT(mistake({{"ssl.key.pasword", "hunter2"}}), HasSubstr("did you mean ssl.key.password?"));
   EXPECT_THAT(mistake({{"sasl.jaas.config", "a.PlainLoginModule required password=\"hunter2"}}),

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "base/metrics.hpp"
 #include "connect/herder.hpp"
 #include "connect/rest/access.hpp"
 #include "connect/validation.hpp"
@@ -39,6 +40,8 @@ class rest_api {
     std::function<rt::task<result<void>>(std::string)> fence_tasks = {};
     /// Whether a connector and its tasks run by the time that their creation is answered.
     bool waits_for_start = true;
+    /// May be null.
+    const base::metrics* more_metrics = nullptr;
   };
 
   explicit rest_api(options chosen);

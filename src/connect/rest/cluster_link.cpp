@@ -108,6 +108,9 @@ rt::task<http::response> cluster_link::forward(std::string url, const http::requ
   const std::string_view hops = asked.query_value("forward") == "true" ? "false" : "true";
   http::outgoing_request out{.verb = asked.verb, .target = target_of(asked, hops), .body = asked.body};
   out.headers.emplace_back("Content-Type", "application/json");
+  const auto earlier_hops = asked.header("X-Forwarded-For");
+  out.headers.emplace_back("X-Forwarded-For", earlier_hops ? fmt::format("{}, {}", *earlier_hops, asked.client_address)
+                                                           : asked.client_address);
   for (const std::string_view name : {std::string_view("Authorization"), signature_header, algorithm_header}) {
     if (const auto given = asked.header(name)) out.headers.emplace_back(name, *given);
   }

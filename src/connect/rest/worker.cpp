@@ -111,7 +111,8 @@ rest_api::answer rest_api::set_logger(const http::request& asked) {
 
 rest_api::answer rest_api::metrics(const http::request&) {
   co_return http::response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
-                           .body = metrics_text(in_.work, in_.statuses, in_.configs)};
+                           .body = metrics_text(in_.work, in_.statuses, in_.configs) +
+                                   (in_.more_metrics != nullptr ? in_.more_metrics->text() : "")};
 }
 
 }  // namespace moldau::connect

@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "data/base64.hpp"
 #include "security/oauth/token_source.hpp"
+#include "security/sasl/gssapi.hpp"
 #include "security/sasl/messages.hpp"
 #include "security/sasl/scram_keys.hpp"
 
@@ -28,7 +29,7 @@ class shared_login final : public login, public std::enable_shared_from_this<sha
   }
 
   [[nodiscard]] sasl::mechanism mechanism() const override { return settings.mechanism; }
-  [[nodiscard]] std::unique_ptr<client_exchange> start() override;
+  [[nodiscard]] std::unique_ptr<client_exchange> start(std::string_view host) override;
   void close() override {
     if (tokens) tokens->close();
   }
@@ -161,7 +162,7 @@ class bearer_client final : public client_exchange {
   std::string rejection_;
 };
 
-std::unique_ptr<client_exchange> shared_login::start() {
+std::unique_ptr<client_exchange> shared_login::start(std::string_view /*host*/) {
   if (is_scram(settings.mechanism)) return std::make_unique<scram_client>(shared_from_this());
   if (tokens) return std::make_unique<bearer_client>(shared_from_this());
   return std::make_unique<plain_client>(shared_from_this());
@@ -171,6 +172,7 @@ std::unique_ptr<client_exchange> shared_login::start() {
 
 result<std::shared_ptr<login>> login::create(rt::world& home, client_settings settings) {
   MOLDAU_TRY(check(settings));
+  if (settings.mechanism == sasl::mechanism::gssapi) return make_gssapi_login(home, std::move(settings.kerberos));
   return std::make_shared<shared_login>(home, std::move(settings));
 }
 

@@ -3,6 +3,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "moldau/core/result.hpp"
 #include "rt/task.hpp"
@@ -13,7 +14,7 @@ namespace moldau::security::sasl {
 
 /// The client's side of one authentication. The caller carries the messages in SaslAuthenticate requests:
 ///
-///     const auto exchange = login->start();
+///     const auto exchange = login->start(host);
 ///     std::string received;
 ///     while (true) {
 ///       MOLDAU_CO_TRY_ASSIGN(const auto message, co_await exchange->step(std::move(received)));
@@ -28,11 +29,11 @@ class client_exchange {
   /// has succeeded. It may wait for a worker or a token, so the exchange must outlive the call.
   ///
   /// Errors: `sasl_authentication_failed` (a retry won't help), `network_exception` or `timed_out` (the token
-  /// endpoint), `closed`. No message holds a secret.
+  /// endpoint or the KDC), `invalid_config` (no Kerberos library), `closed`. No message holds a secret.
   [[nodiscard]] virtual rt::task<result<std::optional<std::string>>> step(std::string received) = 0;
 };
 
-/// A client's credentials, with what its connections share: the salted password, or the current token.
+/// A client's credentials, with what its connections share: the salted password, the token or the tickets.
 /// It belongs to one core. Exchanges may outlive it.
 class login {
  public:
@@ -41,9 +42,9 @@ class login {
   virtual ~login() = default;
 
   [[nodiscard]] virtual sasl::mechanism mechanism() const = 0;
-  /// Begins an authentication or a re-authentication.
-  [[nodiscard]] virtual std::unique_ptr<client_exchange> start() = 0;
-  /// Ends all waits for a token with `errc::closed`, so that a shutdown needn't wait for the token endpoint.
+  /// Begins an authentication or a re-authentication. Only Kerberos needs the server's host name.
+  [[nodiscard]] virtual std::unique_ptr<client_exchange> start(std::string_view host = {}) = 0;
+  /// Ends all waits for a token or a ticket with `errc::closed`, so that a shutdown needn't wait for their server.
   virtual void close() = 0;
 };
 

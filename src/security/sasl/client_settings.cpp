@@ -54,6 +54,13 @@ class settings_reader {
     }
   }
 
+  [[nodiscard]] bool mentions_kerberos() const {
+    return std::ranges::any_of(properties_, [](const auto& one) {
+      return one.first == "sasl.jaas.config" ? one.second.contains("Krb5LoginModule")
+                                             : one.first.starts_with("sasl.kerberos.") && !one.second.empty();
+    });
+  }
+
   bool flag(std::string_view property) {
     const std::string value = upper_case(text({property}));
     if (!value.empty() && value != "TRUE" && value != "FALSE")
@@ -92,6 +99,8 @@ class settings_reader {
 result<mechanism> read_mechanism(settings_reader& in) {
   const std::string value = in.text({"sasl.mechanism", "sasl.mechanisms"});
   if (const auto known = parse_mechanism(settings_reader::upper_case(value))) return *known;
+  // Kafka's default. Without a sign of Kerberos, the property has more likely been forgotten.
+  if (value.empty() && in.mentions_kerberos()) return mechanism::gssapi;
   if (value.empty()) return fail(errc::invalid_config, fmt::format("set sasl.mechanism to {}", mechanism_names));
   return fail(errc::invalid_config,
               fmt::format("sasl.mechanism {} isn't supported: use {}", printable(value), mechanism_names));
@@ -107,10 +116,11 @@ result<jaas_entry> read_login_module(settings_reader& in, mechanism chosen) {
   if (kind == login_module::other) {
     return fail(errc::invalid_config,
                 "sasl.jaas.config names a login module that isn't supported: use Kafka's PlainLoginModule, "
-                "ScramLoginModule or OAuthBearerLoginModule");
+                "ScramLoginModule or OAuthBearerLoginModule, or Java's Krb5LoginModule");
   }
   // Java's client takes a user name and password from either of the two modules that have them.
-  if ((kind == login_module::oauthbearer) != (chosen == mechanism::oauthbearer)) {
+  if ((kind == login_module::oauthbearer) != (chosen == mechanism::oauthbearer) ||
+      (kind == login_module::kerberos) != (chosen == mechanism::gssapi)) {
     return fail(errc::invalid_config,
                 fmt::format("the login module in sasl.jaas.config doesn't fit sasl.mechanism {}", name(chosen)));
   }
@@ -188,6 +198,42 @@ oauth::token_settings read_token_settings(settings_reader& in, const jaas_entry&
   return out;
 }
 
+result<kerberos::settings> read_kerberos_settings(settings_reader& in, const jaas_entry& jaas) {
+  kerberos::settings out;
+  if (!jaas.module.empty()) {
+    MOLDAU_TRY_ASSIGN(out, kerberos::read_login_options(jaas));
+  }
+  if (settings_reader::upper_case(jaas.option("isInitiator")) == "FALSE") {
+    in.refuse("a Krb5LoginModule with isInitiator=false can't log in");
+  }
+  out.principal = in.text({"sasl.kerberos.principal"}, out.principal);
+  out.keytab = in.text({"sasl.kerberos.keytab"}, out.keytab);
+  if (!in.text({"sasl.kerberos.keytab"}).empty()) out.uses_keytab = true;
+  // As in librdkafka, a client without a keytab has the tickets of `kinit`.
+  if (!out.uses_keytab) out.uses_ticket_cache = true;
+  if (auto name = in.text({"sasl.kerberos.service.name"}, jaas.option("serviceName")); !name.empty()) {
+    out.service_name = std::move(name);
+  }
+  in.number("sasl.kerberos.ticket.renew.window.factor", 0.0, 1.0, out.renew_window_factor);
+  in.number("sasl.kerberos.ticket.renew.jitter", 0.0, 1.0, out.renew_jitter);
+  in.number<std::int64_t>("sasl.kerberos.min.time.before.relogin", 0, 86'400'000, out.relogin_interval_min_ms);
+  return out;
+}
+
+result<void> check_kerberos_settings(const kerberos::settings& settings) {
+  if (settings.uses_keytab && settings.principal.empty()) {
+    return fail(errc::invalid_config, "sasl.kerberos.keytab needs sasl.kerberos.principal");
+  }
+  if (settings.service_name.find_first_of("/@") != std::string::npos) {
+    return fail(errc::invalid_config,
+                "sasl.kerberos.service.name must be only the first part of the brokers' principal, such as kafka");
+  }
+  if ((settings.principal + settings.keytab + settings.ticket_cache + settings.service_name).contains('\0')) {
+    return fail(errc::invalid_config, "a Kerberos name or path holds a NUL character");
+  }
+  return {};
+}
+
 result<void> check_token_settings(const oauth::token_settings& settings) {
   if (auto valid = oauth::check_extensions(settings.extensions); !valid) {
     return fail(errc::invalid_config, valid.error().message);
@@ -220,12 +266,14 @@ result<client_settings> read_client_settings(const property_map& properties, std
   client_settings out;
   MOLDAU_TRY_ASSIGN(out.mechanism, read_mechanism(in));
   MOLDAU_TRY_ASSIGN(const jaas_entry jaas, read_login_module(in, out.mechanism));
-  in.java_class("sasl.login.class", {"DefaultLogin", "OAuthBearerRefreshingLogin"});
+  in.java_class("sasl.login.class", {"DefaultLogin", "KerberosLogin", "OAuthBearerRefreshingLogin"});
   in.java_class("sasl.login.callback.handler.class", {"OAuthBearerLoginCallbackHandler"});
   in.java_class("sasl.client.callback.handler.class",
-                {"SaslClientCallbackHandler", "OAuthBearerSaslClientCallbackHandler"});
+                {"SaslClientCallbackHandler", "KerberosClientCallbackHandler", "OAuthBearerSaslClientCallbackHandler"});
   if (out.mechanism == mechanism::oauthbearer) {
     out.oauth = read_token_settings(in, jaas);
+  } else if (out.mechanism == mechanism::gssapi) {
+    MOLDAU_TRY_ASSIGN(out.kerberos, read_kerberos_settings(in, jaas));
   } else {
     out.username = in.text({"sasl.username"}, jaas.option("username"));
     out.password = in.text({"sasl.password"}, jaas.option("password"));
@@ -239,6 +287,7 @@ result<client_settings> read_client_settings(const property_map& properties, std
 
 result<void> check(const client_settings& settings) {
   if (settings.mechanism == mechanism::oauthbearer) return check_token_settings(settings.oauth);
+  if (settings.mechanism == mechanism::gssapi) return check_kerberos_settings(settings.kerberos);
   if (settings.username.empty() || settings.password.empty()) {
     return fail(errc::invalid_config,
                 fmt::format("{} needs a user name and a password: set sasl.username and sasl.password, or "

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "moldau/core/result.hpp"
+#include "security/kerberos/settings.hpp"
 #include "security/oauth/token.hpp"
 #include "security/sasl/mechanism.hpp"
 
@@ -19,6 +20,8 @@ struct client_settings {
   std::string password;
   /// For OAUTHBEARER.
   oauth::token_settings oauth;
+  /// For GSSAPI.
+  kerberos::settings kerberos = {};
 };
 
 using property_map = std::map<std::string, std::string, std::less<>>;
@@ -27,14 +30,15 @@ using property_map = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] bool is_client_property(std::string_view name);
 
 /// Reads a client's SASL properties under Java's names (`sasl.mechanism`, `sasl.jaas.config`, `sasl.oauthbearer.*`,
-/// `sasl.login.*`) and librdkafka's (`sasl.mechanisms`, `sasl.username`, `sasl.password`, `sasl.oauthbearer.*`,
-/// `https.ca.*`). Other properties are passed over. Call it when `security.protocol` asks for SASL.
+/// `sasl.kerberos.*`, `sasl.login.*`) and librdkafka's (`sasl.mechanisms`, `sasl.username`, `sasl.password`,
+/// `sasl.oauthbearer.*`, `sasl.kerberos.keytab`, `sasl.kerberos.principal`, `https.ca.*`). Other properties are passed
+/// over. Call it when `security.protocol` asks for SASL.
 ///
 /// Unknown SASL properties are appended to `ignored`, for a warning. The result isn't checked for completeness, because
 /// a program may still add a token function: `check` does that.
 ///
 /// Errors: `invalid_config`, for a wrong value, two names of one setting that disagree, or something unsupported
-/// (Kerberos, delegation tokens, Java classes). No message holds a secret.
+/// (delegation tokens, Java classes). No message holds a secret.
 [[nodiscard]] result<client_settings> read_client_settings(const property_map& properties,
                                                            std::vector<std::string>* ignored = nullptr);
 

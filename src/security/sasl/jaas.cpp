@@ -137,6 +137,7 @@ login_module jaas_entry::kind() const {
   if (module == "org.apache.kafka.common.security.plain.PlainLoginModule") return login_module::plain;
   if (module == "org.apache.kafka.common.security.scram.ScramLoginModule") return login_module::scram;
   if (module == "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule") return login_module::oauthbearer;
+  if (module == "com.sun.security.auth.module.Krb5LoginModule") return login_module::kerberos;
   return login_module::other;
 }
 

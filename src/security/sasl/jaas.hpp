@@ -12,7 +12,7 @@
 /// give a position but quote no text, because a wrong quote can put a password anywhere.
 namespace moldau::security::sasl {
 
-enum class login_module : unsigned char { plain, scram, oauthbearer, other };
+enum class login_module : unsigned char { plain, scram, oauthbearer, kerberos, other };
 
 /// `org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";`
 struct jaas_entry {

@@ -20,7 +20,8 @@ refused refuse_openly(std::string cause) {
 refused refuse_credentials(std::string_view user, bool is_known) {
   // An unknown name isn't logged: it may be a password in the wrong field.
   return {.sentence = "Authentication failed: Invalid username or password",
-          .cause = is_known ? fmt::format("wrong password for user '{}'", printable(user)) : "unknown user"};
+          .cause = is_known ? fmt::format("wrong password for user '{}'", printable(user)) : "unknown user",
+          .user = std::string(is_known ? user : "")};
 }
 
 refused refuse_authorization_id() {

@@ -37,6 +37,8 @@ struct refused {
   std::string sentence;
   /// For the server's log: the exact cause.
   std::string cause;
+  /// The name that the client claimed, if such a user exists.
+  std::string user = {};
 };
 
 using server_step = std::variant<challenge, accepted, refused>;

@@ -78,6 +78,17 @@ TEST(SaslSettings, ReadsAClientCredentialsGrant) {
   EXPECT_TRUE(check(*read));
 }
 
+const std::string kerberos_module = "com.sun.security.auth.module.Krb5LoginModule required ";
+
+TEST(SaslSettings, AKerberosLoginModuleImpliesGssapi) {
+  const auto read = read_client_settings(
+      {{"sasl.jaas.config", kerberos_module + R"(useKeyTab=true keyTab="file:/k" principal="a@B" serviceName=bus;)"}});
+  ASSERT_TRUE(read) << read.error().message;
+  EXPECT_EQ(read->mechanism, mechanism::gssapi);
+  EXPECT_EQ(read->kerberos.keytab + read->kerberos.principal + read->kerberos.service_name, "/ka@Bbus");
+  EXPECT_FALSE(read->kerberos.uses_ticket_cache);
+}
+
 TEST(SaslSettings, RefusesWhatItCannotHonour) {
   const auto refusal = [](const char* chosen, const char* key, const std::string& value) {
     const auto read = read_client_settings({{"sasl.mechanism", chosen}, {"sasl.username", "a"}, {key, value}});
@@ -86,7 +97,12 @@ TEST(SaslSettings, RefusesWhatItCannotHonour) {
     return checked ? "accepted" : checked.error().message;
   };
   EXPECT_THAT(refusal("", "a", ""), HasSubstr("set sasl.mechanism"));
-  EXPECT_THAT(refusal("GSSAPI", "a", ""), HasSubstr("GSSAPI isn't supported"));
+  EXPECT_THAT(refusal("NTLM", "a", ""), HasSubstr("NTLM isn't supported"));
+  EXPECT_THAT(refusal("GSSAPI", "sasl.kerberos.keytab", "/k"), HasSubstr("needs sasl.kerberos.principal"));
+  EXPECT_THAT(refusal("GSSAPI", "sasl.kerberos.service.name", "kafka/a@B"), HasSubstr("only the first part"));
+  EXPECT_THAT(refusal("GSSAPI", "sasl.jaas.config", kerberos_module + "keyTab=k;"), HasSubstr("needs useKeyTab=true"));
+  EXPECT_THAT(refusal("GSSAPI", "sasl.jaas.config", kerberos_module + "useKeyTab=yes;"), HasSubstr("true or false"));
+  EXPECT_THAT(refusal("GSSAPI", "sasl.jaas.config", scram_module + ";"), HasSubstr("doesn't fit"));
   EXPECT_THAT(refusal("PLAIN", "a", ""), HasSubstr("needs a user name and a password"));
   EXPECT_THAT(refusal("PLAIN", "sasl.jaas.config", scram_module + "username=b;"), HasSubstr("disagree"));
   EXPECT_THAT(refusal("PLAIN", "sasl.jaas.config", bearer_module + ";"), HasSubstr("doesn't fit"));

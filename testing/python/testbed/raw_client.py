@@ -158,10 +158,11 @@ def parse_response(name: str, version: int, frame: bytes) -> Values:
 
 
 class RawClient:
-    """One connection to a port of the loopback; with a user, it logs in by SASL/PLAIN."""
+    """One connection to a port of the loopback; with a user, it logs in by SASL/PLAIN. `source` is its own address."""
 
-    def __init__(self, port: int, user: str | None = None, password: str | None = None) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=RESPONSE_SECONDS)
+    def __init__(self, port: int, user: str | None = None, password: str | None = None, source: str = "") -> None:
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=RESPONSE_SECONDS,
+                                               source_address=(source, 0) if source else None)
         if user is None:
             return
         for name, values in (("SaslHandshake", {"mechanism": "PLAIN"}),

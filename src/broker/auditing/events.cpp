@@ -1,0 +1,90 @@
+#include "broker/auditing/events.hpp"
+
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "broker/auditing/changes.hpp"
+#include "broker/node.hpp"
+#include "broker/shard.hpp"
+#include "security/audit/log.hpp"
+#include "wire/protocol/api_keys.hpp"
+#include "wire/protocol/response_header.hpp"
+
+namespace moldau::broker {
+namespace {
+
+using security::audit::event_kind;
+using security::audit::json_line;
+
+/// The message of a response, without its length and header. Empty if there is none.
+std::string response_message_of(const answer& done, const request& what) {
+  if (done.what != answer::kind::send) return {};
+  std::string frame;
+  // Only fetches are answered from files.
+  for (const rt::chunk& chunk : done.frame.chunks) frame += as_text(std::get<shared_bytes>(chunk).view());
+  wire::reader from(as_bytes(frame));
+  static_cast<void>(from.i32());
+  const auto key = static_cast<wire::protocol::api_key>(what.api_key);
+  const auto header =
+      wire::protocol::response_header::decode(from, wire::protocol::response_header_version(key, what.api_version));
+  MOLDAU_ASSERT(header);
+  return frame.substr(from.position());
+}
+
+rt::task<answer> route_change(shard& at, request& what, rt::task<answer> (*route)(shard&, request&),
+                              change_describer describe) {
+  // A handler may release the request's frame.
+  const shared_bytes frame = what.frame;
+  const bytes_view body = what.body;
+  answer done = co_await route(at, what);
+  const std::string response = response_message_of(done, what);
+  describe({.at = at, .cause = what, .version = what.api_version, .request = body, .response = as_bytes(response)});
+  co_return done;
+}
+
+}  // namespace
+
+void audit_request(shard& at, const request& what, event_kind kind, security::audit::outcome how,
+                   const std::function<void(json_line&)>& describe) {
+  security::audit::log* const log = at.owner().audit_log();
+  if (log == nullptr) return;
+  const peer_info& peer = *what.peer;
+  log->write(at.world(), kind, how, {.principal = peer.principal, .address = peer.address, .listener = peer.listener},
+             [&](json_line& line) {
+               if (peer.is_forwarded) line.flag("forwarded", true);
+               line.text("client_id", what.client_id);
+               line.text("request", wire::protocol::info(static_cast<wire::protocol::api_key>(what.api_key)).name);
+               describe(line);
+             });
+}
+
+void audit_login(shard& at, const peer_info& peer, const login_attempt& attempt) {
+  security::audit::log* const log = at.owner().audit_log();
+  if (log == nullptr) return;
+  const auto how = attempt.failure.empty() ? security::audit::outcome::success : security::audit::outcome::failure;
+  log->write(at.world(), event_kind::login, how,
+             {.principal = attempt.principal, .address = peer.address, .listener = peer.listener},
+             [&](json_line& line) {
+               if (!attempt.mechanism.empty()) line.text("mechanism", attempt.mechanism);
+               if (attempt.is_reauthentication) line.flag("reauthentication", true);
+               if (!attempt.failure.empty()) line.text("reason", attempt.failure);
+             });
+}
+
+rt::task<answer> route_and_audit(shard& at, request& what, rt::task<answer> (*route)(shard&, request&)) {
+  const change_describer describe = find_change_describer(what.api_key);
+  return describe == nullptr ? route(at, what) : route_change(at, what, route, describe);
+}
+
+void audit_request_on_behalf(shard& at, const request& cause, shared_bytes frame, bytes_view response) {
+  if (at.owner().audit_log() == nullptr) return;
+  request made;
+  // The client's own request is logged by `route_and_audit`.
+  if (!parse_header(std::move(frame), made) || made.api_key == cause.api_key) return;
+  if (const change_describer describe = find_change_describer(made.api_key)) {
+    describe({.at = at, .cause = cause, .version = made.api_version, .request = made.body, .response = response});
+  }
+}
+
+}  // namespace moldau::broker

@@ -1,0 +1,56 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/metrics.hpp"
+#include "moldau/core/result.hpp"
+#include "rt/task.hpp"
+#include "rt/world.hpp"
+#include "security/audit/event.hpp"
+
+namespace moldau::security::audit {
+
+struct log_options {
+  /// Empty: there is no audit log.
+  std::string directory = {};
+  std::int64_t file_max_bytes = 64 * 1024 * 1024;
+  /// Of each kind, with the current one.
+  std::int32_t files_max = 5;
+};
+
+/// A process's audit log: `changes.jsonl` and `logins.jsonl` for the successes, and `failures.jsonl` for all else.
+///
+/// Each file has its own queue and rotation, so a client without rights can't displace a change. A worker of the log's
+/// own writes the queues, and retries after errors. An event that finds its queue full is dropped, and a later line of
+/// that file says how many were.
+class log {
+ public:
+  static constexpr std::size_t change_queue_bytes = 4 * 1024 * 1024;
+  static constexpr std::size_t other_queue_bytes = 1024 * 1024;
+
+  /// Null without a directory. It blocks, so call it at start-up. `home` is a host's world, and `registry` outlives the
+  /// log. Errors: `invalid_config`, if the directory can't be written or another process uses it.
+  [[nodiscard]] static result<std::unique_ptr<log>> open(rt::world& home, const log_options& options,
+                                                         base::metrics& registry);
+  struct state;
+  explicit log(std::shared_ptr<state> opened);
+  ~log();
+
+  /// Any core may call it, and it never waits for the disk. `describe` adds the details, unless the event is dropped.
+  void write(const rt::world& here, event_kind kind, outcome how, const origin& from,
+             const std::function<void(json_line&)>& describe);
+
+  /// Writes the queued events, for at most a few seconds. Call it on `home`, after the last `write`.
+  [[nodiscard]] rt::task<void> close();
+  /// Whether `close` has left the worker in a call that doesn't return. The process must then end with `_Exit`.
+  [[nodiscard]] bool is_stuck() const;
+
+ private:
+  std::shared_ptr<state> state_;
+};
+
+}  // namespace moldau::security::audit

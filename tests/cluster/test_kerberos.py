@@ -1,0 +1,280 @@
+"""Kerberos with a real KDC: listeners, connections between nodes, and our client."""
+
+import os
+import signal
+import socket
+import struct
+import subprocess
+import time
+from pathlib import Path
+from unittest import mock
+
+from testbed.cluster import ClusterTest
+from testbed.kerberos import LOGIN_MODULE, REALM, Kdc
+from testbed.node import Node
+from testbed.ports import free_ports
+from testbed.probes import read_exactly
+from testbed.process import die_with_parent
+from testbed.raw_client import RawClient, parse_response
+from testbed.tool import run
+from testbed.worker import Worker
+
+SERVICE = "kafka/localhost"
+
+
+def flags(properties):
+    return [word for name, value in properties.items() for word in ("-X", f"{name}={value}")]
+
+
+class WithKdc(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.kdc = self.enterContext(Kdc(self.folder / "kdc"))
+        self.enterContext(mock.patch.dict(os.environ, self.kdc.environment))
+        self.kdc.add(SERVICE)
+        self.kdc.add("alice")
+
+    def broker(self, properties=None):
+        """Its own port is a plaintext listener for a super user; `self.secure` takes GSSAPI, Kafka's default."""
+        plain, controller, self.secure_port = free_ports(3)
+        self.secure = f"localhost:{self.secure_port}"
+        made = Node("moldau", self.folder / "node", {
+            "listeners": f"PLAINTEXT://127.0.0.1:{plain},CLIENT://127.0.0.1:{self.secure_port},"
+                         f"CONTROLLER://127.0.0.1:{controller}",
+            "advertised.listeners": f"PLAINTEXT://127.0.0.1:{plain},CLIENT://{self.secure}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "listener.name.client.gssapi.sasl.jaas.config": self.kdc.jaas(SERVICE),
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:ANONYMOUS;User:alice",
+            "connection.failed.authentication.delay.ms": 0,
+            "moldau.cores": 1,
+            "num.partitions": 1,
+            **(properties or {}),
+        }, (plain, controller))
+        self.addCleanup(made.kill)
+        return made
+
+    def with_keytab(self, name):
+        return {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanisms": "GSSAPI", "sasl.kerberos.principal": name,
+                "sasl.kerberos.keytab": self.kdc.keytab(name)}
+
+    def client(self, properties, *words, stdin=""):
+        return run(*flags(properties), *words, stdin=stdin, bootstrap=self.secure)
+
+    def assert_works(self, done):
+        self.assertEqual(done.code, 0, done.err)
+
+    def assert_fails(self, done, text):
+        self.assertNotEqual(done.code, 0, done.out)
+        self.assertIn(text, done.err)
+
+    def start_producer(self, node, properties):
+        """Returns a function that sends one more record through the same process, and waits until it has arrived."""
+        self.tool(node, "topic", "create", "stream")
+        errors = self.folder / "producer.log"
+        process = self.enterContext(subprocess.Popen(
+            [os.environ["MOLDAU_BIN"], "-b", self.secure, *flags(properties), "produce", "stream"], text=True,
+            stdin=subprocess.PIPE, stderr=self.enterContext(errors.open("w")), preexec_fn=die_with_parent))
+        self.addCleanup(process.kill)
+
+        def send(record, after_first_login=None):
+            print(record, file=process.stdin, flush=True)
+            if after_first_login:
+                self.until("the producer has tried", lambda: "libgssapi" in Path(f"/proc/{process.pid}/maps").read_text())
+                after_first_login()
+            self.until(f"{record} has arrived", lambda: record in self.tool(node, "consume", "stream", "-e").lines,
+                       details=lambda: errors.read_text() + node.log_tail())
+
+        return send
+
+
+class Logins(WithKdc):
+    def test_takes_a_keytab_or_a_ticket_cache_under_javas_names_and_librdkafkas(self):
+        self.broker().start()
+        java = {"security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka"}
+        self.assert_works(self.client({**java, "sasl.jaas.config": self.kdc.jaas("alice")}, "produce", "t", stdin="a\n"))
+        self.assertEqual(self.client(self.with_keytab("alice"), "consume", "t", "-e").lines, ["a"])
+
+        from_cache = {**java, "sasl.jaas.config": f"{LOGIN_MODULE} useTicketCache=true;"}
+        self.assert_fails(self.client(from_cache, "topic", "list"), "run kinit")
+        both = self.kdc.jaas("alice").replace(";", " useTicketCache=true;")
+        self.assert_works(self.client({**java, "sasl.jaas.config": both}, "topic", "list"))
+        self.kdc.run("kinit", "-kt", self.kdc.keytab("alice"), "alice")
+        self.assert_works(self.client(from_cache, "topic", "list"))
+        self.assert_works(self.client(java, "topic", "list"))
+        self.assert_fails(self.client({**java, "sasl.kerberos.principal": "bob"}, "topic", "list"), "isn't that of bob")
+
+    def test_rules_name_the_user_and_refuse_other_principals(self):
+        rules = r"RULE:[2:$1-$2@$0](.*@MOLDAU\\.TEST)s/@.*///U,RULE:[1:$1](alice)"
+        self.broker({"sasl.kerberos.principal.to.local.rules": rules}).start()
+        for name in ("shop/till", "bob"):
+            self.kdc.add(name)
+        self.assert_fails(self.client(self.with_keytab("shop/till"), "topic", "create", "t"), "User:SHOP-TILL needs")
+        self.assert_works(self.client(self.with_keytab("alice"), "topic", "create", "t"))
+        self.assert_fails(self.client(self.with_keytab("bob"), "topic", "list"), f"'bob@{REALM}' has no user name: no rule")
+
+    def test_mistakes_of_a_client_name_their_cause(self):
+        node = self.broker().start()
+        alice = self.with_keytab("alice")
+        self.kdc.add("other/localhost")
+        for change, text in (({"sasl.kerberos.keytab": self.folder / "missing"}, "/missing"),
+                             ({"sasl.kerberos.principal": "nobody"}, "can't get a ticket for nobody"),
+                             ({"sasl.kerberos.service.name": "wrong"}, f"wrong/localhost@{REALM} not found"),
+                             ({"sasl.kerberos.service.name": "other"}, "the broker refused the Kerberos ticket")):
+            self.assert_fails(self.client(alice | change, "topic", "list"), text)
+        self.assertIn("other/localhost", node.said())
+        for token in (b"", b"\x60\x01", bytes(range(256))):
+            with RawClient(self.secure_port) as raw:
+                raw.call("SaslHandshake", 1, {"mechanism": "GSSAPI"})
+                self.assertEqual(raw.call("SaslAuthenticate", 2, {"auth_bytes": token})["error_code"], 58)
+
+    def test_a_ticket_is_accepted_only_once(self):
+        node = self.broker().start()
+        frames = []
+
+        def relay(listener):
+            """Records the first connection, up to the request with the ticket."""
+            with listener.accept()[0] as client, socket.create_connection(("127.0.0.1", self.secure_port)) as broker:
+                while not frames or frames[-1][4:6] != b"\0\x24":
+                    for source, target in ((client, broker), (broker, client)):
+                        size = read_exactly(source, 4)
+                        frame = size + read_exactly(source, struct.unpack(">i", size)[0])
+                        target.sendall(frame)
+                        frames.extend([frame] if source is client else [])
+
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.settimeout(60)
+            address = f"localhost:{listener.getsockname()[1]}"
+            with subprocess.Popen([os.environ["MOLDAU_BIN"], "-b", address, *flags(self.with_keytab("alice")), "topic",
+                                   "list"], stderr=subprocess.DEVNULL) as tool:
+                try:
+                    relay(listener)
+                finally:
+                    tool.kill()
+        with socket.create_connection(("127.0.0.1", self.secure_port), timeout=60) as again:
+            for frame in frames:
+                again.sendall(frame)
+                response = read_exactly(again, struct.unpack(">i", read_exactly(again, 4))[0])
+        self.assertEqual(parse_response("SaslAuthenticate", 2, response)["error_code"], 58)
+        self.assertIn("replay", node.said())
+
+    def test_mistakes_of_a_listener_stop_the_start(self):
+        entry = "listener.name.client.gssapi.sasl.jaas.config"
+        for properties, text in (({entry: None}, "GSSAPI (Kerberos, the default), which needs a keytab"),
+                                 ({entry: self.kdc.jaas(SERVICE).replace("kafka/", "x/")}, "a key of x/localhost"),
+                                 ({"sasl.kerberos.principal.to.local.rules": "RULE:[1:$2]"}, "a number from 0 to 1")):
+            self.assert_fails(run("start", self.broker(properties).config), text)
+
+    def test_the_library_is_loaded_only_for_kerberos(self):
+        (self.folder / "libgssapi_krb5.so.2").write_text("no library")
+        with mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(self.folder)):
+            self.assert_fails(run("start", self.broker().config), "install the package libgssapi-krb5-2")
+            # A JAAS file that is left from Kerberos doesn't matter to another mechanism.
+            jaas = self.folder / "jaas.conf"
+            jaas.write_text(f"KafkaServer {{ {self.kdc.jaas(SERVICE)} org.apache.kafka.common.security.plain."
+                            'PlainLoginModule required user_alice="secret"; };')
+            self.broker({"sasl.enabled.mechanisms": "PLAIN", "moldau.jaas.file": jaas}).start()
+            RawClient(self.secure_port, "alice", "secret").socket.close()
+            self.assert_fails(self.client(self.with_keytab("alice"), "topic", "list"), "libgssapi-krb5-2")
+
+    def test_connect_logs_in(self):
+        node = self.broker().start()
+        (self.folder / "lines").write_text("one\n")
+        worker = self.enterContext(Worker("moldau", self.folder / "worker", self.secure, free_ports(1)[0], "workers",
+                                          self.with_keytab("alice")))
+        self.assertEqual(worker.ask("GET", "/connectors").json, [])
+        self.assertIn("workers-config", self.tool(node, "topic", "list").out)
+        self.assertEqual(worker.stop(), 0)
+
+
+class LongRuns(WithKdc):
+    def test_rotated_keys_of_both_sides_need_no_restart(self):
+        node = self.broker({"connections.max.reauth.ms": 1500}).start()
+        send = self.start_producer(node, self.with_keytab("alice"))
+        send("before")
+        self.kdc.rotate(SERVICE)
+        self.kdc.rotate("alice")
+        self.assert_works(self.client(self.with_keytab("alice"), "topic", "list"))
+        numbers = iter(range(10_000))
+        # The producer's ticket is for the old key, so its next re-authentication is refused.
+        self.until("the producer has new tickets", lambda: send(f"r{next(numbers)}") or self.kdc.logins_of("alice") >= 3)
+        send("after")
+
+    def test_a_ticket_of_kinit_is_renewed_beyond_its_life(self):
+        node = self.broker({"connections.max.reauth.ms": 1500}).start()
+        self.kdc.run("kinit", "-l", "8s", "-r", "1h", "-kt", self.kdc.keytab("alice"), "alice")
+        expired_at = time.monotonic() + 9
+        send = self.start_producer(node, {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI",
+                                          "sasl.kerberos.ticket.renew.window.factor": 0.3})
+        send("before")
+        self.until("the first ticket has expired", lambda: time.monotonic() > expired_at)
+        self.assert_fails(self.client({"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI"}, "topic", "list"),
+                          "the ticket has expired")
+        node.restart(hard=False)
+        send("after")
+
+    def test_a_client_waits_for_a_kdc_that_is_away(self):
+        node = self.broker().start()
+        self.kdc.kill()
+        self.assert_fails(self.client(self.with_keytab("alice"), "--timeout", 3000, "topic", "list"),
+                          "Cannot contact any KDC")
+        send = self.start_producer(node, self.with_keytab("alice"))
+        send("after its return", self.kdc.start)
+        # Tickets at hand need no KDC, and a broker never asks it.
+        self.kdc.kill()
+        node.restart(hard=False)
+        send("without it")
+
+
+class BetweenNodes(WithKdc):
+    def node(self, number, ports, properties=None, kind="moldau"):
+        jaas = self.folder / "jaas.conf"
+        jaas.write_text(f"KafkaServer {{ {self.kdc.jaas(SERVICE)} }};")
+        made = super().node(number, ports, {
+            "listeners": f"SASL_PLAINTEXT://127.0.0.1:{ports[0]},CONTROLLER://127.0.0.1:{ports[1]}",
+            "advertised.listeners": f"SASL_PLAINTEXT://localhost:{ports[0]},CONTROLLER://localhost:{ports[1]}",
+            "controller.quorum.voters": ",".join(f"{voter}@localhost:{port}" for voter, port in self.voters.items()),
+            "controller.quorum.bootstrap.servers": None,
+            "listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            "security.inter.broker.protocol": "SASL_PLAINTEXT",
+            "moldau.jaas.file": jaas,
+            "sasl.kerberos.service.name": "kafka",
+            "connections.max.reauth.ms": 2000,
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:kafka;User:alice",
+            "min.insync.replicas": 3,
+            "moldau.cores": 2,
+        })
+        made.is_ready = lambda: "moldau: ready" in made.said()
+        return made
+
+    def test_a_cluster_replicates_and_a_hung_kdc_holds_up_only_new_tickets(self):
+        nodes = self.nodes(3)
+        for node in nodes:
+            node.launch()
+        for node in nodes:
+            node.wait_until_ready()
+        self.secure = f"localhost:{nodes[0].port}"
+        alice = self.with_keytab("alice")
+        self.assert_works(self.client(alice, "topic", "create", "t", "-p", 3))
+        self.assert_works(self.client(alice, "produce", "t", stdin="before\n"))
+
+        self.assertEqual(nodes[2].stop(), 0)
+        os.kill(self.kdc.pid, signal.SIGSTOP)
+        nodes[2].launch()
+        tasks = f"/proc/{nodes[2].pid}/task"
+
+        def waits_for_kdc():
+            return "moldau-kerberos" in subprocess.getoutput(f"cat {tasks}/*/comm")
+
+        self.until("the node asks the KDC", waits_for_kdc)
+        began = time.monotonic()
+        nodes[2].stop()
+        self.assertLess(time.monotonic() - began, 9, "the stop has waited for the KDC")
+        nodes[2].launch()
+        tasks = f"/proc/{nodes[2].pid}/task"
+        self.until("the node asks the KDC", waits_for_kdc)
+        os.kill(self.kdc.pid, signal.SIGCONT)
+        nodes[2].wait_until_ready()
+        self.assert_works(self.client(alice, "produce", "t", stdin="after\n"))
+        self.assertCountEqual(self.client(alice, "consume", "t", "-e").lines, ["before", "after"])
