@@ -8,6 +8,7 @@
 #include "broker/node.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "config/listener_security.hpp"
+#include "config/text.hpp"
 #include "http_listener.hpp"
 #include "registry/service.hpp"
 #include "rest/cluster_users.hpp"
@@ -37,8 +38,11 @@ registry::topic_options registry_topic(broker::node& node, const config::broker_
   const auto configured = std::ranges::find(config.broker_listeners(), name, &config::endpoint::listener);
   MOLDAU_ASSERT(listener != node.listeners().end() && configured != config.broker_listeners().end());
   const rt::endpoint advertised{listener->host, listener->port};
-  // A node in a container often can't reach its advertised address. With TLS it must, for its certificate's name.
-  rt::endpoint own = config::uses_tls(configured->protocol) ? advertised : listener->bound;
+  // A node in a container often can't reach its advertised address. It must if its certificate or principal names it.
+  const bool uses_kerberos =
+      config::uses_sasl(configured->protocol) &&
+      config::equal_ignoring_case(config.string("sasl.mechanism.inter.broker.protocol"), "GSSAPI");
+  rt::endpoint own = config::uses_tls(configured->protocol) || uses_kerberos ? advertised : listener->bound;
   if (is_every_address(own.host)) own.host = "localhost";
   const std::int32_t replicas = config.int32("moldau.schema.registry.replication.factor");
   return {.name = config.string("moldau.schema.registry.topic"),

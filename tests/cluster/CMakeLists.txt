@@ -3,7 +3,7 @@ set(common PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> TIMEO
 foreach(suite nodes start_nodes failover guide members memory metrics recovery secure)
   moldau_test(cluster.${suite} KIND faults UNITTEST test_${suite} ${common})
 endforeach()
-moldau_test(cluster.audit KIND faults UNITTEST test_audit ${common})
+moldau_test(cluster.audit KIND faults SLOW UNITTEST test_audit ${common})
 moldau_test(cluster.kerberos KIND faults SLOW UNITTEST test_kerberos PACKAGES test_kerberos ${common})
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.

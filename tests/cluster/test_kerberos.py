@@ -17,7 +17,7 @@ from testbed.probes import read_exactly
 from testbed.process import die_with_parent
 from testbed.raw_client import RawClient, parse_response
 from testbed.tool import run
-from testbed.worker import Worker
+from testbed.worker import Worker, call
 
 SERVICE = "kafka/localhost"
 
@@ -176,6 +176,16 @@ class Logins(WithKdc):
             self.broker({"sasl.enabled.mechanisms": "PLAIN", "moldau.jaas.file": jaas}).start()
             RawClient(self.secure_port, "alice", "secret").socket.close()
             self.assert_fails(self.client(self.with_keytab("alice"), "topic", "list"), "libgssapi-krb5-2")
+
+    def test_the_registry_and_the_http_listener_log_in_as_their_node(self):
+        registry, producers = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+        node = self.broker({"inter.broker.listener.name": "CLIENT", "super.users": "User:ANONYMOUS;User:kafka",
+                            "moldau.schema.registry.listener": registry, "moldau.rest.listener": producers,
+                            "moldau.rest.anonymous": "true"}).start()
+        self.until("all ports are open", lambda: "moldau: ready" in node.said(), details=node.log_tail)
+        for url, path, body in ((registry, "/subjects/a/versions", {"schema": '"string"'}), (producers, "/topics/t", {})):
+            answer = call(url, "POST", path, body)
+            self.assertEqual(answer.status, 200, answer.text)
 
     def test_connect_logs_in(self):
         node = self.broker().start()
