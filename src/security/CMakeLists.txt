@@ -9,5 +9,5 @@ if(MOLDAU_KERBEROS_INCLUDE_DIR)
 else()
   list(FILTER parts EXCLUDE REGEX "/kerberos/mit_[a-z]*.cpp$")
 endif()
-moldau_library(security DEPS http wire SYSTEM OpenSSL::SSL OpenSSL::Crypto nlohmann_json::nlohmann_json SOURCES ${parts}
-               TEST_DEPS sim certificates COLD . HOT tls/connection)
+moldau_library(security DEPS http wire SYSTEM OpenSSL::SSL OpenSSL::Crypto nlohmann_json::nlohmann_json ${CMAKE_DL_LIBS}
+               SOURCES ${parts} TEST_DEPS sim certificates COLD . HOT tls/connection)

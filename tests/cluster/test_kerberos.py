@@ -113,6 +113,14 @@ class Logins(WithKdc):
         self.assert_works(self.client(self.with_keytab("alice"), "topic", "create", "t"))
         self.assert_fails(self.client(self.with_keytab("bob"), "topic", "list"), f"'bob@{REALM}' has no user name: no rule")
 
+    def test_a_node_takes_its_krb5_conf_from_kafka_opts(self):
+        damaged = self.folder / "damaged.conf"
+        damaged.write_text("[libdefaults\n")
+        with mock.patch.dict(os.environ, KAFKA_OPTS=f"-Djava.security.krb5.conf={damaged} -Xmx1g"):
+            self.broker().start().stop()
+            del os.environ["KRB5_CONFIG"]
+            self.assert_fails(run("start", self.broker().config), "can't read krb5.conf")
+
     def test_mistakes_of_a_client_name_their_cause(self):
         node = self.broker().start()
         alice = self.with_keytab("alice")

@@ -24,6 +24,7 @@ enum class sasl_mechanism : unsigned char {
   scram_sha_256,  ///< Proves the password without sending it.
   scram_sha_512,  ///< The same with SHA-512.
   oauthbearer,    ///< Sends a token.
+  gssapi,         ///< Kerberos, as the `sasl.kerberos.*` properties or `sasl.jaas.config` describe it.
 };
 
 /// A token for OAUTHBEARER.
@@ -66,7 +67,8 @@ struct security_options {
   /// The password of an encrypted private key. Default: the key store's password. `ssl.key.password`
   std::string key_password = {};
 
-  /// PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; SASL needs one. Default: none. `sasl.mechanism`
+  /// PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI; SASL needs one, unless Kerberos properties imply it.
+  /// Default: none. `sasl.mechanism`
   std::optional<sasl_mechanism> mechanism = {};
   /// The user name for PLAIN and SCRAM. librdkafka's `sasl.username`
   std::string username = {};

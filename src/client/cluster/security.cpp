@@ -41,6 +41,8 @@ std::string_view mechanism_text(sasl_mechanism mechanism) {
       return "SCRAM-SHA-512";
     case sasl_mechanism::oauthbearer:
       return "OAUTHBEARER";
+    case sasl_mechanism::gssapi:
+      return "GSSAPI";
   }
   return {};
 }
