@@ -55,11 +55,10 @@ template <typename Request, typename Response>
   }
   wire::reader from_response(of.response);
   auto got = Response::decode(from_response, of.version);
-  std::pair<Request, Response> out{*std::move(asked), got ? *std::move(got) : Response()};
-  if constexpr (requires { got->error_code; }) {
-    if (!got) out.second.error_code = errc::request_timed_out;
-  }
-  return out;
+  if (got) return std::pair(*std::move(asked), *std::move(got));
+  Response missing;
+  if constexpr (requires { missing.error_code; }) missing.error_code = errc::request_timed_out;
+  return std::pair(*std::move(asked), std::move(missing));
 }
 
 /// A response's error codes by what they are for.

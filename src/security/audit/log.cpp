@@ -19,6 +19,8 @@ constexpr auto audit_retry_interval = std::chrono::seconds(1);
 constexpr auto audit_close_timeout = std::chrono::seconds(3);
 constexpr auto audit_warning_interval = std::chrono::minutes(1);
 
+}  // namespace
+
 /// One file with its queue.
 struct audit_stream {
   rotating_file file;
@@ -52,8 +54,6 @@ struct audit_stream {
     taken += std::move(gap).finish();
   }
 };
-
-}  // namespace
 
 /// Shared with the worker and with posted work, which may outlive the `log`.
 struct log::state : std::enable_shared_from_this<state> {
