@@ -22,9 +22,9 @@ install(DIRECTORY monitoring DESTINATION share/moldau COMPONENT program)
 install(FILES container/compose.yaml DESTINATION share/moldau/container COMPONENT program)
 
 # Only packages get these components.
-install(FILES debian/moldau.service debian/moldau-connect.service DESTINATION /lib/systemd/system
-        COMPONENT debian EXCLUDE_FROM_ALL)
-install(FILES debian/server.properties debian/connect.properties DESTINATION /etc/moldau
+install(FILES debian/moldau.service debian/moldau-connect.service debian/moldau-mirror.service
+        DESTINATION /lib/systemd/system COMPONENT debian EXCLUDE_FROM_ALL)
+install(FILES debian/server.properties debian/connect.properties debian/mirror.properties DESTINATION /etc/moldau
         COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/moldau RENAME copyright
         COMPONENT debian EXCLUDE_FROM_ALL)

@@ -174,6 +174,27 @@ groups:
         annotations:
           summary: "The connector {{ $labels.connector }} has skipped bad records."
 
+  - name: moldau-mirror
+    rules:
+      - alert: MoldauMirrorLagging
+        expr: max by (job, topic) (moldau_mirror_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.topic }} is more than five minutes behind its source."
+      - alert: MoldauMirrorOffsetsOld
+        expr: max by (job) (moldau_mirror_offsets_age_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The groups' offsets at the mirror's destination are more than 15 minutes old."
+      - alert: MoldauMirrorStuck
+        expr: sum by (job) (moldau_mirror_stuck_partitions) > 0 or sum by (job) (moldau_mirror_problems) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The mirror doesn't copy everything; `moldau mirror status` says why."
+
   - name: moldau-streams
     rules:
       - alert: MoldauStreamsFailed

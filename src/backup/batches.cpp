@@ -30,7 +30,13 @@ result<void> for_each_record(bytes_view batches, wire::codec_context& codecs,
   }
 }
 
-result<void> take_committed(const fetched_batches& from, read_position& at, offset end, std::vector<std::byte>& into) {
+leader_epoch source_epoch_of(const wire::batch_view& batch) {
+  const std::int32_t sequence = batch.base_sequence();
+  return batch.has_producer_id() || sequence >= 0 ? no_leader_epoch : leader_epoch(~sequence - 1);
+}
+
+result<void> take_committed(const fetched_batches& from, read_position& at, offset end, std::vector<std::byte>& into,
+                            source_epochs epochs) {
   auto next_aborted = from.aborted.begin();
   std::set<producer_id> aborting;
   wire::batch_iterator walk(from.bytes);
@@ -57,9 +63,10 @@ result<void> take_committed(const fetched_batches& from, read_position& at, offs
     at.last_batch = mark_of(*batch);
     if (is_aborted || batch->is_control() || batch->record_count() == 0) continue;
     into.insert(into.end(), batch->bytes().begin(), batch->bytes().end());
-    if (batch->has_producer_id()) {
+    const bool keeps_epoch = epochs == source_epochs::kept && !batch->is_legacy();
+    if (batch->has_producer_id() || keeps_epoch) {
       wire::set_producer(std::span(into).last(batch->size_bytes()), no_producer_id, no_producer_epoch,
-                         wire::no_sequence, false);
+                         keeps_epoch ? sequence_of_epoch(batch->leader_epoch()) : wire::no_sequence, false);
     }
   }
   return {};

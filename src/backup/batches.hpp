@@ -39,10 +39,19 @@ struct read_position {
 [[nodiscard]] result<void> for_each_record(bytes_view batches, wire::codec_context& codecs,
                                            const std::function<void(const record_view&)>& visit);
 
+/// Whether a copied batch keeps its leader epoch, in the base sequence that it no longer needs. A mirror's batches do.
+enum class source_epochs : bool { dropped, kept };
+/// The base sequence for that epoch. It is negative, so readers take it for none.
+[[nodiscard]] constexpr std::int32_t sequence_of_epoch(leader_epoch epoch) {
+  return epoch < leader_epoch(0) ? wire::no_sequence : ~epoch.value() - (epoch.value() < INT32_MAX ? 1 : 0);
+}
+/// The leader epoch that a mirrored batch had at its source; `no_leader_epoch` for other batches.
+[[nodiscard]] leader_epoch source_epoch_of(const wire::batch_view& batch);
+
 /// Appends the committed batches from `at` to `end`, and moves `at`. Markers and aborted batches are left out, and
 /// producer ids are removed: the cluster that gets them hands out the same ids again. Errors: `corrupt_message`.
 [[nodiscard]] result<void> take_committed(const fetched_batches& from, read_position& at, offset end,
-                                          std::vector<std::byte>& into);
+                                          std::vector<std::byte>& into, source_epochs epochs = source_epochs::dropped);
 
 /// A batch without records at that offset, as compaction leaves them. It gives a log its end behind a dropped marker.
 [[nodiscard]] shared_bytes empty_batch_at(offset at);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "backup/group_listing.hpp"
+#include "config/mirror_marker.hpp"
 
 namespace moldau::backup {
 namespace {
@@ -65,7 +66,7 @@ class state_reader {
     std::vector<client::config_resource> resources;
     for (const client::listed_topic& one : listed) {
       MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(one.name));
-      if (one.is_internal || !is_chosen) continue;
+      if (one.is_internal || one.name == config::mirror_state_topic || !is_chosen) continue;
       out_.topics[one.name] = {.id = one.id,
                                .replication_factor = static_cast<std::int16_t>(one.replication_factor),
                                .partitions = std::vector<saved_partition>(one.partitions)};
@@ -78,6 +79,8 @@ class state_reader {
       for (const client::config_entry& one : *entries) {
         // A throttle names the brokers of this cluster.
         if (!one.value || one.name.ends_with(".throttled.replicas")) continue;
+        // A restored topic is no mirror.
+        if (one.name == config::mirror_property) continue;
         if (one.source == client::config_source::topic) topic.settings[one.name] = *one.value;
         if (is_retention_setting(one.name)) topic.retention[one.name] = *one.value;
       }

@@ -1,5 +1,7 @@
 #include "broker/topic_view.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <variant>
@@ -27,6 +29,13 @@ throttled_partitions read_throttled(const metadata::config_map& set, std::string
     }
   }
   return out;
+}
+
+std::optional<config::mirror_marker> read_mirror_marker(const metadata::config_map& set) {
+  const auto found = set.find(config::mirror_property);
+  if (found == set.end()) return std::nullopt;
+  // A value of a later release fences every writer.
+  return config::mirror_marker::parse(found->second).value_or(config::mirror_marker{.is_sealed = true});
 }
 
 }  // namespace
@@ -69,6 +78,21 @@ wire::compression topic_view::stored_compression() const {
   }
 }
 
+bool topic_view::fences_mirror(std::string_view client_id) const {
+  const std::string_view owner = config::mirror_owner_of(client_id);
+  return !owner.empty() && (mirror ? mirror->owner != owner : name != config::mirror_state_topic);
+}
+
+result<void> topic_view::check_writer(std::string_view client_id) const {
+  if (fences_mirror(client_id)) {
+    return fail(errc::policy_violation, fmt::format("Topic {} was promoted, or belongs to another mirror.", name));
+  }
+  if (!mirror || !config::mirror_owner_of(client_id).empty()) return {};
+  return fail(errc::policy_violation,
+              fmt::format("Topic {} is a read-only mirror of cluster {}. 'moldau mirror promote' opens it for writing.",
+                          name, mirror->source_cluster));
+}
+
 topic_view make_topic_view(const metadata::topic& topic, const metadata::image& image,
                            const config::broker_config& broker) {
   const metadata::config_map& set = image.config_of(metadata::config_resource_type::topic, topic.name);
@@ -78,7 +102,8 @@ topic_view make_topic_view(const metadata::topic& topic, const metadata::image& 
           .internal = is_internal_topic(topic.name),
           .config = config::effective_topic_config(broker, set),
           .throttled_as_leader = read_throttled(set, balance::leader_throttled_replicas, broker.node_id()),
-          .throttled_as_follower = read_throttled(set, balance::follower_throttled_replicas, broker.node_id())};
+          .throttled_as_follower = read_throttled(set, balance::follower_throttled_replicas, broker.node_id()),
+          .mirror = read_mirror_marker(set)};
 }
 
 }  // namespace moldau::broker

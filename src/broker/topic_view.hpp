@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "config/mirror_marker.hpp"
 #include "config/topic_config.hpp"
 #include "metadata/image.hpp"
 #include "moldau/core/ids.hpp"
@@ -33,12 +34,19 @@ struct topic_view {
   config::topic_config config;
   throttled_partitions throttled_as_leader;
   throttled_partitions throttled_as_follower;
+  /// Set while the topic mirrors another cluster's.
+  std::optional<config::mirror_marker> mirror = {};
 
   [[nodiscard]] bool has_partition(partition_id id_) const { return id_.value() >= 0 && id_.value() < partitions; }
   /// The codec that `compression.type` asks for; nothing for "producer".
   [[nodiscard]] std::optional<wire::codec> stored_codec() const;
   /// The same with its level.
   [[nodiscard]] wire::compression stored_compression() const;
+  /// Whether this client may append or delete records: a mirrored topic takes only its mirror, and a mirror only its
+  /// own topics. Errors: `policy_violation`.
+  [[nodiscard]] result<void> check_writer(std::string_view client_id) const;
+  /// Whether the client is a mirror that doesn't own this topic, or no longer does.
+  [[nodiscard]] bool fences_mirror(std::string_view client_id) const;
 };
 
 [[nodiscard]] topic_view make_topic_view(const metadata::topic& topic, const metadata::image& image,

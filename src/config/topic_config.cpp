@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "config/mirror_marker.hpp"
+
 namespace moldau::config {
 namespace {
 
@@ -117,16 +119,20 @@ topic_config effective_topic_config(const broker_config& broker, const settings&
   out.remote_storage_enable = in.boolean("remote.storage.enable") && broker.has_tiering();
   // The broker's default policy may have changed since the topic was checked.
   if (out.remote_storage_enable) out.cleanup_compact = false;
+  // A mirror moves the start as its source does. Retention here could delete records that the source still has.
+  if (overrides.contains(mirror_property)) out.retention_bytes = out.retention_ms = -1;
   return out;
 }
 
 result<void> validate_topic_config(const broker_config& broker, const settings& overrides) {
   for (const auto& [name, text] : overrides) {
-    if (find_topic_definition(name) == nullptr) {
+    if (find_topic_definition(name) == nullptr && name != mirror_property) {
       return fail(errc::invalid_config, fmt::format("Unknown topic config name: {}", name));
     }
   }
-  for (const auto& [name, text] : overrides) MOLDAU_TRY(parse_value(*find_topic_definition(name), text));
+  for (const auto& [name, text] : overrides) {
+    if (name != mirror_property) MOLDAU_TRY(parse_value(*find_topic_definition(name), text));
+  }
   const reader in{broker, overrides};
   const std::int64_t least = in.int64("min.compaction.lag.ms");
   const std::int64_t most = in.int64("max.compaction.lag.ms");
@@ -164,9 +170,13 @@ std::vector<described_config> describe_topic(const broker_config& broker, const 
     // Kept from a newer Kafka: its type isn't known, so its value might be a secret.
     described_config entry;
     entry.name = name;
-    entry.sensitive = true;
+    entry.sensitive = name != mirror_property;
+    if (!entry.sensitive) {
+      entry.value = text;
+      entry.type = static_cast<std::int8_t>(value_type::string);
+    }
     entry.source = config_source::dynamic_topic;
-    entry.synonyms.push_back({name, std::nullopt, config_source::dynamic_topic});
+    entry.synonyms.push_back({name, entry.value, config_source::dynamic_topic});
     out.push_back(std::move(entry));
   }
   return out;

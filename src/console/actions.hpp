@@ -37,6 +37,7 @@ struct action {
 [[nodiscard]] std::vector<action> access_actions();
 [[nodiscard]] std::vector<action> schema_actions();
 [[nodiscard]] std::vector<action> rights_actions();
+[[nodiscard]] std::vector<action> mirror_actions();
 
 /// A destructive change needs the parameter `confirm` with the name of its object.
 [[nodiscard]] result<void> require_confirmation(const parameters& given, const std::string& name);

@@ -204,7 +204,7 @@ void api::add_routes(http::server& to) {
   add_cluster_routes(to);
   add_record_routes(to);
   for (const auto list :
-       {&topic_actions, &record_actions, &group_actions, &access_actions, &schema_actions, &rights_actions}) {
+       {&topic_actions, &record_actions, &group_actions, &access_actions, &schema_actions, &rights_actions, &mirror_actions}) {
     for (const action& one : list()) add_action(to, one);
   }
   add_connect_routes(to);

@@ -8,6 +8,7 @@
 
 #include "base/topic_name.hpp"
 #include "config/definition.hpp"
+#include "config/mirror_marker.hpp"
 #include "config/topic_config.hpp"
 #include "metadata/controller.hpp"
 #include "metadata/records.hpp"
@@ -188,6 +189,10 @@ result<void> controller::alter_resource(const config_resource& resource, const s
     const bool same = it == present.end() ? !change.value : change.value == it->second;
     // KAFKA-14136: a broker's is written even if it is the same, so that files that it names are read again.
     if (same && resource.type != config_resource_type::broker) continue;
+    if (resource.type == config_resource_type::topic && change.name == config::mirror_property) {
+      const auto before = it == present.end() ? std::nullopt : std::optional<std::string_view>(it->second);
+      MOLDAU_TRY(config::check_mirror_change(before, change.value));
+    }
     if (change.value) {
       all.insert_or_assign(change.name, *change.value);
     } else {
@@ -237,7 +242,7 @@ outcome<Response> controller::alter_each(const Request& request, std::int64_t no
     if constexpr (std::is_same_v<Request, wire::protocol::alter_configs_request>) {
       // The older request replaces the whole set.
       for (const auto& [name, value] : latest_.config_of(resource.type, resource.name)) {
-        if (!keys.contains(name)) changes.push_back({.name = name, .value = std::nullopt});
+        if (!keys.contains(name) && name != config::mirror_property) changes.push_back({.name = name, .value = std::nullopt});
       }
     }
     return alter_resource(resource, changes, records, clears);

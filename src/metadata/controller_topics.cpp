@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/topic_name.hpp"
+#include "config/mirror_marker.hpp"
 #include "config/topic_config.hpp"
 #include "metadata/controller.hpp"
 #include "metadata/partition_records.hpp"
@@ -266,6 +267,9 @@ result<controller::new_topic> controller::plan_topic(
     return fail(errc::invalid_config, fmt::format("Null value not supported for topic configs: {}", nulls));
   }
   MOLDAU_TRY(config::validate_topic_config(*options_.config, out.configs));
+  if (const auto marker = out.configs.find(config::mirror_property); marker != out.configs.end()) {
+    MOLDAU_TRY(config::check_mirror_change(std::nullopt, marker->second));
+  }
   if (out.configs.contains("remote.storage.enable")) MOLDAU_TRY(change_tiering(name, {}, out.configs, out.records));
   MOLDAU_TRY_ASSIGN(out.partitions, plan_partitions(asked, room));
   out.id = random_uuid();

@@ -1,11 +1,11 @@
 # Clusters of several nodes, each a process of its own, through starts, kills and replaced disks.
 set(common PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> TIMEOUT 600)
-foreach(suite nodes start_nodes failover guide members memory metrics recovery secure)
+foreach(suite nodes start_nodes failover guide members memory metrics mirror recovery secure)
   moldau_test(cluster.${suite} KIND faults UNITTEST test_${suite} ${common})
 endforeach()
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
-foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup)
+foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup mirror_kafka)
   moldau_test(cluster.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common})
 endforeach()
 # It downloads MinIO.
@@ -15,4 +15,8 @@ moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_
 if(TARGET moldau_scenarios)
   file(GLOB backup_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/backup/*.cpp)
   moldau_test_program(backup_model SOURCES ${backup_tests} DEPS moldau_backup moldau_scenarios moldau_client_factory)
+  # The same for two clusters and the mirror that keeps offsets.
+  file(GLOB mirror_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/mirror/*.cpp)
+  moldau_test_program(mirror_model SOURCES ${mirror_tests} backup/rig.cpp
+                      DEPS moldau_mirror moldau_scenarios moldau_client_factory)
 endif()

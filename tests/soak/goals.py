@@ -38,6 +38,7 @@ SEEDS = {
     "transactions": Goal(0.37, TRANSACTIONS, 3000),
     "tiering": Goal(0.58, TIERING, 2000),
     "backups": Goal(0.37, "src/backup src/object_store", 500),
+    "mirrors": Goal(1.0, "src/mirror src/backup", 500),
     "shares": Goal(0.27, "src/coord/share src/broker/share src/client/share", 1000),
     "share_turns": Goal(0.15, "src/coord/share src/broker/share src/broker/handlers src/client/share", 500),
     "calm": Goal(0.09, "src/broker", 200),

@@ -152,6 +152,9 @@ def seed_lines() -> list[Line]:
     code = sources.digest(ROOT, ["tests/sim", "testing/topology_driver"], ["tests/streams/sim"])
     streams = [binary("release", "streams_sim_tests"), "--gtest_filter=StreamsUnderFaults.*"]
     lines.append(seed_line("streams", code, "tests/streams/sim", streams, "streams_sim_tests"))
+    code = sources.digest(ROOT, ["tests/sim", "src/mirror"], ["tests/cluster/mirror", "tests/cluster/backup"])
+    mirrors = [binary("release", "mirror_model_tests"), "--gtest_filter=MirrorModel.*"]
+    lines.append(seed_line("mirrors", code, "tests/cluster/mirror", mirrors, "mirror_model_tests"))
     code = sources.digest(ROOT, ["tests/sim", "src/backup"], ["tests/cluster/backup"])
     backups = [binary("release", "backup_model_tests"), "--gtest_filter=BackupModel.*"]
     return [*lines, seed_line("backups", code, "tests/cluster/backup", backups, "backup_model_tests")]

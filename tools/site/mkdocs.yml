@@ -40,6 +40,7 @@ nav:
       - guide/limits.md
       - guide/replace-in-compose.md
       - guide/leaving-kafka.md
+      - guide/moving.md
       - guide/mirror.md
       - internals/differences.md
   - Run in production:
@@ -48,6 +49,7 @@ nav:
       - guide/disks.md
       - guide/tiered-storage.md
       - guide/backup.md
+      - guide/standby.md
       - guide/memory.md
       - guide/recovery.md
       - guide/metrics.md
@@ -136,6 +138,7 @@ nav:
       - internals/benchmarks.md
       - internals/journal.md
       - internals/tiered-storage.md
+      - internals/mirror.md
       - internals/groups.md
       - internals/share-groups.md
       - internals/transactions.md

@@ -104,6 +104,18 @@ console:
     cpu: 50m
     cpuLimit: ""
 
+# Makes this cluster a standby of another: `moldau mirror --keep-offsets`.
+mirror:
+  enabled: false
+  # The mirror's properties, such as `source.bootstrap.servers`. The chart sets those of the destination.
+  config: {}
+  # Secrets for the source, mounted at /etc/moldau/secrets/NAME and read as ${dir:/etc/moldau/secrets/NAME:KEY}.
+  secrets: []
+  resources:
+    memory: 256Mi
+    cpu: 100m
+    cpuLimit: ""
+
 metrics:
   # Add prometheus.io/* annotations to the brokers' pods.
   annotations: true

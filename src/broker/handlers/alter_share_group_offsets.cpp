@@ -33,6 +33,8 @@ rt::task<result<alter_share_group_offsets_response>> reset_share_group(
         deny(part, what, privileges::read_topic);
       } else if (known == nullptr || !known->has_partition(wanted.partition_index)) {
         part.error_code = errc::unknown_topic_or_partition;
+      } else if (known->fences_mirror(what.client_id)) {
+        part.error_code = errc::policy_violation;
       } else if (wanted.start_offset < no_offset) {
         part.error_code = errc::invalid_request;
       } else {

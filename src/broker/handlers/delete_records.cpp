@@ -25,6 +25,8 @@ constexpr offset high_watermark_wanted{-1};
 struct trimmed_partition {
   offset before;
   delete_records_response::delete_records_partition_result* answer = nullptr;
+  /// A mirror follows its source's start, whatever the cleanup policy is.
+  bool is_mirrored = false;
 };
 
 rt::task<void> delete_before(shard& at, replica::partition* partition, trimmed_partition& what,
@@ -35,7 +37,7 @@ rt::task<void> delete_before(shard& at, replica::partition* partition, trimmed_p
   }
   storage::log& log = partition->log();
   // An empty cleanup.policy keeps what is there, but its records may be deleted by hand.
-  if (log.options().cleanup_compact && !log.options().cleanup_delete) {
+  if (log.options().cleanup_compact && !log.options().cleanup_delete && !what.is_mirrored) {
     what.answer->error_code = errc::policy_violation;
     co_return;
   }
@@ -107,7 +109,9 @@ rt::task<delete_records_response> answer_delete_records(shard& at, request& what
         answer.error_code = errc::topic_authorization_failed;
       } else if (known != nullptr && known->internal && what.client_id != shard::admin_client_id) {
         answer.error_code = errc::invalid_topic_exception;
-      } else if (!calls.add(known, wanted.partition_index, {wanted.offset, &answer})) {
+      } else if (known != nullptr && !known->check_writer(what.client_id)) {
+        answer.error_code = errc::policy_violation;
+      } else if (!calls.add(known, wanted.partition_index, {wanted.offset, &answer, known != nullptr && known->mirror})) {
         answer.error_code = errc::unknown_topic_or_partition;
       }
     }

@@ -46,6 +46,8 @@ rt::task<offset_commit_response> answer_offset_commit(shard& at, request& what, 
         answer.error_code = errc::unknown_topic_id;
       } else if (known == nullptr || !known->has_partition(one.partition_index)) {
         answer.error_code = errc::unknown_topic_or_partition;
+      } else if (known->fences_mirror(what.client_id)) {
+        answer.error_code = errc::policy_violation;
       } else {
         offsets.push_back({.topic = name,
                            .id = known->id,

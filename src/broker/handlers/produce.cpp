@@ -58,6 +58,7 @@ struct entry {
   bool is_transactional = false;
   /// Set if `batch` holds the batches of a backup, which keep their offsets.
   offset restored_after = no_offset;
+  bool is_mirrored = false;
   error failure{errc::none, {}};
 
   void fail(error why) {
@@ -74,6 +75,21 @@ struct packed_entry {
   bytes_view records;
   wire::compression stored;
 };
+
+/// Runs on the partition's core, with the append, so that a promotion can't come between the two.
+result<void> check_mirror_fence(shard& there, const replica::partition& partition, const entry& e,
+                                std::string_view client_id) {
+  const topic_view* topic = there.find_topic(e.id.topic);
+  if (topic == nullptr || !partition.leads()) return fail(errc::not_leader_or_follower);
+  MOLDAU_TRY(topic->check_writer(client_id));
+  if (!e.is_mirrored) return {};
+  // A new leader takes its role before its core sees the metadata, which may hold a promotion too.
+  const metadata::partition* known = there.image().find_partition(topic->name, e.id.partition);
+  if (known == nullptr || known->leader_epoch != partition.epoch()) return fail(errc::not_leader_or_follower);
+  if (partition.log().log_end() == e.restored_after) return {};
+  return fail(errc::offset_out_of_range, fmt::format("The log ends at offset {}, not at {}.",
+                                                     partition.log().log_end().value(), e.restored_after.value()));
+}
 
 class produce_call {
  public:
@@ -183,6 +199,9 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
                   fmt::format("Cannot append to internal topic {}", topic->name));
   }
   if (data.records.is_null()) return prepare_restore(*topic, data, answer);
+  if (topic->name == config::mirror_state_topic) {
+    return refuse(answer, errc::invalid_topic_exception, "Only 'moldau mirror' writes to this topic.");
+  }
   const config::topic_config& rules = topic->config;
   wire::produce_rules wanted{.topic = topic->name,
                              .partition = data.index,
@@ -212,8 +231,10 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
 
 void produce_call::prepare_restore(const topic_view& topic, const produce_request::partition_produce_data& data,
                                    produce_response::partition_produce_response& answer) {
-  const auto field = std::ranges::find(data.unknown_tags, wire::restored_batches_tag, &wire::unknown_tag::tag);
-  if (field == data.unknown_tags.end() || field->data.size() <= wire::restored_batches_at) {
+  const bool is_mirrored = !config::mirror_owner_of(what_.client_id).empty();
+  const auto field = std::ranges::find(
+      data.unknown_tags, is_mirrored ? wire::mirrored_batches_tag : wire::restored_batches_tag, &wire::unknown_tag::tag);
+  if (field == data.unknown_tags.end() || field->data.size() < wire::restored_batches_at + (is_mirrored ? 0 : 1)) {
     return refuse(answer, errc::invalid_record, "The request holds no records.");
   }
   if (!authorize(shard_, what_, privileges::alter_cluster)) return refuse(answer, errc::cluster_authorization_failed);
@@ -227,7 +248,8 @@ void produce_call::prepare_restore(const topic_view& topic, const produce_reques
                       .core = shard_.core_of(id),
                       .batch = what_.frame.slice(batches),
                       .bytes = batches.size(),
-                      .restored_after = expected_end});
+                      .restored_after = expected_end,
+                      .is_mirrored = is_mirrored});
 }
 
 /// A batch stays in memory as long as readers near the end may ask for it, and the whole request with it. One that is a
@@ -356,6 +378,8 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
     const auto append = [&](entry* e) {
       replica::partition* partition = there.find_partition(e->id);
       if (partition == nullptr) return e->fail({errc::not_leader_or_follower, {}});
+      if (auto allowed = check_mirror_fence(there, *partition, *e, what_.client_id); !allowed)
+        return e->fail(std::move(allowed).error());
       auto space =
           there.owner().disks().admit(partition->log().directory(), disk_monitor::writer::producer, e->batch.size());
       if (!space) return e->fail(partition->leads() ? space.error() : error{errc::not_leader_or_follower, {}});

@@ -150,6 +150,7 @@ rt::task<result<topic_view>> find_dead_letter_topic(shard& at, const std::string
   if (enabled == set.end() || !config::equal_ignoring_case(config::trimmed(enabled->second), "true")) {
     co_return refuse("needs errors.deadletterqueue.group.enable=true");
   }
+  if (topic->mirror) co_return refuse("is a read-only mirror");
   if (topic->id == source) co_return refuse("is the topic that the records come from");
   if (topic->config.cleanup_compact) co_return refuse("is compacted, so it would drop dead letters");
   co_return *topic;

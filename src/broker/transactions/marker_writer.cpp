@@ -29,6 +29,10 @@ result<offset> append_marker_to(shard& at, replica::partition& partition, const 
   if (marker.producer.id < producer_id(0) || marker.producer.epoch < producer_epoch(0))
     return fail(errc::invalid_request);
   MOLDAU_TRY(check_marker(partition.log().producers(), marker));
+  // The transaction's records were refused, and a marker would take an offset that belongs to the source.
+  const topic_view* topic = at.find_topic(partition.id().topic);
+  if (topic != nullptr && topic->mirror && !partition.log().producers().has_open_transactions())
+    return partition.high_watermark();
   partition_guard& guard = at.transactions().verifier().guard();
   if (guard.is_late_copy(partition.id(), marker, partition.log().producers())) return partition.log().log_end();
   wire::batch_builder builder(marker_batch_bytes);

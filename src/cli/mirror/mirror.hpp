@@ -28,6 +28,11 @@ namespace moldau::cli::mirroring {
 /// How long a new topic may take until all brokers of its cluster know it.
 inline constexpr std::chrono::nanoseconds new_topic_time = std::chrono::seconds(30);
 
+/// One cluster's client properties: the shared ones or its own file, and then its own properties.
+[[nodiscard]] result<client::properties> properties_of_side(const context& in, const std::string& servers,
+                                                            const std::string& own_file,
+                                                            const std::vector<std::string>& own_properties);
+
 /// What the clients of both sides are told.
 struct mirror_options {
   /// What isn't a consumer's own goes for the side's admin client too.

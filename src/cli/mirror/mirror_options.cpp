@@ -8,15 +8,7 @@ namespace {
 
 result<client::properties> properties_of(const context& in, const std::string& servers, const std::string& own_file,
                                          const std::vector<std::string>& own_properties) {
-  // One cluster's file replaces the shared one, so that no password goes to the other cluster.
-  context side = in;
-  side.config_file = own_file;
-  side.file_properties.reset();
-  MOLDAU_TRY_ASSIGN(auto out, (own_file.empty() ? in : side).client_properties());
-  MOLDAU_TRY_ASSIGN(const auto own, parse_pairs(own_properties));
-  for (const auto& [name, value] : own) out[name] = value;
-  MOLDAU_TRY_ASSIGN(out, with_provided_values(std::move(out)));
-  out["bootstrap.servers"] = servers;
+  MOLDAU_TRY_ASSIGN(auto out, properties_of_side(in, servers, own_file, own_properties));
   out.try_emplace("fetch.max.bytes", bytes_within(in.timeout_ms));
   return out;
 }
@@ -48,6 +40,20 @@ client::properties for_producer(client::properties out, const context& in, const
 }
 
 }  // namespace
+
+result<client::properties> properties_of_side(const context& in, const std::string& servers, const std::string& own_file,
+                                         const std::vector<std::string>& own_properties) {
+  // One cluster's file replaces the shared one, so that no password goes to the other cluster.
+  context side = in;
+  side.config_file = own_file;
+  side.file_properties.reset();
+  MOLDAU_TRY_ASSIGN(auto out, (own_file.empty() ? in : side).client_properties());
+  MOLDAU_TRY_ASSIGN(const auto own, parse_pairs(own_properties));
+  for (const auto& [name, value] : own) out[name] = value;
+  MOLDAU_TRY_ASSIGN(out, with_provided_values(std::move(out)));
+  out["bootstrap.servers"] = servers;
+  return out;
+}
 
 result<mirror_options> mirror_options::make(const context& in, const mirror_arguments& told) {
   MOLDAU_TRY_ASSIGN(const auto source, properties_of(in, told.source, told.source_config, told.source_properties));

@@ -9,6 +9,7 @@
 #include "cli/mirror/mirror.hpp"
 #include "cli/parser/suggest.hpp"
 #include "config/definition.hpp"
+#include "config/mirror_marker.hpp"
 
 namespace moldau::cli::mirroring {
 
@@ -22,7 +23,8 @@ constexpr std::string_view time_limits[] = {"message.timestamp.before.max.ms", "
 bool stays_behind(std::string_view property) {
   return property == "message.timestamp.type" || property == "message.timestamp.before.max.ms" ||
          property == "message.timestamp.after.max.ms" || property == "message.timestamp.difference.max.ms" ||
-         property == "leader.replication.throttled.replicas" || property == "follower.replication.throttled.replicas";
+         property == "leader.replication.throttled.replicas" || property == "follower.replication.throttled.replicas" ||
+         property == config::mirror_property;
 }
 
 result<std::vector<data::java_pattern>> compiled(const std::vector<std::string>& patterns) {
@@ -152,7 +154,7 @@ result<std::vector<std::string>> selection::names(client::admin& source) const {
   for (const client::listed_topic& topic : all) {
     known.push_back(topic.name);
     const bool named = std::ranges::find(told_->topics, topic.name) != told_->topics.end();
-    if (topic.is_internal) {
+    if (topic.is_internal || topic.name == config::mirror_state_topic) {
       if (named) {
         return fail(errc::invalid_argument,
                     fmt::format("'{}' is an internal topic of its cluster and can't be copied", topic.name));

@@ -276,43 +276,6 @@ void tree::add_perf() {
       ->capture_default_str();
 }
 
-void tree::add_mirror() {
-  CLI::App& app =
-      add(app_, "mirror", "Copy topics to another cluster, continuously", [this] { return mirror(context_, mirror_); });
-  app.add_option("source", mirror_.source, "Brokers of the cluster to read, host:port[,host:port]")->required();
-  app.add_option("destination", mirror_.destination, "Brokers of the cluster to write to")->required();
-  repeated(app.add_option("-t,--topic", mirror_.topics, "A topic to copy"));
-  repeated(app.add_option("--regex", mirror_.patterns,
-                          "Topics whose whole name matches this regular expression, also those created later"));
-  repeated(app.add_option("--exclude", mirror_.excluded, "Leave out topics that match this regular expression"));
-  app.add_option("--prefix", mirror_.prefix, "A prefix for the names of the copies");
-  app.add_option("-g,--group", mirror_.group, "The group at the destination that stores the offsets")
-      ->capture_default_str();
-  app.add_option("-o,--offset", mirror_.from,
-                 "Where to start partitions that have no copy yet: beginning, end, or @time")
-      ->capture_default_str();
-  app.add_flag("--once", mirror_.once, "Stop at the present end of the partitions");
-  app.add_flag("--restart", mirror_.restart,
-               "Copy again from --offset and append to the records that are already there");
-  app.add_option(
-      "-r,--replication-factor", mirror_.replication_factor,
-      "Replicas of the topics that it creates; by default as many as at the source, if there are enough brokers");
-  app.add_option("-z,--codec", mirror_.codec, "Compression codec at the destination")
-      ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
-  app.add_option("--source-config", mirror_.source_config, "Like --command-config, for the source only");
-  app.add_option("--destination-config", mirror_.destination_config, "Like --command-config, for the destination only");
-  repeated(app.add_option("--source-property", mirror_.source_properties, "Like -X, for the source only"));
-  repeated(
-      app.add_option("--destination-property", mirror_.destination_properties, "Like -X, for the destination only"));
-  app.add_option("--commit-interval", mirror_.commit_ms, "Interval between offset commits, in ms")
-      ->check(positive_count())
-      ->capture_default_str();
-  app.add_option("--refresh-interval", mirror_.refresh_ms,
-                 "Interval between checks for new topics and partitions, in ms")
-      ->check(positive_count())
-      ->capture_default_str();
-}
-
 void tree::add_completion() {
   CLI::App& completion =
       add(app_, "completion", "Print a shell's completion script; in bash, source <(moldau completion bash) loads it",

@@ -12,6 +12,7 @@ import { clock } from "./format.js";
 import { GroupPage } from "./group.js";
 import { GroupsPage } from "./groups.js";
 import { LoginPage, clusterChoice, userMenu } from "./login.js";
+import { MirrorPage } from "./mirror.js";
 import { NodesPage } from "./nodes.js";
 import { OverviewPage } from "./overview.js";
 import { PipelinePage } from "./pipeline.js";
@@ -24,7 +25,7 @@ import { TopicsPage } from "./topics.js";
 import { errorMessage, pageHeader, placeholder, tag } from "./widgets.js";
 
 const STATUS_TIMEOUT_MS = 10_000;
-const SECTIONS = ["Overview", "Pipeline", "Nodes", "Topics", "Groups", "Connectors", "Schemas", "Access"];
+const SECTIONS = ["Overview", "Pipeline", "Nodes", "Topics", "Groups", "Connectors", "Schemas", "Access", "Mirror"];
 
 /** @type {Map<string, { section: string, view: (props: PageProps) => Content }>} */
 const PAGES = new Map([
@@ -42,6 +43,7 @@ const PAGES = new Map([
   ["schemas", { section: "Schemas", view: SchemasPage }],
   ["subject", { section: "Schemas", view: SubjectPage }],
   ["access", { section: "Access", view: AccessPage }],
+  ["mirror", { section: "Mirror", view: MirrorPage }],
 ]);
 
 function focusHeading() {

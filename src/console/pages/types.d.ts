@@ -82,6 +82,12 @@ export interface ClusterNode {
   disks: Disk[];
 }
 
+export interface Mirror {
+  sources: { cluster: string; promoted: boolean; reported_ms: number | null; offsets_ms: number | null }[];
+  topics: { name: string; state: string; lag: number | null; caught_up_ms: number | null }[];
+  problems: string[];
+}
+
 export interface Move {
   topic: string;
   partition: number;
@@ -300,6 +306,7 @@ interface WrittenRecord {
 }
 
 export interface GetRoutes {
+  mirror: Mirror;
   login: LoginMethods;
   status: Status;
   overview: Overview;

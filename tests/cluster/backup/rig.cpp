@@ -75,8 +75,8 @@ void PrintTo(const plain_record& record, std::ostream* to) {
   *to << record.key << '=' << record.value.value_or("null").substr(0, 20);
 }
 
-cluster_client::cluster_client(rig& owner, client::client_options options)
-    : time_(owner.time), options_(std::move(options)), admin_(must(client::admin::make(options_))) {}
+cluster_client::cluster_client(const timing& time, client::client_options options)
+    : time_(time), options_(std::move(options)), admin_(must(client::admin::make(options_))) {}
 
 topic_id cluster_client::create(const std::string& topic, std::int32_t partitions,
                                 std::map<std::string, std::string> settings) {
@@ -166,9 +166,9 @@ rig::rig(testing::sim::simulator& simulation, std::size_t brokers, const std::st
   source_brokers.start();
   if (!world.run_until([&] { return target_broker.ready(); })) throw std::runtime_error("the standby doesn't start");
   client::client_options options{.bootstrap_servers = source_brokers.addresses(), .world = moldau::world(home.core())};
-  source.emplace(*this, options);
+  source.emplace(time, options);
   options.bootstrap_servers = {"standby:9092"};
-  target.emplace(*this, options);
+  target.emplace(time, options);
 }
 
 rig::~rig() {

@@ -35,12 +35,10 @@ T must(std::expected<T, Error> outcome, std::source_location where = std::source
   if constexpr (!std::is_void_v<T>) return *std::move(outcome);
 }
 
-class rig;
-
 /// One cluster as its clients see it. Each call runs the simulation to its end, and throws if it fails.
 class cluster_client {
  public:
-  cluster_client(rig& owner, client::client_options options);
+  cluster_client(const timing& time, client::client_options options);
 
   [[nodiscard]] client::admin& admin() { return admin_; }
   [[nodiscard]] const client::client_options& options() const { return options_; }

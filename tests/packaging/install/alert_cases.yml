@@ -187,6 +187,31 @@ tests:
             exp_annotations: {summary: "app has skipped failed records, or sent them to its dead-letter topic."}
   - interval: 1m
     input_series:
+      - {series: 'moldau_mirror_lag_seconds{job="moldau-mirror",topic="t"}', values: 1x59 60+60x59}
+      - {series: 'moldau_mirror_offsets_age_seconds{job="moldau-mirror"}', values: 5x59 60+60x59}
+      - {series: 'moldau_mirror_stuck_partitions{job="moldau-mirror",topic="t"}', values: 0x59 1x59}
+      - {series: 'moldau_mirror_problems{job="moldau-mirror"}', values: 0x119}
+    alert_rule_test:
+      - {alertname: MoldauMirrorLagging, eval_time: 59m}
+      - {alertname: MoldauMirrorOffsetsOld, eval_time: 59m}
+      - {alertname: MoldauMirrorStuck, eval_time: 59m}
+      - alertname: MoldauMirrorLagging
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau-mirror, topic: t}
+            exp_annotations: {summary: "The copy of t is more than five minutes behind its source."}
+      - alertname: MoldauMirrorOffsetsOld
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau-mirror}
+            exp_annotations: {summary: "The groups' offsets at the mirror's destination are more than 15 minutes old."}
+      - alertname: MoldauMirrorStuck
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: moldau-mirror}
+            exp_annotations: {summary: "The mirror doesn't copy everything; `moldau mirror status` says why."}
+  - interval: 1m
+    input_series:
       - {series: 'up{job="kafka",instance="a"}', values: 1x10}
     alert_rule_test:
       - alertname: MoldauNotScraped

@@ -120,6 +120,12 @@ class Served(unittest.TestCase):
             (self.folder / f"{name}.properties").write_text(text)
         self.launch(MOLDAU, "connect", "standalone", *(f"{name}.properties" for name in files))
 
+    def start_mirror(self, port):
+        standby = Node("moldau", self.folder / "standby", {"moldau.cores": 1})
+        self.addCleanup(standby.kill)
+        self.launch(MOLDAU, "mirror", self.bootstrap, standby.start().bootstrap, "--keep-offsets", "-t", "orders",
+                    "--metrics-listener", f"127.0.0.1:{port}")
+
     def start_application(self):
         """Returns the server of its metrics, whose thread isn't running yet."""
         application = self.launch(BUILD / "bin/streams_metrics", self.bootstrap, "state", text=True,
@@ -144,12 +150,14 @@ class Served(unittest.TestCase):
         self.folder = Path(tempfile.mkdtemp(prefix="moldau-monitoring-"))
         self.addCleanup(shutil.rmtree, self.folder, ignore_errors=True)
         programs = prometheus_programs()
-        *ports, worker_port, self.port = free_ports(11)
+        *ports, worker_port, mirror_port, self.port = free_ports(12)
         self.start_nodes(ports)
         self.stop_a_consumer()
         self.start_worker(worker_port)
+        self.start_mirror(mirror_port)
         server = self.start_application()
-        jobs = {"moldau": ports[2::3], "moldau-connect": [worker_port], "moldau-streams": [server.server_port]}
+        jobs = {"moldau": ports[2::3], "moldau-connect": [worker_port], "moldau-streams": [server.server_port],
+                "moldau-mirror": [mirror_port]}
         (self.folder / "prometheus.yml").write_text(json.dumps({
             "global": {"scrape_interval": "2s", "evaluation_interval": "1s"}, "rule_files": [str(ALERTS)],
             "scrape_configs": [{"job_name": job, "static_configs": [{"targets": [f"127.0.0.1:{port}" for port in ports]}]}

@@ -100,3 +100,15 @@ listeners.https.ssl.truststore.location=/etc/moldau/tls/client/ca.crt
 {{ include "moldau.providers" . }}
 {{- include "moldau.clientSecurity" (list . "" "moldau-console") }}
 {{ end }}
+
+{{/* The mirror acts as a node, which is a super user. */}}
+{{- define "moldau.mirrorProperties" -}}
+destination.bootstrap.servers={{ include "moldau.bootstrap" (list . 9094) }}
+destination.security.protocol=SSL
+destination.ssl.keystore.location=/etc/moldau/node/node.pem
+destination.ssl.truststore.location=/etc/moldau/node/ca.crt
+source.config.providers=dir
+source.config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
+metrics.listener=0.0.0.0:9465
+{{- include "moldau.properties" .Values.mirror.config }}
+{{ end }}

@@ -9,6 +9,10 @@ data:
     {{- include "moldau.connectProperties" . | nindent 4 }}
   console-client.properties: |
     {{- include "moldau.consoleProperties" . | nindent 4 }}
+  {{- if (.Values.mirror).enabled }}
+  mirror.properties: |
+    {{- include "moldau.mirrorProperties" . | nindent 4 }}
+  {{- end }}
   console-tls.properties: |
     ssl.keystore.location=/dev/shm/client.pem
   node-client.properties: |

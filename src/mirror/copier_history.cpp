@@ -1,0 +1,156 @@
+// Decides whether a fetched partition continues its copy, and makes the append from it.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "backup/workers.hpp"
+#include "mirror/copier.hpp"
+#include "wire/protocol/offset_for_leader_epoch_request.hpp"
+#include "wire/protocol/offset_for_leader_epoch_response.hpp"
+#include "wire/restored_batches.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+/// The last of the whole batches, whose framing has been checked.
+std::optional<wire::batch_view> find_last_batch(bytes_view batches) {
+  std::optional<wire::batch_view> last;
+  wire::batch_iterator walk(batches);
+  for (auto batch = walk.next(); batch && *batch; batch = walk.next()) last = **batch;
+  return last;
+}
+
+}  // namespace
+
+std::unexpected<error> copier::refuse_history(fetch_slot& slot, const std::string& evidence, bool is_certain) {
+  const std::string reason =
+      fmt::format("the source's history has changed, as after an unclean election or a restore: {}", evidence);
+  if (is_certain) stop_partition(*slot.copy, reason);
+  return fail(errc::offset_out_of_range, is_certain ? reason : reason + ", or its metadata is outdated");
+}
+
+rt::task<result<void>> copier::check_epoch(fetch_round& round, fetch_slot& slot) {
+  const fingerprint last = *slot.copy->tail->last;
+  if (last.epoch == no_leader_epoch) co_return result<void>();
+  const topic_partition& name = slot.copy->name;
+  wire::protocol::offset_for_leader_epoch_request request{.replica_id = no_broker};
+  request.topics.push_back({.topic = name.topic});
+  request.topics.back().partitions.push_back(
+      {.partition = name.partition, .current_leader_epoch = slot.epoch, .leader_epoch = last.epoch});
+  const auto response =
+      co_await round.connection->call<wire::protocol::offset_for_leader_epoch_response>(std::move(request));
+  if (!response) co_return std::unexpected(source_.named(response.error()));
+  if ((*response)->topics.empty() || (*response)->topics.front().partitions.empty()) co_return fail(errc::malformed);
+  const auto& found = (*response)->topics.front().partitions.front();
+  if (found.error_code != errc::none)
+    co_return std::unexpected(source_.named(client::partition_error(found.error_code, name)));
+  if (found.leader_epoch == last.epoch && found.end_offset >= last.end) co_return result<void>();
+  // A former leader doesn't know the later epochs.
+  co_return refuse_history(
+      slot, fmt::format("its leader epoch {} doesn't reach the copy's end, {}", last.epoch.value(), last.end.value()),
+      slot.epoch >= last.epoch);
+}
+
+rt::task<result<bool>> copier::check_last_batch(fetch_round& round, fetch_slot& slot, bytes_view batches) {
+  const fingerprint last = *slot.copy->tail->last;
+  wire::batch_iterator walk(batches);
+  MOLDAU_CO_TRY_ASSIGN(const auto first, walk.next());
+  if (!first) {
+    if (slot.data->last_stable_offset < last.end) MOLDAU_CO_TRY(co_await check_epoch(round, slot));
+    co_return false;
+  }
+  if (!first->is_crc_ok()) {
+    co_return fail(errc::corrupt_message, fmt::format("the source: the checksum of the batch at offset {} is wrong",
+                                                      first->base_offset().value()));
+  }
+  const history found = compare_batches(last, fingerprint::of_source(*first));
+  if (found == history::different)
+    co_return refuse_history(slot, fmt::format("it has another batch at offset {}", slot.from.value()), true);
+  if (found == history::unknown) MOLDAU_CO_TRY(co_await check_epoch(round, slot));
+  co_return true;
+}
+
+rt::task<result<void>> copier::handle_out_of_range(fetch_round& round, fetch_slot& slot) {
+  partition_copy& copy = *slot.copy;
+  const std::vector<topic_partition> name{copy.name};
+  const auto starts = co_await list_offsets(source_, name, client::offset_spec::earliest(), persistence::once);
+  MOLDAU_CO_TRY_ASSIGN(const offset start, starts.at(copy.name));
+  if (start <= slot.from) {
+    const auto ends = co_await list_offsets(source_, name, client::offset_spec::latest(), persistence::once);
+    MOLDAU_CO_TRY_ASSIGN(const offset end, ends.at(copy.name));
+    // The log has grown again. The next fetch compares the batches.
+    if (end >= slot.from) co_return fail(errc::offset_out_of_range, "the source refuses an offset that it has");
+    const leader_epoch copied_in = copy.tail->last ? copy.tail->last->epoch : no_leader_epoch;
+    co_return refuse_history(slot, fmt::format("it ends at offset {}, and the copy at {}", end.value(), copy.next.value()),
+                             copied_in != no_leader_epoch && slot.epoch >= copied_in);
+  }
+  // The source has deleted all that the copy has. The copy does the same first, since nothing can be compared any more.
+  if (copy.tail->last) MOLDAU_CO_TRY(co_await check_epoch(round, slot));
+  if (!copy.tail->is_empty()) {
+    std::map<topic_partition, offset> before{{copy.name, copy.tail->end}};
+    MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().delete_records(std::move(before))));
+  }
+  copy.tail = {.start = copy.tail->end, .end = copy.tail->end};
+  if (start > copy.next && copy.next > offset(0)) {
+    missed_offsets_ += static_cast<std::uint64_t>(start.value() - copy.next.value());
+    note_(fmt::format("the source has deleted the offsets {} to {} of {} before they were copied", copy.next.value(),
+                      start.value() - 1, backup::name_of(copy.name)));
+  }
+  copy.next = std::max(copy.next, start);
+  co_return result<void>();
+}
+
+rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
+  partition_copy& copy = *slot.copy;
+  if (slot.data == nullptr || !copy.is_active()) co_return result<void>();
+  const auto& data = *slot.data;
+  if (data.error_code == errc::offset_out_of_range) co_return co_await handle_out_of_range(round, slot);
+  if (data.error_code != errc::none)
+    co_return std::unexpected(source_.named(client::partition_error(data.error_code, copy.name)));
+  const backup::fetched_batches fetched = batches_of(round.response.bytes, data);
+  const auto note_no_records = [&] {
+    note_failure(copy, {errc::timed_out, fmt::format("the source returns no batch at offset {}", slot.from.value())},
+                 false);
+  };
+  if (slot.is_check) {
+    MOLDAU_CO_TRY_ASSIGN(const bool is_proven, co_await check_last_batch(round, slot, fetched.bytes));
+    if (!is_proven) {
+      note_no_records();
+      co_return result<void>();
+    }
+  }
+  copy.proven = {round.connection, slot.epoch, round.proven_until};
+  copy.source_start = std::max(data.log_start_offset, offset(0));
+
+  const std::optional<wire::batch_view> last_fetched = find_last_batch(fetched.bytes);
+  if (last_fetched) copy.served_turn = ++turns_;
+  std::vector<std::byte> field = begin_append(copy.tail->end);
+  field.reserve(field.size() + fetched.bytes.size() + wire::batch_layout::header_size);
+  backup::read_position position{.next = copy.next};
+  MOLDAU_CO_TRY(backup::take_committed(fetched, position, offset(INT64_MAX), field, backup::source_epochs::kept));
+  copy.note_fetch(round.leader, position.has_gap, round.sent_ms);
+  const bool has_advanced = position.next > copy.next;
+  if (!has_advanced && data.last_stable_offset > copy.next) {
+    copy.progress.source_end = data.high_watermark;
+    note_no_records();
+    co_return result<void>();
+  }
+  if (position.next == copy.tail->end) {
+    // A leader whose high watermark is below the copy's end proves nothing about the lag.
+    if (data.high_watermark >= copy.next) copy.note_success(data.high_watermark, round.sent_ms);
+    co_return result<void>();
+  }
+  const auto find_last_taken = [&] { return find_last_batch(bytes_view(field).subspan(wire::restored_batches_at)); };
+  if (const auto taken = find_last_taken(); !taken || taken->next_offset() < position.next) {
+    const shared_bytes filler =
+        has_advanced ? make_placeholder(*last_fetched) : backup::empty_batch_at(position.next - 1);
+    field.insert(field.end(), filler.view().begin(), filler.view().end());
+  }
+  slot.last = fingerprint::of_copy(*find_last_taken());
+  MOLDAU_ASSERT(slot.last.end == position.next);
+  slot.field = std::move(field);
+  co_return result<void>();
+}
+
+}  // namespace moldau::mirror

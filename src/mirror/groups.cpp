@@ -1,0 +1,195 @@
+#include "mirror/groups.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/concurrently.hpp"
+#include "mirror/log_calls.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+using offset_map = std::map<topic_partition, client::committed_offset>;
+
+/// A commit that timed out may still arrive after later ones.
+constexpr std::size_t remembered_offsets_max = 4;
+/// A day longer than the default of `offsets.retention.minutes`.
+constexpr std::int64_t group_record_retention_ms = 8LL * 24 * 60 * 60 * 1000;
+
+rt::task<result<offset_map>> fetch_group_offsets(site& at, const std::string& group, bool is_share, bool is_stable) {
+  result<offset_map> out;
+  if (is_share) {
+    const auto starts = co_await at.wait_for_all(at.admin().share_group_offsets(group));
+    if (!starts) out = std::unexpected(starts.error());
+    for (const auto& [partition, one] : starts.value_or(partition_outcomes<client::share_offset>())) {
+      if (one->start) (*out)[partition] = {.offset = *one->start};
+    }
+  } else {
+    out = co_await client::fetch_committed(at.cluster(), group, std::nullopt, is_stable);
+    if (!out) out = std::unexpected(at.named(out.error()));
+  }
+  if (!out && out.error().code == errc::group_id_not_found) co_return offset_map();
+  if (out) std::erase_if(*out, [](const auto& one) { return one.second.offset < offset(0); });
+  co_return out;
+}
+
+/// The copy has other leader epochs, so a consumer can't notice there that the source was truncated below its offset.
+rt::task<result<void>> drop_epochs(site& at, offset_map& offsets) {
+  std::map<topic_partition, leader_epoch> older;
+  for (auto& [partition, position] : offsets) {
+    const leader_epoch epoch = std::exchange(position.leader_epoch, no_leader_epoch);
+    const client::partition_view* now = at.cluster()->view().partition(partition.topic, partition.partition);
+    if (epoch != no_leader_epoch && now != nullptr && epoch < now->leader_epoch) older[partition] = epoch;
+  }
+  if (older.empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await at.wait_for_all(at.admin().epoch_ends(std::move(older))));
+  for (const auto& [partition, end] : ends) {
+    offset& position = offsets.at(partition).offset;
+    if (end->end_offset >= offset(0)) position = std::min(position, end->end_offset);
+  }
+  co_return result<void>();
+}
+
+/// ListGroups succeeds without the groups whose coordinator is offline.
+rt::task<result<void>> check_coordinators(site& at) {
+  MOLDAU_CO_TRY_ASSIGN(const auto topics, co_await at.wait(at.admin().list_topics()));
+  const auto found = std::ranges::find(topics, "__consumer_offsets", &client::listed_topic::name);
+  if (found == topics.end()) co_return result<void>();
+  co_return client::first_failure(co_await list_offsets(at, partitions_of(found->name, found->partitions),
+                                                        client::offset_spec::latest(), persistence::until_timeout));
+}
+
+bool is_written_offset(const stored_state& state, const std::string& group, const topic_partition& at, offset value) {
+  const auto record = state.groups.find(group_key(at.topic, group));
+  if (record == state.groups.end()) return false;
+  const auto recent = record->second.by_partition.find(at.partition.value());
+  return recent != record->second.by_partition.end() && std::ranges::count(recent->second, value) > 0;
+}
+
+struct group_plan {
+  bool is_share_group = false;
+  offset_map present;
+  offset_map commits;
+  /// The commits, and offsets that are right already but not yet recorded.
+  offset_map claims;
+};
+
+/// Returns false if the group has moved an offset by itself. That topic is then left out.
+bool plan_commits(const stored_state& state, const std::string& group, const offset_map& wanted, group_plan& plan) {
+  std::set<std::string> own_topics;
+  for (const auto& [partition, position] : wanted) {
+    const auto present = plan.present.find(partition);
+    const bool exists = present != plan.present.end();
+    const bool is_ours = exists && is_written_offset(state, group, partition, present->second.offset);
+    const bool is_equal = exists && present->second.offset == position.offset;
+    if (exists && !is_ours && !is_equal) own_topics.insert(partition.topic);
+    if (!is_equal || (is_ours && present->second.metadata != position.metadata)) plan.commits[partition] = position;
+    if (!is_equal || !is_ours) plan.claims[partition] = position;
+  }
+  const auto is_own = [&](const auto& one) { return own_topics.contains(one.first.topic); };
+  std::erase_if(plan.commits, is_own);
+  std::erase_if(plan.claims, is_own);
+  return own_topics.empty();
+}
+
+rt::task<result<void>> commit_plan(site& to, const std::string& group, const group_plan& plan) {
+  std::map<topic_partition, offset> starts;
+  for (const auto& [partition, position] : plan.commits) starts[partition] = position.offset;
+  MOLDAU_CO_TRY(co_await to.wait_for_all(plan.is_share_group ? to.admin().alter_share_group_offsets(group, starts)
+                                                             : to.admin().alter_group_offsets(group, plan.commits)));
+  co_return result<void>();
+}
+
+void remember_offsets(const std::string& group, const offset_map& offsets, const offset_map& present,
+                      std::int64_t now_ms, const stored_state& state, state_changes& into) {
+  std::map<std::string, written_offsets> records;
+  for (const auto& [partition, position] : offsets) {
+    const std::string key = group_key(partition.topic, group);
+    if (!records.contains(key)) records[key] = state.groups.contains(key) ? state.groups.at(key) : written_offsets();
+    records[key].time_ms = now_ms;
+    std::vector<offset>& recent = records[key].by_partition[partition.partition.value()];
+    const auto remember = [&](offset value) {
+      std::erase(recent, value);
+      recent.push_back(value);
+      if (recent.size() > remembered_offsets_max) recent.erase(recent.begin());
+    };
+    // The present offset must stay known however many commits fail.
+    if (present.contains(partition)) remember(present.at(partition).offset);
+    remember(position.offset);
+  }
+  for (const auto& [key, record] : records) into.set_group(key, record);
+}
+
+}  // namespace
+
+void claim_offsets(const std::string& group, const offset_map& offsets, std::int64_t now_ms, const stored_state& state,
+                   state_changes& into) {
+  remember_offsets(group, offsets, {}, now_ms, state, into);
+}
+
+rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final) {
+  if (is_final) MOLDAU_CO_TRY(co_await check_coordinators(at));
+  MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_groups()));
+  if (is_final) MOLDAU_CO_TRY(co_await check_coordinators(at));
+  group_snapshot out;
+  co_await client::for_each_concurrently(listed, [&](const client::listed_group& group) -> rt::task<void> {
+    const bool is_share = group.protocol_type == "share";
+    auto offsets = co_await fetch_group_offsets(at, group.id, is_share, is_final);
+    if (offsets) {
+      std::erase_if(*offsets, [&](const auto& one) { return !topics.contains(one.first.topic); });
+      if (auto fitted = co_await drop_epochs(at, *offsets); !fitted) offsets = std::unexpected(fitted.error());
+    }
+    if (!offsets) {
+      out.failures.push_back(fmt::format("the group '{}' can't be read at {}", group.id, offsets.error().message));
+    } else if (!offsets->empty()) {
+      const bool has_members = !group.state.empty() && group.state != "Empty" && group.state != "Dead";
+      out.groups[group.id] = {is_share, has_members, *std::move(offsets)};
+    }
+  });
+  co_return out;
+}
+
+rt::task<result<group_outcome>> write_groups(site& destination, state_log& log, const group_snapshot& from,
+                                             std::map<topic_partition, offset> ends) {
+  group_outcome out;
+  const auto note_failure = [&](const std::string& group, const error& why) {
+    if (why.code == errc::unknown_member_id || why.code == errc::non_empty_group ||
+        why.code == errc::illegal_generation || why.code == errc::rebalance_in_progress) {
+      out.kept.insert(group);
+    } else {
+      out.failures.push_back(fmt::format("the group '{}' can't be set at {}", group, why.message));
+    }
+  };
+  std::map<std::string, group_plan> plans;
+  co_await client::for_each_concurrently(from.groups, [&](const auto& group) -> rt::task<void> {
+    auto present = co_await fetch_group_offsets(destination, group.first, group.second.is_share_group, false);
+    if (!present) co_return note_failure(group.first, present.error());
+    offset_map wanted = group.second.offsets;
+    std::erase_if(wanted, [&](const auto& one) { return !ends.contains(one.first); });
+    for (auto& [partition, position] : wanted) position.offset = std::min(position.offset, ends.at(partition));
+    group_plan& plan = plans[group.first] = {group.second.is_share_group, *std::move(present)};
+    if (!plan_commits(log.state(), group.first, wanted, plan)) out.kept.insert(group.first);
+  });
+  // The record comes first: an offset without one would count as the group's own after a crash.
+  const std::int64_t now_ms = destination.world().wall_ms();
+  MOLDAU_CO_TRY(co_await log.write([&](const stored_state& state, state_changes& changes) -> result<void> {
+    for (const auto& [key, record] : state.groups) {
+      const bool is_at_source = from.groups.contains(key.substr(key.find('/') + 1));
+      const bool is_in_scope = ends.contains({key.substr(0, key.find('/')), partition_id(0)});
+      if (is_in_scope && !is_at_source && from.failures.empty() && now_ms - record.time_ms > group_record_retention_ms)
+        changes.set_group(key, std::nullopt);
+    }
+    for (const auto& [group, plan] : plans) remember_offsets(group, plan.claims, plan.present, now_ms, state, changes);
+    return {};
+  }));
+  co_await client::for_each_concurrently(plans, [&](const auto& plan) -> rt::task<void> {
+    if (plan.second.commits.empty()) co_return;
+    const auto done = co_await commit_plan(destination, plan.first, plan.second);
+    if (!done) note_failure(plan.first, done.error());
+  });
+  co_return out;
+}
+
+}  // namespace moldau::mirror

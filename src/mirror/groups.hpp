@@ -1,0 +1,44 @@
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "mirror/site.hpp"
+#include "mirror/state_log.hpp"
+
+namespace moldau::mirror {
+
+struct group_offsets {
+  bool is_share_group = false;
+  bool has_members = false;
+  std::map<topic_partition, client::committed_offset> offsets;
+};
+
+struct group_snapshot {
+  std::map<std::string, group_offsets> groups;
+  /// A line for each group that couldn't be read.
+  std::vector<std::string> failures;
+};
+
+/// The offsets of all consumer and share groups in these topics, without leader epochs. With `is_final`, it waits for
+/// offsets in open transactions, and fails if a coordinator is offline.
+[[nodiscard]] rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final);
+
+struct group_outcome {
+  /// These are in use at the destination, and were left as they are.
+  std::set<std::string> kept;
+  std::vector<std::string> failures;
+};
+
+/// Gives the destination's groups these offsets, in the partitions of `ends` and no further than those.
+[[nodiscard]] rt::task<result<group_outcome>> write_groups(site& destination, state_log& log,
+                                                           const group_snapshot& from,
+                                                           std::map<topic_partition, offset> ends);
+
+/// Records these offsets as the mirror's own, so that it may replace them.
+void claim_offsets(const std::string& group, const std::map<topic_partition, client::committed_offset>& offsets,
+                   std::int64_t now_ms, const stored_state& state, state_changes& into);
+
+}  // namespace moldau::mirror

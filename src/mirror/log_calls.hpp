@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <vector>
+
+#include "backup/batches.hpp"
+#include "client/cluster/leader_calls.hpp"
+#include "mirror/history.hpp"
+#include "mirror/site.hpp"
+#include "wire/protocol/fetch_response.hpp"
+
+/// Requests to partitions' leaders. Each gives an outcome for every partition.
+namespace moldau::mirror {
+
+using client::persistence;
+template <typename T>
+using partition_outcomes = client::outcomes<topic_partition, T>;
+
+[[nodiscard]] std::vector<topic_partition> partitions_of(const std::string& topic, std::size_t count);
+
+/// The start offsets or the high watermarks.
+[[nodiscard]] rt::task<partition_outcomes<offset>> list_offsets(site& at, std::vector<topic_partition> of,
+                                                                client::offset_spec which, persistence how);
+/// The ranges up to the high watermarks, with the last batches as `fingerprint::of_copy` sees them.
+[[nodiscard]] rt::task<partition_outcomes<log_tail>> read_tails(site& at, std::vector<topic_partition> of,
+                                                                persistence how);
+
+/// The start of a mirrored append (wire/restored_batches.hpp). The batches go behind it.
+[[nodiscard]] std::vector<std::byte> begin_append(offset expected_end);
+/// Returns once the appends are committed. Errors: `offset_out_of_range` if the log doesn't end where it was expected
+/// to; `policy_violation` if the site doesn't own the topic.
+[[nodiscard]] rt::task<partition_outcomes<void>> append_batches(site& to, std::map<topic_partition, bytes_view> appends,
+                                                                persistence how);
+
+/// One partition of a fetch response, whose bytes are `body`.
+[[nodiscard]] backup::fetched_batches batches_of(const shared_bytes& body,
+                                                 const wire::protocol::fetch_response::partition_data& data);
+
+/// Visits the committed records from `from` on, until it has reached the last stable offset or `until`. Returns the
+/// offset behind them. Errors: `offset_out_of_range`, `corrupt_message`, `timed_out`.
+[[nodiscard]] rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
+                                                    std::function<void(const record_view&)> visit,
+                                                    offset until = offset(INT64_MAX));
+
+}  // namespace moldau::mirror

@@ -1,0 +1,65 @@
+#include "mirror/partition_copy.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace moldau::mirror {
+namespace {
+
+/// Longer than an election.
+constexpr std::chrono::seconds tolerated_failure_time(15);
+
+}  // namespace
+
+void partition_copy::set_tail(const log_tail& found, std::int64_t now_ms) {
+  tail = found;
+  next = found.end;
+  proven = {};
+  // An earlier process may have copied across a gap without reporting it.
+  if (found.end > progress.end && may_miss_tombstones(now_ms)) request_key_check();
+  // The destination has lost records.
+  if (found.end < progress.end) progress.caught_up_ms = filling_since_ms_ = -1;
+  progress.end = found.end;
+}
+
+bool partition_copy::may_miss_tombstones(std::int64_t now_ms) const {
+  if (!tombstone_retention_ms || tail->is_empty()) return false;
+  // A tombstone that the copy lacks is younger than either time. Half of its retention is kept as a margin.
+  const std::int64_t safe_ms = std::max(progress.caught_up_ms, filling_since_ms_);
+  return safe_ms < 0 || now_ms - safe_ms >= *tombstone_retention_ms / 2;
+}
+
+void partition_copy::request_key_check() {
+  progress.needs_key_check = true;
+  ++key_check_requests;
+}
+
+void partition_copy::note_fetch(broker_id leader, bool has_gap, std::int64_t now_ms) {
+  // Each replica has its own cleaner: one may have had a value whose tombstone the next has removed.
+  if (std::exchange(leader_, leader) != leader) filling_since_ms_ = -1;
+  if (tail->is_empty()) filling_since_ms_ = now_ms;
+  if (has_gap && may_miss_tombstones(now_ms)) request_key_check();
+}
+
+void partition_copy::note_success(offset source_end, std::int64_t sent_ms) {
+  ++successes;
+  progress.end = tail->end;
+  progress.source_end = source_end;
+  if (!progress.is_stopped) progress.problem.clear();
+  failing_since_.reset();
+  if (goal_ && progress.end >= goal_->first) progress.caught_up_ms = std::exchange(goal_, std::nullopt)->second;
+  if (progress.end >= source_end) {
+    progress.caught_up_ms = sent_ms;
+  } else if (!goal_) {
+    goal_.emplace(source_end, sent_ms);
+  }
+}
+
+bool partition_copy::note_failure(const std::string& message, rt::time_point now) {
+  if (!failing_since_) failing_since_ = now;
+  if (!is_active() || now - *failing_since_ < tolerated_failure_time) return false;
+  return std::exchange(progress.problem, message).empty();
+}
+
+}  // namespace moldau::mirror

@@ -1,0 +1,77 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "mirror/history.hpp"
+#include "mirror/state.hpp"
+#include "moldau/core/topic_partition.hpp"
+#include "peer/connection.hpp"
+
+namespace moldau::mirror {
+
+/// The state of one partition's copy, without I/O.
+struct partition_copy {
+  /// The source has shown the copy's last batch on this connection, in this leader epoch. A restored disk or another
+  /// leader ends one of the two.
+  struct proof {
+    std::weak_ptr<peer::connection> connection;
+    leader_epoch epoch = no_leader_epoch;
+    /// Fetches that name a topic don't notice that it was created again, so their proof lasts only briefly.
+    rt::time_point until;
+  };
+
+  topic_partition name;
+  topic_id source_id;
+  topic_id id;
+  /// The source's `delete.retention.ms`, if the topic is compacted.
+  std::optional<std::int64_t> tombstone_retention_ms;
+
+  partition_progress progress;
+  /// The destination's log. Empty until it has been read, and after an append without a clear outcome.
+  std::optional<log_tail> tail;
+  /// The next offset to fetch. It is beyond the tail's end only if the source has deleted the records between.
+  offset next{0};
+  proof proven;
+  offset source_start{0};
+  /// The start that the destination may take, because the groups' offsets have caught up with it.
+  offset wanted_start{0};
+  /// Counts the reasons for a key check, so that a check doesn't clear a later one.
+  std::uint64_t key_check_requests = 0;
+  /// Counts the fetches that have continued the copy's history.
+  std::uint64_t successes = 0;
+  /// Partitions that got records longest ago come first in a fetch.
+  std::uint64_t served_turn = 0;
+  /// The destination has shown an earlier end. The tail is read again once no fetch uses it.
+  bool is_tail_doubtful = false;
+  /// A fetch or its append is under way.
+  bool is_busy = false;
+  /// The mirror has let go of the topic.
+  bool is_dropped = false;
+  rt::time_point retry_at;
+
+  [[nodiscard]] bool is_active() const { return !is_dropped && !progress.is_stopped; }
+  /// Takes the destination's log as it was read.
+  void set_tail(const log_tail& found, std::int64_t now_ms);
+  /// Call for each fetch that continues the copy, before its batches are appended.
+  void note_fetch(broker_id leader, bool has_gap, std::int64_t now_ms);
+  /// The source ended at `source_end` when a fetch was sent at `sent_ms`, and that fetch's batches are appended.
+  void note_success(offset source_end, std::int64_t sent_ms);
+  /// Returns true when failures have lasted long enough to become the partition's problem.
+  bool note_failure(const std::string& message, rt::time_point now);
+
+ private:
+  [[nodiscard]] bool may_miss_tombstones(std::int64_t now_ms) const;
+  void request_key_check();
+
+  /// An end of the source that the copy hasn't reached, with its time.
+  std::optional<std::pair<offset, std::int64_t>> goal_;
+  std::optional<rt::time_point> failing_since_;
+  /// Since when an empty copy has been filled from one leader.
+  std::int64_t filling_since_ms_ = -1;
+  broker_id leader_ = no_broker;
+};
+
+}  // namespace moldau::mirror

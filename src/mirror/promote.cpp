@@ -1,0 +1,307 @@
+#include "mirror/promote.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "backup/workers.hpp"
+#include "client/concurrently.hpp"
+#include "mirror/acls.hpp"
+#include "mirror/groups.hpp"
+#include "mirror/seal.hpp"
+#include "mirror/state_log.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+/// The source's ends must stay the same for this long.
+constexpr std::int64_t promotion_poll_ms = 1000;
+constexpr std::chrono::seconds obstacle_note_interval(10);
+
+std::unexpected<error> obstacle(std::string why) {
+  return fail(errc::timed_out, std::move(why));
+}
+
+class promotion_run {
+ public:
+  promotion_run(site* source, site& destination, promote_options options)
+      : source_(source), site_(destination), options_(std::move(options)), log_(destination), sealed_(destination) {}
+
+  rt::task<result<promotion_report>> run() {
+    if (source_ != nullptr) options_.source_cluster = source_->id();
+    MOLDAU_CO_TRY(co_await choose_topics());
+    if (source_ != nullptr) {
+      MOLDAU_CO_TRY(co_await seal_without_lag());
+    } else {
+      MOLDAU_CO_TRY(co_await seal_topics(chosen_));
+      tails_ = co_await sealed_.read_final_tails();
+    }
+    MOLDAU_CO_TRY(co_await log_.write([this](const stored_state& state, state_changes& changes) -> result<void> {
+      record_promotions(state, changes);
+      return {};
+    }));
+    MOLDAU_CO_TRY(co_await seal_topics(recorded_));
+    MOLDAU_CO_TRY(co_await sealed_.open());
+    for (const auto& [name, topic] : recorded_) report_.topics.try_emplace(name);
+    co_return std::move(report_);
+  }
+
+ private:
+  [[nodiscard]] bool is_all() const { return options_.topics.empty(); }
+  [[nodiscard]] link_record link() const {
+    const auto found = log_.state().links.find(options_.source_cluster);
+    return found == log_.state().links.end() ? link_record() : found->second;
+  }
+
+  result<void> choose_source_cluster(const topic_table& topics) {
+    if (!options_.source_cluster.empty()) return {};
+    std::set<std::string> clusters;
+    for (const auto& [name, topic] : topics) {
+      if (topic.marker) clusters.insert(topic.marker->source_cluster);
+    }
+    for (const auto& [cluster, record] : log_.state().links) {
+      if (is_all() && !record.is_promoted) clusters.insert(cluster);
+    }
+    if (clusters.size() > 1) {
+      return fail(errc::invalid_argument, fmt::format("the topics mirror several clusters: choose one of {} with "
+                                                      "--source-cluster",
+                                                      backup::join_some({clusters.begin(), clusters.end()})));
+    }
+    if (!clusters.empty()) options_.source_cluster = *clusters.begin();
+    return {};
+  }
+
+  rt::task<result<void>> choose_topics() {
+    MOLDAU_CO_TRY_ASSIGN(const topic_filter named, topic_filter::make({.topics = options_.topics}));
+    MOLDAU_CO_TRY_ASSIGN(const topic_table topics, co_await describe_topics(site_, named));
+    MOLDAU_CO_TRY(co_await log_.catch_up());
+    MOLDAU_CO_TRY(choose_source_cluster(topics));
+    const stored_state& state = log_.state();
+    const bool is_known = options_.source_cluster.empty() ? !state.links.empty() : state.links.contains(options_.source_cluster);
+    if (!is_known) co_return fail(errc::not_found, "the destination is no mirror of that cluster");
+    chosen_.clear();
+    recorded_.clear();
+    for (const auto& [name, topic] : topics) {
+      if (topic.failure) co_return fail(topic.failure->code, fmt::format("'{}': {}", name, topic.failure->message));
+      if (!topic.marker || topic.marker->source_cluster != options_.source_cluster) continue;
+      const bool is_recorded = state.is_promoted(name, options_.source_cluster) && state.promotions.at(name).id == topic.id;
+      (is_recorded ? recorded_ : chosen_)[name] = topic;
+    }
+    for (const std::string& name : options_.topics) {
+      if (chosen_.contains(name) || recorded_.contains(name)) continue;
+      if (!topics.contains(name) || topics.at(name).marker || !state.promotions.contains(name))
+        co_return fail(errc::not_found, fmt::format("the destination has no mirror of '{}' from that cluster", name));
+    }
+    co_return result<void>();
+  }
+
+  rt::task<result<void>> seal_topics(const topic_table& topics) {
+    result<void> out;
+    co_await client::for_each_concurrently(topics, [&](const auto& topic) -> rt::task<void> {
+      if (auto done = co_await sealed_.seal(topic.first, topic.second.partitions); !done) out = std::move(done);
+    });
+    co_return out;
+  }
+
+  [[nodiscard]] std::vector<topic_partition> chosen_partitions() const {
+    std::vector<topic_partition> out;
+    for (const auto& [name, topic] : chosen_) std::ranges::move(partitions_of(name, topic.partitions), std::back_inserter(out));
+    return out;
+  }
+
+  rt::task<result<void>> seal_without_lag() {
+    // An interrupted promotion has kept the mirror from these.
+    topic_table left_sealed = chosen_;
+    std::erase_if(left_sealed, [](const auto& topic) { return !topic.second.marker->is_sealed; });
+    MOLDAU_CO_TRY(co_await seal_topics(left_sealed));
+    MOLDAU_CO_TRY(co_await sealed_.hand_to_mirror());
+
+    const rt::time_point began = site_.world().now();
+    std::optional<std::map<topic_partition, offset>> earlier_ends;
+    for (rt::time_point note_at = began;;) {
+      auto ends = co_await find_common_ends();
+      result<void> done;
+      if (!ends) done = std::unexpected(ends.error());
+      const bool is_first_look = ends && !earlier_ends;
+      if (ends && *ends != earlier_ends) done = obstacle("producers still write to the source");
+      earlier_ends = ends ? std::optional(*ends) : std::nullopt;
+      if (done) {
+        done = co_await seal_and_finish(*ends);
+        if (done) co_return done;
+        MOLDAU_CO_TRY(co_await sealed_.hand_to_mirror());
+      }
+      const rt::time_point now = site_.world().now();
+      const bool is_late = now - began >= std::chrono::milliseconds(options_.wait_ms);
+      if (is_late && !(is_first_look && !std::exchange(has_had_extra_look_, true)))
+        co_return fail(done.error().code, "nothing was promoted: " + done.error().message);
+      if (!is_first_look && now >= note_at) {
+        options_.note("waiting: " + done.error().message);
+        note_at = now + obstacle_note_interval;
+      }
+      if (!co_await site_.sleep_ms(promotion_poll_ms)) co_return fail(errc::closed);
+    }
+  }
+
+  result<void> check_topics() const {
+    const link_record reported = link();
+    for (const auto& [name, topic] : sources_) {
+      const bool is_reverse = topic.marker && topic.marker->source_cluster == site_.id();
+      if (chosen_.contains(name) || is_reverse || log_.state().is_promoted(name, source_->id())) continue;
+      const auto problem = reported.problems.find("topic " + name);
+      return obstacle(fmt::format("'{}' isn't mirrored{}", name,
+                                  problem == reported.problems.end() ? " yet" : ": " + problem->second));
+    }
+    for (const auto& [name, copy] : chosen_) {
+      const auto source = sources_.find(name);
+      if (source == sources_.end() || are_different_topics(copy.marker->source_topic, source->second.id)) {
+        return obstacle(fmt::format("the source has deleted '{}', or the mirror no longer selects it. Promote it with "
+                                    "--force, or delete the copy",
+                                    name));
+      }
+      if (source->second.failure) return obstacle(fmt::format("'{}': {}", name, source->second.failure->message));
+      if (source->second.partitions != copy.partitions)
+        return obstacle(fmt::format("the copy of '{}' has another number of partitions", name));
+    }
+    return {};
+  }
+
+  result<void> check_partition(const topic_partition& of, const log_tail& source, const log_tail& copy) const {
+    const topic_facts& topic = chosen_.at(of.topic);
+    const topic_progress* reported = log_.state().find_progress(of.topic, topic.id);
+    const auto index = static_cast<std::size_t>(of.partition.value());
+    const partition_progress progress =
+        reported != nullptr && index < reported->partitions.size() ? reported->partitions[index] : partition_progress();
+    const std::string name = backup::name_of(of);
+    if (progress.is_stopped) return obstacle(fmt::format("{} is stopped: {}", name, progress.problem));
+    if (source.end != copy.end) {
+      return obstacle(fmt::format("{} ends at offset {} at the source, and at {} at the destination. {}", name,
+                                  source.end.value(), copy.end.value(),
+                                  progress.problem.empty() ? "The mirror must run, and transactions must end" : progress.problem));
+    }
+    if (source.last && copy.last) {
+      fingerprint original = *source.last;
+      original.epoch = no_leader_epoch;
+      if (compare_batches(*copy.last, original) == history::different)
+        return obstacle(fmt::format("{} has another history at the source", name));
+    }
+    if (topic.is_compacted() && (progress.needs_key_check || progress.end != copy.end))
+      return obstacle(fmt::format("the mirror hasn't confirmed the keys of {} yet", name));
+    return {};
+  }
+
+  /// The ends that both sites have, or the obstacle.
+  rt::task<result<std::map<topic_partition, offset>>> find_common_ends() {
+    MOLDAU_CO_TRY(co_await choose_topics());
+    MOLDAU_CO_TRY_ASSIGN(const topic_filter wanted,
+                         topic_filter::make(is_all() ? link().copied : scope{.topics = options_.topics}));
+    MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(*source_, wanted));
+    MOLDAU_CO_TRY(check_topics());
+    // A leader that is cut off from its cluster still responds, with an old end.
+    for (const auto& [name, topic] : chosen_) source_->cluster()->view().forget(name);
+    const auto copies = co_await read_tails(site_, chosen_partitions(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(copies));
+    const auto sources = co_await read_tails(*source_, chosen_partitions(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(sources));
+    std::map<topic_partition, offset> ends;
+    for (const auto& [partition, source] : sources) {
+      MOLDAU_CO_TRY(check_partition(partition, *source, *copies.at(partition)));
+      ends[partition] = source->end;
+      source_starts_[partition] = source->start;
+    }
+    co_return ends;
+  }
+
+  rt::task<result<void>> copy_groups(const std::map<topic_partition, offset>& ends) {
+    std::set<std::string> topics;
+    for (const auto& [name, topic] : chosen_) topics.insert(name);
+    MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(*source_, std::move(topics), true));
+    if (!groups.failures.empty()) co_return obstacle(backup::join_some(groups.failures, "; "));
+    client::retry_timer timer(*site_.cluster(), site_.cluster()->options().api_timeout_ms);
+    group_outcome written;
+    // A coordinator refuses the offsets until it has seen the seal.
+    do {
+      MOLDAU_CO_TRY_ASSIGN(written, co_await write_groups(site_, log_, groups, ends));
+    } while (!written.failures.empty() && co_await timer.wait());
+    if (!written.failures.empty()) co_return obstacle(backup::join_some(written.failures, "; "));
+    for (const auto& [name, group] : groups.groups) {
+      if (written.kept.contains(name)) {
+        options_.note(fmt::format("the group '{}' is in use at the destination, and keeps its own offsets", name));
+      } else if (group.has_members) {
+        options_.note(fmt::format("the group '{}' still has members at the source; later commits aren't copied", name));
+      }
+    }
+    co_return result<void>();
+  }
+
+  rt::task<result<void>> seal_and_finish(const std::map<topic_partition, offset>& ends) {
+    MOLDAU_CO_TRY(co_await seal_topics(chosen_));
+    tails_ = co_await sealed_.read_final_tails();
+    MOLDAU_CO_TRY(client::first_failure(tails_));
+    for (const auto& [name, copy] : chosen_) {
+      settings_plan plan = plan_settings(sources_.at(name), copy);
+      if (!plan.changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(plan.changes)));
+    }
+    const scope copied = link().copied;
+    if (copied.has_acls && !link().is_promoted) MOLDAU_CO_TRY(co_await copy_acls(*source_, site_, log_));
+    if (copied.has_groups) MOLDAU_CO_TRY(co_await copy_groups(ends));
+    std::map<topic_partition, offset> starts = source_starts_;
+    std::erase_if(starts, [&](const auto& one) { return !tails_.contains(one.first) || one.second <= tails_.at(one.first)->start; });
+    if (!starts.empty()) MOLDAU_CO_TRY(co_await site_.wait_for_all(site_.admin().delete_records(std::move(starts))));
+    const auto latest =
+        co_await list_offsets(*source_, chosen_partitions(), client::offset_spec::latest(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(latest));
+    for (const auto& [partition, end] : latest) {
+      if (*end != tails_.at(partition)->end)
+        co_return obstacle(fmt::format("producers still write to {} at the source", backup::name_of(partition)));
+    }
+    co_return result<void>();
+  }
+
+  /// From this write on, the promotion stands.
+  void record_promotions(const stored_state& state, state_changes& changes) {
+    for (const auto& [name, topic] : chosen_) {
+      promotion record{options_.source_cluster, topic.marker->source_topic, topic.id, site_.world().wall_ms()};
+      const topic_progress* reported = state.find_progress(name, topic.id);
+      std::vector<partition_progress>& partitions = report_.topics[name];
+      if (reported != nullptr) partitions = reported->partitions;
+      partitions.resize(topic.partitions);
+      for (const topic_partition& one : partitions_of(name, topic.partitions)) {
+        record.partitions.push_back(tails_.at(one).value_or(log_tail{.end = no_offset}));
+        partitions[record.partitions.size() - 1].end = record.partitions.back().end;
+      }
+      changes.set_promotion(name, record);
+    }
+    report_.link = link();
+    if (!is_all() || options_.source_cluster.empty()) return;
+    link_record ended = report_.link;
+    ended.is_promoted = true;
+    changes.set_link(options_.source_cluster, ended);
+  }
+
+  site* source_;
+  site& site_;
+  promote_options options_;
+  state_log log_;
+  sealed_topics sealed_;
+  /// The mirrored topics to promote, and those whose promotion was recorded before an interruption.
+  topic_table chosen_;
+  topic_table recorded_;
+  topic_table sources_;
+  std::map<topic_partition, offset> source_starts_;
+  partition_outcomes<log_tail> tails_;
+  promotion_report report_;
+  /// Equal ends need a second look, also when the time is up.
+  bool has_had_extra_look_ = false;
+};
+
+}  // namespace
+
+rt::task<result<promotion_report>> promote(site* source, site& destination, promote_options options) {
+  promotion_run work(source, destination, std::move(options));
+  co_return co_await work.run();
+}
+
+}  // namespace moldau::mirror

@@ -1,0 +1,185 @@
+#include "mirror/rejoin.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "backup/workers.hpp"
+#include "mirror/groups.hpp"
+#include "mirror/seal.hpp"
+#include "mirror/state_log.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+/// The promotion of `promoted`, if it had mirrored `origin` of that cluster.
+const promotion* find_promotion(const stored_state& state, const std::string& name, const topic_facts& promoted,
+                                const std::string& origin_cluster, const topic_facts& origin) {
+  if (!state.is_promoted(name, origin_cluster)) return nullptr;
+  const promotion& found = state.promotions.at(name);
+  return found.id == promoted.id && !are_different_topics(found.source_topic, origin.id) ? &found : nullptr;
+}
+
+/// Empty if the log still ends as the shared history did.
+std::string describe_difference(const topic_partition& of, const log_tail& shared, const log_tail& now) {
+  const std::string name = backup::name_of(of);
+  if (shared.end == no_offset) return fmt::format("{} was offline during the promotion", name);
+  if (now.end > shared.end) {
+    return fmt::format("{} has the offsets {} to {}, which the source never got", name, shared.end.value(),
+                       now.end.value() - 1);
+  }
+  if (now.end < shared.end) return fmt::format("{} has lost its offsets from {} on", name, now.end.value());
+  if (!shared.last || !now.last) return {};
+  fingerprint last = *now.last;
+  last.epoch = no_leader_epoch;
+  if (compare_batches(*shared.last, last) != history::different) return {};
+  return fmt::format("{} has another history below offset {}", name, now.end.value());
+}
+
+class rejoin_run {
+ public:
+  rejoin_run(site& source, site& destination, topic_filter chosen)
+      : source_(source),
+        site_(destination),
+        chosen_(std::move(chosen)),
+        source_log_(source),
+        log_(destination),
+        sealed_(destination) {}
+
+  rt::task<result<rejoin_plan>> run(std::function<bool(const rejoin_plan&)> confirm) {
+    MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(source_, chosen_));
+    MOLDAU_CO_TRY_ASSIGN(copies_, co_await describe_topics(site_, chosen_));
+    MOLDAU_CO_TRY(co_await source_log_.catch_up());
+    MOLDAU_CO_TRY(co_await log_.catch_up());
+    for (const auto& [name, copy] : copies_) {
+      if (sources_.contains(name)) MOLDAU_CO_TRY(co_await plan_topic(name, sources_.at(name), copy));
+    }
+    if (!plan_.discarded.empty() && !confirm(plan_)) co_return fail(errc::cancelled, "nothing was changed");
+    MOLDAU_CO_TRY(co_await log_.create());
+    if (auto held = co_await seal_topics(); !held) {
+      MOLDAU_CO_TRY(co_await sealed_.open());
+      co_return std::unexpected(std::move(held).error());
+    }
+    std::set<std::string> topics;
+    for (const auto& [name, shared] : promotions_) topics.insert(name);
+    MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(site_, std::move(topics), true));
+    if (!groups.failures.empty()) co_return fail(errc::timed_out, backup::join_some(groups.failures, "; "));
+    std::vector<topic_id> discarded;
+    for (const auto& [name, differences] : plan_.discarded) {
+      discarded.push_back(copies_.at(name).id);
+      sealed_.forget(name);
+    }
+    if (!discarded.empty()) MOLDAU_CO_TRY(co_await site_.wait_for_all(site_.admin().delete_topics_by_id(discarded)));
+    // Before the record: a promotion at the destination is the only evidence for its sealed topics.
+    MOLDAU_CO_TRY(co_await sealed_.hand_to_mirror());
+    MOLDAU_CO_TRY(co_await log_.write(
+        [&](const stored_state& state, state_changes& changes) { return record_rejoin(groups, state, changes); }));
+    co_return std::move(plan_);
+  }
+
+ private:
+  rt::task<result<void>> plan_topic(const std::string& name, const topic_facts& source, const topic_facts& copy) {
+    for (const topic_facts* one : {&source, &copy}) {
+      if (one->failure) co_return fail(one->failure->code, fmt::format("'{}': {}", name, one->failure->message));
+    }
+    if (source.marker && source.marker->source_cluster == site_.id()) {
+      co_return fail(errc::invalid_argument,
+                     fmt::format("the source's '{}' still mirrors the destination: promote it, or exclude it", name));
+    }
+    const bool is_from_source = copy.marker && copy.marker->source_cluster == source_.id();
+    const promotion* there = find_promotion(source_log_.state(), name, source, site_.id(), copy);
+    const promotion* here = find_promotion(log_.state(), name, copy, source_.id(), source);
+    if (is_from_source && !copy.marker->is_sealed && here == nullptr) co_return result<void>();
+    const auto tails = co_await read_tails(site_, partitions_of(name, copy.partitions), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(tails));
+    const promotion* shared = here == nullptr || (there != nullptr && there->time_ms > here->time_ms) ? there : here;
+    if (shared == nullptr || (copy.marker && !is_from_source)) {
+      if (copy.marker || std::ranges::any_of(tails, [](const auto& one) { return one.second->end > offset(0); }))
+        plan_.unrelated.push_back(name);
+      co_return result<void>();
+    }
+    promotions_[name] = *shared;
+    std::vector<std::string> differences;
+    if (copy.partitions > source.partitions) differences.push_back(fmt::format("'{}' has more partitions", name));
+    for (const auto& [partition, tail] : tails) {
+      ends_[partition] = tail->end;
+      const auto index = static_cast<std::size_t>(partition.partition.value());
+      std::string line =
+          describe_difference(partition, index < shared->partitions.size() ? shared->partitions[index] : log_tail(), *tail);
+      if (!line.empty()) differences.push_back(std::move(line));
+    }
+    if (differences.empty()) {
+      plan_.kept.push_back(name);
+    } else {
+      plan_.discarded[name] = std::move(differences);
+    }
+    co_return result<void>();
+  }
+
+  rt::task<result<void>> seal_topics() {
+    for (const auto& [name, shared] : promotions_) {
+      const config::mirror_marker marker{.source_topic = sources_.at(name).id, .source_cluster = source_.id()};
+      MOLDAU_CO_TRY(co_await sealed_.seal(name, copies_.at(name).partitions, marker));
+    }
+    for (const auto& [partition, tail] : co_await sealed_.read_final_tails()) {
+      MOLDAU_CO_TRY(tail);
+      if (tail->end == ends_.at(partition)) continue;
+      co_return fail(errc::invalid_update_version,
+                     fmt::format("{} has got records at the destination meanwhile, so nothing was changed. Stop its "
+                                 "producers first",
+                                 backup::name_of(partition)));
+    }
+    co_return result<void>();
+  }
+
+  result<void> record_rejoin(const group_snapshot& groups, const stored_state& state, state_changes& changes) const {
+    for (const auto& [name, record] : state.promotions) {
+      MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen_.includes(name));
+      if (is_chosen && record.source_cluster == source_.id()) changes.set_promotion(name, std::nullopt);
+    }
+    for (const std::string& name : plan_.kept) {
+      topic_progress progress{.id = copies_.at(name).id};
+      for (const topic_partition& one : partitions_of(name, copies_.at(name).partitions))
+        progress.partitions.push_back({.end = ends_.at(one)});
+      changes.set_progress(name, progress);
+    }
+    for (const auto& [name, group] : groups.groups)
+      claim_offsets(name, group.offsets, site_.world().wall_ms(), state, changes);
+    link_record link = state.links.contains(source_.id()) ? state.links.at(source_.id()) : link_record();
+    link.is_promoted = false;
+    changes.set_link(source_.id(), link);
+    // The ACLs that the source once got from here now follow it, so those that it has revoked since are deleted.
+    if (const auto& theirs = source_log_.state().copied_acls; theirs.contains(site_.id())) {
+      std::set<client::acl_binding> acls = theirs.at(site_.id());
+      if (const auto own = state.copied_acls.find(source_.id()); own != state.copied_acls.end())
+        acls.insert(own->second.begin(), own->second.end());
+      changes.set_acls(source_.id(), acls);
+    }
+    return {};
+  }
+
+  site& source_;
+  site& site_;
+  topic_filter chosen_;
+  state_log source_log_;
+  state_log log_;
+  sealed_topics sealed_;
+  topic_table sources_;
+  topic_table copies_;
+  /// Of the topics that are kept or discarded.
+  std::map<std::string, promotion> promotions_;
+  std::map<topic_partition, offset> ends_;
+  rejoin_plan plan_;
+};
+
+}  // namespace
+
+rt::task<result<rejoin_plan>> rejoin(site& source, site& destination, scope topics,
+                                     std::function<bool(const rejoin_plan&)> confirm) {
+  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(topics));
+  rejoin_run work(source, destination, std::move(chosen));
+  co_return co_await work.run(std::move(confirm));
+}
+
+}  // namespace moldau::mirror

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "mirror/site.hpp"
+#include "mirror/state.hpp"
+
+namespace moldau::mirror {
+
+struct rejoin_plan {
+  /// These have nothing that the source lacks, and become mirrors as they are.
+  std::vector<std::string> kept;
+  /// These are deleted at the destination and copied again. Each has lines that say where the histories differ.
+  std::map<std::string, std::vector<std::string>> discarded;
+  /// No promotion links these to the source's topics of the same names, so they stay as they are.
+  std::vector<std::string> unrelated;
+};
+
+/// Prepares a destination to mirror a source after a promotion of either one. It calls `confirm` before it changes
+/// anything, if the plan discards records. Errors: `cancelled` if that returns false; `invalid_update_version` if the
+/// destination gets records meanwhile.
+[[nodiscard]] rt::task<result<rejoin_plan>> rejoin(site& source, site& destination, scope topics,
+                                                   std::function<bool(const rejoin_plan&)> confirm);
+
+}  // namespace moldau::mirror

@@ -1,0 +1,377 @@
+#include "mirror/service.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "backup/workers.hpp"
+#include "base/metrics.hpp"
+#include "http/server.hpp"
+#include "mirror/acls.hpp"
+#include "mirror/copier.hpp"
+#include "mirror/groups.hpp"
+#include "mirror/key_check.hpp"
+#include "mirror/metrics.hpp"
+#include "mirror/state_log.hpp"
+#include "mirror/topic_follower.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+constexpr std::int64_t service_poll_ms = 100;
+constexpr std::int64_t new_topic_poll_ms = 300;
+constexpr std::int64_t key_check_poll_ms = 1000;
+constexpr std::chrono::minutes slow_checkpoint_time(1);
+/// After this time without a checkpoint, the start offsets follow anyway, or the destination's disks would fill up.
+constexpr std::chrono::minutes trim_delay_max(15);
+constexpr std::string_view topic_subject = "topic ";
+
+std::vector<topic_partition> names_of(const std::vector<partition_ptr>& copies) {
+  std::vector<topic_partition> out;
+  for (const partition_ptr& copy : copies) out.push_back(copy->name);
+  return out;
+}
+
+class mirror_service {
+ public:
+  mirror_service(site& source, site& destination, service_options options, topic_filter chosen)
+      : source_(source),
+        destination_(destination),
+        options_(std::move(options)),
+        log_(destination),
+        copier_(source, destination, options_.bytes_per_second, options_.note),
+        follower_(source, destination, log_, copier_,
+                  {std::move(chosen), options_.copied.topics, options_.replication_factor}, options_.note),
+        server_(source.world(), {}),
+        checkpoint_at_(source.world().now()) {}
+
+  rt::task<result<void>> run() {
+    auto done = co_await start();
+    if (done) done = co_await run_loops();
+    if (is_listening_) co_await server_.stop();
+    if (!done && done.error().code == errc::cancelled) {
+      options_.note(done.error().message);
+      co_return result<void>();
+    }
+    co_return done;
+  }
+
+ private:
+  rt::task<result<void>> start() {
+    // Before the claim, which ends another mirror.
+    if (options_.metrics_listener) MOLDAU_CO_TRY(listen(*options_.metrics_listener));
+    MOLDAU_CO_TRY(co_await log_.create());
+    MOLDAU_CO_TRY(co_await log_.write([&](const stored_state& state, state_changes& changes) -> result<void> {
+      MOLDAU_TRY(check_link(state, false));
+      const auto before = state.links.find(source_.id());
+      link_ = {.owner = destination_.owner(), .copied = options_.copied, .reported_ms = source_.world().wall_ms()};
+      if (before != state.links.end()) link_.offsets_ms = before->second.offsets_ms;
+      changes.set_link(source_.id(), link_);
+      return {};
+    }));
+    log_.set_guard([this](const stored_state& state) {
+      auto allowed = check_link(state, true);
+      if (!allowed) end_with(allowed);
+      return allowed;
+    });
+    if (options_.copied.has_acls) {
+      const auto copied = co_await copy_acls(source_, destination_, log_);
+      if (!copied && !client::may_retry(copied.error().code)) {
+        co_return fail(copied.error().code,
+                       fmt::format("the ACLs can't be copied: {}. --no-acls leaves them out", copied.error().message));
+      }
+    }
+    options_.note(fmt::format("mirroring the cluster {} into the cluster {}", source_.id(), destination_.id()));
+    co_return result<void>();
+  }
+
+  result<void> listen(const rt::endpoint& at) {
+    server_.route(http::method::get, "/metrics", [this](const http::request&) { return serve_metrics(); });
+    const auto opened = server_.listen(at);
+    is_listening_ = opened.has_value();
+    if (opened) return {};
+    return fail(opened.error().code,
+                fmt::format("the metrics can't be served on {}: {}", at.to_string(), opened.error().message));
+  }
+
+  rt::task<http::response> serve_metrics() const {
+    co_return http::response{.content_type = std::string(base::metrics::content_type),
+                             .body = format_metrics(copier_, link_, source_.world().wall_ms())};
+  }
+
+  [[nodiscard]] result<void> check_link(const stored_state& state, bool must_own) const {
+    const auto link = state.links.find(source_.id());
+    if (link == state.links.end()) return {};
+    if (link->second.is_promoted) {
+      return fail(errc::cancelled,
+                  "the destination was promoted, so this mirror writes nothing. 'moldau mirror rejoin' undoes that");
+    }
+    if (!must_own || link->second.owner == destination_.owner()) return {};
+    return fail(errc::fenced_instance_id, "another mirror of the same source has started, and has taken over");
+  }
+
+  void end_with(result<void> outcome) {
+    if (!outcome_) outcome_ = std::move(outcome);
+  }
+
+  rt::task<result<void>> run_loops() {
+    rt::gate loops;
+    loops.spawn(copier_.run());
+    loops.spawn(follow_topics());
+    loops.spawn(make_checkpoints());
+    loops.spawn(report_progress());
+    loops.spawn(check_keys());
+    while (!outcome_ && !options_.should_stop()) co_await source_.sleep_ms(service_poll_ms);
+    end_with(options_.runs_once ? fail(errc::timed_out, "it was stopped before the copy was complete") : result<void>());
+    source_.close();
+    // A promotion relies on the last report.
+    if (*outcome_ || options_.runs_once) {
+      if (const auto reported = co_await report(); !reported && *outcome_ && options_.runs_once) outcome_ = reported;
+    }
+    co_await source_.world().sleep_for({});
+    destination_.close();
+    co_await loops.drained();
+    co_await source_.world().sleep_for({});
+    co_return *outcome_;
+  }
+
+  /// Logs a problem when it begins or changes, and when it ends.
+  void set_problem(const std::string& subject, const result<void>& outcome) {
+    if (outcome_) return;
+    if (outcome) {
+      if (link_.problems.erase(subject) > 0) options_.note(subject + ": the problem is over");
+    } else if (std::exchange(link_.problems[subject], outcome.error().message) != outcome.error().message) {
+      options_.note(fmt::format("{}: {}", subject, outcome.error().message));
+    }
+  }
+
+  /// Returns whether new topics wait for the next round.
+  rt::task<result<bool>> follow_once() {
+    for (site* one : {&source_, &destination_}) {
+      const auto same = co_await one->identify();
+      if (!same && same.error().code == errc::inconsistent_cluster_id) end_with(same);
+      MOLDAU_CO_TRY(same);
+    }
+    result<void> acls;
+    if (options_.copied.has_acls) acls = co_await copy_acls(source_, destination_, log_);
+    set_problem("ACLs", acls);
+    MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(acls.has_value()));
+    for (const auto& [subject, problem] : std::map(link_.problems)) {
+      if (subject.starts_with(topic_subject) && !followed.problems.contains(subject.substr(topic_subject.size())))
+        set_problem(subject, {});
+    }
+    for (const auto& [topic, problem] : followed.problems)
+      set_problem(std::string(topic_subject) + topic, fail(errc::unknown_server_error, problem));
+    co_return followed.has_new_topics;
+  }
+
+  rt::task<void> follow_topics() {
+    for (bool has_new_topics = false;;) {
+      const auto followed = co_await follow_once();
+      set_problem("topics", followed ? result<void>() : std::unexpected(followed.error()));
+      const bool had_new_topics = std::exchange(has_new_topics, followed.value_or(false));
+      // A topic that stays new, because it can't be created or described, doesn't hold the checkpoints back.
+      new_topic_rounds_ = has_new_topics && had_new_topics ? new_topic_rounds_ + 1 : 0;
+      const bool comes_again_soon = has_new_topics && new_topic_rounds_ < 10;
+      knows_topics_ = knows_topics_ || (followed && !comes_again_soon);
+      if (!followed && options_.runs_once) end_with(std::unexpected(followed.error()));
+      if (!co_await source_.sleep_ms(comes_again_soon ? new_topic_poll_ms : options_.refresh_interval_ms)) co_return;
+    }
+  }
+
+  rt::task<result<void>> await_copies(const std::vector<partition_ptr>& copies, const partition_outcomes<offset>& ends) {
+    const rt::time_point slow_at = source_.world().now() + slow_checkpoint_time;
+    // The offsets may belong to another history, until a fetch that was sent after them has continued the copy's.
+    std::map<topic_partition, std::uint64_t> successes;
+    for (const partition_ptr& copy : copies) successes[copy->name] = copy->successes + 2;
+    for (const partition_ptr& copy : copies) {
+      const auto has_arrived = [&] {
+        return copy->successes >= successes.at(copy->name) && copy->progress.end >= *ends.at(copy->name);
+      };
+      while (copy->is_active() && !has_arrived()) {
+        if (options_.copied.has_groups && source_.world().now() > slow_at && link_.offsets_ms >= 0) {
+          set_problem("groups", fail(errc::timed_out, fmt::format("their offsets wait for the records of {}, which "
+                                                                  "lags or has an open transaction",
+                                                                  backup::name_of(copy->name))));
+        }
+        if (options_.runs_once && !copy->progress.problem.empty()) co_return fail(errc::timed_out, copy->progress.problem);
+        if (!co_await source_.sleep_ms(service_poll_ms)) co_return fail(errc::closed);
+      }
+    }
+    co_return result<void>();
+  }
+
+  /// The order keeps a pipeline whole. An offset is written only when the results of the input before it are copied,
+  /// in whichever topic, and records are deleted only when the offsets that are beyond them are written.
+  rt::task<result<void>> make_checkpoint() {
+    const std::vector<partition_ptr> copies = copier_.active_partitions();
+    std::vector<offset> starts;
+    std::set<std::string> topics;
+    for (const partition_ptr& copy : copies) {
+      starts.push_back(copy->source_start);
+      topics.insert(copy->name.topic);
+    }
+    const std::int64_t began_ms = source_.world().wall_ms();
+    group_snapshot groups;
+    if (options_.copied.has_groups) {
+      MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(source_, std::move(topics), false));
+    }
+    const auto source_ends =
+        co_await list_offsets(source_, names_of(copies), client::offset_spec::latest(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(source_ends));
+    MOLDAU_CO_TRY(co_await await_copies(copies, source_ends));
+    std::map<topic_partition, offset> ends;
+    for (const partition_ptr& copy : copies) {
+      if (copy->is_active()) ends[copy->name] = copy->progress.end;
+    }
+    MOLDAU_CO_TRY_ASSIGN(group_outcome written, co_await write_groups(destination_, log_, groups, std::move(ends)));
+    for (const std::string& group : written.kept) {
+      if (!link_.kept_groups.contains(group))
+        options_.note(fmt::format("the group '{}' is in use at the destination, and keeps its own offsets", group));
+    }
+    link_.kept_groups = std::move(written.kept);
+    written.failures.insert(written.failures.end(), groups.failures.begin(), groups.failures.end());
+    if (!written.failures.empty()) co_return fail(errc::unknown_server_error, backup::join_some(written.failures, "; "));
+    if (options_.copied.has_groups) link_.offsets_ms = began_ms;
+    checkpoint_at_ = source_.world().now();
+    for (std::size_t i = 0; i < copies.size(); ++i) copies[i]->wanted_start = starts[i];
+    co_return result<void>();
+  }
+
+  rt::task<void> make_checkpoints() {
+    while (!knows_topics_) {
+      if (!co_await source_.sleep_ms(service_poll_ms)) co_return;
+    }
+    if (options_.runs_once) co_return end_with(co_await finish_once());
+    do {
+      set_problem("groups", co_await make_checkpoint());
+    } while (co_await source_.sleep_ms(options_.commit_interval_ms));
+  }
+
+  rt::task<result<void>> finish_once() {
+    // The first checkpoint began before the source's start offsets were known.
+    MOLDAU_CO_TRY(co_await make_checkpoint());
+    MOLDAU_CO_TRY(co_await make_checkpoint());
+    MOLDAU_CO_TRY(co_await move_starts());
+    const auto awaits_check = [](const partition_ptr& copy) { return copy->progress.needs_key_check; };
+    while (std::ranges::any_of(copier_.active_partitions(), awaits_check) && !link_.problems.contains("key checks")) {
+      if (!co_await source_.sleep_ms(service_poll_ms)) co_return fail(errc::closed);
+    }
+    std::vector<std::string> problems;
+    for (const auto& [subject, problem] : link_.problems) problems.push_back(fmt::format("{}: {}", subject, problem));
+    for (const auto& [name, copy] : copier_.partitions()) {
+      if (copy->progress.is_stopped) problems.push_back(fmt::format("{} is stopped", backup::name_of(name)));
+    }
+    if (problems.empty()) co_return result<void>();
+    co_return fail(errc::unknown_server_error, "the copy is incomplete: " + backup::join_some(problems, "; "));
+  }
+
+  rt::task<result<void>> move_starts() {
+    const bool is_overdue = source_.world().now() - checkpoint_at_ > trim_delay_max;
+    const std::vector<partition_ptr> copies = copier_.active_partitions();
+    std::map<topic_partition, offset> starts;
+    for (const partition_ptr& copy : copies) {
+      if (!copy->tail) continue;
+      const offset start = std::min(is_overdue ? copy->source_start : copy->wanted_start, copy->tail->end);
+      if (start > copy->tail->start) starts[copy->name] = start;
+    }
+    if (starts.empty()) co_return result<void>();
+    MOLDAU_CO_TRY_ASSIGN(const auto moved, co_await destination_.wait(destination_.admin().delete_records(starts)));
+    for (const partition_ptr& copy : copies) {
+      const auto done = moved.find(copy->name);
+      if (done != moved.end() && done->second && copy->tail)
+        copy->tail->start = std::max(copy->tail->start, starts.at(copy->name));
+    }
+    co_return client::first_failure(moved);
+  }
+
+  /// An append notices that the destination has lost records, but an idle partition has none.
+  rt::task<void> check_ends() {
+    std::vector<partition_ptr> copies = copier_.active_partitions();
+    std::erase_if(copies, [](const partition_ptr& copy) { return !copy->tail; });
+    std::vector<offset> expected;
+    for (const partition_ptr& copy : copies) expected.push_back(copy->tail->end);
+    const auto ends =
+        co_await list_offsets(destination_, names_of(copies), client::offset_spec::latest(), persistence::once);
+    for (std::size_t i = 0; i < copies.size(); ++i) {
+      const result<offset>& end = ends.at(copies[i]->name);
+      if (end && *end < expected[i]) copies[i]->is_tail_doubtful = true;
+    }
+  }
+
+  rt::task<result<void>> report() {
+    co_return co_await log_.write([&](const stored_state& state, state_changes& changes) -> result<void> {
+      link_.reported_ms = source_.world().wall_ms();
+      changes.set_link(source_.id(), link_);
+      std::map<std::string, topic_progress> topics;
+      for (const auto& [name, copy] : copier_.partitions()) {
+        topics[name.topic].id = copy->id;
+        topics[name.topic].partitions.push_back(copy->progress);
+      }
+      for (const auto& [name, progress] : topics) {
+        const topic_progress* stored = state.find_progress(name, progress.id);
+        if (!state.is_promoted(name, source_.id()) && (stored == nullptr || *stored != progress))
+          changes.set_progress(name, progress);
+      }
+      return {};
+    });
+  }
+
+  rt::task<void> report_progress() {
+    while (co_await source_.sleep_ms(options_.commit_interval_ms)) {
+      set_problem("reports", co_await report());
+      set_problem("start offsets", co_await move_starts());
+      co_await check_ends();
+    }
+  }
+
+  rt::task<void> check_keys() {
+    while (co_await source_.sleep_ms(key_check_poll_ms)) {
+      result<void> outcome;
+      for (const partition_ptr& copy : copier_.active_partitions()) {
+        const partition_progress& progress = copy->progress;
+        const bool is_current = source_.world().wall_ms() - progress.caught_up_ms < options_.commit_interval_ms + 1000;
+        if (!progress.needs_key_check || !copy->is_active() || !is_current) continue;
+        const std::uint64_t requests = copy->key_check_requests;
+        const auto found = co_await find_undeleted_key(source_, destination_, copy->name);
+        if (!found) {
+          outcome = std::unexpected(found.error());
+        } else if (*found && copy->is_active()) {
+          copier_.stop_partition(*copy, fmt::format("the key at offset {} was deleted at the source, and its tombstone "
+                                                    "expired (delete.retention.ms) before it was copied",
+                                                    (*found)->value()));
+        } else if (copy->key_check_requests == requests) {
+          copy->progress.needs_key_check = false;
+        }
+      }
+      set_problem("key checks", outcome);
+    }
+  }
+
+  site& source_;
+  site& destination_;
+  service_options options_;
+  state_log log_;
+  copier copier_;
+  topic_follower follower_;
+  http::server server_;
+  link_record link_;
+  rt::time_point checkpoint_at_;
+  /// Set when the service is to end.
+  std::optional<result<void>> outcome_;
+  int new_topic_rounds_ = 0;
+  bool knows_topics_ = false;
+  bool is_listening_ = false;
+};
+
+}  // namespace
+
+rt::task<result<void>> run_service(site& source, site& destination, service_options options) {
+  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(options.copied));
+  mirror_service service(source, destination, std::move(options), std::move(chosen));
+  co_return co_await service.run();
+}
+
+}  // namespace moldau::mirror

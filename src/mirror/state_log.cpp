@@ -1,0 +1,123 @@
+#include "mirror/state_log.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "config/mirror_marker.hpp"
+#include "mirror/log_calls.hpp"
+#include "wire/batch_builder.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+constexpr std::size_t state_replicas_max = 3;
+
+topic_partition state_partition() {
+  return {std::string(config::mirror_state_topic), partition_id(0)};
+}
+
+}  // namespace
+
+rt::task<result<void>> state_log::create() {
+  client::new_topic topic{
+      .name = state_partition().topic,
+      .partitions = 1,
+      .replication_factor = static_cast<std::int16_t>(std::min(site_.broker_count(), state_replicas_max)),
+      .configs = {{"cleanup.policy", "compact"},
+                  {"segment.bytes", "4194304"},
+                  {"min.compaction.lag.ms", "0"},
+                  {"unclean.leader.election.enable", "false"}}};
+  // Only a controller that enforces the marker accepts it.
+  client::new_topic probe = topic;
+  probe.configs[std::string(config::mirror_property)] = config::mirror_marker().to_text();
+  const auto checked = co_await site_.wait_for_all(site_.admin().create_topics({probe}, true));
+  if (!checked && checked.error().code == errc::invalid_config) {
+    co_return fail(errc::unsupported_version,
+                   "only this version of moldau, or a later one, can keep offsets. " + checked.error().message);
+  }
+  auto made = checked;
+  if (checked) made = co_await site_.wait_for_all(site_.admin().create_topics({topic}));
+  if (!made && made.error().code != errc::topic_already_exists) co_return std::unexpected(made.error());
+  exists_ = true;
+  co_return result<void>();
+}
+
+rt::task<result<void>> state_log::run_alone(rt::task<result<void>> work) {
+  while (is_busy_) co_await idle_.wait();
+  is_busy_ = true;
+  auto done = co_await std::move(work);
+  is_busy_ = false;
+  idle_.notify_all();
+  co_return done;
+}
+
+rt::task<result<void>> state_log::catch_up() {
+  return run_alone(read_to_end());
+}
+
+rt::task<result<void>> state_log::write(author make) {
+  return run_alone(write_with_retries(std::move(make)));
+}
+
+rt::task<result<void>> state_log::read_to_end() {
+  const topic_partition partition = state_partition();
+  if (!exists_) {
+    MOLDAU_CO_TRY_ASSIGN(const auto topics, co_await site_.wait(site_.admin().list_topics()));
+    exists_ = std::ranges::count(topics, partition.topic, &client::listed_topic::name) > 0;
+    if (!exists_) co_return result<void>();
+  }
+  const auto ends =
+      co_await list_offsets(site_, {partition}, client::offset_spec::latest(), persistence::until_timeout);
+  MOLDAU_CO_TRY_ASSIGN(const offset end, ends.at(partition));
+  if (end == end_) co_return result<void>();
+  // An end that has moved back comes from a former leader, or from a topic that was created again.
+  const bool restarts = end < end_;
+  std::vector<std::pair<std::string, std::optional<std::string>>> records;
+  const auto collect = [&](const record_view& record) {
+    if (!record.key) return;
+    records.emplace_back(as_text(*record.key), std::nullopt);
+    if (record.value) records.back().second = as_text(*record.value);
+  };
+  MOLDAU_CO_TRY_ASSIGN(const offset reached,
+                       co_await scan_records(site_, partition, restarts ? offset(0) : end_, collect, end));
+  if (restarts) state_ = {};
+  for (const auto& [key, value] : records) MOLDAU_CO_TRY(state_.apply(key, value));
+  end_ = reached;
+  co_return result<void>();
+}
+
+rt::task<result<void>> state_log::append(const state_changes& changes) {
+  wire::batch_builder builder;
+  builder.begin({.base_offset = end_});
+  for (const auto& [key, value] : changes.records) {
+    MOLDAU_CO_TRY(builder.append(site_.world().wall_ms(), as_bytes(key),
+                                 value ? std::optional(as_bytes(*value)) : std::nullopt));
+  }
+  wire::codec_context codecs;
+  MOLDAU_CO_TRY_ASSIGN(const shared_bytes batch, builder.finish(codecs));
+  std::vector<std::byte> field = begin_append(end_);
+  field.insert(field.end(), batch.view().begin(), batch.view().end());
+  std::map<topic_partition, bytes_view> appends{{state_partition(), field}};
+  const auto done = co_await append_batches(site_, std::move(appends), persistence::once);
+  MOLDAU_CO_TRY(done.begin()->second);
+  for (const auto& [key, value] : changes.records) MOLDAU_CO_TRY(state_.apply(key, value));
+  end_ = wire::batch_view(batch).next_offset();
+  co_return result<void>();
+}
+
+rt::task<result<void>> state_log::write_with_retries(author make) {
+  client::retry_timer timer(*site_.cluster(), site_.cluster()->options().api_timeout_ms);
+  while (true) {
+    MOLDAU_CO_TRY(co_await read_to_end());
+    if (guard_) MOLDAU_CO_TRY(guard_(state_));
+    state_changes changes;
+    MOLDAU_CO_TRY(make(state_, changes));
+    if (changes.records.empty()) co_return result<void>();
+    auto done = co_await append(changes);
+    if (done || (done.error().code != errc::offset_out_of_range && !client::may_retry(done.error().code)))
+      co_return done;
+    if (!co_await timer.wait()) co_return done;
+  }
+}
+
+}  // namespace moldau::mirror

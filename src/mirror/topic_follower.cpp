@@ -1,0 +1,138 @@
+#include "mirror/topic_follower.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "backup/workers.hpp"
+#include "client/concurrently.hpp"
+
+namespace moldau::mirror {
+
+rt::task<result<topic_follower::outcome>> topic_follower::follow(bool may_add_topics) {
+  may_add_topics_ = may_add_topics;
+  has_new_topics_ = false;
+  MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe_topics(source_, options_.chosen));
+  MOLDAU_CO_TRY_ASSIGN(const topic_table copies, co_await describe_topics(destination_, options_.chosen));
+  // After the topics: a promotion is recorded before its marker is removed.
+  MOLDAU_CO_TRY(co_await log_.write([](const stored_state&, state_changes&) { return result<void>(); }));
+  outcome out;
+  co_await client::for_each_concurrently(sources, [&](const auto& topic) -> rt::task<void> {
+    const auto copy = copies.find(topic.first);
+    const auto done = co_await follow_topic(topic.first, topic.second, copy == copies.end() ? nullptr : &copy->second);
+    if (!done) out.problems[topic.first] = done.error().message;
+  });
+  for (const std::string& name : options_.named) {
+    if (!sources.contains(name) && !log_.state().is_promoted(name, source_.id()))
+      out.problems[name] = "the source has no such topic, or it is an internal one";
+  }
+  for (const auto& [name, copy] : copies) {
+    if (sources.contains(name) || !copy.marker || copy.marker->source_cluster != source_.id()) continue;
+    out.problems[name] = "the source no longer has it. Promote it with --force, or delete the copy";
+  }
+  for (const partition_ptr& copy : copier_.active_partitions()) {
+    if (!sources.contains(copy->name.topic)) copier_.drop_topic(copy->name.topic);
+  }
+  out.has_new_topics = has_new_topics_;
+  co_return out;
+}
+
+rt::task<result<void>> topic_follower::follow_topic(const std::string& name, const topic_facts& source,
+                                                    const topic_facts* copy) {
+  const bool is_reverse = source.marker && source.marker->source_cluster == destination_.id();
+  const bool is_sealed = copy != nullptr && copy->marker && copy->marker->is_sealed;
+  if (is_reverse || is_sealed || log_.state().is_promoted(name, source_.id())) {
+    copier_.drop_topic(name);
+    co_return result<void>();
+  }
+  if (source.failure) co_return std::unexpected(*source.failure);
+  if (copy != nullptr && copy->failure) {
+    // The broker that was asked may not know a new topic yet.
+    has_new_topics_ = has_new_topics_ || copy->failure->code == errc::unknown_topic_or_partition;
+    co_return std::unexpected(*copy->failure);
+  }
+  if (!may_add_topics_ && (copy == nullptr || !copy->marker))
+    co_return fail(errc::policy_violation, "it waits until the ACLs are copied");
+  if (copy == nullptr) {
+    copier_.drop_topic(name);
+    co_return co_await create_copy(name, source);
+  }
+  if (auto usable = co_await check_copy(name, source, *copy); !usable) {
+    copier_.drop_topic(name);
+    co_return usable;
+  }
+  co_return co_await update_copy(name, source, *copy);
+}
+
+std::vector<client::config_change> topic_follower::plan_changes(const std::string& name, const topic_facts& source,
+                                                                const topic_facts& copy) {
+  settings_plan plan = plan_settings(source, copy);
+  if (!plan.left_out.empty()) {
+    const std::string line = fmt::format("the copy of '{}' doesn't get {}", name, backup::join_some(plan.left_out));
+    if (noted_.insert(line).second) note_(line);
+  }
+  return std::move(plan.changes);
+}
+
+rt::task<result<void>> topic_follower::create_copy(const std::string& name, const topic_facts& source) {
+  const std::size_t replicas = options_.replication_factor > 0 ? static_cast<std::size_t>(options_.replication_factor)
+                                                               : std::min(source.replicas, destination_.broker_count());
+  client::new_topic topic{.name = name,
+                          .partitions = static_cast<std::int32_t>(source.partitions),
+                          .replication_factor = static_cast<std::int16_t>(replicas)};
+  for (const auto& change : plan_changes(name, source, {.replicas = replicas})) topic.configs[change.name] = change.value;
+  topic.configs[std::string(config::mirror_property)] =
+      config::mirror_marker{.owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()}
+          .to_text();
+  const auto made = co_await destination_.wait_for_all(destination_.admin().create_topics({topic}));
+  if (!made && made.error().code != errc::topic_already_exists) co_return std::unexpected(made.error());
+  has_new_topics_ = true;
+  co_return result<void>();
+}
+
+rt::task<result<void>> topic_follower::check_copy(const std::string& name, const topic_facts& source,
+                                                  const topic_facts& copy) {
+  const auto refuse = [](std::string why) { return fail(errc::topic_already_exists, std::move(why)); };
+  if (copy.marker) {
+    if (copy.marker->source_cluster != source_.id())
+      co_return refuse(fmt::format("the destination's topic mirrors the cluster {}", copy.marker->source_cluster));
+    if (!are_different_topics(copy.marker->source_topic, source.id)) co_return result<void>();
+    co_return refuse(
+        "it was deleted and created again at the source. Promote the copy with --force, or delete it to have the new "
+        "topic copied");
+  }
+  // A topic that never had a record is taken over, since clients and the schema registry create topics by asking.
+  if (copy.partitions > source.partitions) co_return refuse("the destination has this topic, with more partitions");
+  const auto ends = co_await list_offsets(destination_, partitions_of(name, copy.partitions),
+                                          client::offset_spec::latest(), persistence::until_timeout);
+  MOLDAU_CO_TRY(client::first_failure(ends));
+  if (std::ranges::all_of(ends, [](const auto& one) { return *one.second == offset(0); })) co_return result<void>();
+  co_return refuse(
+      "the destination has this topic, with its own records. Delete it there or exclude it; to go back after a "
+      "promotion, run 'moldau mirror rejoin'");
+}
+
+rt::task<result<void>> topic_follower::update_copy(const std::string& name, const topic_facts& source,
+                                                   const topic_facts& copy) {
+  config::mirror_marker marker = copy.marker.value_or(config::mirror_marker{.generation = 0});
+  marker.owner = destination_.owner();
+  marker.source_cluster = source_.id();
+  if (!source.id.is_zero()) marker.source_topic = source.id;
+  std::vector<client::config_change> changes = plan_changes(name, source, copy);
+  const bool grows = copy.partitions < source.partitions;
+  if (marker != copy.marker || !changes.empty() || grows) {
+    // The new generation makes the controller refuse the changes if the topic was promoted meanwhile.
+    ++marker.generation;
+    MOLDAU_CO_TRY(co_await write_marker(destination_, name, marker, std::move(changes)));
+  }
+  if (grows) {
+    std::map<std::string, client::new_partitions> grown{{name, {.total = static_cast<std::int32_t>(source.partitions)}}};
+    MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().create_partitions(std::move(grown))));
+  }
+  copier_.set_topic(name, source, copy.id, log_.state().find_progress(name, copy.id));
+  if (copy.partitions <= source.partitions) co_return result<void>();
+  co_return fail(errc::invalid_partitions, "the copy has more partitions than the source");
+}
+
+}  // namespace moldau::mirror

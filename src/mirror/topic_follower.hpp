@@ -1,0 +1,61 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "mirror/copier.hpp"
+#include "mirror/state_log.hpp"
+#include "mirror/topics.hpp"
+
+namespace moldau::mirror {
+
+/// Gives the destination the source's topics, partitions and settings, and tells the copier which it owns.
+class topic_follower {
+ public:
+  struct options {
+    topic_filter chosen;
+    /// These must exist.
+    std::vector<std::string> named;
+    /// 0: as many as the source's topic has, if there are enough brokers.
+    std::int16_t replication_factor = 0;
+  };
+  struct outcome {
+    /// By topic.
+    std::map<std::string, std::string> problems;
+    /// A topic was created, and the next round will start its copying.
+    bool has_new_topics = false;
+  };
+
+  topic_follower(site& source, site& destination, state_log& log, copier& records, options chosen, note_sink note)
+      : source_(source),
+        destination_(destination),
+        log_(log),
+        copier_(records),
+        options_(std::move(chosen)),
+        note_(std::move(note)) {}
+
+  /// One round. Errors: those of the log's guard, and a cluster that can't be described.
+  [[nodiscard]] rt::task<result<outcome>> follow(bool may_add_topics);
+
+ private:
+  rt::task<result<void>> follow_topic(const std::string& name, const topic_facts& source, const topic_facts* copy);
+  rt::task<result<void>> create_copy(const std::string& name, const topic_facts& source);
+  rt::task<result<void>> check_copy(const std::string& name, const topic_facts& source, const topic_facts& copy);
+  rt::task<result<void>> update_copy(const std::string& name, const topic_facts& source, const topic_facts& copy);
+  [[nodiscard]] std::vector<client::config_change> plan_changes(const std::string& name, const topic_facts& source,
+                                                                const topic_facts& copy);
+
+  site& source_;
+  site& destination_;
+  state_log& log_;
+  copier& copier_;
+  options options_;
+  note_sink note_;
+  std::set<std::string> noted_;
+  bool may_add_topics_ = true;
+  bool has_new_topics_ = false;
+};
+
+}  // namespace moldau::mirror

@@ -1,0 +1,148 @@
+#include "mirror/topics.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdlib>
+#include <utility>
+
+#include "config/definition.hpp"
+#include "config/value.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+/// These decide which records a topic takes and keeps, so the source's defaults count too.
+constexpr std::array<std::string_view, 7> inherited_settings{
+    "cleanup.policy",    "retention.ms",          "retention.bytes",       "delete.retention.ms",
+    "max.message.bytes", "min.compaction.lag.ms", "message.timestamp.type"};
+
+/// Throttles name brokers, and tiering depends on the cluster's object store.
+bool belongs_to_cluster(std::string_view setting) {
+  return setting.ends_with(".throttled.replicas") || setting.starts_with("remote.") || setting.starts_with("local.");
+}
+
+result<bool> matches_any(const std::vector<data::java_pattern>& patterns, const std::string& topic) {
+  for (const data::java_pattern& pattern : patterns) {
+    MOLDAU_TRY_ASSIGN(const bool is_match, pattern.matches(topic));
+    if (is_match) return true;
+  }
+  return false;
+}
+
+void add_settings(const std::vector<client::config_entry>& entries, topic_facts& to) {
+  for (const client::config_entry& one : entries) {
+    if (one.name == config::mirror_property) {
+      to.marker = config::mirror_marker::parse(one.value.value_or(""));
+      if (!to.marker) to.failure = {errc::unsupported_version, "its moldau.mirror is of another version of moldau"};
+    } else if (one.value) {
+      to.settings[one.name] = {*one.value, one.source == client::config_source::topic};
+    }
+  }
+}
+
+}  // namespace
+
+result<topic_filter> topic_filter::make(const scope& of) {
+  topic_filter out;
+  out.names_ = of.topics;
+  for (const std::string& pattern : of.patterns) {
+    MOLDAU_TRY_ASSIGN(out.patterns_.emplace_back(), data::java_pattern::compile(pattern));
+  }
+  for (const std::string& pattern : of.excluded) {
+    MOLDAU_TRY_ASSIGN(out.excluded_.emplace_back(), data::java_pattern::compile(pattern));
+  }
+  for (const std::string& name : of.topics) {
+    MOLDAU_TRY_ASSIGN(const bool is_included, out.includes(name));
+    if (!is_included) return fail(errc::invalid_argument, fmt::format("'{}' is both named and excluded", name));
+  }
+  return out;
+}
+
+result<bool> topic_filter::includes(const std::string& topic) const {
+  MOLDAU_TRY_ASSIGN(const bool is_excluded, matches_any(excluded_, topic));
+  if (is_excluded) return false;
+  if ((names_.empty() && patterns_.empty()) || std::ranges::count(names_, topic) > 0) return true;
+  return matches_any(patterns_, topic);
+}
+
+std::string topic_facts::setting(const std::string& name) const {
+  const auto found = settings.find(name);
+  return found == settings.end() ? "" : found->second.value;
+}
+
+rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen) {
+  MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
+  topic_table out;
+  std::vector<client::config_resource> resources;
+  for (const client::listed_topic& one : listed) {
+    MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, chosen.includes(one.name));
+    // Kafka doesn't mark the topic of its tiered storage as internal.
+    if (!is_chosen || one.is_internal || one.name == config::mirror_state_topic || one.name == "__remote_log_metadata")
+      continue;
+    out[one.name] = {.id = one.id, .partitions = one.partitions, .replicas = one.replication_factor};
+    if (one.partitions == 0) out[one.name].failure = at.named({errc::leader_not_available, "it has no partitions yet"});
+    resources.push_back({.name = one.name});
+  }
+  if (resources.empty()) co_return out;
+  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_configs(std::move(resources))));
+  for (const auto& [resource, entries] : described) {
+    if (entries) {
+      add_settings(*entries, out.at(resource.name));
+    } else {
+      out.at(resource.name).failure = at.named(entries.error());
+    }
+  }
+  co_return out;
+}
+
+settings_plan plan_settings(const topic_facts& source, const topic_facts& copy) {
+  settings_plan out;
+  std::map<std::string, topic_setting> wanted;
+  for (const auto& [name, setting] : source.settings) {
+    if (!setting.is_own && std::ranges::count(inherited_settings, name) == 0) continue;
+    if (name.ends_with(".throttled.replicas")) continue;
+    const config::definition* known = config::find_topic_definition(name);
+    if (known == nullptr) {
+      out.left_out.push_back(name + " (Kafka 4 has no such setting)");
+    } else if (belongs_to_cluster(name)) {
+      out.left_out.push_back(name + " (tiering is the destination's choice)");
+    } else if (const auto parsed = config::parse_value(*known, setting.value); !parsed) {
+      out.left_out.push_back(fmt::format("{} ({})", name, parsed.error().message));
+    } else {
+      wanted[name] = {config::to_text(*parsed).value_or(setting.value), setting.is_own};
+    }
+  }
+  if (const auto minimum = wanted.find("min.insync.replicas"); minimum != wanted.end()) {
+    if (std::cmp_greater(std::strtoll(minimum->second.value.c_str(), nullptr, 10), copy.replicas))
+      minimum->second.value = std::to_string(copy.replicas);
+  }
+  for (const auto& [name, setting] : wanted) {
+    const auto present = copy.settings.find(name);
+    const bool is_equal = present != copy.settings.end() && present->second.value == setting.value;
+    // A copy that doesn't exist yet inherits nothing that is known here. Its next plan adds the differences.
+    const bool can_wait = present == copy.settings.end() && !setting.is_own && name != "cleanup.policy";
+    if (can_wait || (is_equal && (present->second.is_own || !setting.is_own))) continue;
+    out.changes.push_back({.name = name, .value = setting.value});
+  }
+  for (const auto& [name, setting] : copy.settings) {
+    if (setting.is_own && !wanted.contains(name) && !belongs_to_cluster(name))
+      out.changes.push_back({.name = name, .what = client::config_change::operation::remove});
+  }
+  return out;
+}
+
+rt::task<result<void>> write_marker(site& at, std::string topic, std::optional<config::mirror_marker> marker,
+                                    std::vector<client::config_change> changes) {
+  using operation = client::config_change::operation;
+  changes.push_back({.name = std::string(config::mirror_property),
+                     .what = marker ? operation::set : operation::remove,
+                     .value = marker ? marker->to_text() : ""});
+  std::map<client::config_resource, std::vector<client::config_change>> request;
+  request[{.name = std::move(topic)}] = std::move(changes);
+  MOLDAU_CO_TRY(co_await at.wait_for_all(at.admin().alter_configs(std::move(request))));
+  co_return result<void>();
+}
+
+}  // namespace moldau::mirror

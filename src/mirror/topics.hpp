@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "config/mirror_marker.hpp"
+#include "data/java_pattern.hpp"
+#include "mirror/site.hpp"
+#include "mirror/state.hpp"
+
+namespace moldau::mirror {
+
+/// The topics of a scope. The default takes all.
+class topic_filter {
+ public:
+  /// Errors: `invalid_argument` for a bad pattern, or for one that excludes a named topic.
+  [[nodiscard]] static result<topic_filter> make(const scope& of);
+  /// Errors: `invalid_argument` if a match exceeds its limits.
+  [[nodiscard]] result<bool> includes(const std::string& topic) const;
+
+ private:
+  std::vector<std::string> names_;
+  std::vector<data::java_pattern> patterns_;
+  std::vector<data::java_pattern> excluded_;
+};
+
+struct topic_setting {
+  std::string value;
+  /// Set on the topic, and not inherited from its brokers.
+  bool is_own = false;
+};
+
+struct topic_facts {
+  topic_id id;
+  std::size_t partitions = 0;
+  std::size_t replicas = 0;
+  std::map<std::string, topic_setting> settings = {};
+  std::optional<config::mirror_marker> marker = {};
+  /// Set if the settings and the marker couldn't be read.
+  std::optional<error> failure = {};
+
+  [[nodiscard]] std::string setting(const std::string& name) const;
+  [[nodiscard]] bool is_compacted() const { return setting("cleanup.policy").contains("compact"); }
+};
+using topic_table = std::map<std::string, topic_facts>;
+
+/// The chosen topics, without internal ones.
+[[nodiscard]] rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen);
+
+/// Whether two ids prove that a topic was created again. Clusters before Kafka 2.8 have none.
+[[nodiscard]] inline bool are_different_topics(topic_id one, topic_id other) {
+  return !one.is_zero() && !other.is_zero() && one != other;
+}
+
+struct settings_plan {
+  std::vector<client::config_change> changes;
+  /// The source's settings that the copy doesn't get, each with its reason.
+  std::vector<std::string> left_out;
+};
+/// The changes that give `copy` the source's settings.
+[[nodiscard]] settings_plan plan_settings(const topic_facts& source, const topic_facts& copy);
+
+/// Sets the marker, or removes it, together with `changes`. Errors: `invalid_config`, also if its generation doesn't
+/// follow the present one.
+[[nodiscard]] rt::task<result<void>> write_marker(site& at, std::string topic,
+                                                  std::optional<config::mirror_marker> marker,
+                                                  std::vector<client::config_change> changes = {});
+
+}  // namespace moldau::mirror

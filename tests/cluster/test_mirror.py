@@ -1,0 +1,193 @@
+"""`moldau mirror --keep-offsets` between two nodes: the guide's pages word for word, and TLS, SASL, ACLs and schemas."""
+
+import contextlib
+import json
+import re
+import shlex
+import unittest
+import urllib.request
+
+from testbed import ROOT
+from testbed.cases import FaultTest
+from testbed.mirror import Mirror
+from testbed.ports import free_port
+from testbed.process import write_properties
+from testbed.secured import SecuredNode, password_of
+from testbed.tool import run
+
+
+class MirrorTest(FaultTest):
+    def mirror(self, *words, name="mirror"):
+        made = Mirror(self.folder, *words, name=name)
+        self.addCleanup(made.kill)
+        return made.start()
+
+    def records(self, broker, topic):
+        return sorted(run("consume", topic, "-e", "--committed", "--json", bootstrap=broker.bootstrap).lines)
+
+    def status(self, broker):
+        return self.tool(broker, "--output", "json", "mirror", "status").json
+
+    def until_caught_up(self, broker):
+        self.until("the offsets are copied", lambda: all(one["offsets_ms"] for one in self.status(broker)["mirrors"]))
+
+
+class Guide(MirrorTest):
+    def open_page(self, name, **hosts):
+        self.enterContext(contextlib.chdir(self.folder))
+        self.metrics_port = free_port()
+        self.page = (ROOT / "docs" / "guide" / name).read_text().replace("localhost:9465", f"127.0.0.1:{self.metrics_port}")
+        for host, broker in hosts.items():
+            self.page = self.page.replace(f"{host}:9092", broker.bootstrap)
+        self.commands = [shlex.split(line) for line in re.findall(r"^ *\$ moldau (.*)$", self.page, re.MULTILINE)]
+
+    def next_command(self, word, stdin="", code=0):
+        words = self.commands.pop(0) if code == 0 else self.commands[0]
+        self.assertIn(word, words)
+        done = run(*words, stdin=stdin)
+        self.assertEqual(done.code, code, done.out + done.err)
+        return done
+
+    def two_nodes(self):
+        nodes = [self.broker_on(self.folder / name, {"moldau.cores": 1}).start() for name in ("first", "second")]
+        self.tool(nodes[0], "topic", "create", "orders", "payments", "scratch-1")
+        for topic in ("orders", "payments"):
+            self.tool(nodes[0], "produce", topic, "-z", "zstd", stdin="".join(f"{i}\n" for i in range(100)))
+        self.tool(nodes[0], "group", "reset", "billing", "-t", "orders", "--to", 40, "--execute")
+        return nodes
+
+    def test_the_move(self):
+        old, new = self.two_nodes()
+        self.open_page("moving.md", old=old, new=new)
+        mirror = self.mirror(*self.commands.pop(0))
+        self.until("the records are copied", lambda: self.status(new)["topics"] and self.records(new, "orders"))
+        self.assertRegex(self.next_command("status").out, r"orders +mirroring")
+        refused = run("produce", "orders", stdin="early\n", bootstrap=new.bootstrap)
+        self.assertEqual(refused.code, 1)
+        self.assertIn("read-only mirror", refused.err)
+
+        self.tool(old, "group", "reset", "billing", "-t", "orders", "--to", 70, "--execute")
+        self.assertEqual(self.next_command("promote").out, "promoted 1 topic\n")
+        self.assertEqual(self.tool(new, "consume", "orders", "-g", "billing", "-c", 1, "-f", "%o %s\\n").lines, ["70 70"])
+        self.tool(new, "produce", "orders", stdin="new\n")
+        self.tool(old, "produce", "payments", stdin="late\n")
+        self.assertEqual(self.next_command("--all").out, "promoted 2 topics\n")
+        self.assertEqual(self.records(new, "payments"), self.records(old, "payments"))
+        self.assertEqual(mirror.wait_for_exit(), 0, mirror.log_tail())
+        self.assertEqual(self.commands, [])
+        new.stop()
+        self.assertEqual((checked := run("log", "verify", new.data)).code, 0, checked.out)
+
+    def test_the_standby(self):
+        primary, standby = self.two_nodes()
+        self.open_page("standby.md", primary=primary, standby=standby)
+        (self.folder / "mirror.properties").write_text(re.search(r"# mirror.properties\n(.*?)```", self.page, re.DOTALL)[1])
+        mirror = self.mirror(*self.commands.pop(0))
+        self.until_caught_up(standby)
+        self.assertEqual([row[:3] for row in self.next_command("status").rows[1:]],
+                         [["orders", "mirroring", "0"], ["payments", "mirroring", "0"]])
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=60) as response:
+            metrics = response.read().decode()
+        self.assertEqual(set(re.findall(r"^moldau_\w+", metrics, re.MULTILINE)),
+                         set(re.findall(r"`(moldau_mirror_\w+)`", self.page)))
+        self.assertIn('moldau_mirror_lag_records{topic="orders"} 0\n', metrics)
+
+        mirror.kill()
+        self.tool(primary, "produce", "orders", stdin="never copied\n")
+        primary.kill()
+        self.assertRegex(self.next_command("--force").out, r"orders +0 +100 +0 +20")
+        self.tool(standby, "produce", "orders", stdin="after the disaster\n")
+        self.tool(standby, "produce", "payments", stdin="after the disaster\n")
+        self.tool(standby, "group", "reset", "billing", "-t", "orders", "--to", 101, "--execute")
+        primary.start()
+        self.assertEqual(mirror.launch().wait_for_exit(), 0)
+        self.assertIn("writes nothing", mirror.log_tail())
+
+        self.assertIn("orders-0 has the offsets 100 to 100", self.next_command("rejoin", stdin="no\n", code=1).err)
+        self.assertIn("never copied", "".join(self.records(primary, "orders")))
+        self.assertIn("kept 1 topic, discarded 1 topic", self.next_command("rejoin", stdin="discard\n").out)
+        self.mirror(*self.commands.pop(0), name="back")
+        self.next_command("promote")
+        for topic in ("orders", "payments"):
+            self.assertEqual(self.records(primary, topic), self.records(standby, topic))
+        self.assertEqual(*(self.tool(node, "group", "describe", "billing").out for node in (primary, standby)))
+        self.tool(primary, "produce", "orders", stdin="home again\n")
+        self.assertIn("kept 2 topics, discarded 0 topics", self.next_command("rejoin").out)
+        again = self.mirror(*self.commands.pop(0))
+        self.until("the standby follows again", lambda: self.records(standby, "orders") == self.records(primary, "orders"))
+        self.assertEqual(again.stop(), 0, again.log_tail())
+        self.assertEqual(self.commands, [])
+
+
+class Secured(MirrorTest):
+    def test_copies_acls_and_schemas_over_tls_with_the_rights_that_the_guide_names(self):
+        for name in ("old", "new"):
+            (self.folder / name).mkdir()
+        old, new = (SecuredNode(self.folder / name, self.addCleanup) for name in ("old", "new"))
+        old.add_user("mirror")
+        old.allow("mirror", "read describe_configs", "-t", "*")
+        old.allow("mirror", "describe", "-g", "*", "--cluster")
+        old.allow("former", "read", "-t", "orders")
+        new.allow("local", "read", "-t", "orders")
+        old.tool("topic", "create", "orders")
+        old.tool("produce", "orders", stdin="a\nb\n")
+        old.tool("group", "reset", "billing", "-t", "orders", "--to", 1, "--execute")
+        schemas = [self.folder / f"{name}.avsc" for name in ("order", "refund")]
+        for path in schemas:
+            path.write_text(json.dumps({"type": "record", "name": path.stem, "fields": []}))
+        old.schema_tool("schema", "register", "orders-value", schemas[0])
+        # The destination's registry has created its topic by now.
+        new.schema_tool("schema", "list")
+
+        properties = {"refresh.interval.ms": 200, "commit.interval.ms": 200}
+        for side, node, user, password in (("source", old, "mirror", password_of("mirror")),
+                                           ("destination", new, "node", "node-secret")):
+            properties |= {f"{side}.{key}": value for key, value in {
+                "bootstrap.servers": node.bootstrap, "security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM",
+                "ssl.truststore.location": node.authority.certificate, "sasl.mechanism": "SCRAM-SHA-512",
+                "sasl.username": user, "sasl.password": password}.items()}
+        write_properties(config := self.folder / "mirror.properties", properties)
+        self.mirror("mirror", "--config", config)
+        self.until_caught_up(new.node)
+        self.assertEqual(*(node.schema_tool("schema", "get", "orders-value").out for node in (old, new)))
+        self.assertEqual(*(node.tool("group", "describe", "billing").out for node in (old, new)))
+        self.assertIn("User:former", new.tool("acl", "list").out)
+        old.tool("acl", "remove", "former", "--operation=read", "-t", "orders")
+        self.until("the ACL is revoked", lambda: "User:former" not in new.tool("acl", "list").out)
+        self.assertIn("User:local", new.tool("acl", "list").out)
+
+        # A backup of a mirror restores ordinary topics, and the other mirror copies them as such.
+        plain = self.broker_on(self.folder / "plain", {"moldau.cores": 1}).start()
+        new.tool("backup", "create", self.folder / "backup", "-t", "orders")
+        self.tool(plain, "restore", self.folder / "backup", "--no-acls")
+        self.tool(plain, "mirror", new.node.bootstrap, plain.bootstrap, "--regex", "ord.*|__m.*", "--prefix", "c.", "--once")
+        for topic in ("orders", "c.orders"):
+            self.tool(plain, "produce", topic, stdin="c\n")
+        refused = run("mirror", old.node.bootstrap, plain.bootstrap, "--keep-offsets")
+        self.assertEqual(refused.code, 1)
+        self.assertIn("--no-acls", refused.err)
+
+        new.tool("mirror", "promote", "--config", config, "--all")
+        self.assertEqual(*(node.schema_tool("schema", "register", "refunds-value", schemas[1]).out for node in (old, new)))
+
+
+class Usage(FaultTest):
+    def test_mistakes_are_refused_before_any_connection(self):
+        nowhere = "127.0.0.1:1"
+        (path := self.folder / "mirror.properties").write_text(f"source.bootstrap.servers={nowhere}\ntopics.exlude=a\n")
+        for words, message in ((["--config", path], "did you mean topics.exclude?"),
+                               (["--config", ROOT / "packaging/debian/mirror.properties"], "source.bootstrap.servers"),
+                               ([nowhere, nowhere, "--keep-offsets", "--prefix", "a"], "--prefix doesn't go with"),
+                               ([nowhere, nowhere, "-t", "a", "--rate-limit", 1], "needs --keep-offsets"),
+                               ([nowhere], "destination is required"),
+                               (["promote", nowhere, "--all"], "--force"),
+                               (["promote", nowhere, nowhere], "--topic or --all"),
+                               (["promote", nowhere, nowhere, "--all", "--exclude", "a"], "doesn't go with")):
+            with self.subTest(words):
+                done = run("mirror", *words)
+                self.assertEqual(done.code, 2, done.err)
+                self.assertIn(message, done.err)
+
+
+if __name__ == "__main__":
+    unittest.main()

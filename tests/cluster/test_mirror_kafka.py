@@ -1,0 +1,107 @@
+"""A move from Apache Kafka under load, through kills of the mirror and of both brokers. Java's and librdkafka's consumers
+and a Kafka Streams application then resume at moldau."""
+
+import collections
+import subprocess
+import unittest
+from pathlib import Path
+
+from testbed import install
+from testbed.cases import FaultTest
+from testbed.java import kafka_command
+from testbed.mirror import Mirror
+from testbed.node import Node
+from testbed.process import die_with_parent
+from testbed.servers.zookeeper_kafka import OldKafka, ZooKeeper
+from testbed.tool import run
+
+CLIENTS = Path(__file__).with_name("mirror_clients.py")
+CLEANER = {"log.cleaner.backoff.ms": 500, "log.cleaner.dedupe.buffer.size": 4 << 20}
+READ_BEFORE = 7
+SECONDS = 300
+
+
+class Move(FaultTest):
+    def background(self, command, **options):
+        process = self.enterContext(subprocess.Popen(list(map(str, command)), preexec_fn=die_with_parent, **options))
+        self.addCleanup(process.kill)
+        return process
+
+    def start_counts(self, broker):
+        classpath = f"{install.KAFKA_CLASSPATH}:{install.TRANSACTIONS}:{install.TRANSACTIONS}/*"
+        return self.background(kafka_command("Counts", broker.bootstrap, self.folder / f"state-{broker.port}",
+                                             classpath=classpath))
+
+    def committed(self, broker, topic, form="%o %T %k %s"):
+        done = run("consume", topic, "-e", "--committed", "-f", form + "\\n", bootstrap=broker.bootstrap)
+        return done.lines if done.code == 0 else []
+
+    def consume_with_both(self, broker, count):
+        """The keys that each client's group reads next."""
+        java = kafka_command("org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", broker.bootstrap,
+                             "--topic", "words", "--group", "java", "--from-beginning", "--max-messages", count,
+                             "--isolation-level", "read_committed", "--formatter-property", "print.key=true",
+                             "--formatter-property", "print.value=false")
+        return [subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE, timeout=SECONDS).stdout.split()
+                for command in (java, [install.PYTHON, CLIENTS, "consume", broker.bootstrap, str(count)])]
+
+    def until_more(self, broker, topic, more=1):
+        wanted = len(self.committed(broker, topic)) + more
+        self.until(f"{topic} grows", lambda: len(self.committed(broker, topic)) >= wanted, SECONDS, interval=1)
+
+    def move_from(self, old):
+        install.ensure("python", "transactions")
+        self.addCleanup(old.kill)
+        old.start()
+        new = self.broker_on(self.folder / "new", {**CLEANER, "moldau.cores": 1}).start()
+        self.tool(old, "topic", "create", "words", "counts", "-p", 1)
+        self.tool(old, "topic", "create", "table", "-p", 1, "-c", "cleanup.policy=compact", "-c", "segment.ms=500",
+                  "-c", "min.cleanable.dirty.ratio=0")
+        load = self.background([install.PYTHON, CLIENTS, "load", old.bootstrap], stdin=subprocess.PIPE)
+        self.until_more(old, "words", READ_BEFORE)
+        first = self.consume_with_both(old, READ_BEFORE)
+        counts = self.start_counts(old)
+        mirror = Mirror(self.folder, "mirror", old.bootstrap, new.bootstrap, "--keep-offsets", "--commit-interval", 1000)
+        self.addCleanup(mirror.kill)
+        mirror.start()
+        self.until_more(new, "counts")
+        for victim in (mirror, new, mirror):
+            victim.kill()
+            victim.start()
+            self.until_more(new, "words")
+        counts.kill()
+        old.kill()
+        old.start()
+        self.until_more(new, "words", 20)
+        load.stdin.close()
+        self.assertEqual(load.wait(SECONDS), 0)
+        # The killed application's transaction ends at its timeout.
+        promote = self.background([*mirror.process.args[:2], "promote", old.bootstrap, new.bootstrap, "--all"])
+        self.assertEqual(promote.wait(2 * SECONDS), 0, mirror.log_tail())
+        self.assertEqual(mirror.wait_for_exit(), 0, mirror.log_tail())
+
+        for topic in ("words", "counts"):
+            self.assertEqual(self.committed(new, topic), self.committed(old, topic), topic)
+        self.assertEqual(*({key: value for key, _, value in (line.partition(" ") for line in self.committed(broker, "table", "%k %s"))}
+                           for broker in (old, new)))
+        old.kill()
+        keys = self.committed(new, "words", "%k")
+        self.assertLess(len(self.committed(new, "counts")), len(keys))
+        for before, after in zip(first, self.consume_with_both(new, len(keys) - READ_BEFORE), strict=True):
+            self.assertEqual(before + after, keys)
+        self.start_counts(new)
+        totals = collections.Counter(self.committed(new, "words", "%s"))
+        self.until("all words are counted", lambda: len(self.committed(new, "counts")) >= len(keys), SECONDS, interval=1)
+        self.assertEqual(sorted(self.committed(new, "counts", "%s")),
+                         sorted(f"{word}={step + 1}" for word, total in totals.items() for step in range(total)))
+
+    def test_from_kafka_2_8_with_zookeeper(self):
+        zookeeper = self.enterContext(ZooKeeper(self.folder))
+        self.move_from(OldKafka(self.folder, zookeeper, CLEANER))
+
+    def test_from_kafka_4_3(self):
+        self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS))
+
+
+if __name__ == "__main__":
+    unittest.main()
