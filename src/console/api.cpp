@@ -203,8 +203,8 @@ void api::add_routes(http::server& to) {
             [this](const workspace& of, const parameters&) -> result<json> { return status(of); });
   add_cluster_routes(to);
   add_record_routes(to);
-  for (const auto list :
-       {&topic_actions, &record_actions, &group_actions, &access_actions, &schema_actions, &rights_actions, &mirror_actions}) {
+  for (const auto list : {&topic_actions, &record_actions, &group_actions, &access_actions, &schema_actions,
+                          &rights_actions, &mirror_actions}) {
     for (const action& one : list()) add_action(to, one);
   }
   add_connect_routes(to);

@@ -242,7 +242,8 @@ outcome<Response> controller::alter_each(const Request& request, std::int64_t no
     if constexpr (std::is_same_v<Request, wire::protocol::alter_configs_request>) {
       // The older request replaces the whole set.
       for (const auto& [name, value] : latest_.config_of(resource.type, resource.name)) {
-        if (!keys.contains(name) && name != config::mirror_property) changes.push_back({.name = name, .value = std::nullopt});
+        if (!keys.contains(name) && name != config::mirror_property)
+          changes.push_back({.name = name, .value = std::nullopt});
       }
     }
     return alter_resource(resource, changes, records, clears);

@@ -41,7 +41,11 @@ void copier::set_topic(const std::string& name, const topic_facts& source, topic
       copy->id = id;
       const auto index = static_cast<std::size_t>(one.partition.value());
       if (stored != nullptr && index < stored->partitions.size()) copy->progress = stored->partitions[index];
-      if (copy->progress.is_stopped) note_(fmt::format("{} is stopped: {}", backup::name_of(one), copy->progress.problem));
+      if (copy->progress.is_stopped) {
+        note_(fmt::format("{} is stopped: {}", backup::name_of(one), copy->progress.problem));
+      } else {
+        copy->progress.problem.clear();
+      }
     }
     copy->source_id = source.id;
     copy->tombstone_retention_ms.reset();
@@ -96,7 +100,8 @@ rt::task<void> copier::refresh_leaders() {
   std::set<std::string> topics;
   const std::vector<partition_ptr> active = active_partitions();
   for (const partition_ptr& copy : active) {
-    if (!is_led(*copy) ? copy->retry_at <= source_.world().now() : view.topic(copy->name.topic)->learned_ms == INT64_MIN)
+    if (!is_led(*copy) ? copy->retry_at <= source_.world().now()
+                       : view.topic(copy->name.topic)->learned_ms == INT64_MIN)
       topics.insert(copy->name.topic);
   }
   if (topics.empty()) co_return;
@@ -201,7 +206,8 @@ rt::task<result<void>> copier::fetch(fetch_round& round) {
                                                 .partition_max_bytes = max_bytes});
   }
   round.sent_ms = source_.world().wall_ms();
-  const peer::call_options versions{.version_max = static_cast<std::int16_t>(fetch_version_with_ids - (has_ids ? 0 : 1))};
+  const peer::call_options versions{.version_max =
+                                        static_cast<std::int16_t>(fetch_version_with_ids - (has_ids ? 0 : 1))};
   auto response = co_await round.connection->call<wire::protocol::fetch_response>(std::move(request), versions);
   if (!response) co_return std::unexpected(source_.named(source_.cluster()->with_cause(response.error())));
   round.response = *std::move(response);
@@ -254,7 +260,8 @@ rt::task<bool> copier::pause_after(std::size_t appended_bytes) {
   const rt::time_point now = source_.world().now();
   rt::duration time = std::chrono::milliseconds(appended_bytes < small_fetch_bytes ? lane_linger_ms : 0);
   if (bytes_per_second_ > 0 && appended_bytes > 0) {
-    const std::chrono::duration<double> cost(static_cast<double>(appended_bytes) / static_cast<double>(bytes_per_second_));
+    const std::chrono::duration<double> cost(static_cast<double>(appended_bytes) /
+                                             static_cast<double>(bytes_per_second_));
     // The time of the requests counts towards the limit, up to a quarter of a second.
     throttled_until_ = std::max(throttled_until_, now - std::chrono::milliseconds(250)) +
                        std::chrono::duration_cast<rt::duration>(cost);

@@ -95,6 +95,8 @@ struct copier::fetch_round {
   std::int64_t sent_ms = 0;
   /// For the proofs that this fetch gives.
   rt::time_point proven_until = {};
+  /// An earlier slot got records, which may have used up the response.
+  bool has_records = false;
 };
 
 }  // namespace moldau::mirror

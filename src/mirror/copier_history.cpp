@@ -82,7 +82,8 @@ rt::task<result<void>> copier::handle_out_of_range(fetch_round& round, fetch_slo
     // The log has grown again. The next fetch compares the batches.
     if (end >= slot.from) co_return fail(errc::offset_out_of_range, "the source refuses an offset that it has");
     const leader_epoch copied_in = copy.tail->last ? copy.tail->last->epoch : no_leader_epoch;
-    co_return refuse_history(slot, fmt::format("it ends at offset {}, and the copy at {}", end.value(), copy.next.value()),
+    co_return refuse_history(slot,
+                             fmt::format("it ends at offset {}, and the copy at {}", end.value(), copy.next.value()),
                              copied_in != no_leader_epoch && slot.epoch >= copied_in);
   }
   // The source has deleted all that the copy has. The copy does the same first, since nothing can be compared any more.
@@ -109,7 +110,9 @@ rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
   if (data.error_code != errc::none)
     co_return std::unexpected(source_.named(client::partition_error(data.error_code, copy.name)));
   const backup::fetched_batches fetched = batches_of(round.response.bytes, data);
+  const bool may_be_starved = std::exchange(round.has_records, round.has_records || !fetched.bytes.empty());
   const auto note_no_records = [&] {
+    if (may_be_starved) return;
     note_failure(copy, {errc::timed_out, fmt::format("the source returns no batch at offset {}", slot.from.value())},
                  false);
   };

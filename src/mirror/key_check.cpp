@@ -22,7 +22,8 @@ rt::task<result<offset>> find_one_offset(site& at, const topic_partition& of, cl
 rt::task<result<void>> await_copied(site& destination, const topic_partition& of, offset end) {
   client::retry_timer timer(*destination.cluster(), destination.cluster()->options().api_timeout_ms);
   do {
-    MOLDAU_CO_TRY_ASSIGN(const offset reached, co_await find_one_offset(destination, of, client::offset_spec::latest()));
+    MOLDAU_CO_TRY_ASSIGN(const offset reached,
+                         co_await find_one_offset(destination, of, client::offset_spec::latest()));
     if (reached >= end) co_return result<void>();
   } while (co_await timer.wait());
   co_return fail(errc::timed_out, "the copy lags behind the source");

@@ -171,8 +171,9 @@ backup::fetched_batches batches_of(const shared_bytes& body,
 
 rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
                                       std::function<void(const record_view&)> visit, offset until) {
-  const auto fetch = [&](peer::connection& leader, const std::map<topic_partition, offset>& part)
-      -> rt::task<result<partition_outcomes<fetched_part>>> {
+  const auto fetch =
+      [&](peer::connection& leader,
+          const std::map<topic_partition, offset>& part) -> rt::task<result<partition_outcomes<fetched_part>>> {
     partition_outcomes<fetched_part> out;
     out[of] = co_await fetch_one(leader, of, part.at(of), true);
     co_return out;

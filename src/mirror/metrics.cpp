@@ -32,7 +32,8 @@ std::string format_metrics(const copier& records, const link_record& link, std::
   for (const auto& [name, copy] : records.partitions()) {
     const partition_progress& progress = copy->progress;
     topic_lag& lag = topics[name.topic];
-    const auto behind = static_cast<double>(std::max<std::int64_t>(progress.source_end.value() - progress.end.value(), 0));
+    const auto behind =
+        static_cast<double>(std::max<std::int64_t>(progress.source_end.value() - progress.end.value(), 0));
     lag.records += progress.source_end == no_offset ? unknown_lag : behind;
     lag.seconds = std::max(lag.seconds, seconds_since(progress.caught_up_ms, now_ms));
     lag.stuck_partitions += progress.problem.empty() ? 0 : 1;
@@ -56,7 +57,8 @@ std::string format_metrics(const copier& records, const link_record& link, std::
                &topic_lag::seconds);
   add_by_topic("moldau_mirror_stuck_partitions", "Partitions that are stopped or keep failing",
                &topic_lag::stuck_partitions);
-  add("moldau_mirror_problems", "Topics that aren't mirrored, and failures to copy groups or ACLs", link.problems.size());
+  add("moldau_mirror_problems", "Topics that aren't mirrored, and failures to copy groups or ACLs",
+      link.problems.size());
   if (link.copied.has_groups) {
     add("moldau_mirror_offsets_age_seconds", "Age of the groups' offsets at the destination",
         seconds_since(link.offsets_ms, now_ms));

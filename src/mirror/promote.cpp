@@ -80,14 +80,16 @@ class promotion_run {
     MOLDAU_CO_TRY(co_await log_.catch_up());
     MOLDAU_CO_TRY(choose_source_cluster(topics));
     const stored_state& state = log_.state();
-    const bool is_known = options_.source_cluster.empty() ? !state.links.empty() : state.links.contains(options_.source_cluster);
+    const bool is_known =
+        options_.source_cluster.empty() ? !state.links.empty() : state.links.contains(options_.source_cluster);
     if (!is_known) co_return fail(errc::not_found, "the destination is no mirror of that cluster");
     chosen_.clear();
     recorded_.clear();
     for (const auto& [name, topic] : topics) {
       if (topic.failure) co_return fail(topic.failure->code, fmt::format("'{}': {}", name, topic.failure->message));
       if (!topic.marker || topic.marker->source_cluster != options_.source_cluster) continue;
-      const bool is_recorded = state.is_promoted(name, options_.source_cluster) && state.promotions.at(name).id == topic.id;
+      const bool is_recorded =
+          state.is_promoted(name, options_.source_cluster) && state.promotions.at(name).id == topic.id;
       (is_recorded ? recorded_ : chosen_)[name] = topic;
     }
     for (const std::string& name : options_.topics) {
@@ -108,7 +110,8 @@ class promotion_run {
 
   [[nodiscard]] std::vector<topic_partition> chosen_partitions() const {
     std::vector<topic_partition> out;
-    for (const auto& [name, topic] : chosen_) std::ranges::move(partitions_of(name, topic.partitions), std::back_inserter(out));
+    for (const auto& [name, topic] : chosen_)
+      std::ranges::move(partitions_of(name, topic.partitions), std::back_inserter(out));
     return out;
   }
 
@@ -157,9 +160,10 @@ class promotion_run {
     for (const auto& [name, copy] : chosen_) {
       const auto source = sources_.find(name);
       if (source == sources_.end() || are_different_topics(copy.marker->source_topic, source->second.id)) {
-        return obstacle(fmt::format("the source has deleted '{}', or the mirror no longer selects it. Promote it with "
-                                    "--force, or delete the copy",
-                                    name));
+        return obstacle(
+            fmt::format("the source has deleted '{}', or the mirror no longer selects it. Promote it with "
+                        "--force, or delete the copy",
+                        name));
       }
       if (source->second.failure) return obstacle(fmt::format("'{}': {}", name, source->second.failure->message));
       if (source->second.partitions != copy.partitions)
@@ -177,9 +181,10 @@ class promotion_run {
     const std::string name = backup::name_of(of);
     if (progress.is_stopped) return obstacle(fmt::format("{} is stopped: {}", name, progress.problem));
     if (source.end != copy.end) {
-      return obstacle(fmt::format("{} ends at offset {} at the source, and at {} at the destination. {}", name,
-                                  source.end.value(), copy.end.value(),
-                                  progress.problem.empty() ? "The mirror must run, and transactions must end" : progress.problem));
+      return obstacle(
+          fmt::format("{} ends at offset {} at the source, and at {} at the destination. {}", name, source.end.value(),
+                      copy.end.value(),
+                      progress.problem.empty() ? "The mirror must run, and transactions must end" : progress.problem));
     }
     if (source.last && copy.last) {
       fingerprint original = *source.last;
@@ -248,7 +253,9 @@ class promotion_run {
     if (copied.has_acls && !link().is_promoted) MOLDAU_CO_TRY(co_await copy_acls(*source_, site_, log_));
     if (copied.has_groups) MOLDAU_CO_TRY(co_await copy_groups(ends));
     std::map<topic_partition, offset> starts = source_starts_;
-    std::erase_if(starts, [&](const auto& one) { return !tails_.contains(one.first) || one.second <= tails_.at(one.first)->start; });
+    std::erase_if(starts, [&](const auto& one) {
+      return !tails_.contains(one.first) || one.second <= tails_.at(one.first)->start;
+    });
     if (!starts.empty()) MOLDAU_CO_TRY(co_await site_.wait_for_all(site_.admin().delete_records(std::move(starts))));
     const auto latest =
         co_await list_offsets(*source_, chosen_partitions(), client::offset_spec::latest(), persistence::until_timeout);

@@ -105,8 +105,8 @@ class rejoin_run {
     for (const auto& [partition, tail] : tails) {
       ends_[partition] = tail->end;
       const auto index = static_cast<std::size_t>(partition.partition.value());
-      std::string line =
-          describe_difference(partition, index < shared->partitions.size() ? shared->partitions[index] : log_tail(), *tail);
+      std::string line = describe_difference(
+          partition, index < shared->partitions.size() ? shared->partitions[index] : log_tail(), *tail);
       if (!line.empty()) differences.push_back(std::move(line));
     }
     if (differences.empty()) {

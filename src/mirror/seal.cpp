@@ -30,7 +30,8 @@ rt::task<partition_outcomes<void>> probe_leaders(site& at, std::map<topic_partit
 
 std::vector<topic_partition> sealed_topics::partitions() const {
   std::vector<topic_partition> out;
-  for (const auto& [name, topic] : topics_) std::ranges::move(partitions_of(name, topic.partitions), std::back_inserter(out));
+  for (const auto& [name, topic] : topics_)
+    std::ranges::move(partitions_of(name, topic.partitions), std::back_inserter(out));
   return out;
 }
 

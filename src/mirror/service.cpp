@@ -124,7 +124,8 @@ class mirror_service {
     loops.spawn(report_progress());
     loops.spawn(check_keys());
     while (!outcome_ && !options_.should_stop()) co_await source_.sleep_ms(service_poll_ms);
-    end_with(options_.runs_once ? fail(errc::timed_out, "it was stopped before the copy was complete") : result<void>());
+    end_with(options_.runs_once ? fail(errc::timed_out, "it was stopped before the copy was complete")
+                                : result<void>());
     source_.close();
     // A promotion relies on the last report.
     if (*outcome_ || options_.runs_once) {
@@ -181,7 +182,8 @@ class mirror_service {
     }
   }
 
-  rt::task<result<void>> await_copies(const std::vector<partition_ptr>& copies, const partition_outcomes<offset>& ends) {
+  rt::task<result<void>> await_copies(const std::vector<partition_ptr>& copies,
+                                      const partition_outcomes<offset>& ends) {
     const rt::time_point slow_at = source_.world().now() + slow_checkpoint_time;
     // The offsets may belong to another history, until a fetch that was sent after them has continued the copy's.
     std::map<topic_partition, std::uint64_t> successes;
@@ -196,7 +198,8 @@ class mirror_service {
                                                                   "lags or has an open transaction",
                                                                   backup::name_of(copy->name))));
         }
-        if (options_.runs_once && !copy->progress.problem.empty()) co_return fail(errc::timed_out, copy->progress.problem);
+        if (options_.runs_once && !copy->progress.problem.empty())
+          co_return fail(errc::timed_out, copy->progress.problem);
         if (!co_await source_.sleep_ms(service_poll_ms)) co_return fail(errc::closed);
       }
     }
@@ -233,7 +236,8 @@ class mirror_service {
     }
     link_.kept_groups = std::move(written.kept);
     written.failures.insert(written.failures.end(), groups.failures.begin(), groups.failures.end());
-    if (!written.failures.empty()) co_return fail(errc::unknown_server_error, backup::join_some(written.failures, "; "));
+    if (!written.failures.empty())
+      co_return fail(errc::unknown_server_error, backup::join_some(written.failures, "; "));
     if (options_.copied.has_groups) link_.offsets_ms = began_ms;
     checkpoint_at_ = source_.world().now();
     for (std::size_t i = 0; i < copies.size(); ++i) copies[i]->wanted_start = starts[i];

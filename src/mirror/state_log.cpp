@@ -90,8 +90,8 @@ rt::task<result<void>> state_log::append(const state_changes& changes) {
   wire::batch_builder builder;
   builder.begin({.base_offset = end_});
   for (const auto& [key, value] : changes.records) {
-    MOLDAU_CO_TRY(builder.append(site_.world().wall_ms(), as_bytes(key),
-                                 value ? std::optional(as_bytes(*value)) : std::nullopt));
+    MOLDAU_CO_TRY(
+        builder.append(site_.world().wall_ms(), as_bytes(key), value ? std::optional(as_bytes(*value)) : std::nullopt));
   }
   wire::codec_context codecs;
   MOLDAU_CO_TRY_ASSIGN(const shared_bytes batch, builder.finish(codecs));

@@ -26,8 +26,8 @@ std::int64_t topic_status::caught_up_ms() const {
 std::string topic_status::state_name() const {
   if (state != stage::mirroring) return state == stage::sealed ? "sealed" : "promoted";
   if (std::ranges::any_of(partitions, &partition_progress::is_stopped)) return "stopped";
-  const auto has_problem = [](const partition_progress& one) { return !one.problem.empty(); };
-  return std::ranges::any_of(partitions, has_problem) ? "stuck" : "mirroring";
+  const auto is_failing = [](const partition_progress& one) { return !one.problem.empty(); };
+  return has_problem || std::ranges::any_of(partitions, is_failing) ? "stuck" : "mirroring";
 }
 
 std::vector<std::string> status::list_problems() const {
@@ -40,9 +40,11 @@ std::vector<std::string> status::list_problems() const {
   }
   for (const auto& [name, topic] : topics) {
     if (topic.state == topic_status::stage::sealed)
-      out.push_back(fmt::format("topic {}: a promote or a rejoin is under way. If it was interrupted, run it again", name));
+      out.push_back(
+          fmt::format("topic {}: a promote or a rejoin is under way. If it was interrupted, run it again", name));
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-      if (!topic.partitions[i].problem.empty()) out.push_back(fmt::format("{}-{}: {}", name, i, topic.partitions[i].problem));
+      if (!topic.partitions[i].problem.empty())
+        out.push_back(fmt::format("{}-{}: {}", name, i, topic.partitions[i].problem));
     }
   }
   return out;
@@ -66,6 +68,8 @@ rt::task<result<status>> read_status(site& destination) {
       one.source_cluster = topic.marker->source_cluster;
       if (progress != nullptr) one.partitions = progress->partitions;
       one.partitions.resize(topic.partitions);
+      const auto link = state.links.find(one.source_cluster);
+      one.has_problem = link != state.links.end() && link->second.problems.contains("topic " + name);
     } else if (promoted != state.promotions.end() && promoted->second.id == topic.id) {
       out.topics[name] = {topic_status::stage::promoted, promoted->second.source_cluster};
     }

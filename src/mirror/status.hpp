@@ -18,12 +18,14 @@ struct topic_status {
   std::string source_cluster;
   /// As the mirror last reported them. Empty for a promoted topic.
   std::vector<partition_progress> partitions = {};
+  /// The mirror has reported a problem of the whole topic.
+  bool has_problem = false;
 
   /// The sum of the partitions. Empty while one of them is unknown.
   [[nodiscard]] std::optional<std::int64_t> lag_records() const;
   /// The earliest of the partitions; -1 if one of them has never caught up.
   [[nodiscard]] std::int64_t caught_up_ms() const;
-  /// "stopped" and "stuck" come from the partitions.
+  /// The stage, or "stopped" or "stuck" instead of "mirroring".
   [[nodiscard]] std::string state_name() const;
 };
 

@@ -42,9 +42,13 @@ rt::task<result<void>> topic_follower::follow_topic(const std::string& name, con
                                                     const topic_facts* copy) {
   const bool is_reverse = source.marker && source.marker->source_cluster == destination_.id();
   const bool is_sealed = copy != nullptr && copy->marker && copy->marker->is_sealed;
-  if (is_reverse || is_sealed || log_.state().is_promoted(name, source_.id())) {
+  if (is_reverse || log_.state().is_promoted(name, source_.id())) {
     copier_.drop_topic(name);
     co_return result<void>();
+  }
+  if (is_sealed) {
+    copier_.drop_topic(name);
+    co_return fail(errc::policy_violation, "it isn't copied while a promote or a rejoin holds it");
   }
   if (source.failure) co_return std::unexpected(*source.failure);
   if (copy != nullptr && copy->failure) {
@@ -81,7 +85,8 @@ rt::task<result<void>> topic_follower::create_copy(const std::string& name, cons
   client::new_topic topic{.name = name,
                           .partitions = static_cast<std::int32_t>(source.partitions),
                           .replication_factor = static_cast<std::int16_t>(replicas)};
-  for (const auto& change : plan_changes(name, source, {.replicas = replicas})) topic.configs[change.name] = change.value;
+  for (const auto& change : plan_changes(name, source, {.replicas = replicas}))
+    topic.configs[change.name] = change.value;
   topic.configs[std::string(config::mirror_property)] =
       config::mirror_marker{.owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()}
           .to_text();
@@ -127,7 +132,8 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
     MOLDAU_CO_TRY(co_await write_marker(destination_, name, marker, std::move(changes)));
   }
   if (grows) {
-    std::map<std::string, client::new_partitions> grown{{name, {.total = static_cast<std::int32_t>(source.partitions)}}};
+    std::map<std::string, client::new_partitions> grown{
+        {name, {.total = static_cast<std::int32_t>(source.partitions)}}};
     MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().create_partitions(std::move(grown))));
   }
   copier_.set_topic(name, source, copy.id, log_.state().find_progress(name, copy.id));

@@ -1,8 +1,9 @@
 # Clusters of several nodes, each a process of its own, through starts, kills and replaced disks.
 set(common PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> TIMEOUT 600)
-foreach(suite nodes start_nodes failover guide members memory metrics mirror recovery secure)
+foreach(suite nodes start_nodes failover guide members memory metrics recovery secure)
   moldau_test(cluster.${suite} KIND faults UNITTEST test_${suite} ${common})
 endforeach()
+moldau_test(cluster.mirror KIND faults SLOW UNITTEST test_mirror ${common})
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
 foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup mirror_kafka)

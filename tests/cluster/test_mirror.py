@@ -2,8 +2,10 @@
 
 import contextlib
 import json
+import os
 import re
 import shlex
+import subprocess
 import unittest
 import urllib.request
 
@@ -11,7 +13,7 @@ from testbed import ROOT
 from testbed.cases import FaultTest
 from testbed.mirror import Mirror
 from testbed.ports import free_port
-from testbed.process import write_properties
+from testbed.process import die_with_parent, write_properties
 from testbed.secured import SecuredNode, password_of
 from testbed.tool import run
 
@@ -119,6 +121,30 @@ class Guide(MirrorTest):
         self.assertEqual(self.commands, [])
 
 
+class Console(MirrorTest):
+    def test_shows_the_state_and_the_problems(self):
+        old, new = (self.broker_on(self.folder / name, {"moldau.cores": 1}).start() for name in ("old", "new"))
+        self.tool(old, "topic", "create", "orders", "gone")
+        self.tool(new, "mirror", old.bootstrap, new.bootstrap, "--keep-offsets", "--once")
+        self.tool(old, "topic", "delete", "gone")
+        self.assertEqual(run("mirror", old.bootstrap, new.bootstrap, "--keep-offsets", "--once").code, 1)
+        port = free_port()
+        console = self.enterContext(subprocess.Popen(
+            [os.environ["MOLDAU_BIN"], "-b", new.bootstrap, "console", "--listen", f"127.0.0.1:{port}"],
+            preexec_fn=die_with_parent))
+        self.addCleanup(console.kill)
+
+        def ask():
+            with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/api/mirror") as response:
+                return json.load(response)
+
+        shown = self.until("the console responds", ask)
+        self.assertEqual([source["cluster"] for source in shown["sources"]], [old.cluster_id()])
+        self.assertEqual([(topic["name"], topic["state"], topic["lag"]) for topic in shown["topics"]],
+                         [("gone", "stuck", 0), ("orders", "mirroring", 0)])
+        self.assertRegex(*shown["problems"], "^topic gone: the source no longer has it")
+
+
 class Secured(MirrorTest):
     def test_copies_acls_and_schemas_over_tls_with_the_rights_that_the_guide_names(self):
         for name in ("old", "new"):
@@ -160,7 +186,8 @@ class Secured(MirrorTest):
         plain = self.broker_on(self.folder / "plain", {"moldau.cores": 1}).start()
         new.tool("backup", "create", self.folder / "backup", "-t", "orders")
         self.tool(plain, "restore", self.folder / "backup", "--no-acls")
-        self.tool(plain, "mirror", new.node.bootstrap, plain.bootstrap, "--regex", "ord.*|__m.*", "--prefix", "c.", "--once")
+        self.tool(plain, "mirror", new.node.bootstrap, plain.bootstrap, "--regex", "ord.*|__m.*", "--prefix", "c.",
+                  "--once")
         for topic in ("orders", "c.orders"):
             self.tool(plain, "produce", topic, stdin="c\n")
         refused = run("mirror", old.node.bootstrap, plain.bootstrap, "--keep-offsets")

@@ -82,7 +82,7 @@ class Move(FaultTest):
 
         for topic in ("words", "counts"):
             self.assertEqual(self.committed(new, topic), self.committed(old, topic), topic)
-        self.assertEqual(*({key: value for key, _, value in (line.partition(" ") for line in self.committed(broker, "table", "%k %s"))}
+        self.assertEqual(*(dict(line.split("=") for line in self.committed(broker, "table", "%k=%s"))
                            for broker in (old, new)))
         old.kill()
         keys = self.committed(new, "words", "%k")
@@ -98,6 +98,20 @@ class Move(FaultTest):
     def test_from_kafka_2_8_with_zookeeper(self):
         zookeeper = self.enterContext(ZooKeeper(self.folder))
         self.move_from(OldKafka(self.folder, zookeeper, CLEANER))
+
+    def test_the_message_format_of_kafka_0_10(self):
+        old = self.enterContext(OldKafka(self.folder, self.enterContext(ZooKeeper(self.folder)), CLEANER))
+        new = self.broker_on(self.folder / "new", {"moldau.cores": 1}).start()
+        self.tool(old, "topic", "create", "legacy", "-c", "message.format.version=0.10.2")
+        # Each run compares the last batch of the one before.
+        for codec in ("gzip", "none", "snappy"):
+            self.tool(old, "produce", "legacy", "-z", codec, "-X", "enable.idempotence=false", stdin="a\nb\nc\n")
+            done = self.tool(new, "mirror", old.bootstrap, new.bootstrap, "--keep-offsets", "--once")
+            self.assertIn("doesn't get message.format.version", done.err)
+        self.tool(new, "mirror", "promote", old.bootstrap, new.bootstrap, "--all")
+        self.assertEqual(self.committed(new, "legacy"), self.committed(old, "legacy"))
+        self.tool(new, "produce", "legacy", stdin="d\n")
+        self.assertEqual(self.committed(new, "legacy", "%o%s"), [f"{at}{value}" for at, value in enumerate("abcabcabcd")])
 
     def test_from_kafka_4_3(self):
         self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS))

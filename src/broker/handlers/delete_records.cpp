@@ -111,7 +111,8 @@ rt::task<delete_records_response> answer_delete_records(shard& at, request& what
         answer.error_code = errc::invalid_topic_exception;
       } else if (known != nullptr && !known->check_writer(what.client_id)) {
         answer.error_code = errc::policy_violation;
-      } else if (!calls.add(known, wanted.partition_index, {wanted.offset, &answer, known != nullptr && known->mirror})) {
+      } else if (!calls.add(known, wanted.partition_index,
+                            {wanted.offset, &answer, known != nullptr && known->mirror})) {
         answer.error_code = errc::unknown_topic_or_partition;
       }
     }

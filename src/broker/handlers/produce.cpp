@@ -58,7 +58,10 @@ struct entry {
   bool is_transactional = false;
   /// Set if `batch` holds the batches of a backup, which keep their offsets.
   offset restored_after = no_offset;
+  /// The batches are a mirror's.
   bool is_mirrored = false;
+  /// As the request's core knows the topic.
+  bool is_topic_mirrored = false;
   error failure{errc::none, {}};
 
   void fail(error why) {
@@ -80,8 +83,11 @@ struct packed_entry {
 result<void> check_mirror_fence(shard& there, const replica::partition& partition, const entry& e,
                                 std::string_view client_id) {
   const topic_view* topic = there.find_topic(e.id.topic);
+  // The cores learn of a new topic one after the other.
+  if (topic == nullptr && !e.is_mirrored && !e.is_topic_mirrored) return {};
   if (topic == nullptr || !partition.leads()) return fail(errc::not_leader_or_follower);
-  MOLDAU_TRY(topic->check_writer(client_id));
+  // The owner's token is no secret, so it counts only with the rights that a mirrored append needs.
+  MOLDAU_TRY(topic->check_writer(e.is_mirrored ? client_id : std::string_view()));
   if (!e.is_mirrored) return {};
   // A new leader takes its role before its core sees the metadata, which may hold a promotion too.
   const metadata::partition* known = there.image().find_partition(topic->name, e.id.partition);
@@ -219,6 +225,7 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
   e.core = shard_.core_of(e.id);
   e.batch = what_.frame.slice(data.records.bytes());
   e.bytes_max = wanted.batch_bytes_max;
+  e.is_topic_mirrored = topic->mirror.has_value();
   if (wire::must_decompress(data.records.bytes(), wanted)) {
     // What is larger than any request couldn't have come unpacked.
     const auto most = static_cast<std::size_t>(shard_.config().int32("socket.request.max.bytes"));
@@ -232,8 +239,9 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
 void produce_call::prepare_restore(const topic_view& topic, const produce_request::partition_produce_data& data,
                                    produce_response::partition_produce_response& answer) {
   const bool is_mirrored = !config::mirror_owner_of(what_.client_id).empty();
-  const auto field = std::ranges::find(
-      data.unknown_tags, is_mirrored ? wire::mirrored_batches_tag : wire::restored_batches_tag, &wire::unknown_tag::tag);
+  const auto field =
+      std::ranges::find(data.unknown_tags, is_mirrored ? wire::mirrored_batches_tag : wire::restored_batches_tag,
+                        &wire::unknown_tag::tag);
   if (field == data.unknown_tags.end() || field->data.size() < wire::restored_batches_at + (is_mirrored ? 0 : 1)) {
     return refuse(answer, errc::invalid_record, "The request holds no records.");
   }
@@ -249,7 +257,8 @@ void produce_call::prepare_restore(const topic_view& topic, const produce_reques
                       .batch = what_.frame.slice(batches),
                       .bytes = batches.size(),
                       .restored_after = expected_end,
-                      .is_mirrored = is_mirrored});
+                      .is_mirrored = is_mirrored,
+                      .is_topic_mirrored = topic.mirror.has_value()});
 }
 
 /// A batch stays in memory as long as readers near the end may ask for it, and the whole request with it. One that is a

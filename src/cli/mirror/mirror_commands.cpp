@@ -96,9 +96,10 @@ void print_possible_losses(const mirror::promotion_report& of) {
     for (std::size_t i = 0; i < partitions.size(); ++i) {
       const mirror::partition_progress& one = partitions[i];
       const bool is_known = one.end != no_offset && one.source_end != no_offset;
-      rows.add({name, std::to_string(i), one.end == no_offset ? "offline" : std::to_string(one.end.value()),
-                is_known ? std::to_string(std::max<std::int64_t>(one.source_end.value() - one.end.value(), 0)) : "unknown",
-                one.caught_up_ms < 0 ? "unknown" : show_timestamp(one.caught_up_ms)});
+      rows.add(
+          {name, std::to_string(i), one.end == no_offset ? "offline" : std::to_string(one.end.value()),
+           is_known ? std::to_string(std::max<std::int64_t>(one.source_end.value() - one.end.value(), 0)) : "unknown",
+           one.caught_up_ms < 0 ? "unknown" : show_timestamp(one.caught_up_ms)});
       if (!one.problem.empty()) problems.push_back(fmt::format("{}-{}: {}", name, i, one.problem));
       if (one.needs_key_check) problems.push_back(fmt::format("{}-{} may have keys that the source deleted", name, i));
     }
@@ -119,9 +120,10 @@ bool confirm_discarding(const mirror::rejoin_plan& plan, bool is_confirmed) {
     for (const std::string& line : differences) print_mirror_note("at the destination, " + line);
   }
   if (is_confirmed) return true;
-  io::tell(fmt::format("The destination's {} above will be deleted, and copied again from the source. Save those records "
-                       "first if you need them.\nType 'discard' to go on: ",
-                       counted(plan.discarded.size(), "topic", "topics")));
+  io::tell(
+      fmt::format("The destination's {} above will be deleted, and copied again from the source. Save those records "
+                  "first if you need them.\nType 'discard' to go on: ",
+                  counted(plan.discarded.size(), "topic", "topics")));
   std::string answer;
   const auto lines = io::open_input("-", io::content::text);
   return lines && (*lines)->next('\n', answer).value_or(false) && answer == "discard";
@@ -199,9 +201,10 @@ int mirror_rejoin(const context& in, const mirror_arguments& told, const offset_
   });
   if (!done) return report(done.error());
   for (const std::string& name : plan.unrelated) {
-    print_mirror_note(fmt::format("'{}' shares no known history with the source's, and stays as it is. To mirror it, "
-                                  "delete it at the destination",
-                                  name));
+    print_mirror_note(
+        fmt::format("'{}' shares no known history with the source's, and stays as it is. To mirror it, "
+                    "delete it at the destination",
+                    name));
   }
   if (in.output == output_form::json) {
     print_json({{"kept", plan.kept}, {"discarded", plan.discarded}, {"unrelated", plan.unrelated}});

@@ -41,8 +41,9 @@ client::properties for_producer(client::properties out, const context& in, const
 
 }  // namespace
 
-result<client::properties> properties_of_side(const context& in, const std::string& servers, const std::string& own_file,
-                                         const std::vector<std::string>& own_properties) {
+result<client::properties> properties_of_side(const context& in, const std::string& servers,
+                                              const std::string& own_file,
+                                              const std::vector<std::string>& own_properties) {
   // One cluster's file replaces the shared one, so that no password goes to the other cluster.
   context side = in;
   side.config_file = own_file;

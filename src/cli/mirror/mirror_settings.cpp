@@ -37,7 +37,8 @@ struct mirror_file {
     std::int64_t value = 0;
     const auto [end, code] = std::from_chars(given.data(), given.data() + given.size(), value);
     if (code == std::errc() && end == given.data() + given.size() && value > 0 && value <= most) return value;
-    return fail(errc::invalid_argument, fmt::format("{}: '{}' should be a whole number from 1 to {}", key, given, most));
+    return fail(errc::invalid_argument,
+                fmt::format("{}: '{}' should be a whole number from 1 to {}", key, given, most));
   }
   [[nodiscard]] result<bool> is_on(std::string_view key) const {
     const std::string given = text(key);
@@ -117,8 +118,10 @@ result<mirror::service_options> make_service_options(const mirror_arguments& tol
   MOLDAU_TRY_ASSIGN(const std::int64_t replicas, file.number("replication.factor", 0, INT16_MAX));
   MOLDAU_TRY_ASSIGN(const std::int64_t rate, file.number("rate.limit.bytes", 0, INT64_MAX));
   MOLDAU_TRY_ASSIGN(const auto commit_ms, file.number("commit.interval.ms", out.commit_interval_ms, interval_max_ms));
-  MOLDAU_TRY_ASSIGN(const auto refresh_ms, file.number("refresh.interval.ms", out.refresh_interval_ms, interval_max_ms));
-  if (told.replication_factor.value_or(1) < 1) return fail(errc::invalid_argument, "--replication-factor must be 1 or more");
+  MOLDAU_TRY_ASSIGN(const auto refresh_ms,
+                    file.number("refresh.interval.ms", out.refresh_interval_ms, interval_max_ms));
+  if (told.replication_factor.value_or(1) < 1)
+    return fail(errc::invalid_argument, "--replication-factor must be 1 or more");
   out.replication_factor = told.replication_factor.value_or(static_cast<std::int16_t>(replicas));
   out.bytes_per_second = more.bytes_per_second.value_or(rate);
   out.commit_interval_ms = more.commit_ms.value_or(commit_ms);

@@ -22,7 +22,8 @@ int run_mirror_command(const context& in, const CLI::App& app, const mirror_argu
                        offset_mirror_arguments more) {
   if (more.keeps_offsets || !more.file.empty()) {
     const std::string other = find_given_option(app, {"--prefix", "--group", "--offset", "--restart", "--codec"});
-    if (!other.empty()) return report_usage(fmt::format("{} doesn't go with --keep-offsets, which copies topics as they are", other));
+    if (!other.empty())
+      return report_usage(fmt::format("{} doesn't go with --keep-offsets, which copies topics as they are", other));
     if (app.count("--commit-interval") > 0) more.commit_ms = told.commit_ms;
     if (app.count("--refresh-interval") > 0) more.refresh_ms = told.refresh_ms;
     return mirror_with_offsets(in, told, more);
@@ -41,9 +42,11 @@ void tree::add_mirror() {
   const auto add_connection_options = [&](CLI::App& to) {
     to.add_option("--config", more->file, "A properties file for a mirror that keeps offsets, with both clusters");
     to.add_option("--source-config", mirror_.source_config, "Like --command-config, for the source only");
-    to.add_option("--destination-config", mirror_.destination_config, "Like --command-config, for the destination only");
+    to.add_option("--destination-config", mirror_.destination_config,
+                  "Like --command-config, for the destination only");
     repeated(to.add_option("--source-property", mirror_.source_properties, "Like -X, for the source only"));
-    repeated(to.add_option("--destination-property", mirror_.destination_properties, "Like -X, for the destination only"));
+    repeated(
+        to.add_option("--destination-property", mirror_.destination_properties, "Like -X, for the destination only"));
   };
   const auto add_topic_options = [&](CLI::App& to) {
     repeated(to.add_option("-t,--topic", mirror_.topics, "A topic to copy"));
@@ -55,7 +58,8 @@ void tree::add_mirror() {
   CLI::App& app = add(app_, "mirror", "Copy topics to another cluster, continuously", {});
   app.require_subcommand(0, 1);
   app.callback([this, &app, more] {
-    if (app.get_subcommands().empty()) chosen_ = [this, &app, more] { return run_mirror_command(context_, app, mirror_, *more); };
+    if (app.get_subcommands().empty())
+      chosen_ = [this, &app, more] { return run_mirror_command(context_, app, mirror_, *more); };
   });
   app.add_option("source", mirror_.source, "Brokers of the cluster to read, host:port[,host:port]");
   app.add_option("destination", mirror_.destination, "Brokers of the cluster to write to");
@@ -96,7 +100,8 @@ void tree::add_mirror() {
       // Options that a subcommand lacks fall through to `mirror`, where they would have no effect.
       for (const CLI::Option* option : app.get_options()) {
         if (option->count() > 0 && option->get_name() != "--config")
-          return report_usage(fmt::format("'{}' doesn't go with this subcommand, or must follow its name", option->get_name()));
+          return report_usage(
+              fmt::format("'{}' doesn't go with this subcommand, or must follow its name", option->get_name()));
       }
       return run(context_, mirror_, *more);
     });
@@ -106,7 +111,8 @@ void tree::add_mirror() {
     return command;
   };
   add_command("status", "Show the state and the lag of mirrored topics; it asks only the destination", mirror_status);
-  CLI::App& promote = add_command("promote", "Open mirrored topics for producers, once they lack nothing", mirror_promote);
+  CLI::App& promote =
+      add_command("promote", "Open mirrored topics for producers, once they lack nothing", mirror_promote);
   repeated(promote.add_option("-t,--topic", mirror_.topics, "A topic to promote"));
   promote.add_flag("--all", more->is_all, "Promote all topics, and end the mirror");
   CLI::Option* force =

@@ -29,8 +29,10 @@ class MirrorCases : public ::testing::Test {
     const result<void> done = mirror_once();
     return done ? "" : done.error().message;
   }
-  result<client::delivery> produce_to_west(const topic_partition& to) {
-    client::producer producer = must(client::producer::make({.client = west.options()}));
+  result<client::delivery> produce_to_west(const topic_partition& to, std::string client_id = "producer") {
+    client::producer_options options{.client = west.options()};
+    options.client.client_id = std::move(client_id);
+    client::producer producer = must(client::producer::make(std::move(options)));
     auto out = sites.time.wait(producer.send({.topic = to.topic, .partition = to.partition, .value = as_bytes("own")}));
     must(sites.time.wait(producer.close()));
     return out;
@@ -108,6 +110,7 @@ TEST_F(MirrorCases, AMirroredTopicRefusesEveryOtherWriter) {
   EXPECT_EQ(must(sites.time.wait(west.admin().delete_records({{orders, offset(1)}}))).at(orders).error().code,
             errc::policy_violation);
   const std::string marker = setting(west, "orders", "moldau.mirror");
+  EXPECT_FALSE(produce_to_west(orders, "a@moldau-mirror-" + config::mirror_marker::parse(marker).value().owner));
   EXPECT_FALSE(alter(west, "orders", {"moldau.mirror", client::config_change::operation::remove}));
   EXPECT_FALSE(alter(west, "orders", {.name = "moldau.mirror", .value = config::mirror_marker().to_text()}));
   EXPECT_EQ(setting(west, "orders", "moldau.mirror"), marker);
@@ -146,7 +149,8 @@ TEST_F(MirrorCases, BrokersFenceAMirrorThatDoesNotOwnTheTopic) {
   must(mirror_once());
   for (int round = 0; round < 2; ++round) {
     std::vector<errc> codes;
-    must(sites.run_command(nullptr, sites.west, [&](site*, site& at) { return write_as_former_mirror(at, orders, codes); }));
+    must(sites.run_command(nullptr, sites.west,
+                           [&](site*, site& at) { return write_as_former_mirror(at, orders, codes); }));
     EXPECT_EQ(codes, std::vector(4, errc::policy_violation));
     must(sites.promote(nullptr, sites.west));
   }
@@ -221,7 +225,8 @@ TEST_F(MirrorCases, TakesOverAnEmptyTopicButNoneWithRecords) {
   EXPECT_THAT(problem_of_mirror(), HasSubstr("topic table: the destination has this topic, with its own records"));
   EXPECT_EQ(west.read(orders), east.read(orders));
   EXPECT_TRUE(produce_to_west(table));
-  EXPECT_THAT(sites.promote(&sites.east, sites.west, {.wait_ms = 0}).error().message, HasSubstr("'table' isn't mirrored"));
+  EXPECT_THAT(sites.promote(&sites.east, sites.west, {.wait_ms = 0}).error().message,
+              HasSubstr("'table' isn't mirrored"));
 }
 
 TEST_F(MirrorCases, StopsWhenATombstoneExpiredBeforeItWasCopied) {
@@ -290,7 +295,8 @@ TEST_F(MirrorCases, FollowsAGroupBackwardsButKeepsOffsetsCommittedAtTheDestinati
   east.commit("reset", orders, 0);
   east.commit("queue", orders, 3);
   must(mirror_once());
-  for (const auto& [group, position] : std::map<std::string, int>{{"moved", 3}, {"reset", 0}, {"queue", 3}, {"beyond", 4}})
+  for (const auto& [group, position] :
+       std::map<std::string, int>{{"moved", 3}, {"reset", 0}, {"queue", 3}, {"beyond", 4}})
     EXPECT_EQ(west.offsets_of(group).at(orders), position) << group;
   EXPECT_EQ(sites.status_of(sites.west).links.begin()->second.kept_groups, std::set<std::string>{"moved"});
 }
@@ -344,6 +350,36 @@ TEST_F(MirrorCases, KeepsToItsRateLimit) {
   must(sites.mirror_once(sites.east, sites.west, {.bytes_per_second = 1000}));
   EXPECT_GT(world.now() - began, std::chrono::seconds(20));
   EXPECT_LT(world.now() - began, std::chrono::seconds(30));
+}
+
+TEST_F(MirrorCases, APartitionThatWaitsForItsTurnIsNotStuck) {
+  east.create("orders", 30);
+  for (partition_id i(0); i < partition_id(30); ++i) east.write({"orders", i}, {{"a", std::string(1000, 'x')}});
+  must(sites.mirror_once(sites.east, sites.west, {.bytes_per_second = 1000}));
+  EXPECT_FALSE(sites.has_noted("no progress"));
+}
+
+TEST(MirrorHistory, AnUncleanElectionStopsThePartition) {
+  testing::sim::simulator world(1);
+  two_sites sites(world, 3);
+  backup::cluster_client& east = *sites.east.client;
+  const topic_partition orders{"orders", partition_id(0)};
+  east.all(east.admin().create_topics(
+      {{.name = "orders", .assignments = {{broker_id(1), broker_id(2)}}, .configs = {{"min.insync.replicas", "1"}}}}));
+  east.write(orders, {{"a", "1"}});
+  sites.start_mirror(sites.east, sites.west);
+  sites.east.brokers[1]->host().kill();
+  east.write(orders, {{"b", "old history"}});
+  sites.await("the copy has it", [&] {
+    return sites.status_of(sites.west).topics.contains("orders") && sites.west.client->end_of(orders) == 2;
+  });
+  sites.east.brokers[0]->host().kill();
+  sites.east.brokers[1]->restart();
+  sites.time.sleep_ms(30'000);
+  east.all(east.admin().elect_leaders(client::election::unclean, std::vector{orders}));
+  east.write(orders, {{"b", "new history"}, {"c", "new history"}});
+  sites.await("the partition stops", [&] { return sites.has_noted("orders-0 is stopped"); });
+  EXPECT_EQ(sites.west.client->read(orders), (backup::record_map{{0, {"a", "1"}}, {1, {"b", "old history"}}}));
 }
 
 TEST(MirrorHistory, ComparesBatchesAsFarAsCompactionAllows) {

@@ -104,7 +104,8 @@ class mirror_model {
   void run() {
     east_.create("orders", 2);
     east_.create("results", 1);
-    east_.create("table", 1, {{"cleanup.policy", "compact"}, {"segment.ms", "1000"}, {"min.cleanable.dirty.ratio", "0"}});
+    east_.create("table", 1,
+                 {{"cleanup.policy", "compact"}, {"segment.ms", "1000"}, {"min.cleanable.dirty.ratio", "0"}});
     app_.spawn(load_.run());
     start_mirror();
     sites_.await("the first offsets arrive", [&] { return !west_.offsets_of("pipeline").empty(); });
@@ -240,7 +241,8 @@ class mirror_model {
     const mirror_process& restarted = sites_.start_mirror(sites_.east, sites_.west);
     sites_.time.sleep_ms(5000);
     stop_load();
-    sites_.await("the mirrors end", [&] { return restarted.outcome && (mirror_->outcome || !mirror_->host->running()); });
+    sites_.await("the mirrors end",
+                 [&] { return restarted.outcome && (mirror_->outcome || !mirror_->host->running()); });
     EXPECT_TRUE(restarted.outcome->has_value());
     for (const topic_partition& one : partitions_) EXPECT_EQ(west_.end_of(one), ends.at(one));
     EXPECT_EQ(west_.offsets_of("pipeline").at(model_input), position);
@@ -248,7 +250,7 @@ class mirror_model {
     prefix.erase(prefix.lower_bound(ends.at(model_input)), prefix.end());
     EXPECT_EQ(west_.read(model_input), prefix);
 
-    const bool has_tail = 
+    const bool has_tail =
         east_.end_of(model_input) > ends.at(model_input) || east_.end_of(model_trimmed) > ends.at(model_trimmed);
     EXPECT_EQ(must(sites_.rejoin(sites_.west, sites_.east, true)).discarded.contains("orders"), has_tail);
     go_back();

@@ -69,7 +69,8 @@ two_sites::~two_sites() {
   for (const auto& host : world.hosts()) host->kill();
 }
 
-void two_sites::build(simulated_site& site, const std::string& name, std::size_t brokers, const std::string& properties) {
+void two_sites::build(simulated_site& site, const std::string& name, std::size_t brokers,
+                      const std::string& properties) {
   std::vector<std::string> voters;
   for (std::size_t i = 1; i <= brokers; ++i) voters.push_back(fmt::format("{0}@{1}-{0}:9093", i, name));
   for (std::size_t i = 1; i <= brokers; ++i) {
@@ -80,7 +81,8 @@ void two_sites::build(simulated_site& site, const std::string& name, std::size_t
     site.brokers.back()->start();
     site.addresses.push_back(host + ":9092");
   }
-  site.client.emplace(time, client::client_options{.bootstrap_servers = site.addresses, .world = moldau::world(home.core())});
+  site.client.emplace(time,
+                      client::client_options{.bootstrap_servers = site.addresses, .world = moldau::world(home.core())});
 }
 
 void two_sites::revive(simulated_site& at) {
@@ -140,7 +142,8 @@ result<promotion_report> two_sites::promote(simulated_site* from, simulated_site
 result<rejoin_plan> two_sites::rejoin(simulated_site& from, simulated_site& to, bool confirms) {
   rejoin_plan out;
   MOLDAU_TRY(run_command(&from, to, [&](site* source, site& destination) {
-    return store_result(mirror::rejoin(*source, destination, {}, [confirms](const rejoin_plan&) { return confirms; }), out);
+    return store_result(mirror::rejoin(*source, destination, {}, [confirms](const rejoin_plan&) { return confirms; }),
+                        out);
   }));
   return out;
 }

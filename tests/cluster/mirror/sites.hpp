@@ -42,7 +42,8 @@ class two_sites {
   mirror_process& start_mirror(simulated_site& from, simulated_site& to, service_options options = {});
   [[nodiscard]] result<void> mirror_once(simulated_site& from, simulated_site& to, service_options options = {});
   /// A null source forces it.
-  [[nodiscard]] result<promotion_report> promote(simulated_site* from, simulated_site& to, promote_options options = {});
+  [[nodiscard]] result<promotion_report> promote(simulated_site* from, simulated_site& to,
+                                                 promote_options options = {});
   [[nodiscard]] result<rejoin_plan> rejoin(simulated_site& from, simulated_site& to, bool confirms);
   [[nodiscard]] status status_of(simulated_site& at);
   [[nodiscard]] result<void> run_command(simulated_site* from, simulated_site& to,
