@@ -67,14 +67,20 @@ def fill(source: Any, topic: str, path: Path, repeats: int) -> None:
                            stdin=records, check=True, capture_output=True)
 
 
+def count_records(broker: Any, topic: str) -> int:
+    """Unlike `machine.count_records`, it is right while the topic grows."""
+    lines = machine.command_line(broker, "consume", topic, "-o", "-1", "-e", "-f", "%p %o\\n").splitlines()
+    return sum(int(offset) + 1 for offset in dict(line.split() for line in lines).values())
+
+
 def await_copy(copier: Server, destination: Any, topic: str, records: int) -> None:
     def is_copied() -> bool:
         copier.check_alive()
         exists = topic in machine.command_line(destination, "topic", "list").split()
-        return exists and machine.count_records(destination, topic) >= records
+        return exists and count_records(destination, topic) >= records
 
     machine.until(f"{topic} is copied", is_copied, seconds=machine.PROGRAM_SECONDS, interval=0.5)
-    method.check_output("records in the copy", records, machine.count_records(destination, topic))
+    method.check_output("records in the copy", records, count_records(destination, topic))
 
 
 def measure(who: str, folder: Path, repeats: int) -> tuple[float, float]:
