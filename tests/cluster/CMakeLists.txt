@@ -5,9 +5,10 @@ foreach(suite nodes start_nodes failover guide members memory metrics recovery s
 endforeach()
 moldau_test(cluster.audit KIND faults SLOW UNITTEST test_audit ${common})
 moldau_test(cluster.kerberos KIND faults SLOW UNITTEST test_kerberos PACKAGES test_kerberos ${common})
+moldau_test(cluster.mirror KIND faults SLOW UNITTEST test_mirror ${common})
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
-foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup)
+foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup mirror_kafka)
   moldau_test(cluster.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common})
 endforeach()
 moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients REQUIRES interop_peers
@@ -19,4 +20,8 @@ moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_
 if(TARGET moldau_scenarios)
   file(GLOB backup_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/backup/*.cpp)
   moldau_test_program(backup_model SOURCES ${backup_tests} DEPS moldau_backup moldau_scenarios moldau_client_factory)
+  # The same for two clusters and the mirror that keeps offsets.
+  file(GLOB mirror_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/mirror/*.cpp)
+  moldau_test_program(mirror_model SOURCES ${mirror_tests} backup/rig.cpp
+                      DEPS moldau_mirror moldau_scenarios moldau_client_factory)
 endif()
