@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "coord/rack_assignment.hpp"
+
 namespace moldau::coord {
 namespace {
 
@@ -23,10 +25,14 @@ class uniform_assignment {
     }
   }
 
-  std::vector<partition_set> run() && {
+  std::vector<partition_set> run(const rack_lookup& racks_of) && {
     assign_unowned(keep_previous());
-    while (move_to_lighter_members()) {
-    }
+    // Among different subscriptions, an exchange for racks may allow another move that improves the balance.
+    do {
+      while (move_to_lighter_members()) {
+      }
+      exchange_for_racks(racks_of);
+    } while (move_to_lighter_members());
     return std::move(assigned_);
   }
 
@@ -81,6 +87,12 @@ class uniform_assignment {
     }
   }
 
+  void exchange_for_racks(const rack_lookup& racks_of) {
+    prefer_local_replicas(members_, racks_of, load_rule::exchange, assigned_);
+    for (auto& [topics, members] : classes_) members.clear();
+    for (std::size_t i = 0; i < members_.size(); ++i) class_of_[i]->insert(load_of(i));
+  }
+
   /// A partition of the donor in one of these topics. Successive moves take different topics in turn.
   [[nodiscard]] std::optional<topic_id_partition> find_movable(std::size_t donor,
                                                                const std::vector<topic_id>& topics) const {
@@ -129,8 +141,9 @@ class uniform_assignment {
 
 }  // namespace
 
-std::vector<partition_set> assign_uniform(std::span<const assignable_member> members, const partition_counts& counts) {
-  return uniform_assignment(members, counts).run();
+std::vector<partition_set> assign_uniform(std::span<const assignable_member> members, const partition_counts& counts,
+                                          const rack_lookup& racks_of) {
+  return uniform_assignment(members, counts).run(racks_of);
 }
 
 std::vector<partition_set> assign_ranges(std::span<const assignable_member> members, const partition_counts& counts) {

@@ -86,7 +86,8 @@ consumer_subscription updated_subscription(const consumer_member* member,
                                            const consumer_group_heartbeat_request& request, const caller& from) {
   consumer_subscription out = member == nullptr ? consumer_subscription() : member->subscription;
   if (request.instance_id) out.instance_id = *request.instance_id;
-  if (request.rack_id) out.rack = *request.rack_id;
+  // A static member's successor may have no rack.
+  if (request.rack_id || request.member_epoch == 0) out.rack = request.rack_id;
   if (request.rebalance_timeout_ms != -1) out.rebalance_timeout_ms = request.rebalance_timeout_ms;
   if (request.server_assignor) out.assignor = *request.server_assignor;
   if (request.subscribed_topic_regex) out.regex = *request.subscribed_topic_regex;

@@ -42,7 +42,7 @@ result<void> consumer_reconciler::subscribe(std::string_view member, const consu
   const consumer_subscription& before = known == nullptr ? none : known->subscription;
   const bool has_regex_changed = before.regex != next.regex;
   has_subscription_changed_ = has_regex_changed || before.topics != next.topics;
-  if (has_subscription_changed_ || before.assignor != next.assignor) needs_epoch_ = true;
+  if (has_subscription_changed_ || before.assignor != next.assignor || before.rack != next.rack) needs_epoch_ = true;
   edit_.set_subscription(member, next);
   if (has_regex_changed) edit_.remove_unused_regexes();
   if (next.regex.empty()) return {};
@@ -108,9 +108,12 @@ void consumer_reconciler::update_target() {
                        .instance_id = member.subscription.instance_id,
                        .topics = {subscribed.begin(), subscribed.end()},
                        .previous = &group_.target_of(id)});
+    if (member.subscription.rack) members.back().rack = *member.subscription.rack;
   }
-  const std::vector<partition_set> targets =
-      assignor_of(group_, settings_) == "range" ? assign_ranges(members, counts) : assign_uniform(members, counts);
+  const auto racks_of = [this](const topic_id_partition& partition) { return topics_.racks_of(partition); };
+  const std::vector<partition_set> targets = assignor_of(group_, settings_) == "range"
+                                                 ? assign_ranges(members, counts)
+                                                 : assign_uniform(members, counts, racks_of);
   for (std::size_t i = 0; i < members.size(); ++i) {
     const std::string_view id = members[i].id;
     if (!group_.targets().contains(id) || group_.target_of(id) != targets[i]) edit_.set_target(id, targets[i]);

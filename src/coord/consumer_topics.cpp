@@ -36,6 +36,15 @@ class hash_input {
   std::vector<std::byte> bytes_;
 };
 
+std::vector<std::string_view> replica_racks(const metadata::image& image, const metadata::partition& partition) {
+  std::vector<std::string_view> out;
+  for (const broker_id replica : partition.replicas) {
+    const metadata::broker_registration* broker = image.find_broker(replica);
+    if (broker != nullptr && broker->rack) out.emplace_back(*broker->rack);
+  }
+  return out;
+}
+
 }  // namespace
 
 topic_catalog::topic_catalog() {
@@ -65,11 +74,7 @@ std::uint64_t topic_catalog::hash_of(const metadata::topic& topic) {
   input.put(topic.partitions.size(), 4);
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     input.put(i, 4);
-    std::vector<std::string_view> racks;
-    for (const broker_id replica : topic.partitions[i]->replicas) {
-      const metadata::broker_registration* broker = image_->find_broker(replica);
-      if (broker != nullptr && broker->rack) racks.emplace_back(*broker->rack);
-    }
+    std::vector<std::string_view> racks = replica_racks(*image_, *topic.partitions[i]);
     std::ranges::sort(racks);
     for (const std::string_view rack : racks) {
       input.put(rack.size(), 4);
@@ -85,6 +90,12 @@ std::int64_t topic_catalog::hash(const name_set& topics) {
     if (const metadata::topic* topic = image_->find_topic(name)) input.put(hash_of(*topic), 8);
   }
   return input.empty() ? 0 : static_cast<std::int64_t>(input.hash());
+}
+
+std::vector<std::string_view> topic_catalog::racks_of(const topic_id_partition& partition) const {
+  const metadata::topic* topic = image_->find_topic(partition.topic);
+  const metadata::partition* found = topic == nullptr ? nullptr : topic->find(partition.partition);
+  return found == nullptr ? std::vector<std::string_view>() : replica_racks(*image_, *found);
 }
 
 std::vector<described_consumer_group::topic> topic_catalog::describe(const partition_set& partitions) const {

@@ -31,6 +31,8 @@ class topic_catalog {
   /// Kafka's metadata hash (KIP-1101) over the ids, sizes and racks of those of the topics that exist.
   [[nodiscard]] std::int64_t hash(const name_set& topics);
   [[nodiscard]] name_set match(const regex& pattern, const topic_rights& rights) const;
+  /// One for each replica whose broker has a rack; valid until `set_image`.
+  [[nodiscard]] std::vector<std::string_view> racks_of(const topic_id_partition& partition) const;
   /// Leaves out deleted topics.
   [[nodiscard]] std::vector<described_consumer_group::topic> describe(const partition_set& partitions) const;
 

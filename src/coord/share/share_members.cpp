@@ -169,7 +169,8 @@ result<void> group_coordinator::update_share_targets(const share_group& group) {
   // A group's first partitions don't wait for the interval.
   const bool has_first_partitions = assigned.empty() && !assignable.empty();
   if (group.epoch <= group.assignment_epoch || (is_too_soon && !has_first_partitions)) return {};
-  return append_now(group.target_records(assign_simple(group, topics), now_.wall_ms));
+  const auto racks_of = [this](const topic_id_partition& partition) { return topics_.racks_of(partition); };
+  return append_now(group.target_records(assign_simple(group, topics, racks_of), now_.wall_ms));
 }
 
 result<void> group_coordinator::remove_share_member(const share_group& group, const std::string& member,

@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <tuple>
 
+#include "coord/rack_assignment.hpp"
+
 namespace moldau::coord {
 namespace {
 
 struct share_subscriber {
   const partition_set* before;
   partition_set* target;
+  std::string_view rack;
   std::size_t of_this_topic = 0;
 };
 
@@ -44,9 +47,30 @@ void assign_share_topic(const topic_id& topic, const std::set<partition_id>& par
   }
 }
 
+void prefer_local_shares(const topic_id& topic, const std::vector<share_subscriber>& subscribers,
+                         const rack_lookup& racks_of, load_rule rule) {
+  const auto of_topic = [&](const partition_set& all) {
+    return std::pair(all.lower_bound({topic, partition_id(0)}), all.upper_bound({topic, partition_id(INT32_MAX)}));
+  };
+  std::vector<assignable_member> members;
+  std::vector<partition_set> previous;
+  std::vector<partition_set> assigned;
+  previous.reserve(subscribers.size());
+  for (const share_subscriber& one : subscribers) {
+    const auto [had, had_end] = of_topic(*one.before);
+    members.push_back({.topics = {topic}, .previous = &previous.emplace_back(had, had_end), .rack = one.rack});
+    const auto [has, has_end] = of_topic(*one.target);
+    assigned.emplace_back(has, has_end);
+    one.target->erase(has, has_end);
+  }
+  prefer_local_replicas(members, racks_of, rule, assigned);
+  for (std::size_t i = 0; i < subscribers.size(); ++i) subscribers[i].target->merge(assigned[i]);
+}
+
 }  // namespace
 
-share_targets assign_simple(const share_group& group, const stored_partitions::topics& topics) {
+share_targets assign_simple(const share_group& group, const stored_partitions::topics& topics,
+                            const rack_lookup& racks_of) {
   static const partition_set none;
   share_targets out;
   for (const auto& [id, member] : group.members) out[id];
@@ -55,9 +79,14 @@ share_targets assign_simple(const share_group& group, const stored_partitions::t
     for (const auto& [name, member] : group.members) {
       if (!member.subscription.topics.contains(topic.name)) continue;
       const auto before = group.targets.find(name);
-      subscribers.push_back({before == group.targets.end() ? &none : &before->second, &out[name]});
+      const auto& rack = member.subscription.rack;
+      subscribers.push_back({before == group.targets.end() ? &none : &before->second, &out[name],
+                             rack ? std::string_view(*rack) : std::string_view()});
     }
-    if (!subscribers.empty() && !topic.partitions.empty()) assign_share_topic(id, topic.partitions, subscribers);
+    if (subscribers.empty() || topic.partitions.empty()) continue;
+    assign_share_topic(id, topic.partitions, subscribers);
+    // The larger shares of several topics are spread over the members, and racks must not gather them again.
+    prefer_local_shares(id, subscribers, racks_of, topics.size() == 1 ? load_rule::exchange : load_rule::keep);
   }
   return out;
 }

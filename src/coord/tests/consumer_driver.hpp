@@ -67,6 +67,7 @@ class consumer_driver : public driver {
     std::optional<partition_set> owned = {};
     std::optional<std::string_view> instance = {};
     std::optional<std::string_view> assignor = {};
+    std::optional<std::string_view> rack = {};
     topic_rights rights = {};
     std::int16_t version = 1;
   };
@@ -76,6 +77,7 @@ class consumer_driver : public driver {
                                                              .member_id = what.member,
                                                              .member_epoch = what.epoch,
                                                              .instance_id = what.instance,
+                                                             .rack_id = what.rack,
                                                              .subscribed_topic_names = what.topics,
                                                              .subscribed_topic_regex = what.regex,
                                                              .server_assignor = what.assignor};
