@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/listener_set.hpp"
 #include "broker/node.hpp"
 #include "cli/context.hpp"
 #include "cli/io/io.hpp"
@@ -215,7 +216,7 @@ class run {
       co_return;
     }
     std::string told;
-    for (const auto& listener : node_->listeners()) told += fmt::format("moldau: {}\n", describe(listener));
+    for (const auto& listener : node_->open_listeners().all()) told += fmt::format("moldau: {}\n", describe(listener));
     if (!registry_.address().empty()) told += fmt::format("moldau: schema registry on {}\n", registry_.address());
     if (!rest_.address().empty()) told += fmt::format("moldau: HTTP producers on {}\n", rest_.address());
     std::vector<std::string> directories;

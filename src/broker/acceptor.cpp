@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace moldau::broker {
 namespace {
@@ -21,13 +22,19 @@ constexpr auto burst = std::chrono::seconds(10);
 acceptor::acceptor(rt::world& world, accept_limits limits, rt::socket_buffers buffers, hand_over serve)
     : world_(world), limits_(std::move(limits)), buffers_(buffers), serve_(std::move(serve)) {}
 
-result<rt::endpoint> acceptor::listen(const std::string& listener, const rt::endpoint& at, bool limited) {
+result<std::unique_ptr<rt::listener>> acceptor::try_bind(const std::string& listener, const rt::endpoint& at) {
   auto socket = world_.net().listen(at, buffers_);
   if (!socket) {
     return fail(socket.error().code, fmt::format("cannot listen on {} ({}): {}. Change `listeners`, or stop what "
                                                  "listens there.",
                                                  at.to_string(), listener, socket.error().message));
   }
+  return socket;
+}
+
+result<rt::endpoint> acceptor::listen(const std::string& listener, const rt::endpoint& at, bool limited) {
+  auto socket = try_bind(listener, at);
+  if (!socket) return std::unexpected<error>(std::move(socket).error());
   rt::endpoint local = (*socket)->local();
   bound_.push_back(
       std::make_unique<bound>(bound{.listener = listener, .socket = *std::move(socket), .limited = limited}));
@@ -36,8 +43,28 @@ result<rt::endpoint> acceptor::listen(const std::string& listener, const rt::end
 
 void acceptor::start(bool limited) {
   for (auto& from : bound_) {
-    if (from->limited == limited) running_.spawn(accept_loop(*from));
+    if (from->limited != limited || from->is_closed || std::exchange(from->is_accepting, true)) continue;
+    running_.spawn([](acceptor& self, bound& on) -> rt::task<void> {
+      co_await self.accept_loop(on);
+      on.is_accepting = false;
+    }(*this, *from));
   }
+}
+
+void acceptor::close(std::string_view listener) {
+  for (const auto& on : bound_) {
+    if (on->listener != listener || std::exchange(on->is_closed, true)) continue;
+    // Its last connections count toward no limit, so the one that waits for a slot doesn't hold up the removal.
+    if (std::exchange(on->limited, false)) connections_ -= on->connections;
+    on->socket->close();
+  }
+  changed_.notify_all();
+}
+
+bool acceptor::try_forget(std::string_view listener) {
+  return std::erase_if(bound_, [&](const auto& on) {
+           return on->listener == listener && on->is_closed && !on->is_accepting && on->connections == 0;
+         }) > 0;
 }
 
 rt::task<void> acceptor::accept_loop(bound& from) {

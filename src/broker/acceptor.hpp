@@ -46,6 +46,12 @@ class acceptor {
   [[nodiscard]] result<rt::endpoint> listen(const std::string& listener, const rt::endpoint& at, bool limited = true);
   /// Starts to accept on what is bound: on the limited listeners, or on the others.
   void start(bool limited);
+  /// Frees a listener's port. A connection that was waiting for its turn is still handed over.
+  void close(std::string_view listener);
+  /// Forgets a closed listener. False while it still has a connection, or may hand one over.
+  [[nodiscard]] bool try_forget(std::string_view listener);
+  /// Binds an address for as long as the result lives, and accepts nothing on it. Errors: as `listen`.
+  [[nodiscard]] result<std::unique_ptr<rt::listener>> try_bind(const std::string& listener, const rt::endpoint& at);
   void released(const std::string& host, const std::string& listener);
   /// Whoever waits for a slot looks again.
   void limits_changed() { changed_.notify_all(); }
@@ -70,6 +76,8 @@ class acceptor {
     std::string listener;
     std::unique_ptr<rt::listener> socket;
     bool limited = true;
+    bool is_accepting = false;
+    bool is_closed = false;
     std::int64_t connections = 0;
     pace turns{};
   };

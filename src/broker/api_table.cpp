@@ -67,6 +67,8 @@
 #include "wire/protocol/remove_raft_voter_response.hpp"
 #include "wire/protocol/unregister_broker_request.hpp"
 #include "wire/protocol/unregister_broker_response.hpp"
+#include "wire/protocol/unregister_controller_request.hpp"
+#include "wire/protocol/unregister_controller_response.hpp"
 #include "wire/protocol/update_features_request.hpp"
 #include "wire/protocol/update_features_response.hpp"
 #include "wire/protocol/update_raft_voter_request.hpp"
@@ -212,6 +214,8 @@ constexpr api_entry all[] = {
      per_resource({describe_group, describe_topic})},
     {api_key::alter_share_group_offsets, &alter_share_group_offsets, per_resource({read_group, read_topic})},
     {api_key::delete_share_group_offsets, &delete_share_group_offsets, per_resource({delete_group, read_topic})},
+    {api_key::unregister_controller, &unregister_controller, on_cluster(alter_cluster), forwarding::always,
+     errors_of<unregister_controller_request, unregister_controller_response>},
 };
 
 constexpr bool is_complete(const api_entry& api) {

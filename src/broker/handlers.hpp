@@ -88,6 +88,7 @@ rt::task<answer> share_group_heartbeat(shard& at, request& what);
 rt::task<answer> sync_group(shard& at, request& what);
 rt::task<answer> txn_offset_commit(shard& at, request& what);
 rt::task<answer> unregister_broker(shard& at, request& what);
+rt::task<answer> unregister_controller(shard& at, request& what);
 rt::task<answer> update_features(shard& at, request& what);
 rt::task<answer> update_raft_voter(shard& at, request& what);
 rt::task<answer> vote(shard& at, request& what);

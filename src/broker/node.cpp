@@ -10,6 +10,7 @@
 #include "broker/access/client_quotas.hpp"
 #include "broker/admin_port.hpp"
 #include "broker/authentication/node_security.hpp"
+#include "broker/listener_set.hpp"
 #include "broker/metrics.hpp"
 #include "broker/quorum/applied_metadata.hpp"
 #include "broker/quorum_meter.hpp"
@@ -127,6 +128,22 @@ void warn_if_initial_user_is_missing(const config::broker_config& config, const 
       user);
 }
 
+/// Another Kafka release may have set topic properties that moldau lacks. Logs one line for each such name.
+void warn_of_unknown_topic_properties(const metadata::image& image, const metadata::image_changes& changes,
+                                      const base::logger& log) {
+  std::map<std::string_view, std::vector<std::string_view>> topics_by_property;
+  for (const auto& [type, topic] : changes.configs) {
+    if (type != metadata::config_resource_type::topic) continue;
+    for (const auto& [name, value] : image.config_of(type, topic)) {
+      if (config::find_topic_definition(name) == nullptr) topics_by_property[name].push_back(topic);
+    }
+  }
+  for (const auto& [name, topics] : topics_by_property) {
+    log.warn("the property {} of the topic {}{} has no effect: moldau doesn't have it", name, topics.front(),
+             topics.size() > 1 ? fmt::format(" and {} more", topics.size() - 1) : "");
+  }
+}
+
 /// Gives a topic's logs their options anew, each on its own core.
 rt::task<void> set_log_options(rt::world& world, const storage::log_manager& logs, const metadata::topic& of,
                                const storage::log_options& options) {
@@ -198,6 +215,7 @@ rt::task<result<void>> node::start_all() {
   // Listening comes first: a port in use is told before anything is written, and clients that come early wait in the
   // backlog.
   MOLDAU_CO_TRY(bind_listeners());
+  open_listeners_ = std::make_unique<listener_set>(*this, *acceptor_, options_.host_name, [this] { heartbeat_soon(); });
   MOLDAU_CO_TRY(admin_->start(*options_.config));
   MOLDAU_CO_TRY(co_await security_->start(options_.config));
   MOLDAU_CO_TRY(co_await prepare_directories());
@@ -237,7 +255,7 @@ rt::task<result<void>> node::start_all() {
   }
   // The image holds this broker's own registration, and so everything that was committed before it.
   are_acls_loaded_ = true;
-  acceptor_->start(true);
+  co_await open_listeners_->start();
   co_return result<void>{};
 }
 
@@ -277,7 +295,8 @@ result<void> node::bind_listeners() {
                             .host = from.host.empty() ? options_.host_name : from.host,
                             .port = from.port == 0 ? local.port : from.port,
                             .controller = controller,
-                            .bound = {at.host, local.port}});
+                            .bound = {at.host, local.port},
+                            .protocol = at.protocol});
     }
     return {};
   };
@@ -523,10 +542,12 @@ rt::task<void> node::apply(metadata::image_update update) {
   update_access();
   kraft_version_.store(metadata_->quorum().kraft_version(), std::memory_order_relaxed);
   const auto& configs = update.changes.configs;
+  warn_of_unknown_topic_properties(*view_.image, update.changes, log_);
   const bool are_defaults_new = std::ranges::any_of(configs, is_of_brokers);
   if (are_defaults_new) {
     reconfigure(*view_.image);
     co_await security_->reconfigure(view_.config);
+    open_listeners_->config_changed();
   }
   if (!logs_loaded_) {
     // The controllers' listener serves already.
@@ -662,6 +683,7 @@ rt::task<void> node::end_serving(rt::time_point deadline, bool clean) {
 rt::task<void> node::stop() {
   expect_stop();
   admin_->set_state(node_state::stopping);
+  co_await open_listeners_->stop();
   co_await hand_over();
   co_await acceptor_->stop();
   co_await end_serving(main_world().now() + drain_time, true);
@@ -676,6 +698,7 @@ rt::task<void> node::stop() {
 
 rt::task<void> node::abandon() {
   expect_stop();
+  if (open_listeners_ != nullptr) co_await open_listeners_->stop();
   if (acceptor_ != nullptr) co_await acceptor_->stop();
   co_await end_serving(main_world().now(), false);
   if (logs_ != nullptr) co_await logs_->abandon();

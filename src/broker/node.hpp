@@ -52,6 +52,7 @@ class controller_channel;
 class directory_mover;
 class disk_monitor;
 class disk_watchdog;
+class listener_set;
 class metadata_service;
 class node_security;
 class partition_roles;
@@ -70,6 +71,7 @@ struct advertised_listener {
   bool controller = false;
   /// The host as the properties name it, empty for every address; the port that the system chose for 0.
   rt::endpoint bound;
+  config::security_protocol protocol = config::security_protocol::plaintext;
 };
 
 /// A whole node: broker, controller, or both, on the cores of one host.
@@ -128,12 +130,13 @@ class node {
   [[nodiscard]] std::int64_t broker_epoch() const { return broker_epoch_; }
   /// The quorum's feature level, which stands in control records and not in the image.
   [[nodiscard]] std::int16_t kraft_version() const { return kraft_version_.load(std::memory_order_relaxed); }
-  /// Fixed before a connection is served.
+  /// The file's listeners; fixed before a connection is served. `open_listeners` has those of the moment.
   [[nodiscard]] const std::vector<advertised_listener>& listeners() const { return listeners_; }
   /// Where a listener is bound, with the port that the system chose for 0.
   [[nodiscard]] std::optional<rt::endpoint> bound(std::string_view listener) const;
 
   // On core 0 only.
+  [[nodiscard]] const listener_set& open_listeners() const { return *open_listeners_; }
   [[nodiscard]] metadata_service& metadata() { return *metadata_; }
   /// The way to the active controller, here or elsewhere.
   [[nodiscard]] controller_channel& controllers() { return *controllers_; }
@@ -205,6 +208,8 @@ class node {
   /// Whether the controller lets this broker go.
   rt::task<result<bool>> heartbeat(std::int64_t timeout_ms = 30'000);
   rt::task<void> heartbeat_loop();
+  /// Registers again, with the same epoch, if the open listeners aren't the registered ones.
+  rt::task<result<void>> advertise_listeners();
   /// The controller is waiting to hear from this broker.
   void heartbeat_soon();
   /// After the handover: answers clients with NOT_LEADER until they have moved.
@@ -299,6 +304,7 @@ class node {
   std::unique_ptr<partition_roles> roles_;
   std::unique_ptr<directory_mover> mover_;
   std::unique_ptr<acceptor> acceptor_;
+  std::unique_ptr<listener_set> open_listeners_;
   std::unique_ptr<metadata_service> metadata_;
   std::unique_ptr<quorum_meter> meter_;
   std::shared_ptr<peer::traffic> quorum_traffic_;

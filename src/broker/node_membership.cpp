@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
+#include "broker/listener_set.hpp"
 #include "broker/node.hpp"
 #include "broker/quorum/applied_metadata.hpp"
 #include "broker/replication/partition_roles.hpp"
@@ -45,10 +47,6 @@ constexpr auto early_heartbeat_delay = std::chrono::milliseconds(5);
 bool has_other_active_brokers(const metadata::image& image, broker_id self) {
   return std::ranges::any_of(*image.brokers,
                              [&](const auto& one) { return one.first != self && one.second->active(); });
-}
-
-std::int16_t protocol_number(const config::broker_config& config, const advertised_listener& listener) {
-  return static_cast<std::int16_t>(config.listener_protocols().at(listener.name));
 }
 
 }  // namespace
@@ -110,12 +108,12 @@ wire::protocol::broker_registration_request node::registration() const {
   wire::protocol::broker_registration_request out;
   out.broker_id = id();
   out.cluster_id = cluster_id();
-  for (const auto& listener : listeners_) {
+  for (const auto& listener : open_listeners_->all()) {
     if (listener.controller) continue;
     out.listeners.push_back({.name = listener.name,
                              .host = listener.host,
                              .port = listener.port,
-                             .security_protocol = protocol_number(*options_.config, listener)});
+                             .security_protocol = std::to_underlying(listener.protocol)});
   }
   for (const auto& [name, range] : metadata::supported_features()) {
     out.features.push_back({.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
@@ -214,7 +212,7 @@ rt::task<void> node::register_controller() {
       wanted.listeners.push_back({.name = listener.name,
                                   .host = listener.host,
                                   .port = listener.port,
-                                  .security_protocol = protocol_number(*options_.config, listener)});
+                                  .security_protocol = std::to_underlying(listener.protocol)});
     }
   }
   for (const auto& [name, range] : metadata::supported_features()) {
@@ -227,7 +225,13 @@ rt::task<void> node::register_controller() {
     const auto got = co_await controllers_->ask<wire::protocol::controller_registration_response>(wanted);
     if (got && got->message.error_code == errc::none) {
       if (view_.access != nullptr) co_await await_acls(wanted.incarnation_id);
-      co_return;
+      // As in Kafka, a controller that is unregistered while it runs registers again.
+      for (const bool is_registered : {false, true}) {
+        while (!stopping_ && !gives_up_ && view_.image->controllers->contains(id()) == is_registered) {
+          co_await pause(std::chrono::seconds(1));
+        }
+      }
+      continue;
     }
     if (got)
       log_.warn("the active controller refused this controller's registration ({})", name(got->message.error_code));
@@ -296,6 +300,33 @@ rt::task<result<bool>> node::heartbeat(std::int64_t timeout_ms) {
   co_return heard->should_shut_down;
 }
 
+rt::task<result<void>> node::advertise_listeners() {
+  const auto image = view_.image;
+  const metadata::broker_registration* known = image->find_broker(id());
+  if (known == nullptr || known->epoch != broker_epoch_ || is_ending_) co_return result<void>{};
+  std::vector<metadata::listener> open;
+  for (const auto& one : open_listeners_->all()) {
+    if (!one.controller) open.push_back({one.name, one.host, one.port, std::to_underlying(one.protocol)});
+  }
+  if (std::ranges::is_permutation(open, known->listeners)) co_return result<void>{};
+  auto wanted = registration();
+  // The request views `open`, because the listeners may change again while it waits.
+  wanted.listeners.clear();
+  for (const metadata::listener& one : open) {
+    wanted.listeners.push_back(
+        {.name = one.name, .host = one.host, .port = one.port, .security_protocol = one.security_protocol});
+  }
+  wanted.incarnation_id = known->incarnation;
+  // A failed directory must neither return, nor vanish before a heartbeat has moved its leaders.
+  if (!known->directories.empty()) wanted.log_dirs = known->directories;
+  MOLDAU_CO_TRY_ASSIGN(const auto heard, co_await controllers_->ask<wire::protocol::broker_registration_response>(
+                                             wanted, {.timeout_ms = registration_try_ms}));
+  if (const errc code = heard->error_code; code != errc::none) {
+    co_return fail(code, fmt::format("the controller refused this broker's registration ({})", name(code)));
+  }
+  co_return result<void>{};
+}
+
 rt::task<void> node::heartbeat_loop() {
   const auto every = std::chrono::milliseconds(options_.config->int32("broker.heartbeat.interval.ms"));
   while (!stopping_) {
@@ -305,6 +336,9 @@ rt::task<void> node::heartbeat_loop() {
     if (stopping_) co_return;
     is_heartbeat_due_ = false;
     const auto heard = co_await heartbeat();
+    if (const auto told = heard ? co_await advertise_listeners() : result<void>(); !told && !stopping_) {
+      log_.warn("the changed listeners aren't advertised yet: {}", told.error().message);
+    }
     if (heard || failure_ || gives_up_ || stopping_) continue;
     // The controller would refuse every further heartbeat, so this broker would never serve again.
     const metadata::broker_registration* latest = view_.image->find_broker(id());

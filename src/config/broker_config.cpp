@@ -237,6 +237,10 @@ std::vector<mistake> broker_config::apply_dynamic(const settings& cluster_wide, 
     }
     return out;
   };
+  const auto sets_listeners = [&] {
+    return std::ranges::any_of(dynamic_broker_, [](const auto& one) { return is_listener_set_property(one.first); });
+  };
+  const bool had_dynamic_listeners = sets_listeners();
   dynamic_default_ = usable(cluster_wide, false);
   dynamic_broker_ = usable(this_broker, true);
   compute_effective();
@@ -247,6 +251,9 @@ std::vector<mistake> broker_config::apply_dynamic(const settings& cluster_wide, 
     if (dynamic_broker_.erase(first.name) == 0 && dynamic_default_.erase(first.name) == 0) break;
     left_out.push_back(std::move(first));
     compute_effective();
+  }
+  if (had_dynamic_listeners || sets_listeners()) {
+    for (mistake& one : broker_config_builder::derive_dynamic_listeners(*this)) left_out.push_back(std::move(one));
   }
   return left_out;
 }
@@ -304,7 +311,7 @@ described_config broker_config::describe(std::string_view name) const {
   out.name = name;
   const definition* def = defined(name);
   out.sensitive = def == nullptr || def->sensitive();
-  out.read_only = def == nullptr || def->update == update_mode::read_only || is_fixed_listener_property(name);
+  out.read_only = def == nullptr || def->update == update_mode::read_only;
   out.synonyms = synonyms_of(name);
   // As Kafka: those that go before its own name aren't told.
   out.synonyms.erase(out.synonyms.begin(), std::ranges::find(out.synonyms, name, &synonym::name));

@@ -27,6 +27,9 @@ struct broker_config_builder {
 
   /// What `config`, its dynamic layers included, has wrong among properties that may be set at run time.
   [[nodiscard]] static std::vector<mistake> wrong_together(const broker_config& config);
+  /// Gives `config` the listeners of its dynamic layer, and returns the parts that it can't use. The inter-broker and
+  /// controller listeners always stay as in the file.
+  [[nodiscard]] static std::vector<mistake> derive_dynamic_listeners(broker_config& config);
   /// Every text that is set, secrets included; dynamic ones override static ones.
   [[nodiscard]] static settings all_settings(const broker_config& config);
 
@@ -47,6 +50,12 @@ struct broker_config_builder {
   void derive_listeners();
   void derive_inter_broker_listener();
   void derive_quorum();
+
+  // broker_config_listeners.cpp. `out` begins with the file's listeners.
+  [[nodiscard]] bool is_listener_between_nodes(std::string_view listener) const;
+  void override_protocols(std::string_view text);
+  void override_listeners(const std::vector<std::string>& entries);
+  void advertise_overridden_listeners();
 
   // Kafka's rules across properties; broker_config_check.cpp.
   void check_together();

@@ -105,8 +105,8 @@ struct definition {
 /// The broker properties that say the same thing in another unit, `name` among them, in order of precedence.
 [[nodiscard]] std::span<const std::string_view> broker_synonyms(std::string_view name);
 
-/// Whether only a start changes it, though Kafka opens and closes listeners at run time.
-[[nodiscard]] constexpr bool is_fixed_listener_property(std::string_view name) {
+/// Whether it decides which listeners a node has.
+[[nodiscard]] constexpr bool is_listener_set_property(std::string_view name) {
   return name == "listeners" || name == "listener.security.protocol.map";
 }
 

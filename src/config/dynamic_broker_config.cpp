@@ -98,13 +98,9 @@ result<void> validate_dynamic_broker_config(const settings& proposed, bool per_b
   if (!per_broker && !needs_broker.empty()) {
     return refuse("Cannot update these configs at default cluster level, broker id must be specified", needs_broker);
   }
-  // A new address that were stored and not listened on would lie. What isn't built at all warns, as in the file.
-  for (const auto& [name, text] : proposed) {
-    if (is_fixed_listener_property(name)) {
-      return fail(
-          errc::invalid_config,
-          fmt::format("moldau changes {} only at a start: set it in the file, and start the broker again.", name));
-    }
+  if (const auto map = proposed.find("listener.security.protocol.map"); map != proposed.end()) {
+    const auto parsed = parse_protocol_map(map->second);
+    if (!parsed) return fail(errc::invalid_config, fmt::format("{}: {}", map->first, parsed.error().message));
   }
   return {};
 }

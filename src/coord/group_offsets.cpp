@@ -17,6 +17,8 @@ constexpr std::int16_t offset_value_version = 4;
 constexpr std::int16_t expiring_offset_value_version = 1;
 /// From here on OffsetCommit says that a group isn't there; before, clients understand only a wrong generation.
 constexpr std::int16_t group_id_not_found_since = 9;
+/// KIP-1319: earlier versions of TxnOffsetCommit report a missing group or a stale epoch as a wrong generation.
+constexpr std::int16_t txn_group_errors_since = 6;
 
 shared_bytes key_of(std::string_view group, std::string_view topic, partition_id partition) {
   return encode_key(records::offset_commit_key{.group = group, .topic = topic, .partition = partition});
@@ -69,7 +71,8 @@ errc check_consumer_commit(const consumer_group& group, const commit_request& re
       (request.generation < current.epoch && std::ranges::all_of(request.offsets, was_owned))) {
     return errc::none;
   }
-  return is_transactional ? errc::illegal_generation : epoch_mismatch(*member);
+  if (is_transactional && from.api_version < txn_group_errors_since) return errc::illegal_generation;
+  return epoch_mismatch(*member);
 }
 
 }  // namespace
@@ -83,8 +86,8 @@ errc group_coordinator::check_commit(const commit_request& request, const caller
   if (found == groups_.end()) {
     // Without a generation it comes from an admin, or from a consumer that assigns by itself: a simple group.
     if (request.generation < 0) return errc::none;
-    if (is_transactional || from.api_version < group_id_not_found_since) return errc::illegal_generation;
-    return errc::group_id_not_found;
+    const std::int16_t since = is_transactional ? txn_group_errors_since : group_id_not_found_since;
+    return from.api_version < since ? errc::illegal_generation : errc::group_id_not_found;
   }
   if (found->second.consumer) return check_consumer_commit(*found->second.consumer, request, from);
   if (const foreign_group* other = found->second.foreign.get()) {

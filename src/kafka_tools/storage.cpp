@@ -176,7 +176,7 @@ result<void> format_storage(const arguments& given, const environment& system) {
     }
     MOLDAU_TRY(write_durably(system.files, rt::join_path(directory, storage::names::meta_properties), meta.encode()));
     print_out("Formatting {} directory {} with metadata.version {}.\n", holds_metadata ? "metadata" : "data", directory,
-              metadata::metadata_version_name(metadata::latest_production_metadata_version));
+              metadata::metadata_version_name(metadata::default_metadata_version));
   }
   return {};
 }

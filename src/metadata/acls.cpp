@@ -9,6 +9,9 @@
 #include <initializer_list>
 #include <utility>
 
+#include "metadata/address_range.hpp"
+#include "metadata/records.hpp"
+
 namespace moldau::metadata {
 namespace {
 
@@ -131,10 +134,11 @@ bool acl_filter::matches(const acl& candidate) const {
 }
 
 bool can_match_a_client(std::string_view host) {
+  if (const auto range = address_range::parse(host)) return !range->is_ipv4_mapped();
   return host == acl_wildcard || is_client_address(std::string(host));
 }
 
-result<void> check_new_acl(const acl& wanted) {
+result<void> check_new_acl(const acl& wanted, std::int16_t metadata_version) {
   const auto invalid = [](std::string_view part, std::int8_t value) {
     return fail(errc::invalid_request, fmt::format("An ACL can't have the {} {}.", part, value));
   };
@@ -158,6 +162,15 @@ result<void> check_new_acl(const acl& wanted) {
   if (!wanted.principal.contains(':')) {
     return fail(errc::invalid_request,
                 fmt::format("The principal '{}' has no type. Write it like User:alice.", wanted.principal));
+  }
+  if (wanted.host.contains('/') && !has_acl_address_ranges(metadata_version)) {
+    return fail(errc::unsupported_version,
+                "A range of addresses as an ACL's host needs metadata.version 4.4-IV1 or later.");
+  }
+  if (wanted.host.contains('/') && !can_match_a_client(wanted.host)) {
+    return fail(
+        errc::invalid_request,
+        fmt::format("Invalid CIDR notation '{:.200}': write it like 10.0.0.0/8 or 2001:db8::/32.", wanted.host));
   }
   return check_acl_can_match(wanted);
 }

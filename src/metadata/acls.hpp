@@ -68,10 +68,11 @@ struct acl_filter {
   [[nodiscard]] bool matches(const acl& candidate) const;
 };
 
-/// Whether an ACL's host is the wildcard or an IP address. A host name matches no client.
+/// Whether an ACL's host is the wildcard, an IP address or a range of them. A host name matches no client.
 [[nodiscard]] bool can_match_a_client(std::string_view host);
 
-/// Errors: `invalid_request`, with the reason why this can't be stored.
-[[nodiscard]] result<void> check_new_acl(const acl& wanted);
+/// Errors: `invalid_request`, with the reason why this can't be stored; `unsupported_version` for a range of addresses
+/// in a cluster whose `metadata_version` has none.
+[[nodiscard]] result<void> check_new_acl(const acl& wanted, std::int16_t metadata_version);
 
 }  // namespace moldau::metadata

@@ -34,6 +34,7 @@
 #include "wire/metadata/topic_record.hpp"
 #include "wire/metadata/unfence_broker_record.hpp"
 #include "wire/metadata/unregister_broker_record.hpp"
+#include "wire/metadata/unregister_controller_record.hpp"
 #include "wire/metadata/user_scram_credential_record.hpp"
 #include "wire/metadata/zk_migration_state_record.hpp"
 #include "wire/reader.hpp"
@@ -128,6 +129,14 @@ class applier {
     to->listeners = listeners_of(r.end_points);
     to->features = features_of(r.features);
     image_.controllers.edit().insert_or_assign(r.controller_id, std::move(to));
+    changes_.controllers.insert(r.controller_id);
+    return {};
+  }
+  result<void> operator()(const records::unregister_controller_record& r) {
+    if (image_.controllers.edit().erase(r.controller_id) == 0) {
+      return fail(errc::malformed, fmt::format("the metadata log unregisters controller {}, which it never registered",
+                                               r.controller_id.value()));
+    }
     changes_.controllers.insert(r.controller_id);
     return {};
   }
@@ -468,7 +477,7 @@ result<void> apply_record(image& to, bytes_view record, image_changes* changes) 
                   records::user_scram_credential_record, records::remove_user_scram_credential_record,
                   records::delegation_token_record, records::remove_delegation_token_record, records::clear_elr_record,
                   records::begin_transaction_record, records::end_transaction_record, records::abort_transaction_record,
-                  records::zk_migration_state_record>(apply, record, head);
+                  records::zk_migration_state_record, records::unregister_controller_record>(apply, record, head);
 }
 
 }  // namespace moldau::metadata

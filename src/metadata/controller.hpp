@@ -69,6 +69,8 @@ struct list_partition_reassignments_request;
 struct list_partition_reassignments_response;
 struct unregister_broker_request;
 struct unregister_broker_response;
+struct unregister_controller_request;
+struct unregister_controller_response;
 struct update_features_request;
 struct update_features_response;
 }  // namespace moldau::wire::protocol
@@ -211,6 +213,8 @@ class controller {
       const wire::protocol::assign_replicas_to_dirs_request& request, std::int64_t now_ms);
   [[nodiscard]] outcome<wire::protocol::controller_registration_response> register_controller(
       const wire::protocol::controller_registration_request& request, std::int64_t now_ms, wire::arena& arena);
+  [[nodiscard]] outcome<wire::protocol::unregister_controller_response> unregister_controller(
+      const wire::protocol::unregister_controller_request& request, std::int64_t now_ms, wire::arena& arena);
   [[nodiscard]] outcome<wire::protocol::allocate_producer_ids_response> allocate_producer_ids(
       const wire::protocol::allocate_producer_ids_request& request, std::int64_t now_ms);
   [[nodiscard]] outcome<wire::protocol::unregister_broker_response> unregister_broker(

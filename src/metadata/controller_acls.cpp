@@ -55,7 +55,7 @@ outcome<wire::protocol::create_acls_response> controller::create_acls(
                .host = std::string(one.host),
                .operation = one.operation,
                .permission = one.permission_type};
-    if (const auto valid = check_new_acl(wanted); !valid) {
+    if (const auto valid = check_new_acl(wanted, metadata_version()); !valid) {
       out.error_code = valid.error().code;
       out.error_message = arena.store(std::string_view(valid.error().message));
       continue;

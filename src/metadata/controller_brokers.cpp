@@ -15,6 +15,7 @@
 #include "wire/metadata/register_controller_record.hpp"
 #include "wire/metadata/unfence_broker_record.hpp"
 #include "wire/metadata/unregister_broker_record.hpp"
+#include "wire/metadata/unregister_controller_record.hpp"
 #include "wire/protocol/allocate_producer_ids_request.hpp"
 #include "wire/protocol/allocate_producer_ids_response.hpp"
 #include "wire/protocol/broker_heartbeat_request.hpp"
@@ -25,6 +26,8 @@
 #include "wire/protocol/controller_registration_response.hpp"
 #include "wire/protocol/unregister_broker_request.hpp"
 #include "wire/protocol/unregister_broker_response.hpp"
+#include "wire/protocol/unregister_controller_request.hpp"
+#include "wire/protocol/unregister_controller_response.hpp"
 
 namespace moldau::metadata {
 
@@ -37,6 +40,8 @@ constexpr std::int32_t producer_id_block = 1000;
 /// Since 3.3-IV2; older clusters are below what this controller takes over (3.3-IV3).
 constexpr std::int8_t change_to_fenced = 1;
 constexpr std::int8_t change_to_unfenced = -1;
+/// Kafka 4.4's CONTROLLER_ID_NOT_REGISTERED. No request of moldau's client can get it.
+constexpr errc controller_id_not_registered{136};
 
 bool contains(const std::vector<broker_id>& list, broker_id id) {
   return std::ranges::find(list, id) != list.end();
@@ -218,6 +223,7 @@ outcome<wire::protocol::broker_registration_response> controller::register_broke
     r.fenced = existing->fenced;
     r.in_controlled_shutdown = existing->in_controlled_shutdown;
     r.broker_epoch = existing->epoch;
+    if (has_cordoned_directories(metadata_version())) r.cordoned_log_dirs = existing->cordoned_directories;
   } else {
     r.fenced = true;
     // As in Kafka the epoch is the offset at which this request's records begin.
@@ -440,6 +446,36 @@ outcome<wire::protocol::controller_registration_response> controller::register_c
   copy_listeners_and_features(r, request);
   out.push_back(encode_record(r, 0));
   return finish(std::move(response), std::move(out), now_ms);
+}
+
+outcome<wire::protocol::unregister_controller_response> controller::unregister_controller(
+    const wire::protocol::unregister_controller_request& request, std::int64_t now_ms, wire::arena& arena) {
+  wire::protocol::unregister_controller_response response;
+  response.error_message.reset();
+  const auto refuse = [&](errc code, std::string_view why) {
+    response.error_code = code;
+    response.error_message = arena.store(why);
+    return finish(std::move(response), record_list{}, now_ms);
+  };
+  const broker_id id = request.controller_id;
+  if (id == options_.node) {
+    return refuse(errc::invalid_request, "Controller cannot unregister itself while it is active.");
+  }
+  if (!has_controller_unregistration(metadata_version())) {
+    return refuse(errc::unsupported_version, "Unregistering a controller needs metadata.version 4.4-IV2 or later.");
+  }
+  if (!latest_.controllers->contains(id)) {
+    return refuse(controller_id_not_registered,
+                  fmt::format("Controller ID {} is not currently registered.", id.value()));
+  }
+  // A voter's registration stops features that it lacks, and shows when its disk is restored from an old copy.
+  if (options_.is_voter && options_.is_voter(id)) {
+    return refuse(errc::invalid_request,
+                  fmt::format("Controller {} is a voter: remove it from the quorum first.", id.value()));
+  }
+  records::unregister_controller_record record;
+  record.controller_id = id;
+  return finish(std::move(response), record_list{encode_record(record, 0)}, now_ms);
 }
 
 outcome<wire::protocol::allocate_producer_ids_response> controller::allocate_producer_ids(

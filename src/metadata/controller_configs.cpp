@@ -70,8 +70,9 @@ result<void> check_together(const config::broker_config& file, const image& in, 
   const config_map& own = in.config_of(config_resource_type::broker, node);
   const auto before = left_out(cluster_wide, own);
   for (const config::mistake& one : resource.name.empty() ? left_out(all, own) : left_out(cluster_wide, all)) {
-    // Only the broker itself knows its log.dirs, and it checks this before it forwards the request.
-    if (one.name == "cordoned.log.dirs" && node != std::to_string(self.value())) continue;
+    // Only the broker itself knows its log.dirs and its listeners, and it checks these before it forwards the request.
+    const bool needs_file = one.name == "cordoned.log.dirs" || config::is_listener_set_property(one.name);
+    if (needs_file && node != std::to_string(self.value())) continue;
     if (std::ranges::find(before, one) == before.end()) return fail(errc::invalid_request, one.message);
   }
   return {};

@@ -26,7 +26,7 @@ enum class upgrade_type : std::int8_t { upgrade = 1, safe_downgrade = 2, unsafe_
 /// Levels of metadata.version that brought something into the log which older ones can't read: below none of them may
 /// a cluster go. The others only changed messages.
 bool changes_metadata(std::int16_t level) {
-  constexpr std::array<std::int16_t, 9> levels = {7, 8, 11, 13, 14, 15, 17, 23, 30};
+  constexpr std::array<std::int16_t, 11> levels = {7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33};
   return std::ranges::find(levels, level) != levels.end();
 }
 

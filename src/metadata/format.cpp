@@ -13,14 +13,14 @@ namespace moldau::metadata {
 
 namespace {
 
-constexpr std::array<std::string_view, 24> version_names = {
-    "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2",
-    "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0",
-    "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0"};
+constexpr std::array<std::string_view, 27> version_names = {
+    "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2", "3.7-IV0",
+    "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0", "4.0-IV1", "4.0-IV2",
+    "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0", "4.4-IV1", "4.4-IV2"};
 
 /// What formatting writes, in the order in which Kafka does.
 constexpr std::array<std::pair<std::string_view, std::int16_t>, 6> fresh_levels = {{
-    {"metadata.version", latest_production_metadata_version},
+    {"metadata.version", default_metadata_version},
     {"eligible.leader.replicas.version", 1},
     {"group.version", 1},
     {"share.version", 1},
@@ -36,7 +36,7 @@ const feature_ranges& supported_features() {
       {"group.version", {.min = 0, .max = 1}},
       {"kraft.version", {.min = 0, .max = 1}},
       {"metadata.version", {.min = oldest_metadata_version, .max = latest_production_metadata_version}},
-      {"share.version", {.min = 0, .max = 1}},
+      {"share.version", {.min = 0, .max = 2}},
       {"streams.version", {.min = 0, .max = 1}},
       {"transaction.version", {.min = 0, .max = 2}},
   };

@@ -13,13 +13,14 @@
 
 namespace moldau::metadata {
 
-/// The ranges that this node announces in registrations and ApiVersions: Kafka 4.3's.
+/// The ranges that this node announces in registrations and ApiVersions: Kafka 4.4's.
 [[nodiscard]] const feature_ranges& supported_features();
-/// The levels that a fresh cluster of 4.3 starts with.
+/// The levels of a new cluster: Kafka 4.3's, so that its nodes and those of earlier moldau releases can join.
 [[nodiscard]] std::map<std::string, std::int16_t, std::less<>> default_feature_levels();
 /// The same as records: what `bootstrap.checkpoint` holds, and what counts where there is none.
 [[nodiscard]] std::vector<shared_bytes> default_bootstrap_records();
-inline constexpr std::int16_t latest_production_metadata_version = 30;
+inline constexpr std::int16_t latest_production_metadata_version = 33;
+inline constexpr std::int16_t default_metadata_version = 30;
 inline constexpr std::int16_t oldest_metadata_version = 7;
 /// "4.3-IV0"; empty for a level that isn't known.
 [[nodiscard]] std::string_view metadata_version_name(std::int16_t level);

@@ -27,6 +27,9 @@ result<raft::snapshot_contents> loader::load_snapshot(raft::snapshot_id id, byte
   image fresh;
   image_changes changes;
   MOLDAU_TRY_ASSIGN(raft::snapshot_contents contents, raft::read_snapshot(id, file, [&](bytes_view record) {
+                      // Since Kafka 4.4 (KIP-1170) this snapshot holds the bootstrap records. They aren't committed
+                      // until the first controller has written them to the log.
+                      if (id == raft::bootstrap_snapshot_id) return result<void>{};
                       return apply_record(fresh, record, &changes);
                     }));
   // What the old image had and the snapshot hasn't is a change too.

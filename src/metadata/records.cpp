@@ -19,7 +19,7 @@ result<record_head> take_record_head(bytes_view& from) {
 }
 
 // Levels of metadata.version: 11 is 3.5-IV2, 13 and 14 3.6-IV1 and IV2, 15 and 17 3.7-IV0 and IV2, 23 4.0-IV1,
-// 30 4.3-IV0.
+// 30 4.3-IV0, 32 and 33 4.4-IV1 and IV2.
 bool has_scram(std::int16_t metadata_version) {
   return metadata_version >= 11;
 }
@@ -40,6 +40,12 @@ bool has_eligible_leader_replicas(std::int16_t metadata_version) {
 }
 bool has_cordoned_directories(std::int16_t metadata_version) {
   return metadata_version >= 30;
+}
+bool has_acl_address_ranges(std::int16_t metadata_version) {
+  return metadata_version >= 32;
+}
+bool has_controller_unregistration(std::int16_t metadata_version) {
+  return metadata_version >= 33;
 }
 
 std::int16_t partition_record_version(std::int16_t metadata_version) {

@@ -51,5 +51,7 @@ template <typename Record>
 [[nodiscard]] bool has_delegation_tokens(std::int16_t metadata_version);
 [[nodiscard]] bool has_transactions(std::int16_t metadata_version);
 [[nodiscard]] bool has_cordoned_directories(std::int16_t metadata_version);
+[[nodiscard]] bool has_acl_address_ranges(std::int16_t metadata_version);
+[[nodiscard]] bool has_controller_unregistration(std::int16_t metadata_version);
 
 }  // namespace moldau::metadata

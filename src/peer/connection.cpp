@@ -59,7 +59,8 @@ rt::task<result<std::shared_ptr<connection>>> connection::open(rt::world& world,
 rt::task<result<void>> connection::negotiate() {
   const api_versions_request ask{.client_software_name = options_.software_name,
                                  .client_software_version = options_.software_version};
-  std::int16_t version = api_versions_request::max_stable_version;
+  // Version 5 only adds the expected cluster and node, and would cost a second round trip with brokers before 4.4.
+  std::int16_t version = 4;
   for (int attempt = 0; attempt < 2; ++attempt) {
     const call_shape shape{.api_key = api_versions_request::api_key,
                            .version = version,

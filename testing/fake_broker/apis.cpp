@@ -33,7 +33,8 @@ constexpr std::array apis{
     entry(api::sync_group, handle_sync_group, 5),
     entry(api::describe_groups, handle_describe_groups, 5),
     entry(api::list_groups, handle_list_groups, 4),
-    entry(api::api_versions, handle_api_versions, 3),
+    // Without the check of the cluster id and the node id.
+    up_to(4, entry(api::api_versions, handle_api_versions, 3)),
     entry(api::create_topics, handle_create_topics, 7),
     entry(api::delete_topics, handle_delete_topics, 6),
     entry(api::delete_records, handle_delete_records, 2),
@@ -44,7 +45,8 @@ constexpr std::array apis{
     entry(api::add_offsets_to_txn, handle_add_offsets_to_txn, 3),
     entry(api::end_txn, handle_end_txn, 3),
     entry(api::write_txn_markers, handle_write_txn_markers, 1),
-    entry(api::txn_offset_commit, handle_txn_offset_commit, 3),
+    // Without topic ids.
+    up_to(5, entry(api::txn_offset_commit, handle_txn_offset_commit, 3)),
     entry(api::describe_configs, handle_describe_configs, 4),
     entry(api::describe_log_dirs, handle_describe_log_dirs, 2),
     entry(api::create_partitions, handle_create_partitions, 3),

@@ -23,6 +23,8 @@ DENIALS = {29, 30, 31, 53}
 LOGIN_APIS = {"SaslHandshake", "SaslAuthenticate"}
 # Kafka's controller announces these but has no handler, so ours is compared with Kafka's broker.
 UNHANDLED_BY_CONTROLLER = {"DescribeUserScramCredentials"}
+# The first versions that Kafka 4.3 lacks. tests/cluster/test_kafka_4_4.py has their rules.
+SINCE_KAFKA_4_4 = {"ApiVersions": 5, "DeleteGroups": 3, "TxnOffsetCommit": 6, "UnregisterController": 0}
 
 
 def users_of(case):
@@ -207,7 +209,8 @@ def run(folder, report):
     theirs = Secured("kafka", folder / "kafka", ports[4:])
     with Tools() as tools:
         with ours.broker:
-            served = ours.served()
+            served = {key: older for key, versions in ours.served().items()
+                      if (older := range(versions.start, SINCE_KAFKA_4_4.get(key[1], versions.stop)))}
             our_responses = send_cases(ours, served)
             our_output = tool_output(ours, tools)
         with theirs.broker:

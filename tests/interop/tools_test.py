@@ -24,7 +24,11 @@ HERE = Path(__file__).resolve().parent
 SORTED_MEMBERS = (r'\{[^{}]*\}', lambda found: "{" + ",".join(sorted(found[0][1:-1].split(","))) + "}")
 NUMBERS = [(r"\d+(\.\d+)?", "N")]
 PORTS = [(r" \d{5} ", " PORT ")]
-FEATURES = {"keep": lambda line: "Feature:" in line, "mask": [(r"Epoch: \d+", "Epoch: N")]}
+# moldau has the highest versions and feature levels of Kafka 4.4, and the peer is 4.3.
+NEWER_VERSIONS = [(r"(\((18|28|42)\): 0 to )\d+", r"\1N"), (r",$", "")]
+NEWER_LEVELS = [(r"(Feature: (metadata|share)\.version\s.*SupportedMaxVersion: ).*?(\s+Finalized)", r"\1N\3"),
+                (r"only supports versions 7-\d+", "only supports versions 7-N")]
+FEATURES = {"keep": lambda line: "Feature:" in line, "mask": [(r"Epoch: \d+", "Epoch: N"), *NEWER_LEVELS]}
 QUORUM = [(r"(Offset|Epoch|Watermark|Lag|TimeMs): +\d+", r"\1: N"), (r"HOST:PORT", "HOST")]
 REPLICATION = [(r"^(1\s+\S+\s+)\d+(\s+0\s+)-?\w+(\s+)-?\w+", r"\1N\2T\3T")]
 SORTED = "sorted"
@@ -326,13 +330,13 @@ def groups(run):
 
 
 def cluster(run):
-    run("broker-api-versions", keep=is_served)
+    run("broker-api-versions", keep=is_served, mask=NEWER_VERSIONS)
     run("cluster", "cluster-id")
     run("cluster", "list-endpoints", mask=PORTS)
     run("features", "describe", **FEATURES)
-    run("features", "upgrade", "--feature", "metadata.version=99")
+    run("features", "upgrade", "--feature", "metadata.version=99", mask=NEWER_LEVELS)
     run("features", "upgrade", "--feature", "no.such.feature=1")
-    run("features", "downgrade", "--feature", "metadata.version=1")
+    run("features", "downgrade", "--feature", "metadata.version=1", mask=NEWER_LEVELS)
     run("metadata-quorum", "describe", "--status", mask=QUORUM)
     run("metadata-quorum", "describe", "--replication", mask=REPLICATION)
     run("log-dirs", "--describe", "--topic-list", "alpha,beta", order=SORTED,
@@ -348,7 +352,7 @@ def controller(run):
     run("cluster", "cluster-id", *there)
     run("cluster", "list-endpoints", *there, mask=PORTS)
     run("features", *there, "describe", **FEATURES)
-    run("features", *there, "upgrade", "--feature", "metadata.version=99")
+    run("features", *there, "upgrade", "--feature", "metadata.version=99", mask=NEWER_LEVELS)
     run("metadata-quorum", *there, "describe", "--status", mask=QUORUM)
     run("metadata-quorum", *there, "describe", "--replication", mask=REPLICATION)
     of_broker = ("--entity-type", "brokers", "--entity-name", "1")

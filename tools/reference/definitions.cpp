@@ -44,9 +44,7 @@ std::string_view support_name(config::support state) {
 }
 
 std::string_view update_name(const config::definition& property) {
-  if (property.update == config::update_mode::read_only || config::is_fixed_listener_property(property.name)) {
-    return "read-only";
-  }
+  if (property.update == config::update_mode::read_only) return "read-only";
   return property.update == config::update_mode::per_broker ? "per-broker" : "cluster-wide";
 }
 

@@ -4,19 +4,25 @@
 #include <utility>
 
 #include "broker/access/client_address.hpp"
+#include "metadata/records.hpp"
 
 namespace moldau::broker {
 
 using metadata::acl_operation;
 
 authorizer::authorizer(config::access_settings settings, const metadata::image& image)
-    : settings_(std::move(settings)), acls_(image.acls) {
+    : settings_(std::move(settings)), acls_(image.acls), metadata_version_(image.metadata_version()) {
   for (const auto& [id, one] : *acls_) {
     resource_rules& of_type = rules_[static_cast<metadata::acl_resource>(one.resource_type)];
     const bool is_prefix = static_cast<metadata::acl_pattern>(one.pattern_type) == metadata::acl_pattern::prefixed;
     if (is_prefix) of_type.prefix_lengths.insert(one.resource_name.size());
     rules_by_name& by_name = is_prefix ? of_type.prefixed : of_type.literal;
-    by_name[one.resource_name].push_back({.source = &one, .address = canonical_address(one.host)});
+    rule added{.source = &one, .address = canonical_address(one.host)};
+    // Earlier releases stored ranges and matched none. An upgrade alone must not let their clients in.
+    if (!added.allows() || metadata::has_acl_address_ranges(metadata_version_)) {
+      added.range = metadata::address_range::parse(one.host);
+    }
+    by_name[one.resource_name].push_back(std::move(added));
   }
 }
 
@@ -26,7 +32,7 @@ bool authorizer::rule::allows() const {
 
 bool authorizer::rule::applies_to_client(const access_request& asked) const {
   return (source->principal == asked.principal || source->principal == "User:*") &&
-         (address == metadata::acl_wildcard || address == asked.address);
+         (address == metadata::acl_wildcard || address == asked.address || (range && range->contains(asked.address)));
 }
 
 bool authorizer::rule::covers(acl_operation operation) const {

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 
 #include "config/access.hpp"
 #include "metadata/acls.hpp"
+#include "metadata/address_range.hpp"
 #include "metadata/image.hpp"
 
 namespace moldau::broker {
@@ -44,13 +46,16 @@ class authorizer {
   [[nodiscard]] bool allows_any(access_request asked) const;
 
   [[nodiscard]] const config::access_settings& settings() const { return settings_; }
-  /// Whether it was made from the same ACLs.
-  [[nodiscard]] bool is_current(const metadata::image& image) const { return acls_.same_as(image.acls); }
+  /// Whether it was made from the same ACLs and metadata.version.
+  [[nodiscard]] bool is_current(const metadata::image& image) const {
+    return acls_.same_as(image.acls) && metadata_version_ == image.metadata_version();
+  }
 
  private:
   struct rule {
     const metadata::acl* source = nullptr;
     std::string address;
+    std::optional<metadata::address_range> range = {};
 
     [[nodiscard]] bool applies_to_client(const access_request& asked) const;
     [[nodiscard]] bool covers(metadata::acl_operation operation) const;
@@ -66,6 +71,7 @@ class authorizer {
   config::access_settings settings_;
   /// Owns what `rules_` points to.
   decltype(metadata::image::acls) acls_;
+  std::int16_t metadata_version_;
   std::map<metadata::acl_resource, resource_rules> rules_;
 };
 

@@ -31,6 +31,7 @@ std::vector<config::settings> admission_settings(const config::broker_config& co
 }  // namespace
 
 struct node_security::version {
+  config::security_protocol protocol = config::security_protocol::plaintext;
   listener_fingerprint fingerprint;
   config::settings properties;
   std::vector<config::settings> admission;
@@ -67,7 +68,6 @@ rt::task<result<void>> node_security::start(std::shared_ptr<const config::broker
   for (const auto& [name, protocol] : config::listeners_in_use(*config_)) {
     if (protocol != config::security_protocol::plaintext) names_.push_back(name);
   }
-  if (names_.empty()) co_return result<void>();
   for (const std::string& name : names_) {
     MOLDAU_CO_TRY_ASSIGN(version_ptr first, co_await load(*config_, name));
     {
@@ -76,8 +76,42 @@ rt::task<result<void>> node_security::start(std::shared_ptr<const config::broker
     }
     warn_of_expiry(name);
   }
-  if (config_->int32("moldau.security.reload.interval.ms") > 0) running_.spawn(watch_files());
+  has_started_ = true;
+  if (!names_.empty()) running_.spawn(watch_files());
   co_return result<void>();
+}
+
+rt::task<result<void>> node_security::add_listener(std::shared_ptr<const config::broker_config> config,
+                                                   std::string listener) {
+  if (config->listener_protocols().at(listener) == config::security_protocol::plaintext) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(version_ptr first, co_await load(*config, listener));
+  {
+    const auto held = co_await reloading_.lock();
+    const std::scoped_lock locked(guard_);
+    names_.push_back(listener);
+    versions_[listener] = std::move(first);
+  }
+  // Its settings may have changed while they were loaded.
+  co_await reload();
+  running_.spawn(watch_files());
+  co_return result<void>();
+}
+
+rt::task<void> node_security::remove_listener(std::string listener) {
+  const auto held = co_await reloading_.lock();
+  const version_ptr last = current(listener);
+  if (last == nullptr) co_return;
+  if (last->inbound->tokens != nullptr) last->inbound->tokens->close();
+  last_failure_.erase(listener);
+  const std::scoped_lock locked(guard_);
+  std::erase(names_, listener);
+  versions_.erase(listener);
+}
+
+bool node_security::is_kept_by(const config::broker_config& config, const std::string& listener) const {
+  const config::protocol_map in_use = config::listeners_in_use(config);
+  const version_ptr loaded = current(listener);
+  return loaded != nullptr && in_use.contains(listener) && in_use.at(listener) == loaded->protocol;
 }
 
 rt::task<void> node_security::derive_initial_user() {
@@ -97,6 +131,7 @@ rt::task<result<node_security::version_ptr>> node_security::load(const config::b
                                                                  const std::string& listener, bool keeps_key) {
   const version_ptr before = current(listener);
   auto next = std::make_shared<version>();
+  next->protocol = config.listener_protocols().at(listener);
   next->fingerprint = co_await main_.offload([&] { return fingerprint_of(main_.files(), config, listener); });
   earlier_keys kept;
   if (keeps_key) {
@@ -138,7 +173,7 @@ rt::task<result<node_security::version_ptr>> node_security::load(const config::b
     loaded.inbound->tokens = std::make_shared<security::oauth::validator>(main_, *each.tokens);
     // A reload holds up the next metadata, so it doesn't wait for a server.
     const bool is_file = each.tokens->jwks.scheme == security::oauth::url_scheme::file;
-    if (!is_file && before != nullptr) continue;
+    if (!is_file && has_started_) continue;
     const auto keys = co_await loaded.inbound->tokens->load_keys();
     if (!keys && is_file)
       co_return fail(errc::invalid_config, fmt::format("listener {}: {}", listener, keys.error().message));
@@ -157,6 +192,7 @@ rt::task<void> node_security::reload() {
   const auto config = config_;
   for (const std::string& name : names_) {
     if (is_stopping_) break;
+    if (!is_kept_by(*config, name)) continue;
     co_await reload_listener(*config, name);
     warn_of_expiry(name);
   }
@@ -203,23 +239,27 @@ rt::task<node_security::version_ptr> node_security::closed_version(const config:
 }
 
 rt::task<result<void>> node_security::check(config::broker_config proposed) {
-  for (const std::string& name : names_) {
+  for (const auto& [name, protocol] : config::listeners_in_use(proposed)) {
+    if (protocol == config::security_protocol::plaintext) continue;
+    const config::protocol_map present = config::listeners_in_use(*config_);
     // A listener whose files are damaged must not block changes of other properties.
-    bool is_changed = proposed.string("sasl.mechanism.inter.broker.protocol") !=
-                      config_->string("sasl.mechanism.inter.broker.protocol");
+    bool is_changed = !present.contains(name) || present.at(name) != protocol ||
+                      proposed.string("sasl.mechanism.inter.broker.protocol") !=
+                          config_->string("sasl.mechanism.inter.broker.protocol");
     for (const sasl::mechanism of : sasl::all_mechanisms) {
       is_changed |= config::security_settings(proposed, name, sasl::name(of)) !=
                     config::security_settings(*config_, name, sasl::name(of));
     }
     if (!is_changed) continue;
     MOLDAU_CO_TRY_ASSIGN(const version_ptr next, co_await load(proposed, name));
-    MOLDAU_CO_TRY(current(name)->check_successor(*next, name, main_.wall_ms()));
+    if (const version_ptr before = current(name)) MOLDAU_CO_TRY(before->check_successor(*next, name, main_.wall_ms()));
   }
   co_return result<void>();
 }
 
 rt::task<void> node_security::watch_files() {
   const std::chrono::milliseconds interval(config_->int32("moldau.security.reload.interval.ms"));
+  if (interval.count() <= 0 || std::exchange(is_watching_, true)) co_return;
   while (!is_stopping_) {
     const auto timer = main_.post_at(main_.now() + interval, [this] { wake_.notify_all(); });
     co_await wake_.wait();
@@ -272,14 +312,16 @@ node_security::version_ptr node_security::current(std::string_view listener) con
 }
 
 std::shared_ptr<const secure_listener> node_security::listener(std::string_view name) const {
-  const version_ptr found = current(name);
+  const std::scoped_lock locked(guard_);
+  const auto found = versions_.find(name);
   // A secure listener must never be served in the clear.
-  MOLDAU_ASSERT(found != nullptr ? found->inbound != nullptr : std::ranges::count(names_, name) == 0);
-  return found == nullptr ? nullptr : found->inbound;
+  MOLDAU_ASSERT(found != versions_.end() ? found->second->inbound != nullptr : std::ranges::count(names_, name) == 0);
+  return found == versions_.end() ? nullptr : found->second->inbound;
 }
 
 peer::security_options node_security::outbound(std::string_view listener, const rt::world& here) const {
   const version_ptr found = current(listener);
+  const std::scoped_lock locked(guard_);
   MOLDAU_ASSERT(found != nullptr ? found->client_tls != nullptr || !found->logins.empty()
                                  : std::ranges::count(names_, listener) == 0);
   if (found == nullptr) return {};

@@ -39,6 +39,11 @@ class node_security {
   rt::task<void> reconfigure(std::shared_ptr<const config::broker_config> config);
   /// Tries properties without using them. Errors: `invalid_config`.
   [[nodiscard]] rt::task<result<void>> check(config::broker_config proposed);
+  /// Loads a listener that is opened at run time. Call it before the listener accepts. Errors: `invalid_config`.
+  [[nodiscard]] rt::task<result<void>> add_listener(std::shared_ptr<const config::broker_config> config,
+                                                    std::string listener);
+  /// Call it after the listener's last connection has ended: an unknown listener counts as PLAINTEXT.
+  rt::task<void> remove_listener(std::string listener);
   /// Ends the reloading, and all waits for an identity provider.
   rt::task<void> stop();
 
@@ -57,6 +62,8 @@ class node_security {
   using version_ptr = std::shared_ptr<const version>;
 
   [[nodiscard]] version_ptr current(std::string_view listener) const;
+  /// Whether `config` has this loaded listener with the same protocol. If not, the listener is about to be closed.
+  [[nodiscard]] bool is_kept_by(const config::broker_config& config, const std::string& listener) const;
   /// Returns the current version if nothing has changed.
   rt::task<result<version_ptr>> load(const config::broker_config& config, const std::string& listener,
                                      bool keeps_key = false);
@@ -74,7 +81,7 @@ class node_security {
   login_monitor logins_;
   std::vector<shared_bytes> initial_records_;
 
-  /// The names of the listeners with TLS or SASL; fixed by `start`.
+  /// The names of the listeners with TLS or SASL. Changed on core 0, under `guard_` once connections are served.
   std::vector<std::string> names_;
   mutable std::mutex guard_;
   std::map<std::string, version_ptr, std::less<>> versions_;
@@ -85,6 +92,8 @@ class node_security {
   storage::async_mutex reloading_;
   rt::event wake_;
   rt::gate running_;
+  bool has_started_ = false;
+  bool is_watching_ = false;
   bool is_stopping_ = false;
 };
 

@@ -11,6 +11,7 @@
 
 #include "broker/access/authorize.hpp"
 #include "broker/authentication/node_security.hpp"
+#include "broker/listener_set.hpp"
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "config/listener_override.hpp"
@@ -29,6 +30,10 @@ bool is_security_change(const property_change& change) {
 
 bool is_removal(const property_change& change) {
   return change.operation == metadata::config_operation::remove;
+}
+
+bool is_listener_change(const property_change& change) {
+  return config::is_listener_set_property(change.name);
 }
 
 bool is_registered_broker(const metadata::image& image, std::string_view node) {
@@ -65,6 +70,11 @@ rt::task<result<void>> check_security_changes(shard& at, request& what, std::str
   const std::string own_id = std::to_string(at.owner().id().value());
   if (node != own_id) {
     // Removals stay possible: they repair a broker that no client can reach.
+    const auto sets_listeners = [](const property_change& one) { return is_listener_change(one) && !is_removal(one); };
+    if (!what.peer->is_forwarded && std::ranges::any_of(changes, sets_listeners) && !node.empty()) {
+      co_return fail(errc::invalid_request,
+                     fmt::format("Only broker {:.20} can test its listeners: send the request there.", node));
+    }
     const auto is_new_value = [](const property_change& one) { return is_security_change(one) && !is_removal(one); };
     if (what.peer->controller || !is_registered_broker(at.image(), node) ||
         std::ranges::none_of(changes, is_new_value)) {
@@ -74,22 +84,31 @@ rt::task<result<void>> check_security_changes(shard& at, request& what, std::str
         errc::invalid_request,
         fmt::format("Only broker {:.20} can test its TLS and SASL properties: send the request there.", node));
   }
-  std::string misplaced;
-  for (const property_change& one : changes) {
-    if (misplaced.empty() && !is_removal(one)) misplaced = config::misplaced_security_property(at.config(), one.name);
-  }
-  if (misplaced.empty() && std::ranges::none_of(changes, is_security_change)) co_return result<void>();
-  // First, because the outcome tells which listeners and files exist.
-  MOLDAU_CO_TRY(
-      authorize_configs(at, what, metadata::acl_operation::alter_configs, static_cast<std::int8_t>(of_broker), own_id));
-  if (!misplaced.empty()) co_return fail(errc::invalid_request, std::move(misplaced));
-
   config::settings dynamic = at.image().config_of(of_broker, own_id);
   for (const property_change& change : changes) apply_config_change(dynamic, change);
   config::broker_config proposed = at.config();
-  // The controller refuses the values that this leaves out.
-  static_cast<void>(proposed.apply_dynamic(at.image().config_of(of_broker, ""), dynamic));
-  auto outcome = co_await at.world().call_on(0, [&] { return at.owner().security().check(std::move(proposed)); });
+  const std::vector<config::mistake> left_out = proposed.apply_dynamic(at.image().config_of(of_broker, ""), dynamic);
+  const bool changes_listeners = std::ranges::any_of(changes, is_listener_change);
+  std::string refusal;
+  // The controller refuses the other values that are left out.
+  for (const config::mistake& one : left_out) {
+    if (refusal.empty() && changes_listeners && config::is_listener_set_property(one.name)) refusal = one.message;
+  }
+  for (const property_change& one : changes) {
+    if (refusal.empty() && !is_removal(one)) refusal = config::misplaced_security_property(proposed, one.name);
+  }
+  if (refusal.empty() && !changes_listeners && std::ranges::none_of(changes, is_security_change)) {
+    co_return result<void>();
+  }
+  // First, because the outcome tells which listeners, ports and files exist.
+  MOLDAU_CO_TRY(
+      authorize_configs(at, what, metadata::acl_operation::alter_configs, static_cast<std::int8_t>(of_broker), own_id));
+  if (!refusal.empty()) co_return fail(errc::invalid_request, std::move(refusal));
+
+  auto outcome = co_await at.world().call_on(0, [&]() -> rt::task<result<void>> {
+    if (changes_listeners) MOLDAU_CO_TRY(at.owner().open_listeners().check(proposed));
+    co_return co_await at.owner().security().check(std::move(proposed));
+  });
   if (!outcome) outcome.error().code = errc::invalid_request;
   co_return outcome;
 }

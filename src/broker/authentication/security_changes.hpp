@@ -18,8 +18,9 @@ struct property_change {
   std::string_view value;
 };
 
-/// Tries changes of a node's TLS and SASL properties before the controller stores them. Only that node can read the
-/// files that they name, so a broker refuses new values for another broker. `changes` must outlive the task.
+/// Tries changes of a node's listeners, and of its TLS and SASL properties, before the controller stores them. Only
+/// that node can bind the ports and read the files that they name, so a broker refuses new values for another broker.
+/// `changes` must outlive the task.
 ///
 /// Errors: `invalid_request`, or that of the authorization.
 [[nodiscard]] rt::task<result<void>> check_security_changes(shard& at, request& what, std::string_view node,

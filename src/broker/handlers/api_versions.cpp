@@ -28,6 +28,14 @@ bool is_software_text(std::string_view text) {
          std::ranges::all_of(text, [&](char c) { return alnum(c) || c == '.' || c == '-'; });
 }
 
+/// KIP-1242: a client may name the broker that it expects at this address. As in Kafka, controllers don't compare.
+errc check_expected_node(const node& self, const peer_info& client, const api_versions_request& message) {
+  if (message.cluster_id.has_value() != (message.node_id != no_broker)) return errc::invalid_request;
+  if (!message.cluster_id || client.controller) return errc::none;
+  const bool is_expected = *message.cluster_id == self.cluster_id() && message.node_id == self.id();
+  return is_expected ? errc::none : errc::rebootstrap_required;
+}
+
 std::vector<api_versions_response::api_version> announced(const peer_info& to) {
   std::vector<api_versions_response::api_version> out;
   for (const api_entry& api : served_apis()) {
@@ -62,6 +70,8 @@ rt::task<answer> api_versions(shard& at, request& what) {
     what.peer->software_name = message->client_software_name;
     what.peer->software_version = message->client_software_version;
   }
+  out.error_code = check_expected_node(at.owner(), *what.peer, *message);
+  if (out.error_code != errc::none) co_return answer_with(at, what, encode_response(what, out));
   out.api_keys = announced(*what.peer);
   for (const auto& [name, range] : metadata::supported_features()) {
     // Before version 4 a client can't read a range that starts at 0 (KAFKA-17011).

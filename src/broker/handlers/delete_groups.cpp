@@ -1,3 +1,4 @@
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -13,6 +14,13 @@ namespace {
 
 using wire::protocol::delete_groups_request;
 using wire::protocol::delete_groups_response;
+
+std::optional<std::string_view> explain_group_deletion(errc outcome) {
+  if (outcome == errc::non_empty_group) return "The group is not empty: stop its members first.";
+  if (outcome == errc::group_id_not_found) return "The group id does not exist.";
+  // Clients have their own text for each code.
+  return std::nullopt;
+}
 
 rt::task<errc> remove_group(shard& at, std::string_view group) {
   const auto done = co_await ask_group<std::vector<errc>>(
@@ -43,7 +51,7 @@ rt::task<delete_groups_response> answer_delete_groups(shard& at, request& what, 
       had_share_state = true;
       outcome = co_await remove_group_and_share_state(at, group);
     }
-    out.results.push_back({.group_id = group, .error_code = outcome});
+    out.results.push_back({.group_id = group, .error_code = outcome, .error_message = explain_group_deletion(outcome)});
   }
   if (had_share_state) co_await at.world().sleep_for(share_state_lease);
   co_return out;

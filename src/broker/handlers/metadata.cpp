@@ -116,13 +116,18 @@ void tell_topic_operations(shard& at, const request& what, metadata_response& ou
 
 /// For a cluster whose brokers are all fenced. librdkafka drops every broker that a response omits, and may never
 /// connect again after a response without any.
-void add_this_broker(const node& self, const request& what, metadata_response& out) {
+void add_this_broker(shard& at, request& what, metadata_response& out) {
+  const node& self = at.owner();
+  const auto add = [&](std::string_view host, std::uint16_t port) {
+    out.brokers.push_back({.node_id = self.id(), .host = what.arena.store(host), .port = port});
+  };
+  // Only the registration has the listeners that were added at run time.
+  const metadata::broker_registration* own = at.image().find_broker(self.id());
+  if (const metadata::listener* registered = own == nullptr ? nullptr : own->find_listener(what.peer->listener)) {
+    return add(registered->host, registered->port);
+  }
   const auto listener = std::ranges::find(self.listeners(), what.peer->listener, &advertised_listener::name);
-  if (listener == self.listeners().end()) return;
-  auto& to = out.brokers.emplace_back();
-  to.node_id = self.id();
-  to.host = listener->host;
-  to.port = listener->port;
+  if (listener != self.listeners().end()) add(listener->host, listener->port);
 }
 
 /// Version 0 has no list of offline replicas. Its clients expect only replicas on the listed brokers, and an error if
@@ -161,7 +166,7 @@ metadata_response tell(shard& at, request& what, const metadata_request& message
     to.port = listener->port;
     if (broker->rack) to.rack = *broker->rack;
   }
-  if (out.brokers.empty()) add_this_broker(at.owner(), what, out);
+  if (out.brokers.empty()) add_this_broker(at, what, out);
   // Clients send admin requests to the "controller", and any broker that is there forwards them.
   if (!out.brokers.empty()) out.controller_id = out.brokers[at.world().random() % out.brokers.size()].node_id;
 

@@ -17,6 +17,7 @@ using wire::protocol::txn_offset_commit_response;
 constexpr std::int16_t txn_commit_loading_since = 2;
 constexpr std::int16_t txn_commit_abortable_since = 4;
 constexpr std::int16_t txn_commit_new_protocol_since = 5;
+constexpr std::int16_t txn_commit_topic_ids_since = 6;
 
 errc txn_commit_error(errc code, std::int16_t version) {
   if (code == errc::not_leader_or_follower) return errc::not_coordinator;
@@ -52,6 +53,7 @@ rt::task<txn_offset_commit_response> answer_txn_offset_commit(shard& at, request
   } else if (!authorize(at, what, privileges::read_group, message.group_id)) {
     denial = errc::group_authorization_failed;
   }
+  const bool by_id = what.api_version >= txn_commit_topic_ids_since;
   std::vector<coord::offset_to_commit> offsets;
   std::vector<errc*> answers;
   txn_offset_commit_response out;
@@ -59,19 +61,25 @@ rt::task<txn_offset_commit_response> answer_txn_offset_commit(shard& at, request
   for (const auto& topic : message.topics) {
     auto& to = out.topics.emplace_back();
     to.name = topic.name;
+    to.topic_id = topic.topic_id;
     to.partitions.reserve(topic.partitions.size());
-    const bool is_topic_denied = denial == errc::none && !authorize(at, what, privileges::read_topic, topic.name);
-    const topic_view* known = at.find_topic(topic.name);
+    const topic_view* known = by_id ? at.find_topic(topic.topic_id) : at.find_topic(topic.name);
+    const std::string_view name = by_id && known != nullptr ? what.arena.store(known->name) : topic.name;
+    errc refusal = denial;
+    if (refusal == errc::none && by_id && known == nullptr) refusal = errc::unknown_topic_id;
+    if (refusal == errc::none && !authorize(at, what, privileges::read_topic, name)) {
+      refusal = errc::topic_authorization_failed;
+    }
     for (const auto& one : topic.partitions) {
       auto& answer = to.partitions.emplace_back();
       answer.partition_index = one.partition_index;
-      answer.error_code = is_topic_denied ? errc::topic_authorization_failed : denial;
+      answer.error_code = refusal;
       if (answer.error_code != errc::none) continue;
       if (known == nullptr || !known->has_partition(one.partition_index)) {
         answer.error_code = errc::unknown_topic_or_partition;
         continue;
       }
-      offsets.push_back({.topic = topic.name,
+      offsets.push_back({.topic = name,
                          .id = known->id,
                          .partition = one.partition_index,
                          .offset = one.committed_offset,
@@ -87,7 +95,7 @@ rt::task<txn_offset_commit_response> answer_txn_offset_commit(shard& at, request
       .producer = {message.producer_id, message.producer_epoch},
       .protocol = what.api_version >= txn_commit_new_protocol_since ? coord::epoch_bump_protocol : std::int16_t{0}};
   const coord::commit_request wanted{.group = message.group_id,
-                                     .generation = message.generation_id,
+                                     .generation = message.generation_id_or_member_epoch,
                                      .member_id = message.member_id,
                                      .instance_id = message.group_instance_id,
                                      .offsets = offsets,

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <map>
 
 #include "base/topic_name.hpp"
@@ -159,15 +160,17 @@ rt::task<result<void>> metadata_files::write_quorum_state(std::string text) {
 }
 
 rt::task<result<std::vector<shared_bytes>>> metadata_files::read_bootstrap() {
-  const std::string path = rt::join_path(directory_, raft::bootstrap_file_name);
-  auto content = co_await world_.offload([&] { return world_.files().read_file(path); });
-  if (!content) {
-    if (content.error().code == errc::not_found) co_return std::vector<shared_bytes>{};
-    co_return std::unexpected<error>(std::move(content).error());
+  // Kafka 4.4 formats them into the first snapshot (KIP-1170), and earlier releases into a file of their own.
+  const std::array paths{path_of(raft::bootstrap_snapshot_id), rt::join_path(directory_, raft::bootstrap_file_name)};
+  for (const std::string& path : paths) {
+    auto content = co_await world_.offload([&] { return world_.files().read_file(path); });
+    if (!content && content.error().code == errc::not_found) continue;
+    if (!content) co_return std::unexpected<error>(std::move(content).error());
+    auto records = metadata::read_bootstrap(*content);
+    if (!records) co_return fail(records.error().code, fmt::format("{}: {}", path, records.error().message));
+    if (!records->empty()) co_return records;
   }
-  auto records = metadata::read_bootstrap(*content);
-  if (!records) co_return fail(records.error().code, fmt::format("{}: {}", path, records.error().message));
-  co_return records;
+  co_return std::vector<shared_bytes>{};
 }
 
 }  // namespace moldau::broker

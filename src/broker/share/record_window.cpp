@@ -32,6 +32,9 @@ record_window::record_window(const coord::delivery_settings& settings, const coo
       one.state = range.state;
     } else if (range.delivery_count >= settings_.delivery_limit) {
       give_up(one, false);
+    } else if (range.state == record_state::archiving) {
+      // Kafka stores this state from share.version 2 on. Below the limit, only a rejection leads to it.
+      give_up(one, true);
     } else {
       one.delivered_together = saturated(range.last - range.first + 1);
       one.deadline_ms = backoff_deadline_ms(range.delivery_count, now_ms);

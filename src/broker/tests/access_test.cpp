@@ -107,9 +107,10 @@ TEST_F(AccessTest, AclsThatCouldNeverMatchAreRefused) {
   for (const char* principal : {"system:serviceaccount:shop:till", "user:ann", "Group:staff", "User:"}) {
     EXPECT_EQ(outcome(principal, "*", "t"), errc::invalid_request) << principal;
   }
-  for (const char* host : {"", "db.example", "10.0.0.0/8", "10.0.0.*", "10.0.0", "[::1]", "::ffff:10.0.0.7"}) {
+  for (const char* host : {"", "db.example", "10.0.0.*", "10.0.0", "[::1]", "::ffff:10.0.0.7"}) {
     EXPECT_EQ(outcome("User:ann", host, "t"), errc::invalid_request) << host;
   }
+  EXPECT_EQ(outcome("User:ann", "10.0.0.0/8", "t"), errc::unsupported_version);
   for (const char* topic : {"logs-*", "a,b"}) EXPECT_EQ(outcome("User:ann", "*", topic), errc::invalid_request);
   EXPECT_EQ(outcome("User:ann", "*", "t", acl_operation::cluster_action), errc::invalid_request);
   for (const char* host : {"*", "10.0.0.7", "::1", "fe80::1%eth0"}) {

@@ -35,8 +35,10 @@ struct topic_acl {
 
 class rule_set {
  public:
-  rule_set(std::initializer_list<topic_acl> acls, config::access_settings settings = {}) {
+  rule_set(std::initializer_list<topic_acl> acls, config::access_settings settings = {},
+           std::int16_t metadata_version = 30) {
     metadata::image image;
+    image.features.edit()["metadata.version"] = metadata_version;
     std::array<std::byte, 16> id{};
     for (const topic_acl& one : acls) {
       id[0] = static_cast<std::byte>(image.acls->size() + 1);
@@ -67,6 +69,19 @@ class rule_set {
 constexpr auto denied = acl_permission::deny;
 constexpr auto allowed = acl_permission::allow;
 constexpr auto prefix = acl_pattern::prefixed;
+
+TEST(Authorizer, ARangeOfAddressesAlwaysDeniesButAllowsOnlyFromLevel32) {
+  const std::initializer_list<topic_acl> acls{{.name = "ranged", .host = "10.0.0.0/24"},
+                                              {.name = "open"},
+                                              {.name = "open", .permission = denied, .host = "10.0.0.0/24"}};
+  for (const std::int16_t level : {std::int16_t{31}, std::int16_t{32}}) {
+    const rule_set rules(acls, {}, level);
+    EXPECT_EQ(rules.allows(read, "ranged", "User:alice", "10.0.0.255"), level == 32);
+    EXPECT_FALSE(rules.allows(read, "ranged", "User:alice", "10.0.1.0"));
+    EXPECT_FALSE(rules.allows(read, "open", "User:alice", "10.0.0.255"));
+    EXPECT_TRUE(rules.allows(read, "open", "User:alice", "10.0.1.0"));
+  }
+}
 
 TEST(Authorizer, MatchesNamesPrefixesAndTheWildcard) {
   const rule_set rules{{"orders"}, {"logs-", read, allowed, prefix}, {"*", write}, {"*", alter, allowed, prefix}};

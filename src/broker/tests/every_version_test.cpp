@@ -157,6 +157,8 @@
 #include "wire/protocol/txn_offset_commit_response.hpp"
 #include "wire/protocol/unregister_broker_request.hpp"
 #include "wire/protocol/unregister_broker_response.hpp"
+#include "wire/protocol/unregister_controller_request.hpp"
+#include "wire/protocol/unregister_controller_response.hpp"
 #include "wire/protocol/update_features_request.hpp"
 #include "wire/protocol/update_features_response.hpp"
 #include "wire/protocol/update_raft_voter_request.hpp"
@@ -537,7 +539,7 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
       [&](auto& r, std::int16_t) { r = {.transactional_id = "x", .producer_id = producer, .group_id = "g"}; });
   check<txn_offset_commit_request, txn_offset_commit_response>([&](auto& r, std::int16_t) {
     r = {.transactional_id = "x", .group_id = "g", .producer_id = producer};
-    r.topics.push_back({.name = "t", .partitions = {{.partition_index = partition_id(0)}}});
+    r.topics.push_back({.name = "t", .topic_id = topic_, .partitions = {{.partition_index = partition_id(0)}}});
   });
   check<describe_transactions_request, describe_transactions_response>(
       [](auto& r, std::int16_t) { r.transactional_ids = {"x", "no-such"}; });
@@ -652,6 +654,8 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
       [](auto& r, std::int16_t) { r.controller_id = broker_id(7); });
   check<unregister_broker_request, unregister_broker_response>(
       [](auto& r, std::int16_t) { r.broker_id = broker_id(7); });
+  check<unregister_controller_request, unregister_controller_response>(
+      [](auto& r, std::int16_t) { r.controller_id = broker_id(7); });
   const shared_bytes inside = test_client::frame_of(protocol::list_partition_reassignments_request{}, 0, 7);
   const std::array<std::byte, 4> address{};
   check<envelope_request, envelope_response>([&](auto& r, std::int16_t) {

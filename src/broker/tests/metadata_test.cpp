@@ -79,6 +79,24 @@ TEST_F(ApiVersionsTest, ServesOnTheControllersListenerOnlyWhatControllersServe) 
   EXPECT_TRUE(is_closed_by(protocol::metadata_request{}, 9, controller_port));
 }
 
+TEST_F(ApiVersionsTest, SendsAClientThatExpectsAnotherBrokerBackToItsBootstrapServers) {
+  start();
+  const auto expecting = [&](std::optional<std::string_view> cluster, std::int32_t node, std::uint16_t port = 9092) {
+    auto asked = request();
+    asked.cluster_id = cluster;
+    asked.node_id = broker_id(node);
+    return ask<protocol::api_versions_response>(asked, 5, port).message.error_code;
+  };
+  const std::string cluster = node_->cluster_id();
+  EXPECT_EQ(expecting(std::nullopt, -1), errc::none);
+  EXPECT_EQ(expecting(cluster, 1), errc::none);
+  EXPECT_EQ(expecting(cluster, 2), errc::rebootstrap_required);
+  EXPECT_EQ(expecting("another", 1), errc::rebootstrap_required);
+  EXPECT_EQ(expecting("another", 1, controller_port), errc::none);
+  EXPECT_EQ(expecting(cluster, -1), errc::invalid_request);
+  EXPECT_EQ(expecting(std::nullopt, 1), errc::invalid_request);
+}
+
 TEST_F(ApiVersionsTest, AnswersAnUnknownVersionInVersionZero) {
   start();
   const auto answer = on_client([](ApiVersionsTest& test) -> rt::task<result<protocol::api_versions_response>> {

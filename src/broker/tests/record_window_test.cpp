@@ -45,6 +45,18 @@ class RecordWindowTest : public ::testing::Test {
   std::optional<record_window> window_{std::in_place, settings_, coord::share_state{.start = offset(0)}, 0};
 };
 
+TEST_F(RecordWindowTest, RecordsThatKafkaStoredAsArchivingGetTheirDeadLetterAndNoDelivery) {
+  settings_.dead_letter_topic = "dlq.jobs";
+  const coord::share_state stored{.start = offset(0),
+                                  .ranges = {{offset(0), offset(3), coord::record_state::archiving, 1}}};
+  window_.emplace(settings_, stored, 0);
+  const auto dead = window_->first_dead(offset(0), offset(15));
+  ASSERT_TRUE(dead);
+  EXPECT_EQ(dead->last, offset(3));
+  EXPECT_TRUE(dead->was_rejected);
+  EXPECT_EQ(fetch(1, 16), "4-15/1 ");
+}
+
 TEST_F(RecordWindowTest, RoundsUpToABatchUnlessTheLimitIsExact) {
   log_end_ = offset(48);
   EXPECT_EQ(fetch(1, 3), "0-15/1 ");

@@ -50,6 +50,8 @@ auto act_on(metadata::controller& controller, const Request& request, [[maybe_un
     return controller.list_reassignments(request, now_ms, arena);
   } else if constexpr (std::same_as<Request, controller_registration_request>) {
     return controller.register_controller(request, now_ms, arena);
+  } else if constexpr (std::same_as<Request, unregister_controller_request>) {
+    return controller.unregister_controller(request, now_ms, arena);
   } else if constexpr (std::same_as<Request, allocate_producer_ids_request>) {
     return controller.allocate_producer_ids(request, now_ms);
   } else {

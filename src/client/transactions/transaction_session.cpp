@@ -29,6 +29,8 @@ namespace {
 
 /// The version of EndTxn and of TxnOffsetCommit tells the broker which protocol the producer speaks.
 constexpr peer::call_options new_protocol_versions{.version_min = 5};
+/// From version 6 on, TxnOffsetCommit takes topic ids, and the caller's offsets have only names.
+constexpr peer::call_options new_commit_versions{.version_max = 5, .version_min = 5};
 /// TxnOffsetCommit carries the membership from version 3 on.
 constexpr peer::call_options old_protocol_versions{.version_max = 4, .version_min = 3};
 /// Later versions of AddPartitionsToTxn are for brokers.
@@ -233,7 +235,7 @@ rt::task<transaction_result<>> transaction_session::send_offsets(const group_off
                                       .group_id = member.group_id,
                                       .producer_id = identity_.id,
                                       .producer_epoch = identity_.epoch,
-                                      .generation_id = member.generation,
+                                      .generation_id_or_member_epoch = member.generation,
                                       .member_id = member.member_id};
     if (member.instance_id && member.generation >= 0) request.group_instance_id = *member.instance_id;
     for (const auto& [partition, value] : offsets.offsets) {
@@ -244,7 +246,7 @@ rt::task<transaction_result<>> transaction_session::send_offsets(const group_off
                                  .committed_metadata = value.metadata});
     }
     may_be_open_ = true;
-    const peer::call_options versions = uses_new_protocol_ ? new_protocol_versions : old_protocol_versions;
+    const peer::call_options versions = uses_new_protocol_ ? new_commit_versions : old_protocol_versions;
     MOLDAU_CO_TRY_ASSIGN(const auto response,
                          co_await to.call<txn_offset_commit_response>(std::move(request), versions));
     errc worst = errc::none;

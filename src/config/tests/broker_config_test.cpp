@@ -401,7 +401,7 @@ TEST(BrokerConfig, DescribesEveryPropertyForClients) {
   EXPECT_FALSE(entry("log.retention.ms").read_only);
   EXPECT_EQ(entry("node.id").value, "1");
   EXPECT_TRUE(entry("node.id").read_only);
-  EXPECT_TRUE(entry("listeners").read_only) << "which Kafka changes at run time";
+  EXPECT_FALSE(entry("listeners").read_only);
   EXPECT_EQ(entry("node.id").type, 3);
   EXPECT_EQ(entry("broker.id").value, "1");
   EXPECT_EQ(entry("num.partitions").source, config_source::default_value);
@@ -426,11 +426,6 @@ TEST(DynamicBrokerConfig, WantsABrokerForWhatIsPerBroker) {
   EXPECT_TRUE(validate_dynamic_broker_config({{"ssl.client.auth", "none"}}, true));
   EXPECT_EQ(validate_dynamic_broker_config({{"listeners", "PLAINTEXT://:9092"}}, false).error().message,
             "Cannot update these configs at default cluster level, broker id must be specified: [listeners]");
-}
-
-TEST(DynamicBrokerConfig, RefusesListenersThatItWouldNotOpen) {
-  EXPECT_THAT(validate_dynamic_broker_config({{"listeners", "PLAINTEXT://:9092"}}, true).error().message,
-              HasSubstr("only at a start"));
 }
 
 TEST(DynamicBrokerConfig, ChecksTypesAndKeepsUnknownNames) {

@@ -191,7 +191,18 @@ TEST_F(ConsumerGroups, TakeCommitsOfAnOlderEpochForPartitionsThatTheMemberHasKep
 
   const transaction_writer producer{producer_id(7), producer_epoch(0)};
   EXPECT_EQ(commit("a", 2, 2, producer), errc::none);
-  EXPECT_EQ(commit("a", 2, 0, producer), errc::illegal_generation);
+  const auto commit_stale = [&](std::string_view group, std::int16_t version) {
+    return on.commit_code({.group = group,
+                           .member = "a",
+                           .generation = 2,
+                           .id = on.id_of("t"),
+                           .version = version,
+                           .transaction = producer});
+  };
+  EXPECT_EQ(commit_stale("g", 5), errc::illegal_generation);
+  EXPECT_EQ(commit_stale("g", 6), errc::stale_member_epoch);
+  EXPECT_EQ(commit_stale("missing", 5), errc::illegal_generation);
+  EXPECT_EQ(commit_stale("missing", 6), errc::group_id_not_found);
   EXPECT_EQ(commit("c", 3, 0, producer), errc::unknown_member_id);
   EXPECT_EQ(commit("", -1, 0, producer), errc::none);
 

@@ -188,7 +188,7 @@ TEST(GroupOffsets, OfATransactionCountFromItsCommitUnlessALaterRecordCame) {
 TEST(GroupOffsets, OfATransactionAreFencedByMemberAndGeneration) {
   driver on;
   const auto commit = [&](std::string_view member, std::int32_t generation) {
-    return on.commit_code({.member = member, .generation = generation, .transaction = some_producer});
+    return on.commit_code({.member = member, .generation = generation, .version = 5, .transaction = some_producer});
   };
   EXPECT_EQ(commit("nobody", 1), errc::illegal_generation);
   std::string id;

@@ -318,8 +318,8 @@ class ControllerFeatures : public cluster {
 };
 
 TEST_F(ControllerFeatures, RefusesInKafkasWords) {
-  EXPECT_EQ(update("metadata.version", 31, 1),
-            "Invalid update version 31 for feature metadata.version. Local controller 1 only supports versions 7-30");
+  EXPECT_EQ(update("metadata.version", 34, 1),
+            "Invalid update version 34 for feature metadata.version. Local controller 1 only supports versions 7-33");
   EXPECT_EQ(update("metadata.version", 29, 1),
             "Invalid update version 29 for feature metadata.version. Can't downgrade the version of this feature "
             "without setting the upgrade type to either safe or unsafe downgrade.");
@@ -327,7 +327,7 @@ TEST_F(ControllerFeatures, RefusesInKafkasWords) {
             "Unsupported metadata.version downgrade from 30 to 29. Refusing to perform the requested downgrade because "
             "it might delete metadata information.");
   EXPECT_EQ(update("metadata.version", 6, 3),
-            "Invalid update version 6 for feature metadata.version. Local controller 1 only supports versions 7-30");
+            "Invalid update version 6 for feature metadata.version. Local controller 1 only supports versions 7-33");
   EXPECT_EQ(update("kraft.version", 0, 2),
             "Invalid update version 0 for feature kraft.version. Can't downgrade the version of this feature.");
   EXPECT_EQ(update("kraft.version", 2, 1),
@@ -335,7 +335,7 @@ TEST_F(ControllerFeatures, RefusesInKafkasWords) {
   EXPECT_EQ(update("nope", 1, 1),
             "Invalid update version 1 for feature nope. Local controller 1 does not support this feature.");
   EXPECT_EQ(update("share.version", 9, 1),
-            "Invalid update version 9 for feature share.version. Local controller 1 only supports versions 0-1");
+            "Invalid update version 9 for feature share.version. Local controller 1 only supports versions 0-2");
   EXPECT_EQ(update("group.version", 0, 2), "");
   EXPECT_EQ(update("metadata.version", 30, 1), "");
   EXPECT_EQ(update("kraft.version", 1, 1), "");

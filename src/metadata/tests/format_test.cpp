@@ -67,7 +67,8 @@ TEST(Format, AnnouncesWhatItFormats) {
   }
   EXPECT_EQ(metadata_version_name(30), "4.3-IV0");
   EXPECT_EQ(metadata_version_name(7), "3.3-IV3");
-  EXPECT_EQ(metadata_version_name(31), "");
+  EXPECT_EQ(metadata_version_name(33), "4.4-IV2");
+  EXPECT_EQ(metadata_version_name(34), "");
 }
 
 }  // namespace

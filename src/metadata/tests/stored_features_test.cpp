@@ -34,7 +34,7 @@ TEST(StoredFeatures, NamesEveryUnsupportedLevel) {
   using ::testing::HasSubstr;
   EXPECT_EQ(refusal_after({}), "");
   EXPECT_THAT(refusal_after({{"metadata.version", 99}, {"share.version", 9}}),
-              HasSubstr("metadata.version 99 (moldau supports 7 to 30) and share.version 9"));
+              HasSubstr("metadata.version 99 (moldau supports 7 to 33) and share.version 9"));
   EXPECT_THAT(refusal_after({{"future.version", 1}}), HasSubstr("future.version 1 (moldau doesn't know"));
   EXPECT_THAT(refusal_after({{"metadata.version", 4}}), HasSubstr("Raise that level"));
 }

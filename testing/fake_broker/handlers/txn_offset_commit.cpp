@@ -21,11 +21,11 @@ outcome handle_txn_offset_commit(call& what) {
           if (code == errc::producer_fenced) return errc::invalid_producer_epoch;
           if (code == errc::concurrent_transactions && !is_new_protocol) return errc::coordinator_load_in_progress;
           // Unlike OffsetCommit, a request without a membership passes in a group that has members.
-          if (code != errc::none || (asked.generation_id < 0 && asked.member_id.empty())) return code;
+          if (code != errc::none || (asked.generation_id_or_member_epoch < 0 && asked.member_id.empty())) return code;
           group* const of = find_group(what, asked.group_id);
           if (of == nullptr) return errc::illegal_generation;
           const errc checked = of->may_commit(std::string(asked.member_id), own(asked.group_instance_id),
-                                              asked.generation_id, what.now());
+                                              asked.generation_id_or_member_epoch, what.now());
           return checked == errc::rebalance_in_progress ? errc::none : checked;
         };
         // An injected error may hide a request that was carried out.

@@ -23,6 +23,7 @@ CLIENTS = ROOT / "tests" / "interop" / "clients"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "moldau"
 PEERS = Path(os.environ.get("MOLDAU_PEERS_DIR") or CACHE / "peers").resolve()
 KAFKA_CLASSPATH = f"{PEERS}/kafka/lib/*"
+KAFKA_4_4_CLASSPATH = f"{PEERS}/kafka-4.4.0/lib/*"
 # With Kafka's own connectors, which read and write files.
 CONNECT_CLASSPATH = f"{KAFKA_CLASSPATH}:{PEERS}/connect/*"
 JAVA_CLASSES = PEERS / "java"
@@ -102,13 +103,13 @@ def javac(classes: Path, classpath: str, *sources: Path) -> None:
         *sources, attempts=1)
 
 
-def copy_dependencies(pom: Path, home: Path) -> None:
+def copy_dependencies(pom: Path, home: Path, *options: str) -> None:
     """Replaces `home` by a folder whose lib/ holds the jars that `pom` needs."""
     shutil.rmtree(home, ignore_errors=True)
     home.mkdir(parents=True)
     # The pom is copied, so that nothing is written beside the source.
     shutil.copy(pom, home / "pom.xml")
-    maven("-f", home / "pom.xml", "dependency:copy-dependencies", "-DincludeScope=runtime",
+    maven("-f", home / "pom.xml", *options, "dependency:copy-dependencies", "-DincludeScope=runtime",
           f"-DoutputDirectory={home}/lib")
 
 
@@ -138,6 +139,10 @@ def make_conda_environment(home: Path, *packages: str) -> None:
 
 def install_kafka() -> None:
     copy_dependencies(PINS / "pom.xml", PEERS / "kafka")
+
+
+def install_kafka_4_4() -> None:
+    copy_dependencies(PINS / "pom.xml", PEERS / "kafka-4.4.0", "-Dkafka.version=4.4.0")
 
 
 def install_connect() -> None:
@@ -214,6 +219,7 @@ def install_kcat() -> None:
 
 STEPS: dict[str, tuple[Callable[[], list[Path]], Callable[[], None]]] = {
     "kafka": (lambda: [PINS / "pom.xml"], install_kafka),
+    "kafka-4.4.0": (lambda: [PINS / "pom.xml"], install_kafka_4_4),
     "connect": (lambda: [PINS / "pom.xml"], install_connect),
     "java": (lambda: [PINS / "pom.xml", *sorted((CLIENTS / "java").glob("*.java"))], install_java_programs),
     "transactions": (lambda: [PINS / "pom.xml", *sorted(TRANSACTION_PROGRAMS.glob("*.java"))],

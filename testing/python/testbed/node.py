@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
-from testbed import probes
+from testbed import install, probes
 from testbed.java import JVM, kafka_command
 from testbed.ports import free_ports
 from testbed.process import Server, write_properties
@@ -67,6 +67,8 @@ class Node(Server):
     stop_seconds = 60
     error = BrokerFailed
     jvm: Sequence[str] = JVM
+    # The release that runs as "kafka", and that formats for either kind.
+    classpath = install.KAFKA_CLASSPATH
 
     def __init__(self, kind: str, folder: Path | str, properties: Mapping[str, Any] | None = None,
                  ports: Sequence[int] | None = None, *, format_options: Sequence[str] = (),
@@ -129,8 +131,8 @@ class Node(Server):
         if (self.data / "meta.properties").exists():
             return
         kafka = self if self.kind == "kafka" else self.reopened_as("kafka", self.properties)
-        done = subprocess.run(kafka_command("kafka.tools.StorageTool", "format", *options, "-c", kafka.config),
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        command = kafka_command("kafka.tools.StorageTool", "format", *options, "-c", kafka.config, classpath=self.classpath)
+        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         if done.returncode != 0:
             raise BrokerFailed(f"kafka-storage format failed:\n{done.stdout}")
 
@@ -140,7 +142,7 @@ class Node(Server):
 
     def command(self) -> list[str]:
         if self.kind == "kafka":
-            return kafka_command("kafka.Kafka", self.config, logs=True, jvm=self.jvm)
+            return kafka_command("kafka.Kafka", self.config, classpath=self.classpath, logs=True, jvm=self.jvm)
         if not (program := os.environ.get("MOLDAU_BIN")):
             raise BrokerFailed("MOLDAU_BIN names no moldau binary")
         return [program, "start", str(self.config)]

@@ -112,7 +112,7 @@ class Network(FaultTest):
             # The one that tells its versions to everybody, in a form that everybody knows.
             out = client.call(wire.API_VERSIONS, 99, b"\0" * 8)
             self.assertEqual(struct.unpack(">h", out[:2])[0], wire.UNSUPPORTED_VERSION)
-            self.assertIn(struct.pack(">hhh", wire.API_VERSIONS, 0, 4), out)
+            self.assertIn(struct.pack(">hhh", wire.API_VERSIONS, 0, 5), out)
 
     def test_batches(self):
         good = wire.record(b"value")

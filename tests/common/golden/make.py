@@ -14,6 +14,9 @@ import sys
 from testbed import install
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "java")
+# The messages of streams groups are those of the release before pom.xml's.
+OLDER_RELEASE = "4.3.1"
+OLDER_MESSAGES = "StreamsGroup.*"
 
 
 def digest(paths):
@@ -37,20 +40,32 @@ def mark_made(stamp, value):
         file.write(value)
 
 
-def class_path(work):
+def class_path(work, *options):
     pom = os.path.join(HERE, "pom.xml")
     out = os.path.join(work, "classpath.txt")
     stamp = os.path.join(work, "classpath.stamp")
-    wanted = digest([pom])
+    wanted = digest([pom]) + " ".join(options)
     if is_made(stamp, wanted):
         with open(out, encoding="utf-8") as file:
             paths = file.read().strip()
         if all(os.path.exists(path) for path in paths.split(os.pathsep)):
             return paths
-    install.maven("-f", pom, "dependency:build-classpath", f"-Dmdep.outputFile={out}")
+    install.maven("-f", pom, *options, "dependency:build-classpath", f"-Dmdep.outputFile={out}")
     mark_made(stamp, wanted)
     with open(out, encoding="utf-8") as file:
         return file.read().strip()
+
+
+def write_messages(work, sources, names, *options):
+    """Returns the paths of both files, for the messages whose classes match `names`."""
+    os.makedirs(work, exist_ok=True)
+    paths = class_path(work, *options)
+    classes = os.path.join(work, "classes")
+    install.javac(classes, paths, *sources)
+    parts = [os.path.join(work, name) for name in ("golden.bin", "fields.txt")]
+    subprocess.run(["java", *install.QUICK_JVM, "-cp", os.pathsep.join([paths, classes]), "Golden", *parts, names],
+                   check=True)
+    return parts
 
 
 def main():
@@ -62,13 +77,16 @@ def main():
     sources = sorted(os.path.join(HERE, name) for name in os.listdir(HERE) if name.endswith(".java"))
     targets = [os.path.join(work, name) for name in ("golden.bin", "fields.txt")]
     stamp = os.path.join(work, "golden.stamp")
-    wanted = digest([os.path.join(HERE, "pom.xml"), *sources])
+    wanted = digest([os.path.join(HERE, "pom.xml"), __file__, *sources])
     if is_made(stamp, wanted) and all(os.path.exists(target) for target in targets):
         return
-    paths = class_path(work)
-    classes = os.path.join(work, "classes")
-    install.javac(classes, paths, *sources)
-    subprocess.run(["java", *install.QUICK_JVM, "-cp", os.pathsep.join([paths, classes]), "Golden", *targets], check=True)
+    newer = write_messages(os.path.join(work, "newer"), sources, f"(?!{OLDER_MESSAGES}).*")
+    older = write_messages(os.path.join(work, "older"), sources, OLDER_MESSAGES, f"-Dkafka.version={OLDER_RELEASE}")
+    for target, *parts in zip(targets, newer, older):
+        with open(target, "wb") as out:
+            for part in parts:
+                with open(part, "rb") as file:
+                    out.write(file.read())
     mark_made(stamp, wanted)
 
 

@@ -18,11 +18,13 @@ import org.apache.kafka.common.protocol.types.Schema;
  *
  * The messages are all classes on the class path that are one, so none can be forgotten. An entry of the file is: the
  * class's name (two bytes of length, text), version (two bytes), variant (one byte), size (four bytes), bytes. A second
- * file has a line for each message and version: name, version, fields.
+ * file has a line for each message and version: name, version, fields. The third argument is a regular expression that
+ * selects classes by their simple names.
  */
 public final class Golden {
     public static void main(String[] args) throws Exception {
         Map<String, Class<?>> messages = messages();
+        messages.values().removeIf(type -> !type.getSimpleName().matches(args[2]));
         int entries = 0;
         try (DataOutputStream out = new DataOutputStream(
                 new BufferedOutputStream(Files.newOutputStream(Path.of(args[0]))));

@@ -5,7 +5,7 @@
   <artifactId>golden</artifactId>
   <version>1</version>
   <properties>
-    <kafka.version>4.3.1</kafka.version>
+    <kafka.version>4.4.0</kafka.version>
   </properties>
   <!-- Each of these holds generated message classes; nothing else of them is used. -->
   <dependencies>
