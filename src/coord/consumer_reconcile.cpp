@@ -45,7 +45,9 @@ result<void> consumer_reconciler::subscribe(std::string_view member, const consu
   // A first expression that matches nothing yet changes no assignment.
   const bool has_other_matches =
       has_regex_changed && (!before.regex.empty() || !group_.topics_matching(next.regex).empty());
-  if (has_other_matches || before.topics != next.topics || before.assignor != next.assignor) needs_epoch_ = true;
+  if (has_other_matches || before.topics != next.topics || before.assignor != next.assignor || before.rack != next.rack) {
+    needs_epoch_ = true;
+  }
   edit_.set_subscription(member, next);
   if (has_regex_changed) edit_.remove_unused_regexes();
   if (next.regex.empty()) return {};
@@ -111,9 +113,12 @@ void consumer_reconciler::update_target() {
                        .instance_id = member.subscription.instance_id,
                        .topics = {subscribed.begin(), subscribed.end()},
                        .previous = &group_.target_of(id)});
+    if (member.subscription.rack) members.back().rack = *member.subscription.rack;
   }
-  const std::vector<partition_set> targets =
-      assignor_of(group_, settings_) == "range" ? assign_ranges(members, counts) : assign_uniform(members, counts);
+  const auto racks_of = [this](const topic_id_partition& partition) { return topics_.racks_of(partition); };
+  const std::vector<partition_set> targets = assignor_of(group_, settings_) == "range"
+                                                 ? assign_ranges(members, counts)
+                                                 : assign_uniform(members, counts, racks_of);
   for (std::size_t i = 0; i < members.size(); ++i) {
     const std::string_view id = members[i].id;
     if (!group_.targets().contains(id) || group_.target_of(id) != targets[i]) edit_.set_target(id, targets[i]);

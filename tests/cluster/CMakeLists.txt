@@ -1,6 +1,6 @@
 # Clusters of several nodes, each a process of its own, through starts, kills and replaced disks.
 set(common PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> TIMEOUT 600)
-foreach(suite nodes start_nodes failover guide members memory metrics recovery secure)
+foreach(suite nodes listeners start_nodes failover guide members memory metrics recovery secure)
   moldau_test(cluster.${suite} KIND faults UNITTEST test_${suite} ${common})
 endforeach()
 moldau_test(cluster.audit KIND faults SLOW UNITTEST test_audit ${common})
@@ -8,7 +8,7 @@ moldau_test(cluster.kerberos KIND faults SLOW UNITTEST test_kerberos PACKAGES te
 moldau_test(cluster.mirror KIND faults SLOW UNITTEST test_mirror ${common})
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
-foreach(suite groups clients formatted beside_kafka leaving_kafka moves disks backup mirror_kafka)
+foreach(suite groups clients formatted beside_kafka kafka_4_4 leaving_kafka moves disks backup mirror_kafka)
   moldau_test(cluster.${suite} KIND interop UNITTEST test_${suite} REQUIRES interop_peers ${common})
 endforeach()
 moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients REQUIRES interop_peers

@@ -18,6 +18,8 @@
 #include "wire/protocol/remove_raft_voter_response.hpp"
 #include "wire/protocol/unregister_broker_request.hpp"
 #include "wire/protocol/unregister_broker_response.hpp"
+#include "wire/protocol/unregister_controller_request.hpp"
+#include "wire/protocol/unregister_controller_response.hpp"
 #include "wire/protocol/update_features_request.hpp"
 #include "wire/protocol/update_features_response.hpp"
 
@@ -55,6 +57,12 @@ void audit_unregister_broker(const change_exchange& of) {
   using namespace wire::protocol;
   audit_node_change<unregister_broker_request, unregister_broker_response>(of, "unregister",
                                                                            &unregister_broker_request::broker_id);
+}
+
+void audit_unregister_controller(const change_exchange& of) {
+  using namespace wire::protocol;
+  audit_node_change<unregister_controller_request, unregister_controller_response>(
+      of, "unregister_controller", &unregister_controller_request::controller_id);
 }
 
 void audit_add_voter(const change_exchange& of) {
@@ -167,6 +175,7 @@ change_describer find_change_describer(std::int16_t key) {
       {api_key::alter_user_scram_credentials, &audit_users},
       {api_key::update_features, &audit_features},
       {api_key::unregister_broker, &audit_unregister_broker},
+      {api_key::unregister_controller, &audit_unregister_controller},
       {api_key::add_raft_voter, &audit_add_voter},
       {api_key::remove_raft_voter, &audit_remove_voter},
       {api_key::alter_share_group_offsets, &audit_alter_share_offsets},

@@ -253,7 +253,9 @@ TEST_F(StreamsGroup, AcceptsCommitsOfAnOlderEpochOnlyForTasksThatTheMemberKept) 
   on.leave(b);
   on.step(a);
   // It has the task again, but another member had it in between.
-  EXPECT_EQ(on.commit_code({.member = "a", .generation = 2, .partition = 1, .transaction = writer}),
+  EXPECT_EQ(on.commit_code({.member = "a", .generation = 2, .partition = 1, .version = 6, .transaction = writer}),
+            errc::stale_member_epoch);
+  EXPECT_EQ(on.commit_code({.member = "a", .generation = 2, .partition = 1, .version = 5, .transaction = writer}),
             errc::illegal_generation);
   EXPECT_EQ(on.commit_code({.member = "a", .generation = 2, .transaction = writer}), errc::none);
   EXPECT_EQ(on.commit_code({.member = "b", .generation = 3, .transaction = writer}), errc::unknown_member_id);
