@@ -3,9 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "broker/node.hpp"
+#include "broker/schema_validator.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "config/listener_security.hpp"
 #include "http_listener.hpp"
@@ -54,9 +58,35 @@ registry::topic_options registry_topic(broker::node& node, const config::broker_
 }  // namespace
 
 struct registry_port::state {
-  http_listener listener;
+  /// Absent if this node doesn't serve the registry. Its first validation of a schema id then makes the service.
+  std::optional<http_listener> listener = {};
   bool checks_acls = false;
   std::unique_ptr<registry::service> service = {};
+  bool is_stopping = false;
+  std::size_t lookups = 0;
+  rt::event lookup_ended = {};
+
+  rt::task<result<std::vector<std::string>>> look_up(broker::node& node, const config::broker_config& config,
+                                                     std::vector<broker::schema_query> asked, rt::time_point deadline) {
+    if (is_stopping) co_return fail(errc::closed, "This node is stopping.");
+    if (service == nullptr) {
+      service = std::make_unique<registry::service>(node.main_world(),
+                                                    registry::service::options{.topic = registry_topic(node, config)});
+    }
+    std::vector<registry::registration_query> queries;
+    for (const broker::schema_query& one : asked) {
+      queries.push_back({.topic = one.topic,
+                         .is_key = one.schema.is_key,
+                         .strategy = one.strategy,
+                         .id = one.schema.id,
+                         .guid = one.schema.guid_text()});
+    }
+    ++lookups;
+    auto reasons = co_await service->check_registrations(std::move(queries), deadline);
+    --lookups;
+    lookup_ended.notify_all();
+    co_return reasons;
+  }
 };
 
 registry_port::registry_port() = default;
@@ -65,6 +95,7 @@ registry_port::~registry_port() = default;
 result<void> registry_port::configure(rt::world& world, const config::broker_config& config) {
   const auto read = read_http_listener(world, config, registry_properties);
   if (!read) return bad_registry_setting(read.error().message);
+  state_ = std::make_unique<state>();
   if (!*read) return {};
   const http_listener& listener = **read;
   const bool checks_acls = config.boolean("moldau.schema.registry.acls.enable");
@@ -78,13 +109,15 @@ result<void> registry_port::configure(rt::world& world, const config::broker_con
         .warn("everybody who reaches {} may change and delete schemas: see moldau.schema.registry.users.file",
               listener.address_at(listener.url.server));
   }
-  state_ = std::make_unique<state>(listener, checks_acls);
+  state_->listener = listener;
+  state_->checks_acls = checks_acls;
   return {};
 }
 
 result<void> registry_port::start(broker::node& node, const config::broker_config& config) {
-  if (state_ == nullptr) return {};
-  const http_listener& listener = state_->listener;
+  node.set_schema_lookup(std::bind_front(&state::look_up, state_.get(), std::ref(node), std::cref(config)));
+  if (!state_->listener) return {};
+  const http_listener& listener = *state_->listener;
   registry::service::options options{.topic = registry_topic(node, config),
                                      .secure = listener.secure,
                                      .users = listener.users,
@@ -103,19 +136,22 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
 }
 
 registry::service* registry_port::service_for_producers() const {
-  if (state_ == nullptr || (state_->listener.requires_certificate && !state_->checks_acls)) return nullptr;
+  if (!state_->listener || (state_->listener->requires_certificate && !state_->checks_acls)) return nullptr;
   return state_->service.get();
 }
 
 rt::task<void> registry_port::stop() {
-  if (state_ == nullptr || state_->service == nullptr) co_return;
+  if (state_ == nullptr) co_return;
+  state_->is_stopping = true;
+  if (state_->service == nullptr) co_return;
   co_await state_->service->stop();
+  while (state_->lookups > 0) co_await state_->lookup_ended.wait();
   state_->service.reset();
 }
 
 std::string registry_port::address() const {
-  if (state_ == nullptr || state_->service == nullptr) return {};
-  return state_->listener.address_at(state_->service->local());
+  if (!state_->listener || state_->service == nullptr) return {};
+  return state_->listener->address_at(state_->service->local());
 }
 
 }  // namespace moldau::app

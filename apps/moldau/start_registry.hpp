@@ -18,7 +18,8 @@ class service;
 
 namespace moldau::app {
 
-/// A node's schema registry, if `moldau.schema.registry.listener` asks for one. Lives on core 0.
+/// A node's schema registry, if `moldau.schema.registry.listener` asks for one, and the broker's lookups of
+/// schema ids in any case. Lives on core 0.
 class registry_port {
  public:
   registry_port();
@@ -37,7 +38,7 @@ class registry_port {
 
  private:
   struct state;
-  /// Null if no registry is configured.
+  /// Null before `configure`.
   std::unique_ptr<state> state_;
 };
 

@@ -13,6 +13,7 @@
 #include "backup/topic_choice.hpp"
 #include "config/definition.hpp"
 #include "config/text.hpp"
+#include "config/topic_rules.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::backup {
@@ -180,6 +181,9 @@ class restore_run {
       if (done) continue;
       const errc code = done.error().code;
       const std::string_view advice = code == errc::invalid_replication_factor ? " --replication-factor sets another."
+                                      : config::is_rule_violation(code, done.error().message)
+                                          ? " --replication-factor and --config change the topic, and "
+                                            "moldau.topic.rules.exempt.pattern exempts it."
                                       : code == errc::invalid_config
                                           ? " --config replaces a setting, as in --config remote.storage.enable=false."
                                           : "";

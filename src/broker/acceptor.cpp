@@ -15,6 +15,8 @@ constexpr auto accept_warning_interval = std::chrono::seconds(10);
 constexpr unsigned accepts_in_a_row = 16;
 /// After a quiet time, as many connections come at once as the rate allows in this. Kafka counts over it by default.
 constexpr auto burst = std::chrono::seconds(10);
+/// Further connections above their quota are closed at once, so that they can't use up the descriptors.
+constexpr std::size_t throttled_connections_max = 128;
 
 }  // namespace
 
@@ -52,12 +54,20 @@ rt::task<void> acceptor::accept_loop(bound& from) {
         warning_due = world_.now() + accept_warning_interval;
         world_.log().warn("cannot accept on {}: {}", from.listener, socket.error().message);
       }
+      if (limits_.make_room) limits_.make_room({});
       co_await world_.sleep_for(exhausted_pause);
+      continue;
+    }
+    const std::string host = (*socket)->remote().host;
+    // Before its turn: a refused connection takes none of the broker's rate.
+    const rt::duration delay =
+        from.limited && limits_.charge_host ? limits_.charge_host(from.listener, host) : rt::duration::zero();
+    if (delay > rt::duration::zero()) {
+      close_later(*std::move(socket), delay);
       continue;
     }
     if (from.limited) co_await await_turn(from);
     if (stopping_) co_return;
-    const std::string host = (*socket)->remote().host;
     auto& of_host = per_host_[host];
     if (from.limited && of_host >= limits_.per_host_max(host)) {
       ++refused_;
@@ -65,7 +75,7 @@ rt::task<void> acceptor::accept_loop(bound& from) {
       continue;
     }
     ++of_host;
-    while (is_full(from) && !stopping_) co_await changed_.wait();
+    if (is_full(from)) co_await await_room(from);
     if (stopping_) co_return;
     if (from.limited) ++connections_;
     ++from.connections;
@@ -83,8 +93,8 @@ rt::time_point acceptor::pace::next(rt::time_point now, std::int64_t per_second)
 
 rt::task<void> acceptor::await_turn(bound& on) {
   const rt::time_point now = world_.now();
-  const rt::time_point turn =
-      std::max(turns_.next(now, limits_.rate_max()), on.turns.next(now, limits_.per_listener_rate_max(on.listener)));
+  const rt::time_point turn = std::max(is_protected(on) ? now : turns_.next(now, limits_.rate_max()),
+                                       on.turns.next(now, limits_.per_listener_rate_max(on.listener)));
   if (turn <= now) co_return;
   bool come = false;
   const auto timer = world_.post_at(turn, [&] {
@@ -95,8 +105,32 @@ rt::task<void> acceptor::await_turn(bound& on) {
 }
 
 bool acceptor::is_full(const bound& on) const {
-  return on.limited &&
-         (connections_ >= limits_.connections_max() || on.connections >= limits_.per_listener_max(on.listener));
+  return is_listener_full(on) || (on.limited && connections_ >= limits_.connections_max() && !is_protected(on));
+}
+
+bool acceptor::is_listener_full(const bound& on) const {
+  return (on.limited && on.connections >= limits_.per_listener_max(on.listener)) ||
+         (limits_.has_too_many_logins && limits_.has_too_many_logins(on.listener));
+}
+
+bool acceptor::is_protected(const bound& on) const {
+  return limits_.is_protected && limits_.is_protected(on.listener);
+}
+
+rt::task<void> acceptor::await_room(const bound& on) {
+  while (is_full(on) && !stopping_) {
+    const std::string_view scope = is_listener_full(on) ? std::string_view(on.listener) : std::string_view();
+    const auto retry = limits_.make_room ? limits_.make_room(scope) : std::nullopt;
+    if (!is_full(on)) break;
+    const auto timer = retry ? world_.post_at(*retry, [this] { changed_.notify_all(); }) : nullptr;
+    co_await changed_.wait();
+  }
+}
+
+void acceptor::close_later(std::unique_ptr<rt::connection> socket, rt::duration delay) {
+  if (stopping_ || throttled_.size() >= throttled_connections_max) return;
+  const auto held = throttled_.insert(throttled_.end(), {.socket = std::move(socket), .closing = nullptr});
+  held->closing = world_.post_at(world_.now() + delay, [this, held] { throttled_.erase(held); });
 }
 
 void acceptor::released(const std::string& host, const std::string& listener) {
@@ -111,6 +145,7 @@ void acceptor::released(const std::string& host, const std::string& listener) {
 
 rt::task<void> acceptor::stop() {
   stopping_ = true;
+  throttled_.clear();
   changed_.notify_all();
   for (auto& from : bound_) from->socket->close();
   co_await running_.drained();

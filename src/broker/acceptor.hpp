@@ -2,8 +2,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +29,16 @@ struct accept_limits {
   std::function<std::int64_t()> rate_max;
   /// `listener.name.<listener>.max.connection.creation.rate`.
   std::function<std::int64_t(std::string_view listener)> per_listener_rate_max;
+
+  // These may be empty.
+  /// Whether the listener is the brokers' own, and so exempt from the limits of the whole broker.
+  std::function<bool(std::string_view listener)> is_protected = {};
+  /// Counts a connection against its address's quota. Unless that gives zero, it is held for so long and then closed.
+  std::function<rt::duration(std::string_view listener, std::string_view host)> charge_host = {};
+  /// Whether a new connection must wait because so many of the listener's haven't logged in yet.
+  std::function<bool(std::string_view listener)> has_too_many_logins = {};
+  /// Closes a connection whose login is overdue: of that listener, or of any if it is empty. Returns when to try again.
+  std::function<std::optional<rt::time_point>(std::string_view listener)> make_room = {};
 };
 
 /// Accepts on every listener and deals the connections out to the cores in turn. Lives on core 0.
@@ -74,6 +86,11 @@ class acceptor {
     pace turns{};
   };
   [[nodiscard]] bool is_full(const bound& on) const;
+  [[nodiscard]] bool is_listener_full(const bound& on) const;
+  [[nodiscard]] bool is_protected(const bound& on) const;
+  rt::task<void> await_room(const bound& on);
+  /// Closes the connection after `delay`, so that its client doesn't come back at once.
+  void close_later(std::unique_ptr<rt::connection> socket, rt::duration delay);
   rt::task<void> await_turn(bound& on);
   rt::task<void> accept_loop(bound& from);
 
@@ -85,6 +102,11 @@ class acceptor {
   std::map<std::string, std::int64_t, std::less<>> per_host_;
   std::int64_t connections_ = 0;
   pace turns_;
+  struct throttled_connection {
+    std::unique_ptr<rt::connection> socket;
+    std::unique_ptr<rt::timer> closing;
+  };
+  std::list<throttled_connection> throttled_;
   std::uint64_t refused_ = 0;
   unsigned next_core_ = 0;
   rt::event changed_;

@@ -5,6 +5,7 @@
 #include "broker/controller_call.hpp"
 #include "broker/forwarding.hpp"
 #include "broker/shard.hpp"
+#include "config/topic_rules.hpp"
 #include "wire/protocol/create_topics_request.hpp"
 #include "wire/protocol/create_topics_response.hpp"
 
@@ -69,6 +70,8 @@ void log_failures(shard& at, const result<Answer>& done) {
   if (!done) return at.log().warn("cannot create topics automatically: {}", done.error().message);
   for (const auto& topic : done->message.topics) {
     if (topic.error_code == errc::none || topic.error_code == errc::topic_already_exists) continue;
+    // The client retries, and the quota's metrics count it.
+    if (topic.error_code == errc::throttling_quota_exceeded) continue;
     at.log().warn("cannot create topic {} automatically: {}", topic.name,
                   topic.error_message.value_or(name(topic.error_code)));
   }
@@ -76,7 +79,8 @@ void log_failures(shard& at, const result<Answer>& done) {
 
 }  // namespace
 
-rt::task<void> auto_create(shard& at, std::vector<std::string> names, const request* on_behalf_of) {
+rt::task<void> auto_create(shard& at, std::vector<std::string> names, const request* on_behalf_of,
+                           creation_refusals* refusals) {
   const cluster_view view = at.view();
   wire::arena arena;
   create_topics_request message;
@@ -84,9 +88,17 @@ rt::task<void> auto_create(shard& at, std::vector<std::string> names, const requ
   for (const std::string& name : names) message.topics.push_back(wanted_topic(name, *view.config, arena));
   if (on_behalf_of == nullptr) {
     log_failures(at, co_await ask_controller(at, message));
-  } else {
-    log_failures(at, co_await forward_message<wire::protocol::create_topics_response>(
-                         at, *on_behalf_of, message, create_topics_request::max_stable_version));
+    co_return;
+  }
+  const auto done = co_await forward_message<wire::protocol::create_topics_response>(
+      at, *on_behalf_of, message, create_topics_request::max_stable_version);
+  log_failures(at, done);
+  if (!done || refusals == nullptr) co_return;
+  for (const auto& topic : done->message.topics) {
+    const std::string_view why = topic.error_message.value_or("");
+    if (topic.error_code == errc::throttling_quota_exceeded || config::is_rule_violation(topic.error_code, why)) {
+      refusals->emplace(topic.name, error{topic.error_code, std::string(why)});
+    }
   }
 }
 

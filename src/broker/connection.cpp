@@ -81,6 +81,7 @@ connection::connection(rt::world& world, std::unique_ptr<rt::connection> socket,
 rt::task<void> connection::run() {
   running_.spawn(write_loop());
   if (guard_ != nullptr && !co_await guard_->open(*this, peer_)) reading_ = false;
+  note_login();
   while (reading_) {
     auto what = std::make_unique<request>();
     auto frame = co_await next_frame(what->memory);
@@ -130,6 +131,7 @@ rt::task<void> connection::run() {
 
 rt::task<void> connection::serve(std::unique_ptr<request> what, slot& place) {
   answer done = co_await (guard_ != nullptr ? guard_->handle(*what) : handler_.handle(*what));
+  note_login();
   what->settle_order();
   const memory_budget::share held = what->memory;
   memory_budget::share made_in = what->answer_memory;
@@ -143,6 +145,10 @@ rt::task<void> connection::serve(std::unique_ptr<request> what, slot& place) {
   budget_.give_back(held);
   place.done = std::move(done);
   answered_.notify_all();
+}
+
+void connection::note_login() {
+  if (peer_.login_ticket != 0 && (guard_ == nullptr || !guard_->is_anonymous())) handler_.end_login(peer_);
 }
 
 rt::task<void> connection::write_loop() {

@@ -60,6 +60,7 @@ class connection : public std::enable_shared_from_this<connection> {
   rt::task<std::optional<shared_bytes>> next_frame(memory_budget::share& held);
   rt::task<std::optional<shared_bytes>> read_anonymous_frame(std::size_t size);
   void pop_answered();
+  void note_login();
   rt::task<void> serve(std::unique_ptr<request> what, slot& place);
   rt::task<void> write_loop();
 

@@ -44,14 +44,17 @@ class controller_request {
                                                  bool waits);
 
 /// Runs `message` on this node's controller, and lets `complete(response)` add the items that were taken out of it.
+/// `charge` is for requests that create or delete partitions.
 template <typename Request, typename Complete>
-rt::task<answer> answer_by_controller(shard& at, request& what, const Request& message, Complete complete) {
+rt::task<answer> answer_by_controller(shard& at, request& what, const Request& message, Complete complete,
+                                      metadata::mutation_charge charge = {}) {
   class steps final : public controller_request {
    public:
-    steps(const Request& asked, Complete&& given) : message_(asked), complete_(std::move(given)) {}
+    steps(const Request& asked, Complete&& given, metadata::mutation_charge&& quota)
+        : message_(asked), complete_(std::move(given)), charge_(std::move(quota)) {}
     result<void> act(metadata_service& metadata, std::int16_t version) override {
       auto done = metadata.tell([&](metadata::controller& controller, std::int64_t now_ms) {
-        return act_on(controller, message_, std::min(version, Request::max_stable_version), now_ms, arena_);
+        return act_on(controller, message_, std::min(version, Request::max_stable_version), now_ms, arena_, charge_);
       });
       if (!done) return std::unexpected(std::move(done).error());
       response_.set(*std::move(done));
@@ -65,11 +68,13 @@ rt::task<answer> answer_by_controller(shard& at, request& what, const Request& m
    private:
     const Request& message_;
     Complete complete_;
+    metadata::mutation_charge charge_;
     wire::arena arena_;
     rt::slot<controller_response<Request>> response_;
   };
-  return run_on_controller(at, what, std::unique_ptr<controller_request>(new steps(message, std::move(complete))),
-                           !answered_at_once<Request>);
+  return run_on_controller(
+      at, what, std::unique_ptr<controller_request>(new steps(message, std::move(complete), std::move(charge))),
+      !answered_at_once<Request>);
 }
 
 /// The whole handler of an API whose work is all the controller's, and whose access rule covers the whole request.

@@ -8,6 +8,7 @@
 
 #include "broker/access/authorize.hpp"
 #include "broker/access/authorizer.hpp"
+#include "broker/access/request_quota.hpp"
 #include "broker/forwarding.hpp"
 #include "broker/metrics.hpp"
 #include "broker/node.hpp"
@@ -91,7 +92,9 @@ rt::task<answer> dispatch(shard& at, request& what, bool is_counted) {
                     "on {}",
                     what.peer->principal, what.peer->listener));
   }
-  answer done = co_await route(at, what);
+  rt::task<answer> handler = route(at, what);
+  if (at.view().quotas != nullptr) handler = enforce_request_quota(at, what, std::move(handler));
+  answer done = co_await std::move(handler);
   if (!is_counted) co_return done;
   const rt::time_point now = at.world().now();
   at.metrics().answered(what, done, now);

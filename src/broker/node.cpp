@@ -7,6 +7,7 @@
 
 #include "balance/plan.hpp"
 #include "broker/acceptor.hpp"
+#include "broker/access/admission.hpp"
 #include "broker/access/client_quotas.hpp"
 #include "broker/admin_port.hpp"
 #include "broker/authentication/node_security.hpp"
@@ -90,11 +91,15 @@ rt::socket_buffers buffers_of(const config::broker_config& config) {
   return {.send_bytes = size_of("socket.send.buffer.bytes"), .receive_bytes = size_of("socket.receive.buffer.bytes")};
 }
 
-/// Kafka measures a client's rate over at least this time, so this much of a quota can be used at once.
-rt::duration quota_burst(const config::broker_config& config) {
-  const std::int64_t windows = std::max(config.int32("quota.window.num") - 1, 1);
-  return std::chrono::seconds(
-      std::min(windows * config.int32("quota.window.size.seconds"), config::longest_wait_ms / 1000));
+std::unique_ptr<quota_usage> make_quota_usage(const config::broker_config& config) {
+  const auto time_of = [&](std::int64_t windows, std::string_view size_property) {
+    return std::chrono::seconds(std::min(windows * config.int32(size_property), config::longest_wait_ms / 1000));
+  };
+  // Kafka measures a client's rate over at least all windows but one, so this much of a quota can be used at once.
+  return std::make_unique<quota_usage>(
+      time_of(std::max(config.int32("quota.window.num") - 1, 1), "quota.window.size.seconds"),
+      time_of(config.int32("controller.quota.window.num"), "controller.quota.window.size.seconds"),
+      time_of(1, "quota.window.size.seconds"));
 }
 
 bool is_of_brokers(const metadata::config_resource& resource) {
@@ -151,7 +156,8 @@ node::node(options chosen)
       directories_(std::make_unique<prepared_directories>()),
       security_(std::make_unique<node_security>(main_world(), registry_, log_)),
       connections_(std::make_shared<const connection_factory>(*options_.config, security_.get())),
-      quota_usage_(std::make_unique<broker::quota_usage>(quota_burst(*options_.config))),
+      quota_usage_(make_quota_usage(*options_.config)),
+      admission_(std::make_unique<admission>(*this)),
       quorum_traffic_(std::make_shared<peer::traffic>()),
       unclean_elections_(registry_.make_counter("kafka_controller_controllerstats_uncleanleaderelections_total",
                                                 "Elections of a replica that may lack acknowledged records")),
@@ -245,25 +251,26 @@ result<void> node::bind_listeners() {
   const config::broker_config& config = *options_.config;
   acceptor_ = std::make_unique<acceptor>(
       main_world(),
-      accept_limits{
-          .connections_max = [this] { return view_.config->int32("max.connections"); },
-          .per_listener_max =
-              [this](std::string_view listener) { return view_.config->limit_on(listener, "max.connections"); },
-          .per_host_max =
-              [this](std::string_view host) {
-                const auto own = connections_of_host_max_.find(host);
-                return own != connections_of_host_max_.end() ? own->second
-                                                             : view_.config->int32("max.connections.per.ip");
-              },
-          .rate_max = [this] { return view_.config->int32("max.connection.creation.rate"); },
-          .per_listener_rate_max =
-              [this](std::string_view listener) {
-                return view_.config->limit_on(listener, "max.connection.creation.rate");
-              }},
+      admission_->extend(
+          {.connections_max = [this] { return view_.config->int32("max.connections"); },
+           .per_listener_max =
+               [this](std::string_view listener) { return view_.config->limit_on(listener, "max.connections"); },
+           .per_host_max =
+               [this](std::string_view host) {
+                 const auto own = connections_of_host_max_.find(host);
+                 return own != connections_of_host_max_.end() ? own->second
+                                                              : view_.config->int32("max.connections.per.ip");
+               },
+           .rate_max = [this] { return view_.config->int32("max.connection.creation.rate"); },
+           .per_listener_rate_max =
+               [this](std::string_view listener) {
+                 return view_.config->limit_on(listener, "max.connection.creation.rate");
+               }}),
       buffers_of(config), [this](unsigned core, std::unique_ptr<rt::connection> socket, const std::string& listener) {
         // A closure that is moved into a post must own the socket until the other core takes it.
-        options_.cores[core]->post([this, core, held = std::move(socket), name = listener]() mutable {
-          shards_[core]->serve(std::move(held), std::move(name));
+        const std::uint64_t ticket = admission_->begin_login(listener, core);
+        options_.cores[core]->post([this, core, ticket, held = std::move(socket), name = listener]() mutable {
+          shards_[core]->serve(std::move(held), std::move(name), ticket);
         });
       });
   const auto bind_all = [&](const std::vector<config::endpoint>& bound, const std::vector<config::endpoint>& advertised,

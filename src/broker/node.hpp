@@ -46,6 +46,7 @@ namespace moldau::broker {
 
 class acceptor;
 class admin_port;
+class admission;
 class applied_metadata;
 class connection_factory;
 class controller_channel;
@@ -60,7 +61,13 @@ class quorum_meter;
 class quota_usage;
 class refusals;
 class remote_storage;
+struct schema_query;
 class shard;
+
+/// Asks the schema registry, on core 0, until the deadline. The result has a text for each query: empty if the schema
+/// is registered for its subject, and otherwise the reason. An error means that the registry can't tell now.
+using schema_lookup =
+    std::function<rt::task<result<std::vector<std::string>>>(std::vector<schema_query>, rt::time_point deadline)>;
 
 /// A listener as it is bound and as clients are told of it.
 struct advertised_listener {
@@ -143,6 +150,9 @@ class node {
   [[nodiscard]] quorum_meter& meter() { return *meter_; }
   [[nodiscard]] const peer::traffic& quorum_traffic() const { return *quorum_traffic_; }
   [[nodiscard]] directory_mover& mover() { return *mover_; }
+  /// Empty until the program sets it. Meanwhile, topics with schema validation give a retriable error.
+  [[nodiscard]] const schema_lookup& find_schemas() const { return schema_lookup_; }
+  void set_schema_lookup(schema_lookup lookup) { schema_lookup_ = std::move(lookup); }
   /// `log.dirs` without those whose disks had failed before the start, in the log manager's order; and those.
   [[nodiscard]] const std::vector<std::string>& usable_directories() const;
   [[nodiscard]] const std::vector<std::string>& unusable_directories() const;
@@ -180,6 +190,7 @@ class node {
   /// Whether every core has all the ACLs that were committed before this process joined the cluster.
   [[nodiscard]] bool are_acls_loaded() const { return are_acls_loaded_; }
   void connection_closed(rt::world& from, const std::string& host, const std::string& listener);
+  void login_ended(const std::string& listener, std::uint64_t ticket);
 
  private:
   rt::task<result<void>> prepare_directories();
@@ -289,6 +300,8 @@ class node {
   std::unique_ptr<node_security> security_;
   std::shared_ptr<const connection_factory> connections_;
   std::unique_ptr<broker::quota_usage> quota_usage_;
+  std::unique_ptr<admission> admission_;
+  schema_lookup schema_lookup_;
   std::atomic<bool> are_acls_loaded_ = false;
   std::atomic<std::int16_t> kraft_version_ = 0;
   std::vector<advertised_listener> listeners_;

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/access/admission.hpp"
 #include "broker/access/authorizer.hpp"
 #include "broker/access/client_quotas.hpp"
 #include "broker/node.hpp"
@@ -26,11 +27,18 @@ void node::update_access() {
     const auto before = std::exchange(view_.quotas, std::make_shared<const quota_table>(image));
     if (const std::size_t count = view_.quotas->unenforced(); count > (before == nullptr ? 0 : before->unenforced())) {
       log_.warn(
-          "the metadata holds quotas that moldau doesn't enforce ({}); it enforces producer_byte_rate and "
-          "consumer_byte_rate only",
+          "the metadata holds quotas that moldau doesn't enforce ({}): they are of an unknown kind, or name a host "
+          "instead of an IP address. See 'moldau quota list'",
           count);
     }
   }
+  if (!stopping_ && admission_->lacks_broker_addresses()) running_.spawn(admission_->learn_broker_addresses());
+}
+
+void node::login_ended(const std::string& listener, std::uint64_t ticket) {
+  main_world().post([this, listener, ticket] {
+    if (admission_->end_login(listener, ticket)) acceptor_->limits_changed();
+  });
 }
 
 // The high watermark can't tell: a follower's never exceeds its own log, however far behind that is.

@@ -16,6 +16,7 @@
 #include "metadata/format.hpp"
 #include "metadata/remote_log.hpp"
 #include "metadata/replica_report.hpp"
+#include "metadata/topic_checks.hpp"
 #include "wire/protocol/broker_heartbeat_request.hpp"
 #include "wire/protocol/broker_heartbeat_response.hpp"
 #include "wire/protocol/broker_registration_request.hpp"
@@ -122,6 +123,7 @@ wire::protocol::broker_registration_request node::registration() const {
   }
   if (options_.config->has_tiering())
     out.features.push_back({.name = metadata::tiering_feature, .max_supported_version = 1});
+  out.features.push_back({.name = metadata::schema_validation_feature, .max_supported_version = 1});
   // An unset rack is null on the wire; "" would be a rack of that name.
   out.rack = std::nullopt;
   const std::string& rack = options_.config->string("broker.rack");
@@ -220,6 +222,7 @@ rt::task<void> node::register_controller() {
   for (const auto& [name, range] : metadata::supported_features()) {
     wanted.features.push_back({.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
   }
+  wanted.features.push_back({.name = metadata::schema_validation_feature, .max_supported_version = 1});
   if (options_.config->has_tiering()) {
     wanted.features.push_back({.name = metadata::tiering_feature, .max_supported_version = 1});
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -42,6 +43,10 @@ struct peer_info {
   std::string principal{anonymous_principal};
   /// The client is above a quota: its next request isn't read before this time (KIP-219).
   rt::time_point muted_until{};
+  /// The connection's place among those that haven't logged in yet (`admission`); 0 afterwards, and without a login.
+  std::uint64_t login_ticket = 0;
+  /// A lookup of schema ids has failed: batches that need validation are refused until then, to keep their order.
+  rt::time_point schemas_unavailable_until{};
   /// From ApiVersions v3+; empty before.
   std::string software_name;
   std::string software_version;
@@ -71,6 +76,8 @@ struct request : bytes::pooled {
   /// How many resources the client was denied in this request.
   std::uint32_t denials = 0;
   rt::time_point received;
+  /// Sums the time of a request that has a `request_percentage`; otherwise null.
+  std::atomic<std::int64_t>* busy_ns = nullptr;
   /// Keeps strings alive that the response views.
   wire::arena arena;
   /// The same for whole objects, an image in most cases.

@@ -14,6 +14,8 @@ class request_handler {
   virtual ~request_handler() = default;
   /// Called on the connection's core. A produce calls `what.settle_order` once the order of its appends is settled.
   virtual rt::task<answer> handle(request& what) = 0;
+  /// The client of a connection with a `login_ticket` has authenticated.
+  virtual void end_login(peer_info& /*peer*/) {}
   /// The connection ends because of what the client sent: "a client at /10.0.0.7: it ...".
   virtual void refused(std::string reason) { static_cast<void>(reason); }
 };

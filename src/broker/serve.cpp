@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/access/request_quota.hpp"
 #include "broker/shard.hpp"
 #include "bytes/endian.hpp"
 #include "wire/protocol/api_keys.hpp"
@@ -81,6 +82,7 @@ rt::task<answer> run_steps(shard& at, request& what, std::unique_ptr<served_requ
     size = typed->take_response(handler, what.api_version, errors);
   }
   if (size >= large_response_bytes) co_await wait_for_memory(at, what, size);
+  const request_stopwatch watch(at.world(), what);
   response_frame frame(what, size);
   typed->encode(frame.message(), what.api_version);
   auto encoded = frame.finish({});

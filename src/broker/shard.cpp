@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "broker/access/client_address.hpp"
+#include "broker/access/quota_meter.hpp"
 #include "broker/authentication/authenticator.hpp"
 #include "broker/connection.hpp"
 #include "broker/dispatch.hpp"
@@ -16,6 +17,7 @@
 #include "broker/replication/partition_roles.hpp"
 #include "broker/replication/replica_fetcher.hpp"
 #include "broker/replication/replica_monitor.hpp"
+#include "broker/schema_validator.hpp"
 #include "broker/share/share_service.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/transactions/transaction_service.hpp"
@@ -51,6 +53,8 @@ shard::shard(rt::world& world, node& owner, options options)
       options_(options),
       log_(world.log().named("broker")),
       metrics_(std::make_unique<shard_metrics>(owner.registry())),
+      quota_meter_(std::make_unique<broker::quota_meter>(world, owner.registry())),
+      schemas_(std::make_unique<schema_validator>(world, owner)),
       budget_(options.request_memory_bytes),
       answers_(options.request_memory_bytes),
       sessions_(std::make_unique<fetch_sessions>(options.fetch_session_slots, session_eviction_age, world.core(),
@@ -219,24 +223,38 @@ void shard::publish(cluster_view view, const metadata::image_changes& changes) {
   fetcher_->try_again();
 }
 
-void shard::serve(std::unique_ptr<rt::connection> socket, std::string listener) {
+void shard::serve(std::unique_ptr<rt::connection> socket, std::string listener, std::uint64_t login_ticket) {
   if (stopping_) return;
   if (!watch_timer_) running_.spawn(watch_connections());
-  running_.spawn(run_connection(world_.net().adopt(std::move(socket)), std::move(listener)));
+  running_.spawn(run_connection(world_.net().adopt(std::move(socket)), std::move(listener), login_ticket));
 }
 
-rt::task<void> shard::run_connection(std::unique_ptr<rt::connection> socket, std::string listener) {
+void shard::evict_login(std::uint64_t ticket) {
+  const auto found = pending_logins_.find(ticket);
+  if (const auto evicted = found == pending_logins_.end() ? nullptr : found->second.lock()) evicted->close();
+}
+
+void shard::end_login(peer_info& peer) {
+  const std::uint64_t ticket = std::exchange(peer.login_ticket, 0);
+  pending_logins_.erase(ticket);
+  node_.login_ended(peer.listener, ticket);
+}
+
+rt::task<void> shard::run_connection(std::unique_ptr<rt::connection> socket, std::string listener,
+                                     std::uint64_t login_ticket) {
   const std::string host = socket->remote().host;
   peer_info peer;
   peer.listener = listener;
   peer.host = "/" + host;
   peer.address = canonical_address(host);
+  peer.login_ticket = login_ticket;
   peer.controller = std::ranges::any_of(
       node_.listeners(), [&](const advertised_listener& one) { return one.controller && one.name == peer.listener; });
   const auto guard = authenticator::guard(*this, listener, socket);
   const auto place = connections_.insert(
       connections_.end(), std::make_shared<connection>(world_, std::move(socket), std::move(peer), *this, budget_,
                                                        answers_, options_.limits, guard.get()));
+  if (login_ticket != 0) pending_logins_.emplace(login_ticket, *place);
   metrics_->connection_opened();
   co_await (*place)->run();
   sessions_->connection_closed(&(*place)->peer());
@@ -244,6 +262,7 @@ rt::task<void> shard::run_connection(std::unique_ptr<rt::connection> socket, std
   connections_.erase(place);
   metrics_->connection_closed();
   node_.connection_closed(world_, host, listener);
+  if (pending_logins_.erase(login_ticket) > 0) node_.login_ended(listener, login_ticket);
 }
 
 rt::task<void> shard::watch_connections() {

@@ -41,9 +41,11 @@ class connection;
 class fetch_sessions;
 class group_service;
 class node;
+class quota_meter;
 class remote_storage;
 class replica_fetcher;
 class replica_monitor;
+class schema_validator;
 class shard_metrics;
 class share_service;
 class transaction_service;
@@ -85,6 +87,8 @@ class shard final : public request_handler {
   [[nodiscard]] storage::async_mutex& unpacking() { return unpacking_; }
   [[nodiscard]] fetch_sessions& sessions() { return *sessions_; }
   [[nodiscard]] shard_metrics& metrics() { return *metrics_; }
+  [[nodiscard]] broker::quota_meter& quota_meter() { return *quota_meter_; }
+  [[nodiscard]] schema_validator& schemas() { return *schemas_; }
   [[nodiscard]] memory_budget& budget() { return budget_; }
   [[nodiscard]] const memory_budget& budget() const { return budget_; }
   /// The same again for large answers: what clients ask for and don't take keeps nobody's request from coming in.
@@ -131,7 +135,9 @@ class shard final : public request_handler {
                                                         offset from) const;
 
   /// Takes over a connection that core 0 accepted.
-  void serve(std::unique_ptr<rt::connection> socket, std::string listener);
+  void serve(std::unique_ptr<rt::connection> socket, std::string listener, std::uint64_t login_ticket);
+  /// Closes the connection with that ticket, unless it has logged in meanwhile.
+  void evict_login(std::uint64_t ticket);
   /// Notes that a request was answered: its client may send the next one soon.
   void note_client(const request& what);
   /// A planned stop keeps connections open until then, so that clients hear where to go before they are cut off.
@@ -153,6 +159,7 @@ class shard final : public request_handler {
   [[nodiscard]] const auto& partitions() const { return partitions_; }
 
   rt::task<answer> handle(request& what) override;
+  void end_login(peer_info& peer) override;
   void refused(std::string reason) override;
 
  private:
@@ -161,7 +168,8 @@ class shard final : public request_handler {
   void watch_followers();
   /// Nobody waits for other brokers any longer.
   void resign_all();
-  rt::task<void> run_connection(std::unique_ptr<rt::connection> socket, std::string listener);
+  rt::task<void> run_connection(std::unique_ptr<rt::connection> socket, std::string listener,
+                                std::uint64_t login_ticket);
   /// Closes what `connections.max.idle.ms` says, and what holds up others.
   rt::task<void> watch_connections();
   /// Any of them may end, and leave the list, while one is acted on.
@@ -172,6 +180,8 @@ class shard final : public request_handler {
   options options_;
   base::logger log_;
   std::unique_ptr<shard_metrics> metrics_;
+  std::unique_ptr<broker::quota_meter> quota_meter_;
+  std::unique_ptr<schema_validator> schemas_;
   memory_budget budget_;
   memory_budget answers_;
   wire::codec_context codecs_;
@@ -197,6 +207,8 @@ class shard final : public request_handler {
   rt::time_point clients_expected_until_{};
 
   std::list<std::shared_ptr<connection>> connections_;
+  /// The connections that haven't logged in yet, by ticket.
+  std::unordered_map<std::uint64_t, std::weak_ptr<connection>> pending_logins_;
   rt::gate running_;
   rt::callback_list on_stop_;
   std::unique_ptr<group_service> groups_;

@@ -7,6 +7,7 @@
 
 #include "balance/throttles.hpp"
 #include "config/definition.hpp"
+#include "config/topic_rules.hpp"
 #include "config/value.hpp"
 
 namespace moldau::broker {
@@ -78,7 +79,9 @@ topic_view make_topic_view(const metadata::topic& topic, const metadata::image& 
           .internal = is_internal_topic(topic.name),
           .config = config::effective_topic_config(broker, set),
           .throttled_as_leader = read_throttled(set, balance::leader_throttled_replicas, broker.node_id()),
-          .throttled_as_follower = read_throttled(set, balance::follower_throttled_replicas, broker.node_id())};
+          .throttled_as_follower = read_throttled(set, balance::follower_throttled_replicas, broker.node_id()),
+          .validation = config::is_cluster_topic(broker, topic.name) ? config::schema_validation()
+                                                                     : config::schema_validation_of(set)};
 }
 
 }  // namespace moldau::broker

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "config/schema_validation.hpp"
 #include "config/topic_config.hpp"
 #include "metadata/image.hpp"
 #include "moldau/core/ids.hpp"
@@ -33,6 +34,7 @@ struct topic_view {
   config::topic_config config;
   throttled_partitions throttled_as_leader;
   throttled_partitions throttled_as_follower;
+  config::schema_validation validation;
 
   [[nodiscard]] bool has_partition(partition_id id_) const { return id_.value() >= 0 && id_.value() < partitions; }
   /// The codec that `compression.type` asks for; nothing for "producer".

@@ -54,6 +54,7 @@ struct broker_config_builder {
   void check_advertised();
   void check_logs();
   void check_bounds();
+  void check_topic_rules();
   void check_groups();
   // access.cpp
   void check_access();

@@ -7,6 +7,7 @@
 #include "config/broker_config_builder.hpp"
 #include "config/consumer_group_check.hpp"
 #include "config/text.hpp"
+#include "config/topic_rules.hpp"
 
 namespace moldau::config {
 namespace {
@@ -29,6 +30,7 @@ void broker_config_builder::check_together() {
   check_security();
   check_logs();
   check_bounds();
+  check_topic_rules();
   check_groups();
   check_access();
 }
@@ -38,6 +40,7 @@ std::vector<mistake> broker_config_builder::wrong_together(const broker_config& 
   checked.out = config;
   checked.check_logs();
   checked.check_bounds();
+  checked.check_topic_rules();
   return std::move(checked.errors);
 }
 
@@ -134,6 +137,21 @@ void broker_config_builder::check_logs() {
   require(out.int64("log.cleaner.min.compaction.lag.ms") <= out.int64("log.cleaner.max.compaction.lag.ms"),
           {"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"},
           "log.cleaner.min.compaction.lag.ms must not be more than log.cleaner.max.compaction.lag.ms.");
+}
+
+void broker_config_builder::check_topic_rules() {
+  if (auto rules = topic_rules::read(out); !rules) {
+    require(false, {rules.error().name}, std::move(rules.error().message));
+  }
+  for (const std::string_view bounded : {"partitions", "replication.factor"}) {
+    const std::string min = fmt::format("{}{}.min", topic_rules_prefix, bounded);
+    const std::string max = fmt::format("{}{}.max", topic_rules_prefix, bounded);
+    require(out.int32(min) <= out.int32(max), {min, max}, fmt::format("{} must not be more than {}.", min, max));
+  }
+  if (const std::string name(first_topic_rule(out)); !name.empty() && !out.controller_role_) {
+    warnings.push_back({line_of(name), name,
+                        name + " has no effect on a node that is only a broker: the controllers check the rules."});
+  }
 }
 
 void broker_config_builder::check_groups() {

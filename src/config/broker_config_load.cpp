@@ -137,7 +137,13 @@ void broker_config_builder::check_each_setting() {
       continue;
     }
     if (is_default(*def, *parsed)) continue;
-    if (def->state == support::refused) {
+    if (def->name == "create.topic.policy.class.name" || def->name == "alter.config.policy.class.name") {
+      errors.push_back({setting.line, name,
+                        fmt::format("{} names a Java class, which moldau can't run. Write the policy as "
+                                    "moldau.topic.rules.* properties (name.pattern, partitions.max, "
+                                    "replication.factor.min, settings and others), and remove this one.",
+                                    name)});
+    } else if (def->state == support::refused) {
       errors.push_back({setting.line, name,
                         fmt::format("{} restricts access, but moldau doesn't enforce it yet: the node would be less "
                                     "safe than asked. Remove the property to start without it.",

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/nearest.hpp"
+#include "config/schema_validation.hpp"
 #include "config/tables/tables.hpp"
 
 namespace moldau::config {
@@ -149,7 +150,10 @@ const definition* find_broker_definition(std::string_view name) {
   return index ? broker_definitions()[*index] : nullptr;
 }
 const definition* find_topic_definition(std::string_view name) {
-  return find(topic_definitions(), name);
+  if (const definition* found = find(topic_definitions(), name)) return found;
+  const auto unlisted = schema_validation_definitions();
+  const auto found = std::ranges::find(unlisted, name, &definition::name);
+  return found == unlisted.end() ? nullptr : &*found;
 }
 
 std::span<const std::string_view> topic_synonyms(std::string_view topic_property) {

@@ -8,6 +8,7 @@
 #include "config/broker_config.hpp"
 #include "config/listener_override.hpp"
 #include "config/text.hpp"
+#include "config/topic_rules.hpp"
 
 namespace moldau::config {
 namespace {
@@ -82,6 +83,11 @@ result<void> validate_dynamic_broker_config(const settings& proposed, bool per_b
   }
   for (const auto& [name, text] : proposed) {
     MOLDAU_TRY(check_dynamic_security_property(name, text));
+    if (name.starts_with(topic_rules_prefix) && (per_broker || find_broker_definition(name) == nullptr)) {
+      return fail(errc::invalid_config,
+                  per_broker ? fmt::format("{} applies to the whole cluster: set it without a broker id.", name)
+                             : fmt::format("There is no rule named {}.", name));
+    }
     const std::string_view base = listener_override_base(name);
     const definition* def = find_broker_definition(base.empty() ? std::string_view(name) : base);
     if (def == nullptr) def = find_dynamic_only_definition(name);

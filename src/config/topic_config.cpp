@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "config/schema_validation.hpp"
+
 namespace moldau::config {
 namespace {
 
@@ -127,6 +129,7 @@ result<void> validate_topic_config(const broker_config& broker, const settings& 
     }
   }
   for (const auto& [name, text] : overrides) MOLDAU_TRY(parse_value(*find_topic_definition(name), text));
+  MOLDAU_TRY(check_schema_validation_names(overrides));
   const reader in{broker, overrides};
   const std::int64_t least = in.int64("min.compaction.lag.ms");
   const std::int64_t most = in.int64("max.compaction.lag.ms");
@@ -140,7 +143,11 @@ result<void> validate_topic_config(const broker_config& broker, const settings& 
 
 std::vector<described_config> describe_topic(const broker_config& broker, const settings& overrides) {
   std::vector<described_config> out;
-  for (const definition* def : topic_definitions()) {
+  std::vector<const definition*> listed(topic_definitions().begin(), topic_definitions().end());
+  for (const definition& def : schema_validation_definitions()) {
+    if (overrides.contains(def.name)) listed.push_back(&def);
+  }
+  for (const definition* def : listed) {
     described_config entry;
     entry.name = def->name;
     entry.value = to_text(effective(broker, overrides, *def));

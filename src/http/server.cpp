@@ -20,6 +20,8 @@ namespace {
 constexpr std::size_t small_read_step = 2 * 1024;
 constexpr std::size_t large_read_step = 16 * 1024;
 constexpr std::size_t max_lingering_bytes = 1024 * 1024;
+/// A full server gives a connection this long to send a request.
+constexpr std::int64_t first_request_grace_ms = 1'000;
 constexpr std::int64_t pause_after_failed_accept_ms = 100;
 
 shared_bytes to_bytes(std::string_view text) {
@@ -73,15 +75,35 @@ rt::task<void> server::accept_all() {
       co_await home_.sleep_for(as_ms(pause_after_failed_accept_ms));
       continue;
     }
-    if (sessions_.size() >= options_.max_connections) {
+    if (sessions_.size() >= options_.max_connections && !make_room()) {
       log_.warn("closed a connection from {}: {} are open already", (*accepted)->remote().to_string(),
                 sessions_.size());
       continue;
     }
     session& added = sessions_.emplace_back(*this);
     added.peer = *std::move(accepted);
+    added.unproven_since = home_.now();
     running_.spawn(serve(added));
   }
+}
+
+bool server::make_room() {
+  // A closed connection stays until its login check has returned.
+  if (sessions_.size() >= 2 * options_.max_connections) return false;
+  session* oldest = nullptr;
+  std::size_t unproven = 0;
+  for (session& each : sessions_) {
+    if (!each.unproven_since) continue;
+    ++unproven;
+    if (oldest == nullptr || each.unproven_since < oldest->unproven_since) oldest = &each;
+  }
+  if (oldest == nullptr) return false;
+  // Once they hold most of the port there is no grace, or reconnecting every second would keep it full.
+  const bool hold_most = unproven > 1 && unproven > options_.max_connections / 2;
+  if (!hold_most && home_.now() < *oldest->unproven_since + as_ms(first_request_grace_ms)) return false;
+  oldest->unproven_since.reset();
+  oldest->peer->close();
+  return true;
 }
 
 rt::task<bool> server::start_tls(session& self) {
@@ -107,6 +129,7 @@ rt::task<bool> server::serve_one(session& self) {
   self.parser = std::make_unique<request_parser>(options_.max_header_bytes, options_.max_body_bytes);
   self.verb = method::other;
   self.header_read_at.reset();
+  if (!self.has_logged_in && !self.unproven_since) self.unproven_since = home_.now();
   if (!co_await receive(self, true)) co_return false;
   self.header_read_at = home_.now();
   self.is_http_1_0 = self.parser->is_http_1_0();
@@ -192,6 +215,10 @@ rt::task<std::optional<response>> server::check_header(session& self, const std:
   const std::string address = self.peer->remote().host;
   const auto refusal = co_await options_.check_login(head, address);
   self.user = std::move(head.user);
+  if (!refusal && !self.user.empty()) {
+    self.has_logged_in = true;
+    self.unproven_since.reset();
+  }
   if (!refusal) co_return std::nullopt;
   response out = error_response(refusal->status, refusal->message);
   out.headers.insert(out.headers.end(), refusal->headers.begin(), refusal->headers.end());
@@ -233,6 +260,7 @@ std::optional<response> server::check_body(session& self, const request& asked, 
 }
 
 rt::task<response> server::answer(session& self, request& asked, target where) {
+  self.unproven_since.reset();
   asked.path = where.path;
   auto match = router_.find(asked.verb, where.segments);
   if (match.allowed.empty()) co_return error_response(404, fmt::format("there is nothing at {}", where.path));

@@ -47,7 +47,7 @@ class server {
     /// The memory of all requests together, and separately that of all unsent responses. Beyond it: 503. Small ones
     /// don't count, and a single one may exceed it.
     std::uint64_t max_buffered_bytes = 16 * 1024 * 1024;
-    /// More are closed as they come.
+    /// More are closed as they come, unless one that has never logged in can make room.
     std::size_t max_connections = 256;
     /// How long a connection may lie idle between requests.
     std::int64_t idle_timeout_ms = 60'000;
@@ -98,6 +98,8 @@ class server {
   class stream;
 
   rt::task<void> accept_all();
+  /// Closes the connection that has waited longest without a login. Returns whether there was one to close.
+  bool make_room();
   rt::task<void> serve(session& self);
   rt::task<bool> start_tls(session& self);
   /// Whether another request may follow.

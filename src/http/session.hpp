@@ -28,6 +28,10 @@ struct server::session {
   bool is_http_1_0 = false;
   std::string user;
   std::optional<rt::time_point> header_read_at;
+  /// Since when the server has waited for a request of a client that has never logged in. A full server closes the
+  /// connection with the oldest.
+  std::optional<rt::time_point> unproven_since;
+  bool has_logged_in = false;
   memory_share request_memory;
   memory_share response_memory;
 

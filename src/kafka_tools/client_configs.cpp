@@ -13,6 +13,7 @@ namespace moldau::kafka_tools {
 namespace {
 
 std::string quota_type(const config_entity& entity) {
+  if (entity.type == "ips") return "ip";
   return entity.type == "users" ? "user" : "client-id";
 }
 
@@ -98,7 +99,7 @@ result<void> describe_client_configs(client::admin& admin, const std::vector<con
   MOLDAU_TRY_ASSIGN(const auto quotas, admin.describe_client_quotas(filter).get());
   for (const auto& [entity, values] : quotas) {
     std::vector<std::string> owners;
-    for (const auto& [type, label] : {std::pair{"user", "user-principal"}, {"client-id", "client-id"}}) {
+    for (const auto& [type, label] : {std::pair{"user", "user-principal"}, {"client-id", "client-id"}, {"ip", "ip"}}) {
       if (const auto found = entity.find(type); found != entity.end()) {
         owners.push_back(found->second ? fmt::format("{} '{}'", label, *found->second)
                                        : fmt::format("the default {}", label));

@@ -25,7 +25,7 @@ constexpr std::array<std::string_view, 9> source_names{"UNKNOWN",
                                                        "DYNAMIC_GROUP_CONFIG"};
 
 bool is_client_type(const config_entity& entity) {
-  return entity.type == "users" || entity.type == "clients";
+  return entity.type == "users" || entity.type == "clients" || entity.type == "ips";
 }
 
 std::string_view singular(const config_entity& entity) {
@@ -42,12 +42,12 @@ result<std::vector<config_entity>> named_entities(const arguments& given) {
     if (named == out.size()) return usage_error(fmt::format("--{} needs an --entity-type", option));
     out[named++].name = value;
   }
-  for (const std::string option : {"topic", "broker", "group", "user", "client"}) {
+  for (const std::string option : {"topic", "broker", "group", "user", "client", "ip"}) {
     if (given.has(option)) out.push_back({option + "s", given.value(option)});
     if (given.has(option + "-defaults")) out.push_back({option + "s", ""});
   }
   // An unset shell variable must not select the default entity.
-  if (std::ranges::count(given.values("entity-name topic broker group user client"), "") != 0) {
+  if (std::ranges::count(given.values("entity-name topic broker group user client ip"), "") != 0) {
     return usage_error("an entity's name can't be empty: --entity-default selects the default");
   }
   const bool is_pair =
@@ -176,8 +176,9 @@ result<void> run_configs(const arguments& given, const environment&) {
 
 const tool configs_tool{
     .name = "kafka-configs",
-    .options = {.flags = "describe alter all entity-default broker-defaults user-defaults client-defaults",
-                .single = "bootstrap-server command-config add-config add-config-file topic broker group user client",
+    .options = {.flags = "describe alter all entity-default broker-defaults user-defaults client-defaults ip-defaults",
+                .single =
+                    "bootstrap-server command-config add-config add-config-file topic broker group user client ip",
                 .repeated = "entity-type entity-name delete-config"},
     .run = run_configs};
 

@@ -13,11 +13,15 @@
 #include "config/broker_config.hpp"
 #include "metadata/image.hpp"
 #include "metadata/partition_index.hpp"
+#include "metadata/quotas.hpp"
 #include "metadata/replica_report.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 
+namespace moldau::config {
+class topic_rules;
+}
 namespace moldau::wire {
 class arena;
 }
@@ -166,11 +170,14 @@ class controller {
   [[nodiscard]] std::optional<std::int64_t> last_contact_ms(broker_id id) const;
 
   [[nodiscard]] outcome<wire::protocol::create_topics_response> create_topics(
-      const wire::protocol::create_topics_request& request, std::int64_t now_ms, wire::arena& arena);
+      const wire::protocol::create_topics_request& request, std::int64_t now_ms, wire::arena& arena,
+      const mutation_charge& charge = {});
   [[nodiscard]] outcome<wire::protocol::delete_topics_response> delete_topics(
-      const wire::protocol::delete_topics_request& request, std::int64_t now_ms, wire::arena& arena);
+      const wire::protocol::delete_topics_request& request, std::int64_t now_ms, wire::arena& arena,
+      const mutation_charge& charge = {});
   [[nodiscard]] outcome<wire::protocol::create_partitions_response> create_partitions(
-      const wire::protocol::create_partitions_request& request, std::int64_t now_ms, wire::arena& arena);
+      const wire::protocol::create_partitions_request& request, std::int64_t now_ms, wire::arena& arena,
+      const mutation_charge& charge = {});
   [[nodiscard]] outcome<wire::protocol::incremental_alter_configs_response> incremental_alter_configs(
       const wire::protocol::incremental_alter_configs_request& request, std::int64_t now_ms, wire::arena& arena);
   [[nodiscard]] outcome<wire::protocol::alter_configs_response> alter_configs(
@@ -279,7 +286,8 @@ class controller {
   struct config_change;
   /// `clears`: what has to follow after all resources' records.
   [[nodiscard]] result<void> alter_resource(const config_resource& resource, const std::vector<config_change>& changes,
-                                            record_list& out, record_list& clears) const;
+                                            const config::topic_rules& rules, record_list& out,
+                                            record_list& clears) const;
   /// What both ways to alter configurations share; `change_of(resource, config)` gives the change that one asks for.
   template <typename Response, typename Request, typename ChangeOf>
   [[nodiscard]] outcome<Response> alter_each(const Request& request, std::int64_t now_ms, wire::arena& arena,

@@ -12,6 +12,7 @@
 #include "metadata/controller.hpp"
 #include "metadata/records.hpp"
 #include "metadata/resource_config.hpp"
+#include "metadata/topic_checks.hpp"
 #include "wire/arena.hpp"
 #include "wire/metadata/clear_elr_record.hpp"
 #include "wire/metadata/config_record.hpp"
@@ -179,7 +180,7 @@ result<void> controller::check_configs(const config_resource& resource, const co
 }
 
 result<void> controller::alter_resource(const config_resource& resource, const std::vector<config_change>& changes,
-                                        record_list& out, record_list& clears) const {
+                                        const config::topic_rules& rules, record_list& out, record_list& clears) const {
   const config_map& present = latest_.config_of(resource.type, resource.name);
   config_map all = present;
   std::vector<config_change> effective;
@@ -196,7 +197,11 @@ result<void> controller::alter_resource(const config_resource& resource, const s
     effective.push_back(change);
   }
   MOLDAU_TRY(check_configs(resource, all, effective));
-  if (resource.type == config_resource_type::topic) MOLDAU_TRY(change_tiering(resource.name, present, all, out));
+  if (resource.type == config_resource_type::topic) {
+    MOLDAU_TRY(rules.check_settings_change(resource.name, present, all));
+    MOLDAU_TRY(check_schema_validation_change(options_, latest_, resource.name, present, all));
+    MOLDAU_TRY(change_tiering(resource.name, present, all, out));
+  }
   for (const config_change& change : effective) {
     out.push_back(to_record(resource, change.name, change.value));
     if (change.name == min_isr && elr_enabled()) {
@@ -217,6 +222,7 @@ outcome<Response> controller::alter_each(const Request& request, std::int64_t no
   record_list clears;
   std::map<std::pair<std::int8_t, std::string_view>, int> times;
   for (const auto& asked : request.resources) ++times[{asked.resource_type, asked.resource_name}];
+  const config::topic_rules rules = topic_rules_in_effect(options_, latest_);
 
   const auto alter = [&](const auto& asked) -> result<void> {
     if (times[{asked.resource_type, asked.resource_name}] > 1) {
@@ -240,7 +246,7 @@ outcome<Response> controller::alter_each(const Request& request, std::int64_t no
         if (!keys.contains(name)) changes.push_back({.name = name, .value = std::nullopt});
       }
     }
-    return alter_resource(resource, changes, records, clears);
+    return alter_resource(resource, changes, rules, records, clears);
   };
   for (const auto& asked : request.resources) {
     const auto done = alter(asked);

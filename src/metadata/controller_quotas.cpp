@@ -1,7 +1,9 @@
+#include <arpa/inet.h>
 #include <fmt/format.h>
 
 #include <cmath>
 #include <cstddef>
+#include <limits>
 #include <map>
 #include <set>
 #include <utility>
@@ -24,7 +26,7 @@ using quota_operation = wire::protocol::alter_client_quotas_request::op_data;
 constexpr std::size_t quota_records_max = 10'000;
 
 result<quota_entity> entity_of(const quota_change& change) {
-  if (change.entity.empty()) return fail(errc::invalid_request, "A quota needs a user or a client id.");
+  if (change.entity.empty()) return fail(errc::invalid_request, "A quota needs a user, a client id or an ip.");
   quota_entity out;
   for (const auto& part : change.entity) {
     if (part.entity_type != user_entity && part.entity_type != client_id_entity && part.entity_type != ip_entity) {
@@ -38,28 +40,45 @@ result<quota_entity> entity_of(const quota_change& change) {
     }
   }
   if (out.size() > 1 && out.contains(std::string(ip_entity))) {
-    return fail(errc::invalid_request, "An ip can't be combined with a user or a client id.");
+    return fail(errc::invalid_request,
+                "Invalid quota entity combination: an ip can't be combined with a user or a client id.");
   }
   return out;
 }
 
+/// Apache Kafka takes host names too, and each broker resolves them once.
+result<void> check_quota_address(const std::optional<std::string>& name) {
+  in6_addr parsed{};
+  if (!name) return {};
+  const bool is_address = inet_pton(AF_INET, name->c_str(), &parsed) == 1 ||
+                          (inet_pton(AF_INET6, name->c_str(), &parsed) == 1 && !IN6_IS_ADDR_V4MAPPED(&parsed));
+  if (is_address && !name->contains('\0')) return {};
+  return fail(
+      errc::invalid_request,
+      fmt::format("'{}' is not a valid IP address. Write one address, such as 10.0.0.7 or 2001:db8::7.", *name));
+}
+
+/// The comparisons are written so that NaN fails too.
 result<void> check_new_quota(const quota_entity& entity, const quota_operation& wanted) {
-  const bool is_ip = entity.contains(std::string(ip_entity));
-  const bool is_unenforced = is_ip ? wanted.key == "connection_creation_rate"
-                                   : wanted.key == "request_percentage" || wanted.key == "controller_mutation_rate";
-  if (is_unenforced) {
-    return fail(errc::invalid_request, fmt::format("moldau doesn't enforce the quota {}. It enforces {} and {}.",
-                                                   wanted.key, producer_byte_rate, consumer_byte_rate));
-  }
-  if (is_ip || !is_enforced_quota(wanted.key)) {
-    return fail(errc::invalid_request, fmt::format("This entity has no quota named '{}'.", wanted.key));
-  }
-  // Written so that NaN fails too.
-  if (!(wanted.value > 0 && wanted.value <= 0x1p63) || wanted.value != std::floor(wanted.value)) {
+  const auto check_whole = [&](double max) -> result<void> {
+    if (wanted.value > 0 && wanted.value <= max && wanted.value == std::floor(wanted.value)) return {};
     return fail(errc::invalid_request,
-                fmt::format("{} must be a whole number between 1 and 2^63, not {}.", wanted.key, wanted.value));
+                fmt::format("{} must be a whole number between 1 and {:.0f}, not {}.", wanted.key, max, wanted.value));
+  };
+  if (const auto ip = entity.find(std::string(ip_entity)); ip != entity.end()) {
+    MOLDAU_TRY(check_quota_address(ip->second));
+    if (wanted.key == connection_creation_rate) return check_whole(std::numeric_limits<std::int32_t>::max());
+    return fail(errc::invalid_request,
+                fmt::format("An ip has no quota named '{}', only {}.", wanted.key, connection_creation_rate));
   }
-  return {};
+  if (wanted.key == producer_byte_rate || wanted.key == consumer_byte_rate) return check_whole(0x1p63);
+  if (wanted.key != request_percentage && wanted.key != controller_mutation_rate) {
+    return fail(errc::invalid_request,
+                fmt::format("Users and client ids have no quota named '{}', only {}, {}, {} and {}.", wanted.key,
+                            producer_byte_rate, consumer_byte_rate, request_percentage, controller_mutation_rate));
+  }
+  if (wanted.value > 0 && std::isfinite(wanted.value)) return {};
+  return fail(errc::invalid_request, fmt::format("{} must be a number above 0, not {}.", wanted.key, wanted.value));
 }
 
 result<std::vector<shared_bytes>> records_of_change(const image& now, const quota_entity& entity,

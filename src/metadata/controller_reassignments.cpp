@@ -8,6 +8,7 @@
 #include "metadata/controller.hpp"
 #include "metadata/partition_change.hpp"
 #include "metadata/placement.hpp"
+#include "metadata/topic_checks.hpp"
 #include "wire/arena.hpp"
 #include "wire/protocol/alter_partition_reassignments_request.hpp"
 #include "wire/protocol/alter_partition_reassignments_response.hpp"
@@ -112,6 +113,7 @@ outcome<wire::protocol::alter_partition_reassignments_response> controller::alte
   response.allow_replication_factor_change = request.allow_replication_factor_change;
   record_list out;
   std::set<topic_id_partition> seen;
+  const config::topic_rules rules = topic_rules_in_effect(options_, latest_);
   const auto alter = [&](std::string_view name, const auto& asked) -> result<void> {
     const topic* t = latest_.find_topic(name);
     if (t == nullptr) {
@@ -129,6 +131,12 @@ outcome<wire::protocol::alter_partition_reassignments_response> controller::alte
       return fail(errc::policy_violation, "Excessively large number of partitions per request.");
     }
     if (!asked.replicas) return cancel_reassignment(*t, *p, out);
+    // A move that keeps the factor, or returns to the original one, is allowed for a topic that is older than the rule.
+    const std::size_t factor = asked.replicas->size();
+    const replica_set present = replica_set::of(*p);
+    if (factor > 0 && factor != present.target().size() && factor != present.original().size()) {
+      MOLDAU_TRY(rules.check_replication_factor(t->name, static_cast<std::int64_t>(factor)));
+    }
     return start_reassignment(*t, *p, *asked.replicas, request.allow_replication_factor_change, out);
   };
   for (const auto& asked_topic : request.topics) {

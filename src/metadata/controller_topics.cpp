@@ -12,6 +12,7 @@
 #include "metadata/placement.hpp"
 #include "metadata/reassignment.hpp"
 #include "metadata/records.hpp"
+#include "metadata/topic_checks.hpp"
 #include "wire/arena.hpp"
 #include "wire/metadata/clear_elr_record.hpp"
 #include "wire/metadata/config_record.hpp"
@@ -88,6 +89,12 @@ result<void> check_open_files(std::size_t partitions, std::size_t& left) {
   }
   left -= partitions;
   return {};
+}
+
+/// The cluster's own topics are created and changed whatever the client's quota says.
+result<void> charge_mutation(const mutation_charge& charge, const config::broker_config& config, std::string_view topic,
+                             std::size_t partitions) {
+  return charge && !config::is_cluster_topic(config, topic) ? charge(partitions) : result<void>();
 }
 
 /// Answers a request that makes topics or widens them: each name once, with what `plan` makes of it, unless it stands
@@ -266,6 +273,7 @@ result<controller::new_topic> controller::plan_topic(
     return fail(errc::invalid_config, fmt::format("Null value not supported for topic configs: {}", nulls));
   }
   MOLDAU_TRY(config::validate_topic_config(*options_.config, out.configs));
+  MOLDAU_TRY(check_schema_validation_change(options_, latest_, name, {}, out.configs));
   if (out.configs.contains("remote.storage.enable")) MOLDAU_TRY(change_tiering(name, {}, out.configs, out.records));
   MOLDAU_TRY_ASSIGN(out.partitions, plan_partitions(asked, room));
   out.id = random_uuid();
@@ -295,7 +303,8 @@ result<controller::new_topic> controller::plan_topic(
 }
 
 outcome<wire::protocol::create_topics_response> controller::create_topics(
-    const wire::protocol::create_topics_request& request, std::int64_t now_ms, wire::arena& arena) {
+    const wire::protocol::create_topics_request& request, std::int64_t now_ms, wire::arena& arena,
+    const mutation_charge& charge) {
   wire::protocol::create_topics_response response;
   record_list records;
   // The topic inherits what is set for brokers at run time, too.
@@ -318,6 +327,7 @@ outcome<wire::protocol::create_topics_response> controller::create_topics(
     }
   };
   std::size_t left = partitions_left();
+  const config::topic_rules rules = topic_rules_in_effect(options_, latest_);
   // Topics that ask for no partitions at all are looked at as well.
   const bool too_many = std::max(asked_partitions(request, options_.config->int32("num.partitions")),
                                  static_cast<std::int64_t>(request.topics.size())) > max_partitions_per_request;
@@ -326,7 +336,12 @@ outcome<wire::protocol::create_topics_response> controller::create_topics(
       [&](const auto& asked, std::size_t room) -> result<new_topic> {
         if (too_many) return fail(errc::policy_violation, std::string(too_many_partitions));
         MOLDAU_TRY_ASSIGN(new_topic planned, plan_topic(asked, room));
+        MOLDAU_TRY(rules.check_new_topic(asked.name, std::ssize(planned.partitions),
+                                         std::ssize(planned.partitions[0].replicas), planned.configs));
         MOLDAU_TRY(check_open_files(planned.partitions.size(), left));
+        if (!request.validate_only) {
+          MOLDAU_TRY(charge_mutation(charge, *options_.config, asked.name, planned.partitions.size()));
+        }
         return planned;
       },
       accept);
@@ -335,7 +350,8 @@ outcome<wire::protocol::create_topics_response> controller::create_topics(
 }
 
 outcome<wire::protocol::delete_topics_response> controller::delete_topics(
-    const wire::protocol::delete_topics_request& request, std::int64_t now_ms, wire::arena& arena) {
+    const wire::protocol::delete_topics_request& request, std::int64_t now_ms, wire::arena& arena,
+    const mutation_charge& charge) {
   wire::protocol::delete_topics_response response;
   record_list records;
   const bool enabled = options_.config->boolean("delete.topic.enable");
@@ -371,6 +387,9 @@ outcome<wire::protocol::delete_topics_response> controller::delete_topics(
       name ? refuse(errc::unknown_topic_or_partition, no_such_topic) : refuse(errc::unknown_topic_id, unknown_id);
     } else if (!enabled) {
       refuse(errc::topic_deletion_disabled, "Topic deletion is disabled.");
+    } else if (const auto charged = charge_mutation(charge, *options_.config, found->name, found->partitions.size());
+               !charged) {
+      refuse(charged.error().code, charged.error().message);
     } else {
       out.name = arena.store(found->name);
       out.topic_id = found->id;
@@ -442,15 +461,19 @@ result<controller::record_list> controller::plan_more_partitions(
 }
 
 outcome<wire::protocol::create_partitions_response> controller::create_partitions(
-    const wire::protocol::create_partitions_request& request, std::int64_t now_ms, wire::arena& arena) {
+    const wire::protocol::create_partitions_request& request, std::int64_t now_ms, wire::arena& arena,
+    const mutation_charge& charge) {
   wire::protocol::create_partitions_response response;
   record_list records;
   std::size_t left = partitions_left();
+  const config::topic_rules rules = topic_rules_in_effect(options_, latest_);
   answer_each(
       request.topics, response.results, records, arena, std::identity(),
       [&](const auto& asked, std::size_t room) -> result<record_list> {
         MOLDAU_TRY_ASSIGN(record_list planned, plan_more_partitions(asked, room));
+        MOLDAU_TRY(rules.check_growth(asked.name, asked.count));
         MOLDAU_TRY(check_open_files(planned.size(), left));
+        if (!request.validate_only) MOLDAU_TRY(charge_mutation(charge, *options_.config, asked.name, planned.size()));
         return planned;
       },
       [](const record_list&, auto&) {});

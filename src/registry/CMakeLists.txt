@@ -1,2 +1,2 @@
 find_package(OpenSSL REQUIRED)
-moldau_library(registry DEPS schema_formats http peer security wire SYSTEM OpenSSL::Crypto COLD .)
+moldau_library(registry DEPS schema_formats config http peer security wire SYSTEM OpenSSL::Crypto COLD .)

@@ -18,6 +18,8 @@ namespace moldau::registry {
 namespace {
 
 constexpr std::string_view response_media_type = "application/vnd.schemaregistry.v1+json";
+/// Producers with unknown ids cause at most one barrier in this time.
+constexpr auto barrier_interval = std::chrono::milliseconds(50);
 
 http::response failure_response(int code, std::string_view message) {
   std::string body = fmt::format(R"({{"error_code":{},"message":)", code);
@@ -97,6 +99,23 @@ rt::task<http::response> service::serve_for(const http::request& sender, http::o
     }
   }
   co_return co_await (*match.found)(request);
+}
+
+rt::task<result<std::vector<std::string>>> service::check_registrations(std::vector<registration_query> queries,
+                                                                        rt::time_point deadline) {
+  std::vector<std::string> reasons(queries.size());
+  // A producer gives up a refused record, so a refusal must be certain.
+  for (const auto read : {&service::catch_up, &service::catch_up_for_certain}) {
+    if (const auto current = co_await (this->*read)(deadline); !current) {
+      co_return fail(current.error().code, unavailable(current.error()).error().message);
+    }
+    const auto held = co_await state_lock_.lock();
+    co_await world_.offload([&] {
+      for (std::size_t i = 0; i < queries.size(); ++i) reasons[i] = explain_unregistered(state_, queries[i]);
+    });
+    if (std::ranges::all_of(reasons, [](const std::string& one) { return one.empty(); })) break;
+  }
+  co_return reasons;
 }
 
 void service::log_change(const http::request& request) const {
@@ -198,6 +217,23 @@ rt::task<result<void>> service::catch_up(rt::time_point deadline) {
     if (done) co_return done;
     if (!co_await may_retry(done.error().code, deadline)) co_return done;
   }
+}
+
+rt::task<result<void>> service::catch_up_for_certain(rt::time_point deadline) {
+  const std::uint64_t begun_before = barriers_begun_;
+  const auto turn = co_await barrier_lock_.lock();
+  while (last_committed_barrier_ <= begun_before) {
+    if (world_.now() >= deadline) co_return fail(errc::timed_out, "the schemas' topic takes no writes");
+    if (world_.now() < next_barrier_due_) co_await world_.sleep_until(next_barrier_due_);
+    next_barrier_due_ = world_.now() + barrier_interval;
+    const std::uint64_t number = ++barriers_begun_;
+    const auto appended = co_await topic_.append_barrier();
+    if (!appended && !co_await may_retry(appended.error().code, deadline)) co_return appended;
+    // After a failure, the read finds the new leader.
+    MOLDAU_CO_TRY(co_await catch_up(deadline));
+    if (appended) last_committed_barrier_ = number;
+  }
+  co_return result<void>();
 }
 
 rt::task<result<void>> service::catch_up_once() {

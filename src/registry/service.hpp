@@ -4,12 +4,14 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/log.hpp"
 #include "base/metrics.hpp"
 #include "http/client.hpp"
 #include "http/server.hpp"
 #include "registry/api.hpp"
+#include "registry/registrations.hpp"
 #include "registry/schema_topic.hpp"
 #include "registry/store.hpp"
 #include "security/basic_auth.hpp"
@@ -47,6 +49,10 @@ class service {
   [[nodiscard]] rt::task<void> stop();
   /// Serves a request of this process, with the credentials and the address of `sender`.
   [[nodiscard]] rt::task<http::response> serve_for(const http::request& sender, http::outgoing_request asked);
+  /// `explain_unregistered` for each query, after every write that any registry has acknowledged. It needs no `listen`.
+  /// Errors: the topic wasn't available until `deadline`. The call must have returned before the service is destroyed.
+  [[nodiscard]] rt::task<result<std::vector<std::string>>> check_registrations(std::vector<registration_query> queries,
+                                                                               rt::time_point deadline);
 
  private:
   /// This registry's write in flight, and what the log says of it.
@@ -71,6 +77,8 @@ class service {
   rt::task<result<bool>> commit(rt::time_point deadline);
 
   rt::task<result<void>> catch_up(rt::time_point deadline);
+  /// Catches up behind a barrier, so that a replaced leader can't hide newer writes.
+  rt::task<result<void>> catch_up_for_certain(rt::time_point deadline);
   rt::task<result<void>> catch_up_once();
   rt::task<result<void>> read_to_end();
   rt::task<void> apply(topic_chunk chunk);
@@ -98,6 +106,11 @@ class service {
   /// Requests that wait for the same read share its result.
   std::uint64_t reads_begun_ = 0;
   result<void> last_read_;
+  /// Callers that wait for the same barrier share it. Barriers are numbered from 1.
+  storage::async_mutex barrier_lock_{world_};
+  std::uint64_t barriers_begun_ = 0;
+  std::uint64_t last_committed_barrier_ = 0;
+  rt::time_point next_barrier_due_{};
   std::string last_warning_;
   bool is_stopping_ = false;
 };

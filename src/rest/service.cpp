@@ -9,6 +9,7 @@
 
 #include "base/topic_name.hpp"
 #include "broker/access/client_quotas.hpp"
+#include "broker/access/quota_meter.hpp"
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -19,6 +20,7 @@
 #include "rest/cluster_users.hpp"
 #include "rest/responses.hpp"
 #include "rest/schemas.hpp"
+#include "rest/topic_checks.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::rest {
@@ -143,7 +145,11 @@ void service::place_records(const std::string& topic, std::span<record> records)
 rt::duration service::charge_quota(const user_rights& of, std::uint64_t bytes) {
   const auto& table = node_.view().quotas;
   const auto quota = table == nullptr ? std::nullopt : table->find(broker::quota_kind::produce, of.user(), client_id);
-  return quota ? node_.quota_usage().record(*quota, bytes, node_.main_world().now()) : rt::duration::zero();
+  if (!quota) return rt::duration::zero();
+  const rt::duration pause = node_.quota_usage().record(*quota, bytes, node_.main_world().now());
+  // A request is refused by the check before it, which has no bytes.
+  if (bytes == 0) node_.shard_of(0).quota_meter().note_pause(*quota, pause);
+  return pause;
 }
 
 rt::task<http::response> service::produce(const http::request& request, request_parser parse) {
@@ -161,6 +167,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
   registry_call registry;
   if (options_.registry) registry = std::bind_front(options_.registry, std::cref(request));
   co_await encode_with_schemas(world, registry, large_schemas_, topic, parsed->records);
+  co_await validate_schema_ids(node_, topic, parsed->records);
   // The topic may have been deleted meanwhile, and the producer would create it with the node's rights.
   if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
   place_records(topic, parsed->records);
@@ -170,6 +177,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
     if (one.failure && is_all_or_nothing) co_return error_response(*one.failure);
     if (!one.failure) bytes += payload_bytes(one);
   }
+  if (const auto refused = co_await create_for_user(node_, topic, request, rights)) co_return error_response(*refused);
   static_cast<void>(charge_quota(rights, bytes));
   co_await writer_.write(topic, parsed->records);
   co_return produce_response(*parsed, node_.cluster_id());

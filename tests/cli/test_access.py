@@ -1,5 +1,7 @@
 """moldau acl and moldau quota."""
 
+import time
+
 from testbed.cases import WithBroker
 
 AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
@@ -72,10 +74,30 @@ class Quotas(WithBroker):
         self.assertEqual(self.ok("quota", "list").rows, [["client-id=app", "producer_byte_rate", "5"]])
         self.assertEqual(self.tool("quota", "remove", *both).code, 1)
 
-    def test_refuses_a_quota_that_is_not_enforced(self):
-        done = self.tool("quota", "set", "--default-user", "request_percentage=50")
-        self.assertEqual(done.code, 1)
-        self.assertIn("doesn't enforce the quota request_percentage", done.err)
+    def test_takes_fractions_and_addresses(self):
+        self.addCleanup(self.ok, "quota", "remove", "--user", "bob")
+        self.assertEqual(self.ok("quota", "set", "--user", "bob", "request_percentage=12.5",
+                                 "controller_mutation_rate=0.5").rows,
+                         [["user=bob", "controller_mutation_rate", "0.5"], ["user=bob", "request_percentage", "12.5"]])
+        self.addCleanup(self.ok, "quota", "remove", "--ip", "10.0.0.7")
+        self.ok("quota", "set", "--ip", "10.0.0.7", "connection_creation_rate=5")
+        self.assertEqual(self.ok("quota", "list", "--ip", "10.0.0.7").rows,
+                         [["ip=10.0.0.7", "connection_creation_rate", "5"]])
+
+    def test_refuses_a_quota_that_would_not_be_enforced(self):
+        self.assertIn("no quota named 'request_rate'", self.fails(1, "quota", "set", "--default-user", "request_rate=50").err)
+        self.assertIn("not a valid IP address",
+                      self.fails(1, "quota", "set", "--ip", "db.example", "connection_creation_rate=5").err)
+        self.assertIn("a number above 0", self.fails(2, "quota", "set", "--user", "bob", "request_percentage=nan").err)
+
+    def test_the_tool_waits_for_the_mutation_quota(self):
+        self.addCleanup(self.ok, "quota", "remove", "--client-id", "deploy")
+        self.ok("quota", "set", "--client-id", "deploy", "controller_mutation_rate=1")
+        as_deploy = ("--property", "client.id=deploy")
+        begun = time.monotonic()
+        self.ok(*as_deploy, "topic", "create", "wide", "--partitions", "12")
+        self.ok(*as_deploy, "topic", "create", "late", "--partitions", "1")
+        self.assertGreater(time.monotonic() - begun, 0.99)
 
     def test_acls_need_an_authorizer(self):
         done = self.tool("acl", "list")

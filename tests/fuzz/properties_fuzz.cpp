@@ -8,6 +8,7 @@
 #include "base/assert.hpp"
 #include "config/broker_config.hpp"
 #include "config/topic_config.hpp"
+#include "config/topic_rules.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
@@ -20,6 +21,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (loaded.config) {
     MOLDAU_ASSERT(!loaded.config->describe().empty());
     MOLDAU_ASSERT(!moldau::config::describe_topic(*loaded.config, {}).empty());
+    const auto rules = moldau::config::topic_rules::read(*loaded.config);
+    MOLDAU_ASSERT(rules.has_value());
+    const auto checked = rules->check_new_topic("orders", 3, 3, {{"retention.ms", "-1"}});
+    MOLDAU_ASSERT(checked || moldau::config::is_rule_violation(checked.error().code, checked.error().message));
+    MOLDAU_ASSERT(rules->check_settings_change("orders", {}, {}).has_value());
   }
   return 0;
 }

@@ -9,6 +9,7 @@ if(NOT TARGET moldau)
 endif()
 moldau_test(registry.tool KIND cli PROGRAM UNITTEST test_tool TIMEOUT 600)
 moldau_test(registry.nodes KIND faults PROGRAM UNITTEST test_nodes TIMEOUT 600)
+moldau_test(registry.validation KIND faults SLOW PROGRAM UNITTEST test_validation TIMEOUT 600)
 moldau_test(registry.serializers KIND interop PROGRAM REQUIRES interop_peers TIMEOUT 600
             PYTHON with_serializers.py -m unittest -v test_serializers test_avro_peers)
 

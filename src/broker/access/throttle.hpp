@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "broker/access/client_quotas.hpp"
 #include "broker/request.hpp"
@@ -8,6 +9,15 @@
 namespace moldau::broker {
 
 class shard;
+
+/// The client's quota of that kind. The result views the request's principal and client id.
+[[nodiscard]] std::optional<client_quota> quota_of(shard& at, const request& what, quota_kind kind);
+
+/// Whether the request is another node's own, or this node's. Quotas on request time and on partitions pass over those.
+[[nodiscard]] bool is_from_node(shard& at, const request& what);
+
+/// Stops reading the client's connection for that long, and counts it. Returns the time in milliseconds.
+std::int32_t pause_client(shard& at, request& what, const client_quota& quota, rt::duration pause);
 
 /// Counts `bytes` against the client's quota, if it has one. A client above its quota gets its response at once, but
 /// its connection isn't read for a while (KIP-219). Returns that time, for the response's `throttle_time_ms`.

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "broker/access/authorize.hpp"
+#include "broker/access/mutation_quota.hpp"
 #include "broker/controller_call.hpp"
 #include "broker/handlers.hpp"
 #include "wire/protocol/create_partitions_request.hpp"
@@ -19,13 +20,17 @@ rt::task<answer> create_partitions(shard& at, request& what) {
     denied.insert(topic.name);
     return true;
   });
-  co_return co_await answer_by_controller(at, what, *message, [&](wire::protocol::create_partitions_response& out) {
+  constexpr std::int16_t strict_since = 3;
+  mutation_quota quota(at, what, strict_since);
+  const auto complete = [&](wire::protocol::create_partitions_response& out) {
+    out.throttle_time_ms = quota.finish();
     for (const std::string_view name : denied) {
       auto& topic = out.results.emplace_back();
       topic.name = name;
       deny(topic, what, privileges::alter_topic);
     }
-  });
+  };
+  co_return co_await answer_by_controller(at, what, *message, complete, quota.charge());
 }
 
 }  // namespace moldau::broker

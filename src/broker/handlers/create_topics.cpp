@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "broker/access/authorize.hpp"
+#include "broker/access/mutation_quota.hpp"
 #include "broker/controller_call.hpp"
 #include "broker/handlers.hpp"
 #include "wire/protocol/create_topics_request.hpp"
@@ -21,7 +22,10 @@ rt::task<answer> create_topics(shard& at, request& what) {
       return true;
     });
   }
-  co_return co_await answer_by_controller(at, what, *message, [&](wire::protocol::create_topics_response& out) {
+  constexpr std::int16_t strict_since = 6;
+  mutation_quota quota(at, what, strict_since);
+  const auto complete = [&](wire::protocol::create_topics_response& out) {
+    out.throttle_time_ms = quota.finish();
     for (auto& topic : out.topics) {
       if (topic.error_code != errc::none ||
           authorize(at, what, privileges::describe_topic_configs, topic.name, audit::no)) {
@@ -37,7 +41,8 @@ rt::task<answer> create_topics(shard& at, request& what) {
       topic.name = name;
       deny(topic, what, privileges::create_topic);
     }
-  });
+  };
+  co_return co_await answer_by_controller(at, what, *message, complete, quota.charge());
 }
 
 }  // namespace moldau::broker

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "broker/access/authorize.hpp"
+#include "broker/access/mutation_quota.hpp"
 #include "broker/controller_call.hpp"
 #include "broker/handlers.hpp"
 #include "wire/protocol/delete_topics_request.hpp"
@@ -53,9 +54,13 @@ rt::task<answer> delete_topics(shard& at, request& what) {
     std::erase_if(message->topic_names, [&](std::string_view name) { return is_refused(name, {}); });
     std::erase_if(message->topics, [&](const auto& topic) { return is_refused(topic.name, topic.topic_id); });
   }
-  co_return co_await answer_by_controller(at, what, *message, [&](wire::protocol::delete_topics_response& out) {
+  constexpr std::int16_t strict_since = 5;
+  mutation_quota quota(at, what, strict_since);
+  const auto complete = [&](wire::protocol::delete_topics_response& out) {
+    out.throttle_time_ms = quota.finish();
     out.responses.insert(out.responses.end(), refused.begin(), refused.end());
-  });
+  };
+  co_return co_await answer_by_controller(at, what, *message, complete, quota.charge());
 }
 
 }  // namespace moldau::broker

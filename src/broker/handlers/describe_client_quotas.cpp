@@ -41,7 +41,8 @@ result<void> check_quota_filter(const describe_client_quotas_request& filter) {
     }
   }
   if (types.size() > 1 && types.contains(metadata::ip_entity)) {
-    return fail(errc::invalid_request, "An ip can't be combined with a user or a client id.");
+    return fail(errc::invalid_request,
+                "Invalid entity filter component combination: an ip can't be combined with a user or a client id.");
   }
   return {};
 }

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "broker/access/authorize.hpp"
+#include "broker/access/request_quota.hpp"
 #include "broker/access/throttle.hpp"
 #include "broker/fetch_session.hpp"
 #include "broker/fetch_watch.hpp"
@@ -327,7 +328,7 @@ rt::task<void> fetch_call::read_all() {
 }
 
 rt::task<void> fetch_call::read_on(unsigned core) {
-  co_await shard_.world().call_on(core, [this, core]() -> rt::task<void> {
+  const auto read_there = [this, core]() -> rt::task<void> {
     shard& there = shard_.on_core(core);
     if (core < hooks_.size()) hooks_[core].clear();
     std::uint64_t ahead_bytes = 0;
@@ -338,7 +339,8 @@ rt::task<void> fetch_call::read_on(unsigned core) {
       }
       ahead_bytes += one.records.size_bytes;
     }
-  });
+  };
+  co_await shard_.world().call_on(core, [&] { return timed_for(shard_.on_core(core).world(), what_, read_there()); });
 }
 
 /// Drops what is more than those before it leave room for. Whether there was any.
@@ -578,6 +580,7 @@ rt::task<bool> fetch_call::listen_on(unsigned core, std::shared_ptr<long_poll> p
 }
 
 result<response> fetch_call::encode() {
+  const request_stopwatch watch(shard_.world(), what_);
   fetch_response out;
   out.session_id = context_.response_session_id();
   if (!is_from_follower()) {

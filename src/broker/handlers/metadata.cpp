@@ -94,7 +94,7 @@ bool may_ask_for(shard& at, request& what, const metadata_request& message, std:
           authorize(at, what, privileges::create_topic, name, logged));
 }
 
-rt::task<void> make_missing(shard& at, request& what, const metadata_request& message) {
+rt::task<void> make_missing(shard& at, request& what, const metadata_request& message, creation_refusals& refused) {
   if (!message.topics) co_return;
   std::set<std::string, std::less<>> missing;
   for (const auto& topic : *message.topics) {
@@ -103,7 +103,7 @@ rt::task<void> make_missing(shard& at, request& what, const metadata_request& me
       missing.emplace(*topic.name);
     }
   }
-  if (!missing.empty()) co_await auto_create(at, {missing.begin(), missing.end()}, &what);
+  if (!missing.empty()) co_await auto_create(at, {missing.begin(), missing.end()}, &what, &refused);
 }
 
 /// KIP-430: what the client may do to each topic that it may see.
@@ -141,7 +141,15 @@ void omit_unavailable_replicas(metadata_response& out) {
   }
 }
 
-metadata_response tell(shard& at, request& what, const metadata_request& message) {
+/// Clients retry an unknown topic until their timeout, which helps against a quota but not against a rule.
+errc missing_topic_error(std::string_view name, const creation_refusals& refused) {
+  if (base::topic_name_mistake(name)) return errc::invalid_topic_exception;
+  const auto found = refused.find(name);
+  const bool breaks_rule = found != refused.end() && found->second.code == errc::policy_violation;
+  return breaks_rule ? errc::policy_violation : errc::unknown_topic_or_partition;
+}
+
+metadata_response tell(shard& at, request& what, const metadata_request& message, const creation_refusals& refused) {
   if (asks_too_much(what, message)) return refuse_all(message, errc::invalid_request);
   // The strings of the answer live in this image.
   auto view = std::make_shared<cluster_view>(at.view());
@@ -186,9 +194,7 @@ metadata_response tell(shard& at, request& what, const metadata_request& message
       } else if (topic != nullptr) {
         out.topics.push_back(describe(*topic, image));
       } else {
-        out.topics.push_back(unknown(
-            *wanted.name, {},
-            base::topic_name_mistake(*wanted.name) ? errc::invalid_topic_exception : errc::unknown_topic_or_partition));
+        out.topics.push_back(unknown(*wanted.name, {}, missing_topic_error(*wanted.name, refused)));
       }
       continue;
     }
@@ -211,8 +217,9 @@ metadata_response tell(shard& at, request& what, const metadata_request& message
 rt::task<answer> metadata(shard& at, request& what) {
   const auto message = decode_request<metadata_request>(at, what);
   if (!message) co_return answer::close_connection();
-  if (!asks_too_much(what, *message)) co_await make_missing(at, what, *message);
-  metadata_response out = tell(at, what, *message);
+  creation_refusals refused;
+  if (!asks_too_much(what, *message)) co_await make_missing(at, what, *message, refused);
+  metadata_response out = tell(at, what, *message, refused);
   if (what.api_version == 0) omit_unavailable_replicas(out);
   error_counts errors = settle_errors(out);
   std::size_t size = out.encoded_size(what.api_version);
@@ -222,7 +229,7 @@ rt::task<answer> metadata(shard& at, request& what) {
     out = {};
     what.keep_alive.reset();
     co_await at.answers().grow(size, what.answer_memory);
-    out = tell(at, what, *message);
+    out = tell(at, what, *message, refused);
     errors = settle_errors(out);
     size = out.encoded_size(what.api_version);
   }

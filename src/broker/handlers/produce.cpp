@@ -8,12 +8,14 @@
 #include <vector>
 
 #include "broker/access/authorize.hpp"
+#include "broker/access/request_quota.hpp"
 #include "broker/access/throttle.hpp"
 #include "broker/flush_rule.hpp"
 #include "broker/handlers.hpp"
 #include "broker/metrics.hpp"
 #include "broker/node.hpp"
 #include "broker/pool_allocator.hpp"
+#include "broker/schema_validator.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -75,6 +77,13 @@ struct packed_entry {
   wire::compression stored;
 };
 
+/// A batch whose topic validates schema ids.
+struct validated_entry {
+  entry* of = nullptr;
+  std::string topic;
+  config::schema_validation wanted;
+};
+
 class produce_call {
  public:
   produce_call(shard& at, request& what, const produce_request& message) : shard_(at), what_(what), message_(message) {}
@@ -85,7 +94,10 @@ class produce_call {
     prepare();
     let_go_of_request();
     for (packed_entry& one : packed_) co_await unpack(one);
-    for (const auto& [e, how] : rebuilds_) co_await rebuild(*e, how);
+    for (const validated_entry& one : validated_) co_await check_schemas(one);
+    for (const auto& [e, how] : rebuilds_) {
+      if (e->failure.code == errc::none) co_await rebuild(*e, how);
+    }
     append_on_every_core();
     note_queued();
     co_await running_.drained();
@@ -93,6 +105,9 @@ class produce_call {
       e.answer->error_code = e.failure.code;
       if (e.failure.code == errc::none) shard_.metrics().produced(e.id.topic, e.records, e.bytes);
       if (!e.failure.message.empty()) e.answer->error_message = what_.arena.store(e.failure.message);
+    }
+    if (what_.busy_ns != nullptr) {
+      response_.throttle_time_ms = std::max(response_.throttle_time_ms, request_pause_ms(shard_, what_));
     }
     co_return std::move(response_);
   }
@@ -110,6 +125,8 @@ class produce_call {
   }
   void let_go_of_request();
   rt::task<void> unpack(packed_entry& one);
+  rt::task<void> check_schemas(const validated_entry& one);
+  void refuse_batch(entry& e, wire::produce_error why);
   void judge(entry& e, std::expected<wire::validated_batch, wire::produce_error> valid,
              const wire::compression& stored);
   rt::task<void> rebuild(entry& e, wire::compression how);
@@ -129,6 +146,7 @@ class produce_call {
   produce_response response_;
   pooled_vector<entry> entries_;
   std::vector<packed_entry> packed_;
+  std::vector<validated_entry> validated_;
   std::vector<std::pair<entry*, wire::compression>> rebuilds_;
   std::size_t bad_records_ = 0;
   coord::transaction_writer producer_;
@@ -200,6 +218,7 @@ void produce_call::prepare_partition(const topic_view* topic, const produce_requ
   e.core = shard_.core_of(e.id);
   e.batch = what_.frame.slice(data.records.bytes());
   e.bytes_max = wanted.batch_bytes_max;
+  if (topic->validation.is_on()) validated_.push_back({&e, topic->name, topic->validation});
   if (wire::must_decompress(data.records.bytes(), wanted)) {
     // What is larger than any request couldn't have come unpacked.
     const auto most = static_cast<std::size_t>(shard_.config().int32("socket.request.max.bytes"));
@@ -249,23 +268,33 @@ rt::task<void> produce_call::unpack(packed_entry& one) {
   // One at a time: a small batch may hold as much as the largest request.
   const auto turn = co_await shard_.unpacking().lock();
   auto valid = co_await shard_.world().offload([&] {
+    const request_stopwatch watch(shard_.world(), what_);
     wire::codec_context context;
     return wire::validate_produce(one.records, one.rules, context);
   });
   judge(*one.of, std::move(valid), one.stored);
 }
 
+rt::task<void> produce_call::check_schemas(const validated_entry& one) {
+  entry& e = *one.of;
+  if (e.failure.code != errc::none) co_return;
+  auto checked = co_await shard_.schemas().check_batch(shard_, what_, one.topic, one.wanted, wire::batch_view(e.batch));
+  if (!checked) refuse_batch(e, std::move(checked).error());
+}
+
+void produce_call::refuse_batch(entry& e, wire::produce_error why) {
+  for (const auto& of_record : why.record_errors) {
+    if (bad_records_ == bad_records_max) break;
+    ++bad_records_;
+    e.answer->record_errors.push_back(
+        {.batch_index = of_record.batch_index, .batch_index_error_message = what_.arena.store(of_record.message)});
+  }
+  e.fail({why.code, std::move(why.message)});
+}
+
 void produce_call::judge(entry& e, std::expected<wire::validated_batch, wire::produce_error> valid,
                          const wire::compression& stored) {
-  if (!valid) {
-    for (const auto& of_record : valid.error().record_errors) {
-      if (bad_records_ == bad_records_max) break;
-      ++bad_records_;
-      e.answer->record_errors.push_back(
-          {.batch_index = of_record.batch_index, .batch_index_error_message = what_.arena.store(of_record.message)});
-    }
-    return e.fail({valid.error().code, std::move(valid.error().message)});
-  }
+  if (!valid) return refuse_batch(e, std::move(valid).error());
   if (valid->batch.is_transactional()) {
     if (auto joined = note_transaction(valid->batch); !joined) return e.fail(std::move(joined).error());
     e.is_transactional = true;
@@ -282,6 +311,7 @@ void produce_call::judge(entry& e, std::expected<wire::validated_batch, wire::pr
 rt::task<void> produce_call::rebuild(entry& e, wire::compression how) {
   const auto turn = co_await shard_.unpacking().lock();
   auto rebuilt = co_await shard_.world().offload([&] {
+    const request_stopwatch watch(shard_.world(), what_);
     wire::codec_context context;
     return wire::rebuild(wire::batch_view(e.batch), how, context);
   });
@@ -342,7 +372,7 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
   pooled_vector<entry*> transactional;
   std::ranges::copy_if(entries, std::back_inserter(transactional), &entry::is_transactional);
   if (!transactional.empty()) ++unqueued_;
-  co_await shard_.world().call_on(core, [&]() -> rt::task<void> {
+  const auto append_there = [&]() -> rt::task<void> {
     shard& there = shard_.on_core(core);
     struct appended {
       entry* of;
@@ -404,7 +434,8 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       }
       if (!done) a.of->fail(std::move(done).error());
     }
-  });
+  };
+  co_await shard_.world().call_on(core, [&] { return timed_for(shard_.on_core(core).world(), what_, append_there()); });
 }
 
 }  // namespace

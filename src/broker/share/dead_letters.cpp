@@ -144,6 +144,7 @@ rt::task<result<topic_view>> find_dead_letter_topic(shard& at, const std::string
     return fail(errc::invalid_config, fmt::format("topic {} {}", name, why));
   };
   if (topic == nullptr) co_return refuse("doesn't exist");
+  if (topic->validation.is_on()) co_return refuse("has schema validation, which dead letters needn't pass");
   // The broker writes without any client's rights, so the topic's owner has to agree.
   const metadata::config_map& set = at.image().config_of(metadata::config_resource_type::topic, name);
   const auto enabled = set.find("errors.deadletterqueue.group.enable");

@@ -198,10 +198,9 @@ TEST_F(AccessTest, AConsumerCannotEvadeItsQuotaByReconnecting) {
   EXPECT_GT(throttle_ms, 10'000);
 }
 
-TEST_F(AccessTest, QuotasThatAreNotEnforcedAreRefused) {
+TEST_F(AccessTest, UnknownQuotasAndBadByteRatesAreRefused) {
   start();
-  EXPECT_EQ(set_quota("request_percentage", 50), errc::invalid_request);
-  EXPECT_EQ(set_quota("controller_mutation_rate", 50), errc::invalid_request);
+  EXPECT_EQ(set_quota("request_rate", 50), errc::invalid_request);
   EXPECT_EQ(set_quota("producer_byte_rate", 0), errc::invalid_request);
   EXPECT_EQ(set_quota("producer_byte_rate", 1.5), errc::invalid_request);
   EXPECT_TRUE(node_->view().image->client_quotas->empty());

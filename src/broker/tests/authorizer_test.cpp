@@ -145,7 +145,7 @@ TEST(QuotaTable, PicksTheMostSpecificEntityInKafkasOrder) {
     const quota_table table(image);
     const auto found = table.find(quota_kind::produce, "ann", "app");
     ASSERT_TRUE(found);
-    EXPECT_EQ(found->bytes_per_second, static_cast<double>(i + 1));
+    EXPECT_EQ(found->per_second, static_cast<double>(i + 1));
     EXPECT_EQ(found->user.has_value(), levels[i].is_per_user) << i;
     EXPECT_EQ(found->client_id.has_value(), levels[i].is_per_client) << i;
     EXPECT_FALSE(table.find(quota_kind::fetch, "ann", "app"));
@@ -154,21 +154,21 @@ TEST(QuotaTable, PicksTheMostSpecificEntityInKafkasOrder) {
 
 TEST(QuotaUsage, AllowsOneBurstAndThenTheRate) {
   quota_usage usage(10s);
-  const client_quota ann{.bytes_per_second = 1000, .user = "ann"};
+  const client_quota ann{.per_second = 1000, .user = "ann"};
   const rt::time_point start{};
   EXPECT_EQ(usage.record(ann, 10'000, start), 0s);
   EXPECT_EQ(usage.record(ann, 2'000, start), 2s);
-  EXPECT_EQ(usage.record({.bytes_per_second = 1000, .user = "bob"}, 1, start), 0s);
+  EXPECT_EQ(usage.record({.per_second = 1000, .user = "bob"}, 1, start), 0s);
   EXPECT_EQ(usage.record(ann, 1'000, start + 2s), 1s);
   EXPECT_EQ(usage.record(ann, 11'000, start + 1h), 1s) << "a quiet hour saves one burst only";
-  EXPECT_EQ(usage.record({.bytes_per_second = 2000, .user = "ann"}, 0, start + 1h), 0s) << "a raise applies at once";
+  EXPECT_EQ(usage.record({.per_second = 2000, .user = "ann"}, 0, start + 1h), 0s) << "a raise applies at once";
 }
 
 TEST(QuotaUsage, ForgetsIdleClients) {
   quota_usage usage(10s);
   for (int i = 0; i < 5'000; ++i) {
     const std::string id = std::to_string(i);
-    usage.record({.bytes_per_second = 1000, .client_id = id}, 100, rt::time_point{} + i * 1s);
+    usage.record({.per_second = 1000, .client_id = id}, 100, rt::time_point{} + i * 1s);
   }
   EXPECT_LE(usage.buckets(), 1024U);
 }

@@ -336,8 +336,8 @@ TEST_F(LimitsTest, WarnsOfStoredQuotasThatAreNotEnforced) {
   start();
   const auto written = world_.run(broker_, node_->metadata().call([](metadata::controller&, std::int64_t) {
     wire::metadata::client_quota_record quota;
-    quota.entity.push_back({.entity_type = "user", .entity_name = "ann"});
-    quota.key = "request_percentage";
+    quota.entity.push_back({.entity_type = "ip", .entity_name = "db.example"});
+    quota.key = "connection_creation_rate";
     quota.value = 1000;
     return metadata::outcome<int>{.response = 0, .records = {metadata::encode_record(quota, 0)}};
   }),

@@ -12,14 +12,15 @@ namespace moldau::broker {
 /// API of the controller gets a line here. `version` is the request's.
 template <typename Request>
 auto act_on(metadata::controller& controller, const Request& request, [[maybe_unused]] std::int16_t version,
-            std::int64_t now_ms, [[maybe_unused]] wire::arena& arena) {
+            std::int64_t now_ms, [[maybe_unused]] wire::arena& arena,
+            [[maybe_unused]] const metadata::mutation_charge& charge = {}) {
   using namespace wire::protocol;
   if constexpr (std::same_as<Request, create_topics_request>) {
-    return controller.create_topics(request, now_ms, arena);
+    return controller.create_topics(request, now_ms, arena, charge);
   } else if constexpr (std::same_as<Request, delete_topics_request>) {
-    return controller.delete_topics(request, now_ms, arena);
+    return controller.delete_topics(request, now_ms, arena, charge);
   } else if constexpr (std::same_as<Request, create_partitions_request>) {
-    return controller.create_partitions(request, now_ms, arena);
+    return controller.create_partitions(request, now_ms, arena, charge);
   } else if constexpr (std::same_as<Request, incremental_alter_configs_request>) {
     return controller.incremental_alter_configs(request, now_ms, arena);
   } else if constexpr (std::same_as<Request, alter_configs_request>) {

@@ -36,6 +36,8 @@ struct quota_arguments {
   bool default_user = false;
   std::optional<std::string> client_id;
   bool default_client_id = false;
+  std::optional<std::string> ip;
+  bool default_ip = false;
   /// To set: "name=value". To remove: names, or none for all.
   std::vector<std::string> quotas;
 };

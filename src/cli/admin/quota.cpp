@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <cmath>
 #include <cstdint>
 #include <map>
 #include <string_view>
@@ -14,7 +15,7 @@ namespace moldau::cli {
 namespace {
 
 constexpr std::string_view no_quota_entity =
-    "name the clients: --user, --default-user, --client-id or --default-client-id";
+    "name the clients: --user, --default-user, --client-id, --default-client-id, --ip or --default-ip";
 /// Quotas travel as floating-point numbers, which hold larger ones inexactly.
 constexpr std::uint64_t quota_value_max = std::uint64_t{1} << 53U;
 
@@ -22,7 +23,25 @@ client::quota_entity quota_entity_from(const quota_arguments& told) {
   client::quota_entity out;
   if (told.user || told.default_user) out.emplace("user", told.user);
   if (told.client_id || told.default_client_id) out.emplace("client-id", told.client_id);
+  if (told.ip || told.default_ip) out.emplace("ip", told.ip);
   return out;
+}
+
+/// Errors: a sentence for the usage message.
+result<double> parse_quota_value(const std::string& key, const std::string& text) {
+  if (key == "request_percentage" || key == "controller_mutation_rate") {
+    double value = 0;
+    const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
+    if (code == std::errc() && end == text.data() + text.size() && value > 0 && std::isfinite(value)) return value;
+    return fail(errc::invalid_argument, fmt::format("{} takes a number above 0, not '{}'", key, text));
+  }
+  std::uint64_t value = 0;
+  const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (code != std::errc() || end != text.data() + text.size() || value == 0 || value > quota_value_max) {
+    return fail(errc::invalid_argument,
+                fmt::format("{} takes a whole number from 1 to {}, not '{}'", key, quota_value_max, text));
+  }
+  return static_cast<double>(value);
 }
 
 std::string quota_entity_text(const client::quota_entity& entity) {
@@ -79,12 +98,9 @@ int quota_set(const context& in, const quota_arguments& told) {
   if (!pairs) return report(pairs.error());
   client::quota_changes changes;
   for (const auto& [key, text] : *pairs) {
-    std::uint64_t value = 0;
-    const auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (code != std::errc() || end != text.data() + text.size() || value == 0 || value > quota_value_max) {
-      return report_usage(fmt::format("{} takes a whole number from 1 to {}, not '{}'", key, quota_value_max, text));
-    }
-    changes.emplace(key, static_cast<double>(value));
+    const auto value = parse_quota_value(key, text);
+    if (!value) return report_usage(value.error().message);
+    changes.emplace(key, *value);
   }
   auto admin = connect_to_cluster(in);
   if (!admin) return report(admin.error());

@@ -36,9 +36,10 @@ void tree::add_acl() {
 }
 
 void tree::add_quota() {
-  CLI::App& quota = add_folder("quota", "List, set and remove limits on the bytes that clients produce and fetch");
+  CLI::App& quota =
+      add_folder("quota", "List, set and remove limits on clients' bytes, request time, topic changes and connections");
   const auto told = std::make_shared<quota_arguments>();
-  CLI::App& list = add(quota, "list", "All quotas, or those of a user or client id",
+  CLI::App& list = add(quota, "list", "All quotas, or those of a user, a client id or an address",
                        [this, told] { return quota_list(context_, *told); });
   CLI::App& set = add(quota, "set", "Set quotas", [this, told] { return quota_set(context_, *told); });
   CLI::App& remove = add(quota, "remove", "Remove quotas", [this, told] { return quota_remove(context_, *told); });
@@ -48,8 +49,12 @@ void tree::add_quota() {
     CLI::Option* client_id = command->add_option("--client-id", told->client_id, "A client id");
     command->add_flag("--default-client-id", told->default_client_id, "Each client id without a quota of its own")
         ->excludes(client_id);
+    CLI::Option* ip = command->add_option("--ip", told->ip, "A client's IP address");
+    command->add_flag("--default-ip", told->default_ip, "Each address without a quota of its own")->excludes(ip);
   }
-  set.add_option("quotas", told->quotas, "producer_byte_rate=N or consumer_byte_rate=N, in bytes per second and broker")
+  set.add_option("quotas", told->quotas,
+                 "producer_byte_rate=N, consumer_byte_rate=N, request_percentage=N or controller_mutation_rate=N; for "
+                 "an address, connection_creation_rate=N")
       ->required();
   remove.add_option("names", told->quotas, "The quotas to remove; by default all");
 }

@@ -128,6 +128,20 @@ constexpr definition moldau_table[] = {
      "moldau.memory.bytes."},
     {"moldau.tiering.url", string, none, any, medium, read_only, built,
      "The object store of tiered storage, the same for all nodes: s3://bucket/prefix, or the path of a shared folder."},
+    {"moldau.topic.rules.exempt.pattern", string, none, any, low, cluster_wide, built,
+     "A Java regular expression; the rules on topics don't apply to those whose whole name matches."},
+    {"moldau.topic.rules.name.pattern", string, none, any, medium, cluster_wide, built,
+     "A Java regular expression that the whole name of a new topic must match."},
+    {"moldau.topic.rules.partitions.max", int32, "2147483647", at_least(1), medium, cluster_wide, built,
+     "The most partitions that a topic may be created with, or grow to."},
+    {"moldau.topic.rules.partitions.min", int32, "1", at_least(1), medium, cluster_wide, built,
+     "The fewest partitions that a topic may be created with."},
+    {"moldau.topic.rules.replication.factor.max", int32, "32767", between(1, 32767), medium, cluster_wide, built,
+     "The highest replication factor that a new topic or a reassignment may have."},
+    {"moldau.topic.rules.replication.factor.min", int32, "1", between(1, 32767), medium, cluster_wide, built,
+     "The lowest replication factor that a new topic or a reassignment may have."},
+    {"moldau.topic.rules.settings", list, "", any, medium, cluster_wide, built,
+     "Bounds on topics' settings, such as retention.ms<=604800000,min.insync.replicas>=2,cleanup.policy=delete."},
 };
 
 }  // namespace

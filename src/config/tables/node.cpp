@@ -8,7 +8,7 @@ using namespace table;
 // What a node is, its topics' defaults, and its housekeeping.
 constexpr definition node_table[] = {
     {"alter.config.policy.class.name", class_name, none, any, low, read_only, refused,
-     "A Java class that decides which configuration changes are allowed."},
+     "A Java class that decides which configuration changes are allowed; moldau.topic.rules.settings replaces it."},
     {"auto.create.topics.enable", boolean, "true", any, high, read_only, built,
      "Whether producing to or asking for an unknown topic creates it."},
     {"auto.leader.rebalance.enable", boolean, "true", any, high, read_only, built,
@@ -23,7 +23,7 @@ constexpr definition node_table[] = {
     {"controlled.shutdown.enable", boolean, "true", any, medium, read_only, built,
      "Whether a stopping broker hands its leaderships over first."},
     {"create.topic.policy.class.name", class_name, none, any, low, read_only, refused,
-     "A Java class that decides which topics may be created."},
+     "A Java class that decides which topics may be created; moldau.topic.rules.* replace it."},
     {"default.replication.factor", int32, "1", any, medium, read_only, built,
      "Replicas of a new topic if its creator doesn't say how many."},
     {"delete.topic.enable", boolean, "true", any, high, read_only, built, "Whether topics may be deleted."},

@@ -318,6 +318,34 @@ TEST(HttpServer, ConnectionsBeyondTheLimitAreClosed) {
   });
 }
 
+TEST(HttpServer, ConnectionsThatNeverLogInCannotFillThePort) {
+  server::options chosen{.max_connections = 4};
+  chosen.check_login = [](request& head, std::string) -> rt::task<std::optional<login_refusal>> {
+    if (!head.header("Authorization")) co_return login_refusal{};
+    head.user = "ann";
+    co_return std::nullopt;
+  };
+  serve(chosen, [](fixture& f) -> rt::task<void> {
+    const std::string login = "GET /hello/ann HTTP/1.1\r\nAuthorization: a\r\n\r\n";
+    std::vector<std::unique_ptr<rt::connection>> users;
+    std::vector<std::unique_ptr<rt::connection>> strangers;
+    for (int user = 0; user < 4; ++user) {
+      users.push_back(co_await f.connect());
+      co_await f.send(*users.back(), login);
+      EXPECT_TRUE(is_status(co_await f.read_until(*users.back(), "hello ann"), "200")) << user;
+      for (int i = 0; user == 0 && i < 10; ++i) {
+        strangers.push_back(co_await f.connect());
+        // A refused request doesn't renew the connection's place.
+        if (i % 2 == 1) co_await f.send(*strangers.back(), "GET /hello/x HTTP/1.1\r\n\r\n");
+      }
+      co_await f.world.sleep_for(std::chrono::milliseconds(1'100));
+    }
+    EXPECT_EQ(co_await f.exchange(""), "") << "only users are left, and they keep their places";
+    co_await f.send(*users.front(), login);
+    EXPECT_TRUE(is_status(co_await f.read_until(*users.front(), "hello ann"), "200"));
+  });
+}
+
 TEST(HttpServer, StopClosesIdleConnectionsAndFinishesResponses) {
   serve({}, [](fixture& f) -> rt::task<void> {
     auto idle = co_await f.connect();

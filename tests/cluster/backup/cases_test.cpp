@@ -328,11 +328,12 @@ TEST_F(Restores, LeaveOutAndNameTheSettingsAndQuotasThatOnlyKafkaHas) {
   catalog made = must(rig_->back_up());
   made.topics.at("orders").settings["message.format.version"] = "2.8-IV1";
   made.quotas[{{"user", "alice"}}] = {{"request_percentage", 50}, {"consumer_byte_rate", 1000}};
+  made.quotas[{{"ip", "db.example"}}] = {{"connection_creation_rate", 5}};
   must(rig_->open_archive().write_catalog(made));
   EXPECT_EQ(rig_->restore({.settings = {{"retension.ms", "1"}}}).error().code, errc::invalid_config);
   must(rig_->restore());
   EXPECT_TRUE(rig_->has_noted("message.format.version is left out of 'orders'"));
-  EXPECT_TRUE(rig_->has_noted("request_percentage of user 'alice' isn't restored"));
+  EXPECT_TRUE(rig_->has_noted("connection_creation_rate of ip 'db.example' isn't restored"));
   EXPECT_EQ(must(rig_->time.wait(target().admin().describe_client_quotas())).size(), 1U);
   EXPECT_EQ(target().read(orders_), source().read(orders_));
 }

@@ -1,0 +1,61 @@
+#pragma once
+
+#include <expected>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/metrics.hpp"
+#include "broker/request.hpp"
+#include "broker/schema_ids.hpp"
+#include "config/schema_validation.hpp"
+#include "rt/task.hpp"
+#include "rt/world.hpp"
+#include "wire/record_validation.hpp"
+
+namespace moldau::broker {
+
+class node;
+class shard;
+
+/// Asks whether a schema is registered for the subject of a topic's keys or values.
+struct schema_query {
+  std::string topic;
+  config::subject_strategy strategy = config::subject_strategy::topic_name;
+  schema_id schema;
+
+  friend auto operator<=>(const schema_query&, const schema_query&) = default;
+};
+
+/// Checks records' schema ids against the registry, for one core.
+///
+/// It remembers accepted ids for a few seconds, and never a refusal: a schema counts from the moment of its
+/// registration on any node. If the registry can't be read, it neither accepts nor refuses.
+class schema_validator {
+ public:
+  schema_validator(rt::world& world, node& owner);
+
+  /// The records that must be refused, in order, each once. Errors: the registry can't tell now.
+  [[nodiscard]] rt::task<result<std::vector<wire::record_error>>> find_invalid(const std::string& topic,
+                                                                               const schema_uses& uses);
+
+  /// Checks one batch of a produce request. Errors: `invalid_record` with the records' indexes; `message_too_large`; a
+  /// code that every producer retries, if the registry can't tell now.
+  [[nodiscard]] rt::task<std::expected<void, wire::produce_error>> check_batch(shard& at, request& what,
+                                                                               const std::string& topic,
+                                                                               config::schema_validation wanted,
+                                                                               wire::batch_view batch);
+
+ private:
+  rt::task<result<std::vector<std::string>>> look_up(const std::vector<schema_query>& queries);
+
+  rt::world& world_;
+  node& node_;
+  /// Until when each counts as registered.
+  std::map<schema_query, rt::time_point> accepted_;
+  std::unique_ptr<base::counter> invalid_;
+  std::unique_ptr<base::counter> unavailable_;
+};
+
+}  // namespace moldau::broker

@@ -1,0 +1,24 @@
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+
+#include "broker/node.hpp"
+#include "http/message.hpp"
+#include "rest/cluster_users.hpp"
+#include "rest/records.hpp"
+#include "rt/task.hpp"
+
+// The brokers repeat these checks. But all users share one producer, which would get no reason for a refused topic, and
+// whose refused batch would fail other users' records too. Call these functions on core 0.
+namespace moldau::rest {
+
+/// Creates a missing topic in the user's name, if the cluster has rules or quotas. Returns the refusal by one of those.
+[[nodiscard]] rt::task<std::optional<refusal>> create_for_user(broker::node& of, const std::string& topic,
+                                                               const http::request& request, const user_rights& rights);
+
+/// Fails the records that don't pass the topic's schema validation.
+[[nodiscard]] rt::task<void> validate_schema_ids(broker::node& of, const std::string& topic, std::span<record> records);
+
+}  // namespace moldau::rest
