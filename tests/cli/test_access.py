@@ -85,7 +85,8 @@ class Quotas(WithBroker):
                          [["ip=10.0.0.7", "connection_creation_rate", "5"]])
 
     def test_refuses_a_quota_that_would_not_be_enforced(self):
-        self.assertIn("no quota named 'request_rate'", self.fails(1, "quota", "set", "--default-user", "request_rate=50").err)
+        self.assertIn("no quota named 'request_rate'",
+                      self.fails(1, "quota", "set", "--default-user", "request_rate=50").err)
         self.assertIn("not a valid IP address",
                       self.fails(1, "quota", "set", "--ip", "db.example", "connection_creation_rate=5").err)
         self.assertIn("a number above 0", self.fails(2, "quota", "set", "--user", "bob", "request_percentage=nan").err)

@@ -147,4 +147,7 @@ class Guide(WithBroker):
         self.assertNotIn("segment.ms", orders()["configs"])
         follow("Delete records or a topic")
         self.assertEqual([row[0] for row in self.ok("topic", "list").rows if row[0] in ("orders", "prices")], ["prices"])
+        follow("Set rules for topics")
+        refusal = re.search(r"^Topic 'orders' would break .*", page, re.MULTILINE)[0]
+        self.assertIn(refusal, self.fails(1, "topic", "create", "orders", "-c", "retention.ms=-1").err)
         self.assertEqual(sections, {})

@@ -33,7 +33,8 @@ class Validation(RegistryTest):
         self.assertIn(reason, done.err)
 
     def leaders_of(self, node, topic):
-        return [one["leader"] for one in self.tool(node, "--output", "json", "topic", "describe", topic).json[0]["partitions"]]
+        described = self.tool(node, "--output", "json", "topic", "describe", topic).json[0]
+        return [one["leader"] for one in described["partitions"]]
 
     def start_with_http(self, properties=None):
         *ports, registry_port, rest_port = free_ports(4)

@@ -164,7 +164,7 @@ class BusyCoresTest : public QuotasTest {
     shared_bytes frame = test_client::frame_of(metadata_request{}, 12, 1);
     constexpr std::size_t client_id_at = 14;
     std::ranges::copy(as_bytes("loud"), frame.writable().begin() + client_id_at);
-    while (co_await over.exchange(frame)) ++loud_requests_;
+    while (!is_over_ && co_await over.exchange(frame)) ++loud_requests_;
   }
   rt::duration mean_latency(test_client& of) {
     constexpr int count = 10;
@@ -174,6 +174,7 @@ class BusyCoresTest : public QuotasTest {
   }
 
   std::size_t loud_requests_ = 0;
+  bool is_over_ = false;
 };
 
 TEST_F(BusyCoresTest, ANoisyClientNoLongerSlowsAnother) {
@@ -202,6 +203,9 @@ TEST_F(BusyCoresTest, ANoisyClientNoLongerSlowsAnother) {
   }
   EXPECT_LT(with_quota, alone * 3 / 2) << alone.count() << " ns alone, " << beside_noise.count() << " ns with noise";
   EXPECT_GT(loud_requests_, 0U) << "the noisy client is slowed, not stopped";
+  // The floods end before their connections are destroyed.
+  is_over_ = true;
+  world_.run_for(2s);
 }
 
 /// Readings of the clock take time, so the measured part of a request's cost isn't zero.

@@ -389,7 +389,8 @@ class Tools(Scripts):
         for line, name in {"kafka-topics --list --zookeeper z": "--zookeeper", "cub zk-ready z 1": "zk-ready",
                            "kafka-topics.sh --create --topic a --topic b": "--topic twice",
                            "kafka-acls --list --bootstrap-controller=a:1": "--bootstrap-controller",
-                           "kafka-configs --describe --entity-type client-metrics": "client-metrics", "kafka-storage info": "info",
+                           "kafka-configs --describe --entity-type client-metrics": "client-metrics",
+                           "kafka-storage info": "info",
                            "kafka-storage format --initial-controllers hunter2": "--initial-controllers",
                            "kafka-console-consumer --topic t --formatter my.Own": "my.Own",
                            "kafka-console-producer --topic t --property no.such=hunter2": "no.such"}.items():
