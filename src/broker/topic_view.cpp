@@ -9,6 +9,7 @@
 
 #include "balance/throttles.hpp"
 #include "config/definition.hpp"
+#include "config/topic_rules.hpp"
 #include "config/value.hpp"
 
 namespace moldau::broker {
@@ -103,7 +104,9 @@ topic_view make_topic_view(const metadata::topic& topic, const metadata::image& 
           .config = config::effective_topic_config(broker, set),
           .throttled_as_leader = read_throttled(set, balance::leader_throttled_replicas, broker.node_id()),
           .throttled_as_follower = read_throttled(set, balance::follower_throttled_replicas, broker.node_id()),
-          .mirror = read_mirror_marker(set)};
+          .mirror = read_mirror_marker(set),
+          .validation = config::is_cluster_topic(broker, topic.name) ? config::schema_validation()
+                                                                     : config::schema_validation_of(set)};
 }
 
 }  // namespace moldau::broker

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "config/mirror_marker.hpp"
+#include "config/schema_validation.hpp"
 #include "config/topic_config.hpp"
 #include "metadata/image.hpp"
 #include "moldau/core/ids.hpp"
@@ -36,6 +37,7 @@ struct topic_view {
   throttled_partitions throttled_as_follower;
   /// Set while the topic mirrors another cluster's.
   std::optional<config::mirror_marker> mirror = {};
+  config::schema_validation validation;
 
   [[nodiscard]] bool has_partition(partition_id id_) const { return id_.value() >= 0 && id_.value() < partitions; }
   /// The codec that `compression.type` asks for; nothing for "producer".

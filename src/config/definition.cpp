@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/nearest.hpp"
+#include "config/schema_validation.hpp"
 #include "config/tables/tables.hpp"
 
 namespace moldau::config {
@@ -158,7 +159,11 @@ const definition* find_topic_definition(std::string_view name) {
                                                      .update = update_mode::cluster_wide,
                                                      .state = support::built,
                                                      .doc = "For tests: overrides segment.bytes, also below 1 MiB."};
-  return name == internal_segment_bytes.name ? &internal_segment_bytes : find(topic_definitions(), name);
+  if (name == internal_segment_bytes.name) return &internal_segment_bytes;
+  if (const definition* found = find(topic_definitions(), name)) return found;
+  const auto unlisted = schema_validation_definitions();
+  const auto found = std::ranges::find(unlisted, name, &definition::name);
+  return found == unlisted.end() ? nullptr : &*found;
 }
 
 std::span<const std::string_view> topic_synonyms(std::string_view topic_property) {

@@ -6,6 +6,7 @@
 #include <iterator>
 
 #include "config/mirror_marker.hpp"
+#include "config/schema_validation.hpp"
 
 namespace moldau::config {
 namespace {
@@ -134,6 +135,7 @@ result<void> validate_topic_config(const broker_config& broker, const settings& 
   for (const auto& [name, text] : overrides) {
     if (name != mirror_property) MOLDAU_TRY(parse_value(*find_topic_definition(name), text));
   }
+  MOLDAU_TRY(check_schema_validation_names(overrides));
   const reader in{broker, overrides};
   const std::int64_t least = in.int64("min.compaction.lag.ms");
   const std::int64_t most = in.int64("max.compaction.lag.ms");
@@ -149,6 +151,9 @@ std::vector<described_config> describe_topic(const broker_config& broker, const 
   std::vector<described_config> out;
   std::vector<const definition*> listed(topic_definitions().begin(), topic_definitions().end());
   if (overrides.contains("internal.segment.bytes")) listed.push_back(find_topic_definition("internal.segment.bytes"));
+  for (const definition& def : schema_validation_definitions()) {
+    if (overrides.contains(def.name)) listed.push_back(&def);
+  }
   for (const definition* def : listed) {
     described_config entry;
     entry.name = def->name;

@@ -30,6 +30,10 @@ struct server::session {
   /// The last user whose login the observer has seen.
   std::string observed_user;
   std::optional<rt::time_point> header_read_at;
+  /// Since when the server has waited for a request of a client that has never logged in. A full server closes the
+  /// connection with the oldest.
+  std::optional<rt::time_point> unproven_since;
+  bool has_logged_in = false;
   memory_share request_memory;
   memory_share response_memory;
 
