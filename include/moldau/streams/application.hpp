@@ -142,6 +142,12 @@ struct application_options {
   /// it throws is logged.
   std::function<void(application_state now, application_state before)> on_state_change = {};
 
+  /// The key under which `client_properties` holds the size of the record cache.
+  static constexpr const char* record_cache_property = "statestore.cache.max.bytes";
+  /// Turns the record cache on: aggregations then forward only the latest result of each key at each commit, or earlier
+  /// once the results of all threads take this many bytes. Default: 0, and every update is forwarded.
+  void set_record_cache_bytes(std::size_t bytes) { client_properties[record_cache_property] = std::to_string(bytes); }
+
   /// From Kafka's property names. Errors: `errc::invalid_argument` with every mistake, a line each.
   [[nodiscard]] MOLDAU_API static result<application_options> from_properties(const client::properties& from);
   /// From a file in Java's properties format, of 1 MiB at most; `overrides` win over it. Errors: the same, or why the

@@ -102,6 +102,44 @@ template <typename V, typename F>
       .subtract = [](any_value& sum, const untyped_record&) { --static_cast<value_of<std::int64_t>&>(sum).value(); }};
 }
 
+/// Adds the node of `table::group_by`. The position has no serdes for the new keys and values yet.
+template <typename K, typename V, typename F>
+[[nodiscard]] flow_position regroup_rows(const table_position& from, F choose, std::string name) {
+  using pair = result_of<F, K, V>;
+  from.rows->send_old_values(true);
+  return add_step(from.at, "KTABLE-SELECT-", std::move(name),
+                  supply([choose = std::move(choose)](const untyped_record& in, context& here) mutable {
+                    // An aggregate holds only the latest versions of a versioned table.
+                    if (!in.is_latest) return;
+                    std::optional<pair> before;
+                    std::optional<pair> after;
+                    if (in.old_value != nullptr) before = detail::call<K, V>(choose, in.key, in.old_value);
+                    if (in.value != nullptr) after = detail::call<K, V>(choose, in.key, in.value);
+                    // A half without a key or value is left out.
+                    if (before && (!pointer_to(before->first) || !pointer_to(before->second))) before.reset();
+                    if (after && (!pointer_to(after->first) || !pointer_to(after->second))) after.reset();
+                    untyped_record out = in;
+                    if (before && after && before->first == after->first) {
+                      out.key = pointer_to(after->first);
+                      out.value = pointer_to(after->second);
+                      out.old_value = pointer_to(before->second);
+                      return here.forward(out);
+                    }
+                    if (before) {
+                      out.key = pointer_to(before->first);
+                      out.value = nullptr;
+                      out.old_value = pointer_to(before->second);
+                      here.forward(out);
+                    }
+                    if (after) {
+                      out.key = pointer_to(after->first);
+                      out.value = pointer_to(after->second);
+                      out.old_value = nullptr;
+                      here.forward(out);
+                    }
+                  }));
+}
+
 }  // namespace detail
 
 /// The records of a stream, gathered by key: Kafka's KGroupedStream.
@@ -249,39 +287,7 @@ auto table<K, V>::group_by(F choose, KeySerde keys, ValueSerde values, std::stri
   using V2 = typename pair::second_type;
   static_assert(serde_for<KeySerde, K2> && serde_for<ValueSerde, V2>,
                 "group_by: the serdes must be those of the new key's and value's types");
-  at_.rows->send_old_values(true);
-  flow_position next =
-      add_step(at_.at, "KTABLE-SELECT-", std::move(name),
-               detail::supply([choose = std::move(choose)](const untyped_record& in, context& here) mutable {
-                 // An aggregate holds only the latest versions of a versioned table.
-                 if (!in.is_latest) return;
-                 std::optional<pair> before;
-                 std::optional<pair> after;
-                 if (in.old_value != nullptr) before = detail::call<K, V>(choose, in.key, in.old_value);
-                 if (in.value != nullptr) after = detail::call<K, V>(choose, in.key, in.value);
-                 // A half without a key or value is left out.
-                 if (before && (!pointer_to(before->first) || !pointer_to(before->second))) before.reset();
-                 if (after && (!pointer_to(after->first) || !pointer_to(after->second))) after.reset();
-                 untyped_record out = in;
-                 if (before && after && before->first == after->first) {
-                   out.key = pointer_to(after->first);
-                   out.value = pointer_to(after->second);
-                   out.old_value = pointer_to(before->second);
-                   return here.forward(out);
-                 }
-                 if (before) {
-                   out.key = pointer_to(before->first);
-                   out.value = nullptr;
-                   out.old_value = pointer_to(before->second);
-                   here.forward(out);
-                 }
-                 if (after) {
-                   out.key = pointer_to(after->first);
-                   out.value = pointer_to(after->second);
-                   out.old_value = nullptr;
-                   here.forward(out);
-                 }
-               }));
+  flow_position next = detail::regroup_rows<K, V>(at_, std::move(choose), std::move(name));
   next.key = make_serde<K2>(std::move(keys));
   next.value = make_serde<V2>(std::move(values));
   return grouped_table<K2, V2>(std::move(next));

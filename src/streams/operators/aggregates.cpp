@@ -7,6 +7,8 @@
 #include "streams/operators/cogroup_nodes.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
+#include "streams/runtime/failures.hpp"
+#include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -102,16 +104,21 @@ class table_aggregator final : public processor {
       update(in);
     } catch (...) {
       operator_context& node = as_operator_context(here());
-      if (in.old_value == nullptr || !node.is_exception_skippable()) throw;
+      if (!node.is_exception_skippable()) throw;
+      if (in.old_value == nullptr) {
+        stop_if_subtractor_accepts(in, node);
+        throw;
+      }
       untyped_record half = in;
       if (can_subtract(in, node)) {
         // The new row is to blame, or the aggregate that it leads to.
+        stop_if_subtractor_accepts(in, node);
         node.report_exception();
         half.value = nullptr;
         if (in.value != nullptr) update(half);
       } else if (was_old_row_skipped(in, node)) {
         half.old_value = nullptr;
-        if (in.value != nullptr) update(half);
+        if (in.value != nullptr) process(half);
       } else {
         throw;
       }
@@ -119,6 +126,29 @@ class table_aggregator final : public processor {
   }
 
  private:
+  /// In the catch block of a row that wasn't added. The row's next update takes it back, unless the subtractor refuses
+  /// it too.
+  void stop_if_subtractor_accepts(const untyped_record& in, operator_context& node) {
+    if (in.value == nullptr) return;
+    untyped_record next = in;
+    next.old_value = std::exchange(next.value, nullptr);
+    const void* const accepted = unless_skipped(node, [&] {
+      std::int64_t stored_ms = -1;
+      if (!rows_->get(in.key, *aggregate_, stored_ms)) {
+        aggregate_->assign(how_.begin ? nullptr : in.value);
+        if (how_.begin) how_.begin(*aggregate_);
+      }
+      how_.subtract(*aggregate_, next);
+      return in.value;
+    });
+    if (accepted == nullptr) return;
+    node.fail({errc::invalid_record,
+               fmt::format("a row can't be added to the aggregate in store {}, and can't be skipped either, because "
+                           "the subtractor would take it back later: make both functions refuse the same rows. The "
+                           "row failed with: {}",
+                           state_.store, current_exception_text())});
+  }
+
   [[nodiscard]] bool can_subtract(const untyped_record& in, const operator_context& node) {
     return unless_skipped(node, [&]() -> const void* {
              std::int64_t stored_ms = -1;
@@ -170,6 +200,13 @@ std::string name_store(topology& in, std::string_view kind, const store_options&
   return options.name.empty() ? in.next_name(fmt::format("{}-STATE-STORE-", kind)) : options.name;
 }
 
+table_position aggregated_table(const flow_position& at, const std::shared_ptr<table_state>& state) {
+  if (const auto added = at.in->parts().nodes.find(at.node); added != at.in->parts().nodes.end()) {
+    added->second.results = {.store = state->store, .key = at.key, .value = at.value};
+  }
+  return {.at = at, .rows = std::make_shared<stored_table>(at, state)};
+}
+
 /// Adds the aggregating node behind `from`, with its store.
 template <typename Aggregator>
 table_position add_aggregator(const flow_position& from, const std::string& node, const std::string& store,
@@ -180,8 +217,7 @@ table_position add_aggregator(const flow_position& from, const std::string& node
   const auto state = std::make_shared<table_state>(table_state{.store = store});
   from.in->add_processor(node, [how, state] { return std::make_unique<Aggregator>(how, *state); }, {from.node},
                          {store});
-  flow_position at{.in = from.in, .node = node, .key = how.key, .value = how.value};
-  return {.at = at, .rows = std::make_shared<stored_table>(at, state)};
+  return aggregated_table({.in = from.in, .node = node, .key = how.key, .value = how.value}, state);
 }
 
 }  // namespace
@@ -210,8 +246,7 @@ table_position cogroup_streams(const std::vector<cogroup_input>& inputs, const a
     own.add = inputs[input].add;
     return [own = std::move(own), state] { return std::make_unique<stream_aggregator>(own, *state); };
   });
-  const flow_position at{.in = in, .node = merge, .key = how.key, .value = how.value};
-  return {.at = at, .rows = std::make_shared<stored_table>(at, state)};
+  return aggregated_table({.in = in, .node = merge, .key = how.key, .value = how.value}, state);
 }
 
 table_position aggregate_table(const flow_position& from, std::string_view kind, aggregation how,

@@ -89,6 +89,9 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
                                  const std::shared_ptr<windowed_state>& state) {
   if (const auto added = in->parts().nodes.find(node); added != in->parts().nodes.end()) {
     added->second.window_grace_ms = plan.grace_ms;
+    if (!what.emits_on_close) {
+      added->second.results = {.store = state->store, .key = what.result_key, .value = what.how.value};
+    }
   }
   return {.at = {.in = in, .node = node, .key = what.result_key, .value = what.how.value},
           .rows = std::make_shared<windowed_table>(state, what.result_key, what.how.value)};

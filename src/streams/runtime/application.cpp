@@ -284,7 +284,8 @@ thread_services application::impl::services_of(const member& of, std::size_t num
           .board = board_,
           .number = number,
           .clients = clients_.calling_back_on(of.thread.get()),
-          .queries = is_global_reader ? nullptr : of.queries.get()};
+          .queries = is_global_reader ? nullptr : of.queries.get(),
+          .record_caches = {.max_bytes = clients_.record_cache_bytes / options_.threads}};
 }
 
 rt::task<void> application::impl::run(std::shared_ptr<impl> self, member& in) {

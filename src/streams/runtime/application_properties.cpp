@@ -28,7 +28,6 @@ constexpr std::uint64_t properties_file_max_bytes = std::uint64_t{1} << 20U;
 constexpr std::string_view known_without_effect[] = {
     "allow.os.group.write.access",
     "built.in.metrics.version",
-    "cache.max.bytes.buffering",
     "config.providers",
     "default.client.supplier",
     "default.dsl.store",
@@ -49,7 +48,6 @@ constexpr std::string_view known_without_effect[] = {
     "rack.aware.assignment.tags",
     "rack.aware.assignment.traffic_cost",
     "rocksdb.config.setter",
-    "statestore.cache.max.bytes",
     "task.assignor.class",
     "topology.optimization",
     "upgrade.from",
@@ -264,6 +262,10 @@ result<application_options> application_options::from_properties(const client::p
     in.wrong("processing.guarantee", "must be at_least_once or exactly_once_v2");
   }
   out.commit_interval_ms = commit_interval_of(out);
+  // The later name wins, as in Kafka Streams.
+  std::size_t record_cache_bytes = 0;
+  in.take_number_or_warn("cache.max.bytes.buffering", record_cache_bytes, 0);
+  in.take_number_or_warn("statestore.cache.max.bytes", record_cache_bytes, 0);
   std::vector<std::string> ignored;
   for (const std::string_view name : known_without_effect) {
     if (in.take(name)) ignored.emplace_back(name);
@@ -282,6 +284,7 @@ result<application_options> application_options::from_properties(const client::p
   });
 
   read_client_properties(in, out);
+  if (record_cache_bytes > 0) out.set_record_cache_bytes(record_cache_bytes);
   if (!in.mistakes().empty()) {
     return fail(errc::invalid_argument, fmt::format("{}", fmt::join(in.mistakes(), "\n")));
   }

@@ -21,6 +21,8 @@ struct client_settings {
   client::client_options admin;
   /// Properties that have no effect, to be logged once.
   std::vector<std::string> ignored;
+  /// `statestore.cache.max.bytes`, which `application_options` keeps among the clients' properties.
+  std::size_t record_cache_bytes = 0;
 
   /// The same with all callbacks on `handlers`.
   [[nodiscard]] client_settings calling_back_on(executor* handlers) const;

@@ -269,15 +269,28 @@ bool live_task::send_changes() {
   return true;
 }
 
+void live_task::before_commit() {
+  const interpreter_batch batch(with_.plan.parts().interpreter.get());
+  core_->before_commit();
+  const operator_times& times = core_->times_of_operators();
+  // Twice as many always fit.
+  constexpr std::size_t few_operators = 100;
+  if (times.size() <= few_operators) return;
+  for (const auto& [partition, queue] : queues_) {
+    const std::size_t omitted = write_offset_metadata(queue.from().time_ms, times, formats_).omitted_operators;
+    if (omitted == 0) continue;
+    return core_->fail(
+        {errc::invalid_argument,
+         fmt::format("it has {} windows, joins, suppressions and versioned tables, and the times of {} don't fit in "
+                     "the {} bytes of a commit, so a restart would reopen closed windows: split the sub-topology with "
+                     "repartition()",
+                     times.size(), omitted, offset_metadata_max_bytes)});
+  }
+}
+
 std::string live_task::metadata_of(const task_queue& queue) const {
   encoded_offset_metadata out = write_offset_metadata(queue.from().time_ms, core_->times_of_operators(), formats_);
-  if (out.omitted_operators > 0 && !std::exchange(has_omitted_times_, true)) {
-    with_.warn(
-        "task {} has {} windows, joins, suppressions and versioned tables, and the times of {} don't fit in the {} "
-        "bytes of a commit: a restart may reopen closed windows and repeat final results. Split the sub-topology with "
-        "repartition()",
-        to_string(id()), core_->times_of_operators().size(), out.omitted_operators, offset_metadata_max_bytes);
-  }
+  MOLDAU_ASSERT(out.omitted_operators == 0);
   return std::move(out.text);
 }
 

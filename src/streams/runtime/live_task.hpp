@@ -84,6 +84,8 @@ class live_task final : task_surroundings {
   [[nodiscard]] bool is_waiting() { return choose_queue() == nullptr && has_records(); }
   /// Whether it has processed all that its partitions hold.
   [[nodiscard]] bool is_caught_up() const;
+  /// As `task::before_commit`. Also fails the task if its operators' times don't fit in a commit.
+  void before_commit();
   /// Whether there is something to commit.
   [[nodiscard]] bool has_news() const;
   [[nodiscard]] std::size_t uncommitted_bytes() const;
@@ -128,6 +130,9 @@ class live_task final : task_surroundings {
   void count_dropped(std::string_view node, std::string_view why) override;
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
   [[nodiscard]] std::int64_t time_max_ms() const override { return plausible_time_max_ms; }
+  [[nodiscard]] record_cache_budget* record_caches() override {
+    return with_.record_caches.max_bytes > 0 ? &with_.record_caches : nullptr;
+  }
 
   [[nodiscard]] task_queue* choose_queue();
   [[nodiscard]] bool has_records() const;
@@ -153,7 +158,6 @@ class live_task final : task_surroundings {
   store_formats formats_;
   bool has_earlier_run_ = false;
   bool has_dropped_ = false;
-  mutable bool has_omitted_times_ = false;
   /// Last, for its nodes use the rest.
   std::optional<task> core_;
 };

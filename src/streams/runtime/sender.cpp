@@ -148,6 +148,15 @@ result<void> sender::send_result(const client::outgoing_record& record, std::str
   return add(record, track_result(node));
 }
 
+result<void> sender::send_regrouped(const client::outgoing_record& record, std::string_view node) {
+  const result<void> sent = add(record, {.node = node, .is_regrouped = true});
+  if (!sent) {
+    tracked_record refused{.node = node, .is_regrouped = true};
+    take_failure(refused, record.topic, sent.error());
+  }
+  return {};
+}
+
 result<void> sender::send_routed(const client::outgoing_record& record, std::string_view node,
                                  std::optional<bytes_view> partition_key) {
   tracked_record tracked = track_result(node);
@@ -214,6 +223,10 @@ void sender::take_failure(tracked_record& record, std::string_view topic, const 
     // Going on would leave a row in the store that its changelog lacks.
     abort({why.code,
            fmt::format("the changelog {} refuses a row: {}{}", topic, why.message, changelog_advice(why.code))});
+  } else if (record.is_regrouped) {
+    abort({why.code, fmt::format("topic {} refuses an update of a regrouped table, which no handler can skip, because "
+                                 "the aggregate would go wrong: {}{}",
+                                 topic, why.message, changelog_advice(why.code))});
   } else if (record.node.empty()) {
     abort({why.code, fmt::format("the dead-letter topic {} refuses a record: {}", topic, why.message)});
   } else {

@@ -44,6 +44,7 @@ class sender final : public record_output {
   /// For dead letters: a refusal stops the application.
   result<void> send(const client::outgoing_record& record) override;
   result<void> send_result(const client::outgoing_record& record, std::string_view node) override;
+  result<void> send_regrouped(const client::outgoing_record& record, std::string_view node) override;
   /// The record waits until its topic is looked up, so the handler can skip it even with exactly-once.
   result<void> send_routed(const client::outgoing_record& record, std::string_view node,
                            std::optional<bytes_view> partition_key) override;
@@ -109,6 +110,8 @@ class sender final : public record_output {
     std::unique_ptr<error> refusal = {};
     /// With `needs_lookup`: the bytes that choose its partition, unless its key does.
     std::unique_ptr<std::string> partition_key = {};
+    /// An update of a regrouped table.
+    bool is_regrouped = false;
   };
 
   sender(client::producer_options producer, const application_options& options, record_counts& counts,

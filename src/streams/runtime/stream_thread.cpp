@@ -307,13 +307,16 @@ rt::task<result<bool>> stream_thread::process() {
     live_task& task = slot.task();
     uncommitted_bytes -= task.uncommitted_bytes();
     std::size_t records = 0;
-    // The clock is read after every record: slow records may follow quick ones at any time.
-    while (records < records_per_turn && now < end && session_->is_safe(now) && !sender_->is_blocked() &&
-           task.process_next()) {
-      ++records;
-      now = with_.home.now();
+    {
+      const interpreter_batch batch(with_.plan.parts().interpreter.get());
+      // The clock is read after every record: slow records may follow quick ones at any time.
+      while (records < records_per_turn && now < end && session_->is_safe(now) && !sender_->is_blocked() &&
+             task.process_next()) {
+        ++records;
+        now = with_.home.now();
+      }
+      if (session_->is_safe(now)) task.core().punctuate();
     }
-    if (session_->is_safe(now)) task.core().punctuate();
     uncommitted_bytes += task.uncommitted_bytes();
     if (records > 0) slot.active_at = now;
     idle_turns = records > 0 ? 0 : idle_turns + 1;

@@ -43,7 +43,11 @@ bool stream_thread::is_commit_due() {
 
 rt::task<result<void>> stream_thread::commit(commit_scope scope) {
   last_commit_ = with_.home.now();
-  for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().core().before_commit();
+  // Cached results must not follow the newer ones of an instance that has taken over.
+  if (with_.record_caches.used_bytes > 0 && !session_->is_safe(last_commit_)) {
+    if (const result<void> alive = co_await session_->confirm(); !alive) co_return co_await recover(alive.error());
+  }
+  for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().before_commit();
   MOLDAU_CO_TRY(tasks_.check_failures());
   std::vector<task_slot*> slots = tasks_.in_state(task_state::running);
   const bool has_news = !sender_->is_idle() || sender_->is_in_transaction() ||

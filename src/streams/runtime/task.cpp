@@ -11,7 +11,7 @@
 namespace moldau::streams {
 
 task::task(task_id id, const topology_parts& parts, const subtopology& nodes, task_surroundings& around)
-    : id_(id), around_(around) {
+    : id_(id), around_(around), interpreter_(parts.interpreter.get()) {
   std::map<std::string_view, task_node*> by_name;
   for (const std::string& name : nodes.nodes) {
     const node_spec& spec = parts.at(name);
@@ -29,6 +29,8 @@ task::task(task_id id, const topology_parts& parts, const subtopology& nodes, ta
       made = std::move(source);
     } else if (spec.kind == node_kind::processor) {
       made = std::make_unique<processor_node>(*this, spec);
+      record_cache_budget* const budget = around_.record_caches();
+      if (budget != nullptr && can_cache_results(parts, spec)) made->cache_results(*budget);
     } else {
       made = std::make_unique<sink_node>(*this, spec);
     }
@@ -77,6 +79,8 @@ result<std::int64_t> task::extract_time(const input& from, const record_view& re
   std::int64_t time = -1;
   try {
     time = timestamp_of(record, from.time_ms);
+  } catch (const record_refused& thrown) {
+    return moldau::fail(thrown.code(), fmt::format("timestamp_of failed: {}", thrown.what()));
   } catch (...) {
     return moldau::fail(errc::invalid_timestamp, "timestamp_of failed: " + current_exception_text());
   }
@@ -102,7 +106,7 @@ void task::process(input& from, partition_id partition, const record_view& recor
   may_be_replayed_ = record.offset < from.replay_end;
   const result<std::int64_t> time = extract_time(from, record);
   if (!time) {
-    refuse(failed_step::read, from.source->spec().name, time.error().message);
+    refuse(failed_step::read, from.source->spec().name, time.error().message, time.error().code);
   } else if (*time < 0) {
     around_.count_dropped(from.source->spec().name, "its time is below 0");
   } else {
@@ -133,6 +137,7 @@ void task::punctuate() {
 }
 
 void task::before_commit() {
+  for (const auto& node : nodes_) node->flush_cache();
   for (const auto& [name, store] : stores_) {
     try {
       store->before_commit();
@@ -182,11 +187,13 @@ void task::refuse(failed_step at, std::string_view node, std::string_view why, e
   // A serde that can't reach its schema registry says nothing about the record, so no policy may skip it.
   if (code == errc::network_exception) return fail({code, describe(record)});
   on_error decided = on_error::fail;
+  if (interpreter_ != nullptr) interpreter_->set_failed_record(stored_ != nullptr ? &stored_->bytes : record_);
   try {
     decided = around_.decide(record);
   } catch (...) {
     record.why.message += "; the error handler failed too: " + current_exception_text();
   }
+  if (interpreter_ != nullptr) interpreter_->set_failed_record(nullptr);
   if (decided == on_error::fail) {
     fail({errc::invalid_record, describe(record)});
   } else if (decided == on_error::dead_letter) {

@@ -22,6 +22,8 @@
 
 namespace moldau::streams {
 
+struct record_cache_budget;
+
 /// Where a task's records go: to a producer, or to a test.
 class record_output {
  public:
@@ -32,6 +34,10 @@ class record_output {
   virtual result<void> send_result(const client::outgoing_record& record, std::string_view node) {
     static_cast<void>(node);
     return send(record);
+  }
+  /// The same for an update of a regrouped table. No handler may skip it: its aggregate would go wrong.
+  virtual result<void> send_regrouped(const client::outgoing_record& record, std::string_view node) {
+    return send_result(record, node);
   }
   /// The same for a topic that was chosen for this record, and may not exist. `partition_key` chooses the partition in
   /// place of the record's key.
@@ -70,6 +76,8 @@ class task_surroundings {
   [[nodiscard]] virtual std::int64_t wall_clock_ms() const = 0;
   /// A timestamp extractor that returns more than this has failed.
   [[nodiscard]] virtual std::int64_t time_max_ms() const { return std::numeric_limits<std::int64_t>::max(); }
+  /// Null: there are no record caches.
+  [[nodiscard]] virtual record_cache_budget* record_caches() { return nullptr; }
 };
 
 class task_node;
@@ -115,7 +123,7 @@ class task {
   [[nodiscard]] std::int64_t time_if_readable(const input& from, const record_view& record) const;
   /// Calls the punctuations that are due.
   void punctuate();
-  /// Lets the stores write what they kept back from their changelogs.
+  /// Empties the record caches, and lets the stores write what they kept back from their changelogs.
   void before_commit();
 
   /// The highest timestamp of a partition: saved with its committed offset.
@@ -150,6 +158,8 @@ class task {
 
   task_id id_;
   task_surroundings& around_;
+  /// Null in a C++ program.
+  interpreter_hooks* interpreter_;
   std::map<std::string, std::unique_ptr<state_store>, std::less<>> stores_;
   std::map<std::string, std::unique_ptr<state_store>> global_views_;
   std::vector<std::unique_ptr<task_node>> nodes_;

@@ -39,6 +39,51 @@ void task_node::start_once() {
   }
 }
 
+void task_node::put_in_cache(const untyped_record& out) {
+  try {
+    cache_->put(out, origin());
+  } catch (...) {
+    // Without the cache, this update wouldn't have needed these serdes here. It must not overtake its key's earlier
+    // one.
+    flush_cache();
+    for (task_node* child : children_) hand_over(*child, out);
+  }
+  while (cache_->is_over_budget() && !cache_->is_empty()) forward_oldest_cached();
+}
+
+void task_node::flush_cache() {
+  while (cache_ && !cache_->is_empty()) forward_oldest_cached();
+}
+
+void task_node::forward_oldest_cached() {
+  const record_cache::entry held = cache_->take_oldest();
+  std::vector<header_view> headers;
+  for (const record_cache::header& each : held.headers) {
+    headers.push_back({each.key, each.value ? std::optional(as_bytes(*each.value)) : std::nullopt});
+  }
+  const stored_record stored{.store = spec_.results->store,
+                             .bytes = {.offset = held.origin.offset,
+                                       .timestamp_ms = held.timestamp_ms,
+                                       .key = as_bytes(held.key_bytes),
+                                       .value = held.value ? std::optional(as_bytes(*held.value)) : std::nullopt,
+                                       .headers = headers}};
+  // Later steps and the error handler see the origin of the result's last update.
+  const std::string_view topic = std::exchange(task_.topic_, held.origin.topic);
+  const partition_id partition = std::exchange(task_.partition_, held.origin.partition);
+  const record_view* const record = std::exchange(task_.record_, &stored.bytes);
+  process_stored(*this, stored, [&] {
+    const untyped_record out{.key = held.key->get(),
+                             .value = cache_->read_value(held),
+                             .old_value = held.old_value ? held.old_value->get() : nullptr,
+                             .timestamp_ms = held.timestamp_ms,
+                             .headers = headers};
+    for (task_node* child : children_) hand_over(*child, out);
+  });
+  task_.topic_ = topic;
+  task_.partition_ = partition;
+  task_.record_ = record;
+}
+
 void task_node::report_exception() {
   try {
     throw;
@@ -198,6 +243,7 @@ result<void> task::sink_node::send(const untyped_record& in) {
                                                               out.partition->value(), partitions));
     }
   }
+  if (spec.form == value_form::change) return task_.around_.output().send_regrouped(out, spec_.name);
   return task_.around_.output().send_result(out, spec_.name);
 }
 

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "streams/runtime/record_cache.hpp"
 #include "streams/runtime/task.hpp"
 
 namespace moldau::streams {
@@ -16,8 +17,12 @@ class task_node : public operator_context {
   void start_once();
   void add_child(task_node& child) { children_.push_back(&child); }
   [[nodiscard]] const node_spec& spec() const { return spec_; }
+  /// From now on, forwarded updates wait in a record cache.
+  void cache_results(record_cache_budget& budget) { cache_ = std::make_unique<record_cache>(*spec_.results, budget); }
+  void flush_cache();
 
   void forward(const untyped_record& out) final {
+    if (cache_) return put_in_cache(out);
     for (task_node* child : children_) hand_over(*child, out);
   }
   void forward_to(std::size_t child, const untyped_record& out) final { hand_over(*children_.at(child), out); }
@@ -65,7 +70,11 @@ class task_node : public operator_context {
     child.receive(out);
   }
 
+  void put_in_cache(const untyped_record& out);
+  void forward_oldest_cached();
+
   bool has_started_ = false;
+  std::unique_ptr<record_cache> cache_;
 };
 
 class task::source_node final : public task_node {

@@ -11,6 +11,7 @@
 #include "rt/world.hpp"
 #include "streams/runtime/client_settings.hpp"
 #include "streams/runtime/held_state.hpp"
+#include "streams/runtime/record_cache.hpp"
 #include "streams/runtime/status_board.hpp"
 #include "streams/state/task_storage.hpp"
 #include "streams/topology/plan.hpp"
@@ -66,6 +67,7 @@ struct thread_services {
   thread_counts counts = {};
   /// Null for the reader of global stores.
   pending_queries* queries = nullptr;
+  record_cache_budget record_caches = {};
 
   [[nodiscard]] bool is_exactly_once() const { return options.guarantee == guarantee::exactly_once; }
 

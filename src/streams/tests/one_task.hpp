@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "moldau/streams/builder.hpp"
+#include "streams/runtime/record_cache.hpp"
 #include "streams/runtime/task.hpp"
 
 namespace moldau::streams {
@@ -24,7 +25,8 @@ struct sent_record {
 /// Sub-topology 0 of a topology on partition 0, with stores in memory.
 class one_task final : task_surroundings, record_output {
  public:
-  explicit one_task(const std::shared_ptr<topology>& of) : of_(of), groups_(subtopologies_of(of->parts())) {
+  explicit one_task(const std::shared_ptr<topology>& of, std::size_t record_cache_bytes = 0)
+      : caches{.max_bytes = record_cache_bytes}, of_(of), groups_(subtopologies_of(of->parts())) {
     settle(of->parts());
     task_.emplace(task_id{}, of->parts(), groups_.front(), static_cast<task_surroundings&>(*this));
     task_->start();
@@ -44,8 +46,10 @@ class one_task final : task_surroundings, record_output {
   std::vector<std::string> dropped;
   std::vector<std::string> refused;
   on_error decision = on_error::fail;
+  record_cache_budget caches;
 
  private:
+  record_cache_budget* record_caches() override { return caches.max_bytes > 0 ? &caches : nullptr; }
   record_output& output() override { return *this; }
   [[nodiscard]] std::string topic_in_cluster(std::string_view topic) const override { return std::string(topic); }
   store_parts parts_of(task_id, const store_spec&) override { return {rows_.emplace_back(), log_}; }

@@ -10,11 +10,19 @@
 #include <vector>
 
 #include "moldau/streams/topology.hpp"
+#include "streams/topology/interpreter_hooks.hpp"
 #include "streams/topology/topic_pattern.hpp"
 
 namespace moldau::streams {
 
 enum class node_kind : std::uint8_t { source, processor, sink };
+
+/// The updates that an aggregation forwards.
+struct aggregate_results {
+  std::string store;
+  serde_ptr key;
+  serde_ptr value;
+};
 
 /// A node of the graph, before any task makes it.
 struct node_spec {
@@ -45,6 +53,8 @@ struct node_spec {
   /// Of the sink and the source of a join's repartition topic: the key serde of the other side, whose bytes choose the
   /// partition. The records keep their own serde, as do the stores and topics behind the join.
   serde_ptr partitioned_by = {};
+  /// Of a node that forwards every update of an aggregate, for the record cache.
+  std::optional<aggregate_results> results = {};
 
   /// Of a source: the serde whose bytes of a key have chosen its partition.
   [[nodiscard]] const serde_ptr& partitioning_serde() const { return partitioned_by ? partitioned_by : source.key; }
@@ -74,6 +84,8 @@ struct topology_parts {
   std::vector<global_store_spec> globals;
   std::vector<std::string> mistakes;
   std::int32_t next_number = 0;
+  /// Null in a C++ program.
+  std::shared_ptr<interpreter_hooks> interpreter;
 
   [[nodiscard]] const node_spec& at(std::string_view name) const { return nodes.find(name)->second; }
   [[nodiscard]] node_spec& at(std::string_view name) { return nodes.find(name)->second; }

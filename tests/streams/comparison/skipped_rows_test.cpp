@@ -196,6 +196,22 @@ TEST_F(SkippedRows, ASubtractorThatFailsForAnAddedRowReachesTheHandler) {
   EXPECT_EQ(skipped_, 1);
 }
 
+TEST_F(SkippedRows, ARowThatOnlyTheAdderRefusesStopsTheTask) {
+  group_all(in_)
+      .aggregate(
+          std::int64_t{0}, [](std::int64_t& sum, const fragile& row) { sum += parse(row.text); },
+          [](std::int64_t& sum, const fragile&) { --sum; })
+      .to_stream()
+      .to("out");
+  for (const bool replaces_a_row : {false, true}) {
+    start();
+    if (replaces_a_row) send("k", "1");
+    EXPECT_THAT([&] { send("k", "bad"); },
+                ::testing::ThrowsMessage<std::runtime_error>(HasSubstr("make both functions refuse the same rows")));
+  }
+  EXPECT_EQ(skipped_, 0);
+}
+
 TEST_F(SkippedRows, WithoutAHandlerAFailureForTheOldRowStopsTheTask) {
   sum_up(group_all(in_.map_values([calls = 0](const text& row) mutable {
     if (row == "1" && ++calls > 1) throw std::runtime_error("fails now and then");

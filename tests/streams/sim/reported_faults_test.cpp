@@ -66,6 +66,17 @@ builder many_windows(int count) {
   return flow;
 }
 
+builder counts_as_text() {
+  builder flow;
+  flow.stream<text, text>("in")
+      .group_by_key()
+      .count({.name = "counts"})
+      .to_stream()
+      .map_values([](std::int64_t count) { return std::to_string(count); })
+      .to("out");
+  return flow;
+}
+
 /// Where a task's state comes from after a restart.
 enum class state_source : std::uint8_t { disk, changelog, standby };
 
@@ -197,12 +208,63 @@ TEST_P(ReportedFaults, FourHundredWindowsOfOneTaskStayClosedAfterARestart) {
   EXPECT_FALSE(a_.has_warned("don't fit"));
 }
 
-TEST_P(ReportedFaults, ATaskWithMoreWindowsThanACommitHoldsRunsAndWarns) {
+TEST_P(ReportedFaults, ATaskWithMoreWindowsThanACommitHoldsStopsWithoutACommit) {
   create({"in", "out"});
   start(a_, many_windows(600), options());
   cluster_.write("in", {{"a", "v"}});
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }, 30s));
+  EXPECT_THAT(a_.failure(), HasSubstr("task 0_0 failed: it has 600 windows"));
+  EXPECT_FALSE(cluster_.is_committed("in"));
+}
+
+TEST_P(ReportedFaults, ARefusedUpdateOfARegroupedTableIsNeverSkipped) {
+  create({"in", "out"});
+  builder flow;
+  flow.table<text, text>("in")
+      .group_by([](const text& row) { return std::pair(text("all"), row); })
+      .count({.name = "rows"})
+      .to_stream()
+      .to("out");
+  application_options with = options();
+  with.on_write_error = on_error::skip;
+  start(a_, flow, std::move(with));
+  cluster_.configure("app-rows-repartition", "max.message.bytes", "1000");
+  cluster_.write("in", {{"a", text(2'000, 'v')}});
+  ASSERT_TRUE(cluster_.await([&] { return a_.has_ended(); }, 30s));
+  EXPECT_THAT(a_.failure(), HasSubstr("refuses an update of a regrouped table"));
+  EXPECT_FALSE(cluster_.is_committed("in"));
+}
+
+TEST_P(ReportedFaults, AFormerOwnerDoesNotWriteItsCachedResultsWhenItCloses) {
+  create({"in", "out"});
+  const client::properties cached{{"statestore.cache.max.bytes", "100000"}, {"commit.interval.ms", "4000"}};
+  start(a_, counts_as_text(), options(cached));
+  cluster_.write("in", {{"hot", "v"}});
+  cluster_.live(1s);
+  ASSERT_TRUE(read("out").empty());
+  a_.host().pause(60s);
+  start(b_, counts_as_text(), options(cached));
+  cluster_.write("in", {{"hot", "v"}});
   ASSERT_TRUE(commits());
-  EXPECT_TRUE(a_.has_warned("task 0_0 has 600 windows"));
+  static_cast<void>(cluster_.close(a_));
+  EXPECT_EQ(cluster_.read_table("out"), (std::map<text, text>{{"hot", "2"}}));
+}
+
+TEST_P(ReportedFaults, CachedResultsAreWrittenBeforeTheirInputIsCommitted) {
+  create({"in", "out"});
+  const builder flow = counts_as_text();
+  const client::properties cached{{"statestore.cache.max.bytes", "100000"}, {"commit.interval.ms", "2000"}};
+  constexpr int rounds = 6;
+  for (int round = 1; round <= rounds; ++round) {
+    start(a_, flow, options(cached));
+    cluster_.write("in", std::vector<text_record>(100, {"hot", "v"}));
+    // The next start kills the instance, with or without results in its cache.
+    cluster_.live(round * 500ms);
+  }
+  ASSERT_TRUE(commits());
+  EXPECT_EQ(cluster_.read_table("out"), (std::map<text, text>{{"hot", std::to_string(rounds * 100)}}));
+  EXPECT_LE(read("out").size(), 2 * rounds);
+  EXPECT_FALSE(a_.has_warned("no effect"));
 }
 
 TEST_P(ReportedFaults, AnEmptyStateDirIsAcceptedWithAWarning) {
