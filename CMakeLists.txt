@@ -37,7 +37,7 @@ foreach(folder base bytes data rt rt_asio http wire config security peer storage
     add_subdirectory(src/${folder})
   endif()
 endforeach()
-foreach(folder connectors testing examples apps)
+foreach(folder connectors testing examples apps python)
   add_subdirectory(${folder})
 endforeach()
 add_dependencies(product connectors)

@@ -1,4 +1,4 @@
-"""Makes a Python wheel of the package beside this file and the program in a portable archive, and prints its path."""
+"""Makes a Python wheel of python/moldau, its native module and the program in a portable archive, and prints its path."""
 
 import argparse
 import base64
@@ -15,7 +15,9 @@ import zipfile
 from pathlib import Path
 from typing import NamedTuple
 
-HERE = Path(__file__).resolve().parent
+from binding import binding_files
+
+PACKAGE = Path(__file__).resolve().parents[2] / "python/moldau"
 PLATFORM_FILE = "share/moldau/platform.json"
 # moldau/__main__.py looks for the program here.
 PROGRAM_FOLDER = "moldau/_program"
@@ -27,7 +29,7 @@ METADATA = """\
 Metadata-Version: 2.1
 Name: moldau
 Version: {version}
-Summary: A native Kafka broker, schema registry and Connect worker, with a pytest fixture for real clusters
+Summary: Kafka Streams on a native engine, and a Kafka broker, schema registry and Connect worker for tests
 License: Apache-2.0; the bundled libraries have their own licences, in the folder licenses beside this file
 Classifier: Framework :: Pytest
 Classifier: Operating System :: POSIX :: Linux
@@ -36,6 +38,7 @@ Requires-Python: >=3.9
 Description-Content-Type: text/plain
 
 Installs the command `moldau`, the context manager `moldau.Cluster` and the pytest fixture `moldau_cluster`.
+The package `moldau.streams` needs Python 3.11 or later.
 """
 WHEEL = """\
 Wheel-Version: 1.0
@@ -89,16 +92,18 @@ def write_wheel(wheel: Path, files: dict[str, File], record_name: str) -> None:
             output.writestr(entry, file.content, zipfile.ZIP_DEFLATED, compresslevel=4)
 
 
-def make_wheel(archive: Path, output: Path) -> Path:
+def make_wheel(archive: Path, module: Path, output: Path) -> Path:
     program = read_archive(archive)
     platform = json.loads(program[PLATFORM_FILE].content)
     major, minor = platform["glibc"].split(".")[:2]
     tag = f"py3-none-manylinux_{major}_{minor}_{platform['arch']}"
     release = f"moldau-{platform['version']}"
 
-    package = HERE / "moldau"
-    sources = [*sorted(package.glob("*.py")), package / "py.typed"]
-    files = {f"moldau/{path.name}": File(path.read_bytes()) for path in sources}
+    sources = [*sorted(PACKAGE.rglob("*.py")), PACKAGE / "_native.pyi", PACKAGE / "py.typed"]
+    files = {f"moldau/{path.relative_to(PACKAGE)}": File(path.read_bytes()) for path in sources}
+    libraries = {name.removeprefix("lib/"): file.content for name, file in program.items() if name.startswith("lib/")}
+    binding = binding_files(module, libraries, platform["glibc"])
+    files |= {f"moldau/{name}": File(content, is_executable=True) for name, content in binding.items()}
     files |= {f"{PROGRAM_FOLDER}/{name}": file for name, file in program.items() if not name.startswith(LEFT_OUT)}
     description = {f"licenses/{match[1]}": file for name, file in program.items() if (match := LICENCES.fullmatch(name))}
     description |= {"METADATA": File(METADATA.format(version=platform["version"]).encode()),
@@ -118,9 +123,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("archive", type=Path, metavar="ARCHIVE")
     parser.add_argument("output", type=Path, metavar="OUT_FOLDER")
+    parser.add_argument("--module", type=Path, default=PACKAGE.parents[1] / "build/portable/python/moldau/_native.abi3.so",
+                        help="the target python_binding of the archive's build; default: that of build/portable")
     arguments = parser.parse_args()
     try:
-        print(make_wheel(arguments.archive, arguments.output.resolve()))
+        print(make_wheel(arguments.archive, arguments.module, arguments.output.resolve()))
     except (OSError, EOFError, ValueError, tarfile.TarError) as error:
         print(f"make_wheel.py: can't make a wheel of {arguments.archive}: {error}", file=sys.stderr)
         return 1

@@ -58,7 +58,7 @@ FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
 LONG_FUZZ = ("checkpoints", "frame", "groups", "indexes", "metadata", "quorum", "records", "schemas", "segments")
 
 THREADED_SECONDS = 80
-PLATFORMS_ABOUT = "cmake dev packaging tests/platforms tools/compile tools/packages"
+PLATFORMS_ABOUT = "cmake dev packaging python tests/platforms tools/compile tools/packages"
 PLATFORM_SECONDS = {"arm64": 1100, "debian13": 400, "image_runc": 900, "kubernetes": 300, "portable": 300, "wheel": 120}
 
 CI_SECONDS = 1600

@@ -175,7 +175,7 @@ def run_platform(name: str, _done: int, _most: int) -> float:
 
 def platform_lines() -> list[Line]:
     """One line for each tests/platforms/test_*.py. These tests build what they need."""
-    code = sources.digest(ROOT, PROGRAM, ["dev", "packaging", "tests/platforms", "tools/compile"])
+    code = sources.digest(ROOT, PROGRAM, ["dev", "packaging", "python", "tests/platforms", "tools/compile"])
     names = sorted(path.stem.removeprefix("test_") for path in (ROOT / "tests" / "platforms").glob("test_*.py"))
     subject = sources.digest_files(ROOT, goals.PLATFORMS_ABOUT.split())
     # The digest of the code leaves out scripts and manifests, which these tests are about.

@@ -12,6 +12,7 @@ moldau_test(streams.wrong_types KIND unit PYTHON test_wrong_types.py ENVIRONMENT
             READS src/streams TIMEOUT 200)
 
 add_subdirectory(comparison)
+add_subdirectory(python)
 add_subdirectory(sim)
 add_subdirectory(upgrade)
 

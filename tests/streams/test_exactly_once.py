@@ -27,15 +27,17 @@ class ExactCount(ClusterTest):
         for number in range(2):
             self.launch(number)
 
+    def command(self, state_dir: str) -> list[str]:
+        return [f"{os.environ['MOLDAU_STREAMS_PROGRAMS']}/streams_word_count", self.servers[0].bootstrap, "count",
+                state_dir, "100", "1", "processing.guarantee=exactly_once_v2", "heartbeat.interval.ms=500"]
+
     def launch(self, number: int) -> None:
         """The last instance of that number is killed first."""
         if number in self.instances:
             self.assertIsNone(self.instances[number].poll(), self.logs())
             self.instances[number].kill()
             self.instances[number].wait()
-        command = [f"{os.environ['MOLDAU_STREAMS_PROGRAMS']}/streams_word_count", self.servers[0].bootstrap, "count",
-                   str(self.folder / f"state-{number}"), "100", "1", "processing.guarantee=exactly_once_v2",
-                   "heartbeat.interval.ms=500"]
+        command = self.command(str(self.folder / f"state-{number}"))
         with open(self.folder / f"instance-{number}.log", "ab") as log:
             process = subprocess.Popen(command, stdout=log, stderr=log, preexec_fn=die_with_parent)
         self.addCleanup(process.wait)

@@ -15,7 +15,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = (".hpp", ".cpp", ".h", ".cc")
-SCANNED = ("include", "src", "connectors", "testing", "apps", "tests", "bench", "examples")
+SCANNED = ("include", "src", "connectors", "testing", "apps", "tests", "bench", "examples", "python")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|<([^>]+)>)', re.MULTILINE)
 # Headers with a slash that belong to the system and not to a library.
 SYSTEM = ("sys/", "netinet/", "arpa/", "linux/", "net/")

@@ -86,6 +86,7 @@ nav:
       - guide/streams/processors.md
       - guide/streams/queries.md
       - guide/streams/testing.md
+      - guide/streams/python.md
       - guide/streams/running.md
   - Connect:
       - guide/connect/index.md

@@ -2,5 +2,9 @@
 if(NOT TARGET moldau OR MOLDAU_SANITIZE)
   return()
 endif()
-moldau_test(install.wheel KIND install SLOW PROGRAM NEEDS product READS . PACKAGES portable TIMEOUT 1800
+set(packed product python_binding)
+if(MOLDAU_X86_64)
+  list(APPEND packed parquet)
+endif()
+moldau_test(install.wheel KIND install SLOW PROGRAM NEEDS ${packed} READS . PACKAGES portable TIMEOUT 1800
             ENVIRONMENT MOLDAU_BUILD=${PROJECT_BINARY_DIR} UNITTEST test_installed_wheel)

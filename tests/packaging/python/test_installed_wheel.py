@@ -38,7 +38,9 @@ class InstalledWheel(unittest.TestCase):
         """Returns the archive and the wheel."""
         archive = os.environ.get("MOLDAU_ARCHIVE") or output_of(
             sys.executable, "-B", ROOT / "packaging/portable/pack.py", os.environ["MOLDAU_BUILD"], cls.folder).strip()
-        return Path(archive), Path(output_of(sys.executable, "-B", MAKE_WHEEL, archive, cls.folder).strip())
+        module = Path(os.environ.get("MOLDAU_BUILD", ROOT / "build/portable")) / "python/moldau/_native.abi3.so"
+        wheel = output_of(sys.executable, "-B", MAKE_WHEEL, archive, cls.folder, "--module", module)
+        return Path(archive), Path(wheel.strip())
 
     @classmethod
     def setUpClass(cls):
@@ -111,7 +113,8 @@ class InstalledWheel(unittest.TestCase):
     def test_examples_of_the_readme_and_the_guide_pass_under_xdist(self):
         text = (ROOT / "README.md").read_text() + (ROOT / "docs/guide/python.md").read_text()
         for number, example in enumerate(re.findall(r"^```python\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)):
-            (self.work / f"test_example_{number}.py").write_text(example)
+            if "def test_" in example and "moldau.streams" not in example:
+                (self.work / f"test_example_{number}.py").write_text(example)
         self.assertIn(" 3 passed ", self.pytest("-n", "2"))
 
     def test_failed_test_shows_the_logs(self):
@@ -120,6 +123,18 @@ class InstalledWheel(unittest.TestCase):
 
     def test_cluster(self):
         self.run_cases("cluster_cases.py")
+
+    def test_streams(self):
+        examples = ROOT / "docs/guide/streams/examples"
+        for file in (examples / "revenue.py", examples / "test_revenue.py", ROOT / "tests/streams/python/example_run.py"):
+            shutil.copy(file, self.work)
+        if self.find_python() == sys.executable:
+            self.options["env"]["STREAMS_PYTHON"] = str(self.bin / "python")
+            self.pytest("test_revenue.py")
+        else:
+            self.options["env"]["STREAMS_PYTHON"] = sys.executable
+            self.assertIn("needs Python 3.11", output_of("python", "revenue.py", status=1, **self.options))
+        self.run_cases("streams_cases.py")
 
     def test_lifetime(self):
         self.run_cases("lifetime_cases.py")

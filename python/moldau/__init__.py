@@ -4,7 +4,7 @@
         cluster.create_topic("orders", partitions=6)
         producer = confluent_kafka.Producer({"bootstrap.servers": cluster.bootstrap_servers})
 
-Under pytest, the fixture `moldau_cluster` gives each test its own cluster.
+Under pytest, the fixture `moldau_cluster` gives each test its own cluster. `moldau.streams` processes streams.
 """
 
 from typing import TYPE_CHECKING

@@ -1,0 +1,141 @@
+#include "python/binding/builder.hpp"
+
+#include <algorithm>
+
+#include "streams/topology/topology_parts.hpp"
+
+namespace moldau::python {
+namespace {
+
+thread_local const record_view* record_that_failed = nullptr;
+
+class python_hooks final : public streams::interpreter_hooks {
+ public:
+  void begin_batch() override { begin_gil_batch(); }
+  void end_batch() override { end_gil_batch(); }
+  void set_failed_record(const record_view* record) override { record_that_failed = record; }
+};
+
+python_topology make_topology() {
+  python_topology out{std::make_shared<streams::topology>(), std::make_shared<std::atomic<bool>>(false)};
+  out.graph->parts().interpreter = std::make_shared<python_hooks>();
+  return out;
+}
+
+void copy_arguments(const python_topology& in) {
+  *in.copies_arguments = true;
+}
+
+object describe_topology(const python_topology& in, bool as_mermaid) {
+  return make_message(as_mermaid ? in.graph->mermaid() : in.graph->describe());
+}
+
+void optimize_topology(const python_topology& in) {
+  in.graph->optimize();
+}
+
+function_ptr make_function(const python_topology& in, const object& callable, bool takes_key, bool takes_nulls,
+                           std::int64_t operation, const std::vector<std::string>& path, const std::string& operand) {
+  return std::make_shared<step_function>(step_function{.callable = callable,
+                                                       .takes_key = takes_key,
+                                                       .takes_nulls = takes_nulls,
+                                                       .copies_arguments = in.copies_arguments,
+                                                       .operation = static_cast<native_operation>(operation),
+                                                       .path = path,
+                                                       .operand = operand});
+}
+
+std::int64_t event_time_ms(const step_function& time_of, const codec& keys, const codec& values,
+                           const record_view& record) {
+  // A deletion has no value to take the time from.
+  if (!record.value && !time_of.takes_nulls) return record.timestamp_ms;
+  datum key;
+  datum value;
+  if (record.key && time_of.takes_key) keys.read(as_text(*record.key), key);
+  if (record.value) values.read(as_text(*record.value), value);
+  const datum time = time_of.map(streams::pointer_to(key), streams::pointer_to(value));
+  const std::optional<std::string_view> json = time.plain_json();
+  if (json && json->find_first_not_of("0123456789") == std::string_view::npos) return int64_of(time);
+  const with_gil held;
+  return python_support().to_epoch_ms(to_python(streams::pointer_to(time))).integer();
+}
+
+streams::source_spec make_source(const std::vector<std::string>& topics, const std::string& pattern,
+                                 const codec_ptr& keys, const codec_ptr& values,
+                                 const std::optional<function_ptr>& time_of, const std::optional<std::string>& reset) {
+  streams::source_spec out{.topics = topics, .key = keys, .value = values, .pattern = pattern};
+  if (time_of) {
+    out.timestamp_of = [time_of = *time_of, keys, values](const record_view& record, std::int64_t) {
+      return event_time_ms(*time_of, *keys, *values, record);
+    };
+  }
+  if (reset) {
+    out.offset_reset = *reset == "earliest" ? client::offset_reset::earliest
+                       : *reset == "latest" ? client::offset_reset::latest
+                                            : client::offset_reset::none;
+  }
+  return out;
+}
+
+streams::flow_position source_stream(const python_topology& in, const streams::source_spec& source,
+                                     const std::string& name) {
+  return streams::read_stream(in.graph, source, name, &typeid(datum));
+}
+
+streams::table_position source_table(const python_topology& in, const streams::source_spec& source, bool is_global,
+                                     const streams::store_options& options) {
+  return (is_global ? streams::read_global_table : streams::read_table)(in.graph, source, options);
+}
+
+void add_processor_store(const python_topology& in, const streams::store_options& options) {
+  streams::store_spec spec = streams::make_key_value_store(options.name);
+  options.apply_to(spec);
+  in.graph->add_store(std::move(spec));
+}
+
+}  // namespace
+
+std::shared_ptr<streams::topology> python_topology::finish() const {
+  if (std::ranges::any_of(graph->parts().nodes, [](const auto& each) { return each.second.children.size() > 1; })) {
+    *copies_arguments = true;
+  }
+  return graph;
+}
+
+streams::store_options argument<streams::store_options>::from(const object& given) {
+  using number = argument<std::optional<std::int64_t>>;
+  return {.name = std::string(given.attribute("name").text()),
+          .step = std::string(given.attribute("step").text()),
+          .in_memory = given.attribute("in_memory").is_true(),
+          .logged = given.attribute("logged").is_true(),
+          .retention_ms = number::from(given.attribute("retention_ms")),
+          .topic_settings = argument<std::map<std::string, std::string>>::from(given.attribute("topic_settings")),
+          .history_ms = number::from(given.attribute("history_ms"))};
+}
+
+streams::error_policy argument<streams::error_policy>::from(const object& given) {
+  if (PyLong_Check(given.get())) return static_cast<streams::on_error>(given.integer());
+  return [decide = std::make_shared<object>(given)](const streams::failed_record& failed) {
+    const with_gil held;
+    const record_view record = record_that_failed == nullptr ? record_view() : *record_that_failed;
+    const object decision =
+        (*decide)(make_int(static_cast<std::int64_t>(failed.at)), make_message(failed.node),
+                  make_message(failed.why.message), make_message(failed.topic), make_int(failed.partition.value()),
+                  make_int(failed.offset.value()), make_bytes_of(record.key), make_bytes_of(record.value));
+    return static_cast<streams::on_error>(decision.integer());
+  };
+}
+
+void bind_builder(module_functions& to) {
+  to.add<make_topology>("topology");
+  to.add<copy_arguments>("copy_arguments");
+  to.add<describe_topology>("describe");
+  to.add<optimize_topology>("optimize");
+  to.add<make_function>("function");
+  to.add<make_source>("source");
+  to.add<source_stream>("read_stream");
+  to.add<source_table>("read_table");
+  to.add<add_processor_store>("add_store");
+}
+
+}  // namespace moldau::python

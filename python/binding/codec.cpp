@@ -1,0 +1,338 @@
+#include "python/binding/codec.hpp"
+
+#include <fmt/format.h>
+
+#include <bit>
+#include <charconv>
+
+#include "data/json.hpp"
+#include "moldau/connect/utf8.hpp"
+#include "moldau/streams/windowed_keys.hpp"
+#include "python/binding/bind.hpp"
+#include "python/binding/json_objects.hpp"
+#include "python/binding/json_text.hpp"
+#include "streams/state/big_endian.hpp"
+
+namespace moldau::python {
+namespace {
+
+[[noreturn]] void refuse_value(std::string why) {
+  throw streams::record_refused(errc::malformed, std::move(why));
+}
+
+std::string int64_bytes(std::int64_t number) {
+  std::string out(sizeof(number), '\0');
+  for (std::size_t i = 0; i < out.size(); ++i) out[out.size() - 1 - i] = static_cast<char>(number >> (8 * i));
+  return out;
+}
+
+std::int64_t int64_at(std::string_view bytes) {
+  return streams::number_at<std::int64_t>(as_bytes(bytes), 0);
+}
+
+std::optional<std::int64_t> json_int64(std::string_view json) {
+  std::int64_t number = 0;
+  const auto read = std::from_chars(json.data(), json.data() + json.size(), number);
+  return read.ec == std::errc() && read.ptr == json.data() + json.size() ? std::optional(number) : std::nullopt;
+}
+
+bool is_immutable(const object& value) {
+  PyObject* const raw = value.get();
+  return PyUnicode_Check(raw) || PyLong_Check(raw) || PyFloat_Check(raw) || PyBytes_Check(raw) || value.is_none() ||
+         reinterpret_cast<PyObject*>(Py_TYPE(raw)) == python_support().decimal.get();
+}
+
+/// Copies the usual JSON values many times faster than `copy.deepcopy`.
+object copy_object(const object& value, int depth = 0) {
+  constexpr int quick_depth_max = 8;
+  if (is_immutable(value)) return value;
+  if (depth < quick_depth_max && PyList_CheckExact(value.get())) {
+    object out = make_list();
+    for (const object& item : value.items()) append(out, copy_object(item, depth + 1));
+    return out;
+  }
+  if (depth >= quick_depth_max || !PyDict_CheckExact(value.get())) return python_support().deep_copy(value);
+  object out = object::steal(PyDict_Copy(value.get()));
+  PyObject* name = nullptr;
+  PyObject* raw_item = nullptr;
+  for (Py_ssize_t position = 0; PyDict_Next(out.get(), &position, &name, &raw_item) != 0;) {
+    const object item = object::borrow(raw_item);
+    if (!is_immutable(item)) checked(PyDict_SetItem(out.get(), name, copy_object(item, depth + 1).get()));
+  }
+  return out;
+}
+
+class codec_room final : public streams::value_of<datum> {
+ public:
+  explicit codec_room(const codec& with) : with_(with) { held_.emplace(); }
+
+  result<void> read(std::optional<bytes_view> from) override {
+    has_value_ = false;
+    if (!from) return {};
+    try {
+      with_.read(as_text(*from), *held_);
+    } catch (const streams::record_refused& refused) {
+      return fail(refused.code(), refused.what());
+    }
+    has_value_ = true;
+    return {};
+  }
+
+ private:
+  const codec& with_;
+};
+
+codec_ptr make_codec(std::int64_t kind, const std::optional<object>& after_read,
+                     const std::optional<object>& before_write, const object& convert) {
+  return std::make_shared<codec>(codec_options{.kind = static_cast<codec_kind>(kind),
+                                               .after_read = after_read.value_or(object()),
+                                               .before_write = before_write.value_or(object()),
+                                               .convert = convert});
+}
+
+codec_ptr make_window_codec(const codec_ptr& inner, std::optional<std::int64_t> size_ms) {
+  return std::make_shared<codec>(codec_options{.kind = size_ms ? codec_kind::time_window : codec_kind::session_window,
+                                               .inner = inner,
+                                               .window_size_ms = size_ms.value_or(0)});
+}
+
+object encode_for_python(const codec_ptr& with, const object& value) {
+  return value.is_none() ? none() : make_bytes(with->encode(datum(value)));
+}
+
+object decode_for_python(const codec_ptr& with, const object& bytes) {
+  if (bytes.is_none()) return none();
+  datum value;
+  with->read(bytes.text(), value);
+  return to_python(&value);
+}
+
+}  // namespace
+
+datum& datum::operator=(const datum& other) {
+  format = other.format;
+  bytes = other.bytes;
+  window = other.window;
+  value = other.format == nullptr ? other.value : object();
+  return *this;
+}
+
+std::optional<std::string_view> datum::plain_json() const {
+  if (format == nullptr || !format->is_json() || format->has_functions() || window) return std::nullopt;
+  return bytes;
+}
+
+const void* set_room(streams::any_value& room, datum value) {
+  static_cast<streams::value_of<datum>&>(room).set(std::move(value));
+  return room.get();
+}
+
+std::unique_ptr<streams::any_value> make_room() {
+  return std::make_unique<streams::value_of<datum>>();
+}
+
+object to_python(const void* value, bool copies) {
+  if (value == nullptr) return none();
+  const datum& from = datum_at(value);
+  object out;
+  if (from.format == nullptr) {
+    out = copies ? copy_object(from.value) : from.value;
+  } else {
+    out = from.value ? std::move(from.value) : from.format->decode(from.bytes);
+  }
+  if (!from.window) return out;
+  return python_support().windowed(out, make_int(from.window->start_ms), make_int(from.window->end_ms));
+}
+
+datum in_window(datum key, window_bounds window) {
+  if (key.window) {
+    const with_gil held;
+    key = datum(to_python(&key));
+  }
+  key.window = window;
+  return key;
+}
+
+datum int64_datum(std::int64_t number) {
+  return {codec::plain(codec_kind::int64), int64_bytes(number)};
+}
+
+std::int64_t int64_of(const datum& number) {
+  return int64_at(codec::plain(codec_kind::int64).encode(number));
+}
+
+const codec& codec::plain(codec_kind kind) {
+  static const auto* const all = [] {
+    auto* const made = new std::vector<codec>();
+    for (int each = 0; each <= static_cast<int>(codec_kind::json_floats); ++each) {
+      made->emplace_back(codec_options{.kind = static_cast<codec_kind>(each)});
+    }
+    return made;
+  }();
+  return (*all)[static_cast<std::size_t>(kind)];
+}
+
+std::unique_ptr<streams::any_value> codec::make_value() const {
+  return std::make_unique<codec_room>(*this);
+}
+
+result<void> codec::write(const void* value, std::vector<std::byte>& out) const {
+  const auto add = [&](std::string_view text) { out.insert(out.end(), as_bytes(text).begin(), as_bytes(text).end()); };
+  const datum& from = datum_at(value);
+  try {
+    if (from.format != nullptr && !from.window && can_copy_bytes_of(*from.format)) {
+      add(from.bytes);
+    } else {
+      add(encode(from));
+    }
+  } catch (const streams::record_refused& refused) {
+    return fail(refused.code(), refused.what());
+  }
+  return {};
+}
+
+const std::type_info* codec::value_type() const {
+  return options_.inner ? &typeid(window_bounds) : &typeid(datum);
+}
+
+bool codec::writes_like(const any_serde& other) const {
+  const auto& theirs = static_cast<const codec&>(other);
+  if (options_.inner) return kind() == theirs.kind() && options_.inner->writes_like(*theirs.options_.inner);
+  return can_copy_bytes_of(theirs) && theirs.can_copy_bytes_of(*this);
+}
+
+bool codec::can_copy_bytes_of(const codec& other) const {
+  if (this == &other) return true;
+  if (has_functions()) return false;
+  return is_json() ? other.is_json() : kind() == other.kind() && !other.has_functions();
+}
+
+void codec::read(std::string_view bytes, datum& into) const {
+  if (options_.inner) return read_windowed(bytes, into);
+  if (kind() == codec_kind::text && !connect::is_utf8(bytes)) refuse_value("it isn't valid UTF-8");
+  if ((kind() == codec_kind::int64 || kind() == codec_kind::float64) && bytes.size() != sizeof(std::int64_t)) {
+    refuse_value(fmt::format("a number has 8 bytes, and this has {}", bytes.size()));
+  }
+  if (is_json() && !python::is_json(bytes)) {
+    const auto parsed = data::parse_json(bytes);
+    refuse_value("it isn't JSON: " +
+                 (parsed ? fmt::format("it has a byte-order mark, or more than {} levels of nesting", json_nesting_max)
+                         : parsed.error().message));
+  }
+  into.format = this;
+  into.bytes = bytes;
+  into.window.reset();
+  into.value = {};
+  if (!has_functions()) return;
+  const with_gil held;
+  into.value = decode(bytes);
+}
+
+void codec::read_windowed(std::string_view bytes, datum& into) const {
+  const auto take = [&](const auto& key) {
+    options_.inner->read(key.key, into);
+    into = in_window(std::move(into), {.start_ms = key.start_ms, .end_ms = key.end_ms});
+  };
+  if (kind() == codec_kind::session_window) {
+    take(value_or_throw(serde<streams::session<std::string>>().read(as_bytes(bytes))));
+  } else {
+    take(value_or_throw(
+        serde<streams::windowed<std::string>>{.size_ms = options_.window_size_ms}.read(as_bytes(bytes))));
+  }
+}
+
+object codec::decode(std::string_view bytes) const {
+  object out;
+  if (is_json()) {
+    out = read_json(bytes, kind() == codec_kind::json_floats);
+  } else if (kind() == codec_kind::int64) {
+    out = make_int(int64_at(bytes));
+  } else if (kind() == codec_kind::float64) {
+    out = object::steal(PyFloat_FromDouble(std::bit_cast<double>(int64_at(bytes))));
+  } else {
+    out = kind() == codec_kind::text ? make_str(bytes) : make_bytes(bytes);
+  }
+  return has_functions() ? options_.after_read(out) : out;
+}
+
+std::string codec::encode(const datum& value) const {
+  if (options_.inner) return encode_windowed(value);
+  if (std::optional<std::string> bytes = convert_without_python(value)) return *std::move(bytes);
+  const with_gil held;
+  const object given = to_python(&value);
+  return encode_object(has_functions() ? options_.before_write(given) : given);
+}
+
+std::string codec::encode_windowed(const datum& key) const {
+  datum inner_key = key;
+  std::optional<window_bounds> window = std::exchange(inner_key.window, std::nullopt);
+  if (!window) {
+    const with_gil held;
+    const object given = to_python(&key);
+    if (!given.is_instance(python_support().windowed))
+      refuse_value("a windowed key can't be of type " + given.type_name());
+    inner_key = datum(given.attribute("key"));
+    if (inner_key.is_null()) refuse_value("the key of a window can't be None");
+    window = {.start_ms = given.attribute("start_ms").integer(), .end_ms = given.attribute("end_ms").integer()};
+  }
+  std::string inner_bytes = options_.inner->encode(inner_key);
+  std::vector<std::byte> out;
+  value_or_throw(kind() == codec_kind::session_window
+                     ? serde<streams::session<std::string>>().write(
+                           {std::move(inner_bytes), window->start_ms, window->end_ms}, out)
+                     : serde<streams::windowed<std::string>>().write(
+                           {std::move(inner_bytes), window->start_ms, window->end_ms}, out));
+  return std::string(as_text(out));
+}
+
+std::optional<std::string> codec::convert_without_python(const datum& value) const {
+  if (value.format == nullptr || value.window) return std::nullopt;
+  if (can_copy_bytes_of(*value.format)) return value.bytes;
+  if (has_functions() || value.format->has_functions()) return std::nullopt;
+  if (value.format->is_json() && kind() == codec_kind::text) {
+    if (const auto text = plain_string(value.bytes)) return std::string(*text);
+  } else if (value.format->is_json() && kind() == codec_kind::int64) {
+    if (const auto number = json_int64(value.bytes)) return int64_bytes(*number);
+  } else if (is_json() && value.format->kind() == codec_kind::int64) {
+    return fmt::format_int(int64_at(value.bytes)).str();
+  } else if (is_json() && value.format->kind() == codec_kind::text) {
+    std::string out;
+    data::append_json_string(out, value.bytes);
+    return out;
+  }
+  return std::nullopt;
+}
+
+std::string codec::encode_object(const object& value) const {
+  PyObject* const raw = value.get();
+  const auto expect = [&](bool fits, std::string_view serde_name, std::string_view type) {
+    if (fits) return;
+    refuse_value(fmt::format("{} writes {}, not {}: give this step another serde with key= or value=", serde_name, type,
+                             value.type_name()));
+  };
+  if (is_json()) {
+    std::string out;
+    write_json(value, options_.convert, out);
+    return out;
+  }
+  if (kind() == codec_kind::int64) {
+    expect(PyLong_Check(raw) && !PyBool_Check(raw), "INT64", "int");
+    return int64_bytes(value.integer());
+  }
+  if (kind() == codec_kind::float64) {
+    expect(PyFloat_Check(raw), "FLOAT64", "float");
+    return int64_bytes(std::bit_cast<std::int64_t>(PyFloat_AsDouble(raw)));
+  }
+  if (kind() == codec_kind::text) expect(PyUnicode_Check(raw), "TEXT", "str");
+  if (kind() == codec_kind::bytes) expect(PyBytes_Check(raw), "BYTES", "bytes");
+  return std::string(value.text());
+}
+
+void bind_codecs(module_functions& to) {
+  to.add<make_codec>("codec");
+  to.add<make_window_codec>("window_codec");
+  to.add<encode_for_python>("encode");
+  to.add<decode_for_python>("decode");
+}
+
+}  // namespace moldau::python

@@ -1,0 +1,126 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "moldau/streams/values.hpp"
+#include "python/binding/object.hpp"
+
+namespace moldau::python {
+
+class codec;
+
+struct window_bounds {
+  std::int64_t start_ms = 0;
+  std::int64_t end_ms = 0;
+};
+
+/// The one type of all keys and values in a Python topology: valid bytes of a known format, a Python object, or null.
+/// Bytes become an object only for a Python function, which gets a new one each time.
+struct datum {
+  datum() = default;
+  datum(const codec& of, std::string_view content) : format(&of), bytes(content) {}
+  /// None becomes null.
+  explicit datum(object from) : value(from.is_none() ? object() : std::move(from)) {}
+  datum(const datum& other) { *this = other; }
+  datum(datum&&) = default;
+  datum& operator=(const datum& other);
+  datum& operator=(datum&&) = default;
+  ~datum() = default;
+
+  [[nodiscard]] bool is_null() const { return format == nullptr && !value; }
+  /// The bytes, if they are JSON that functions see as it is.
+  [[nodiscard]] std::optional<std::string_view> plain_json() const;
+  /// For a regrouped table, whose keys are objects with their encoding in `bytes`.
+  friend bool operator==(const datum& one, const datum& other) { return one.bytes == other.bytes; }
+
+  /// It outlives the datum.
+  const codec* format = nullptr;
+  std::string bytes;
+  /// With a format: the object that was decoded to check the bytes, until a function takes it.
+  mutable object value;
+  /// Of a windowed key; the other members are its inner key.
+  std::optional<window_bounds> window;
+};
+
+}  // namespace moldau::python
+
+template <>
+inline const void* moldau::streams::pointer_to(const python::datum& value) {
+  return value.is_null() ? nullptr : &value;
+}
+
+namespace moldau::python {
+
+[[nodiscard]] inline const datum& datum_at(const void* at) {
+  return *static_cast<const datum*>(at);
+}
+/// Fills a room of the engine, and returns its value.
+const void* set_room(streams::any_value& room, datum value);
+[[nodiscard]] std::unique_ptr<streams::any_value> make_room();
+
+/// Null becomes None. With `copies`, an object that can be changed is copied. Needs the GIL.
+[[nodiscard]] object to_python(const void* value, bool copies = false);
+
+enum class codec_kind : std::uint8_t { bytes, text, int64, float64, json, json_floats, time_window, session_window };
+
+struct codec_options {
+  codec_kind kind = codec_kind::bytes;
+  /// Both or neither: Python functions between the user's objects and those of `kind`.
+  object after_read = {};
+  object before_write = {};
+  /// Of JSON: as for `write_json`.
+  object convert = {};
+  /// Of windows.
+  std::shared_ptr<const codec> inner = {};
+  std::int64_t window_size_ms = 0;
+};
+
+/// The serde of a `datum`. It takes the GIL only where it needs Python.
+class codec final : public streams::any_serde {
+ public:
+  explicit codec(codec_options options) : options_(std::move(options)) {}
+  /// For datums that native steps make. These can't write objects.
+  [[nodiscard]] static const codec& plain(codec_kind kind);
+
+  [[nodiscard]] std::unique_ptr<streams::any_value> make_value() const override;
+  result<void> write(const void* value, std::vector<std::byte>& out) const override;
+  [[nodiscard]] const std::type_info* value_type() const override;
+  [[nodiscard]] bool writes_like(const any_serde& other) const override;
+
+  [[nodiscard]] codec_kind kind() const { return options_.kind; }
+  [[nodiscard]] bool is_json() const { return kind() == codec_kind::json || kind() == codec_kind::json_floats; }
+  [[nodiscard]] bool has_functions() const { return static_cast<bool>(options_.after_read); }
+  /// Null unless the keys are windowed.
+  [[nodiscard]] const std::shared_ptr<const codec>& inner() const { return options_.inner; }
+
+  /// These throw `streams::record_refused`.
+  void read(std::string_view bytes, datum& into) const;
+  [[nodiscard]] std::string encode(const datum& value) const;
+  /// Of bytes that `read` has accepted. Needs the GIL.
+  [[nodiscard]] object decode(std::string_view bytes) const;
+
+ private:
+  void read_windowed(std::string_view bytes, datum& into) const;
+  [[nodiscard]] std::string encode_windowed(const datum& key) const;
+  [[nodiscard]] bool can_copy_bytes_of(const codec& other) const;
+  [[nodiscard]] std::optional<std::string> convert_without_python(const datum& value) const;
+  [[nodiscard]] std::string encode_object(const object& value) const;
+
+  codec_options options_;
+};
+
+using codec_ptr = std::shared_ptr<const codec>;
+
+/// Adds a window to a key.
+[[nodiscard]] datum in_window(datum key, window_bounds window);
+
+[[nodiscard]] datum int64_datum(std::int64_t number);
+/// Of an integer in any format. Throws for anything else.
+[[nodiscard]] std::int64_t int64_of(const datum& number);
+
+}  // namespace moldau::python

@@ -1,0 +1,47 @@
+"""Avro in Confluent's format, with a schema registry."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Mapping
+from typing import Any, TypeVar
+
+from .. import _native
+from ._dataclasses import converter_of
+from ._serdes import Kind, Serde
+from ._tls import find_system_certificates
+
+_T = TypeVar("_T")
+
+
+def _per_process(make: Callable[[], _T]) -> Callable[[], _T]:
+    """A registry's client has a thread, so a forked child needs a new one."""
+    made = {os.getpid(): make()}
+    return lambda: made[pid] if (pid := os.getpid()) in made else made.setdefault(pid, make())
+
+
+class SchemaRegistry:
+    """A registry with Confluent's REST API. `properties` are Confluent's, such as `basic.auth.user.info`."""
+
+    def __init__(self, url: str, properties: Mapping[str, str] | None = None) -> None:
+        if "https:" in url:
+            find_system_certificates()
+        settings = {**(properties or {}), "schema.registry.url": url}
+        self._client = _per_process(lambda: _native.registry(settings))
+
+
+class Avro(Serde):
+    """Records are dicts, or instances of the dataclass `of`. Decimals are `Decimal`; other logical types are plain values.
+
+    Without `schema` it only reads, and gives data as it was written. To write, it also needs the `subject`, usually
+    `<topic>-value`. If the registry can't be reached, the application stops, whatever its error policy.
+    """
+
+    def __init__(self, registry: SchemaRegistry, schema: str | Mapping[str, Any] = "", *, subject: str = "",
+                 of: type | None = None, auto_register: bool = True) -> None:
+        text = schema if isinstance(schema, str) else json.dumps(schema)
+        avro = _per_process(lambda: _native.avro(registry._client(), text, subject, auto_register))
+        read, write = converter_of(Any if of is None else of)
+        super().__init__(Kind.BYTES, lambda data: read(_native.read_avro(avro(), data)),
+                         lambda value: _native.write_avro(avro(), write(value)))

@@ -1,0 +1,143 @@
+"""Converts between annotated types, such as dataclasses, and the plain values of JSON or Avro."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import types
+import typing
+import uuid
+from collections.abc import Callable
+from datetime import date, datetime, time
+from decimal import Decimal
+from typing import Any, NamedTuple
+
+Convert = Callable[[Any], Any]
+
+
+class Converter(NamedTuple):
+    """Both directions raise for a value that doesn't fit the type."""
+
+    read: Convert
+    write: Convert
+
+
+def _unchanged(value: Any) -> Any:
+    return value
+
+
+def _expect(value: Any, *kinds: type) -> Any:
+    if not isinstance(value, kinds) or (isinstance(value, bool) and bool not in kinds):
+        raise TypeError(f"expected {kinds[0].__name__}, not {value!r:.80}")
+    return value
+
+
+def _checked(*kinds: type) -> Convert:
+    return lambda value: value if type(value) is kinds[0] else _expect(value, *kinds)
+
+
+def _to_float(value: Any) -> float:
+    return float(_expect(value, float, int, Decimal))
+
+
+def _to_decimal(value: Any) -> Decimal:
+    return Decimal(_expect(value, Decimal, int, str))
+
+
+def _as_text(kind: Any, parse: Convert, show: Convert) -> Converter:
+    return Converter(lambda text: parse(_expect(text, str)), lambda value: show(_expect(value, kind)))
+
+
+def _date_text(day: date) -> str:
+    if isinstance(day, datetime):
+        raise TypeError(f"expected date, not {day!r}")
+    return day.isoformat()
+
+
+_SIMPLE: dict[object, Converter] = {
+    **{kind: Converter(_checked(kind), _checked(kind)) for kind in (str, int, bool, bytes)},
+    Any: Converter(_unchanged, _unchanged),
+    object: Converter(_unchanged, _unchanged),
+    float: Converter(_to_float, _to_float),
+    Decimal: Converter(_to_decimal, _to_decimal),
+    datetime: _as_text(datetime, datetime.fromisoformat, datetime.isoformat),
+    date: _as_text(date, date.fromisoformat, _date_text),
+    time: _as_text(time, time.fromisoformat, time.isoformat),
+    uuid.UUID: _as_text(uuid.UUID, uuid.UUID, str),
+}
+
+
+def _both(make: Callable[[Convert], Convert], inner: Converter) -> Converter:
+    return Converter(make(inner.read), make(inner.write))
+
+
+def _of_dataclass(kind: type, known: dict[object, Converter]) -> Converter:
+    members: dict[str, Converter] = {}
+    late = [each.name for each in dataclasses.fields(kind) if not each.init]
+
+    def convert(name: str, function: Convert, value: Any) -> Any:
+        try:
+            return function(value)
+        except (TypeError, ValueError, ArithmeticError) as error:
+            raise TypeError(f"{kind.__name__}.{name}: {error}") from None
+
+    def read(plain: Any) -> Any:
+        _expect(plain, dict)
+        values = {name: convert(name, member.read, plain[name]) for name, member in members.items() if name in plain}
+        later = {name: values.pop(name) for name in late if name in values}
+        made = kind(**values)
+        for name, value in later.items():
+            object.__setattr__(made, name, value)
+        return made
+
+    def write(value: Any) -> Any:
+        if type(value) is not kind:
+            raise TypeError(f"expected {kind.__name__}, not {value!r:.80}")
+        return {name: convert(name, member.write, getattr(value, name)) for name, member in members.items()}
+
+    # Before its members, which may be of this type again.
+    known[kind] = Converter(read, write)
+    hints = typing.get_type_hints(kind)
+    members.update({each.name: converter_of(hints[each.name], known) for each in dataclasses.fields(kind)})
+    return known[kind]
+
+
+def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Converter:
+    """Raises TypeError for a type whose values wouldn't come back unchanged."""
+    known = dict(_SIMPLE) if known is None else known
+    if kind in known:
+        return known[kind]
+    if isinstance(kind, type) and dataclasses.is_dataclass(kind):
+        return _of_dataclass(kind, known)
+    if isinstance(kind, type) and issubclass(kind, enum.Enum):
+        return Converter(kind, lambda member: _expect(member, kind).value)
+    origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
+    if origin in (typing.Union, getattr(types, "UnionType")) and len(arguments) == 2 and type(None) in arguments:
+        present = converter_of(next(each for each in arguments if each is not type(None)), known)
+        return _both(lambda function: lambda value: None if value is None else function(value), present)
+    if origin is dict and arguments[:1] in ((), (str,)):
+        item = converter_of(arguments[1] if arguments else Any, known)
+        return _both(lambda function: lambda items: {name: function(each) for name, each in _expect(items, dict).items()},
+                     item)
+    if origin in (list, set, frozenset) or (origin is tuple and arguments[1:] == (...,)):
+        item = converter_of(arguments[0] if arguments else Any, known)
+        return Converter(lambda items: origin(map(item.read, _expect(items, list))),
+                         lambda items: [item.write(each) for each in _expect(items, origin)])
+    raise TypeError(f"{kind!r} has no plain form that reads back unchanged: use another type, or a Custom serde")
+
+
+def plain_form(value: Any) -> Any:
+    """For a value that leaves the application, and so needn't come back with its type."""
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+    if isinstance(value, enum.Enum):
+        return value.value
+    if isinstance(value, (date, time)):
+        return value.isoformat()
+    if isinstance(value, uuid.UUID):
+        return str(value)
+    if isinstance(value, dict):
+        return dict(value.items())
+    if isinstance(value, (set, frozenset)):
+        return list(value)
+    raise TypeError(f"JSON can't hold a value of type {type(value).__name__}")

@@ -1,0 +1,100 @@
+"""Runs a topology in a test."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import threading
+from collections.abc import Iterable, Iterator
+from datetime import timedelta
+from typing import Any
+
+from .. import _native
+from ._builder import Builder
+from ._errors import ErrorPolicy, OnError, StreamsError, native_policy
+from ._graph import Formats
+from ._options import to_ms
+from ._records import Headers, Record
+from ._serdes import SerdeLike, as_serde
+
+
+def _decoded(records: Iterable[tuple[bytes | None, bytes | None, int, Headers]], formats: Formats) -> list[Record]:
+    return [Record(formats.key.decode(key), formats.value.decode(value), timestamp_ms, headers or ())
+            for key, value, timestamp_ms, headers in records]
+
+
+class TopologyDriver:
+    """Runs a topology without a broker, on the caller's thread and in virtual time: Kafka's TopologyTestDriver.
+
+        driver = TopologyDriver(flow)
+        driver.send("lines", None, "to be or not to be")
+        assert driver.table("counts")["be"] == 2
+
+    Every topic has one partition, and a record is processed to its end before `send` returns. Keys and values use the
+    serdes that the topology has for the topic, unless a call names others. A failure that would stop an application
+    raises StreamsError. `start_ms` is the wall clock's first time.
+    """
+
+    def __init__(self, flow: Builder, *, application_id: str = "test", start_ms: int = 0,
+                 on_error: ErrorPolicy = OnError.FAIL, dead_letter_topic: str = "") -> None:
+        self._graph = flow._graph
+        self._now_ms = start_ms
+        self._lock = threading.Lock()
+        self._driver = _native.driver(flow._graph.native, application_id, start_ms, native_policy(on_error),
+                                      dead_letter_topic)
+
+    def send(self, topic: str, key: object, value: object, timestamp_ms: int | None = None, *,
+             headers: Headers = ()) -> None:
+        """Writes a record to a topic that the topology reads. Its default timestamp is the wall clock's time."""
+        matching = (formats for pattern, formats in self._graph.patterns.items() if re.fullmatch(pattern, topic))
+        formats = self._graph.inputs.get(topic) or next(matching, self._graph.defaults)
+        self.send_bytes(topic, formats.key.encode(key), formats.value.encode(value), timestamp_ms, headers=headers)
+
+    def send_bytes(self, topic: str, key: bytes | None, value: bytes | None, timestamp_ms: int | None = None, *,
+                   headers: Headers = ()) -> None:
+        """As `send`, without serdes."""
+        with self._exclusive() as driver:
+            _native.driver_send(driver, topic, key, value, self._now_ms if timestamp_ms is None else timestamp_ms, headers)
+
+    def take(self, topic: str, *, key: SerdeLike = None, value: SerdeLike = None) -> list[Record]:
+        """The records that were written to a topic since the last call. Internal topics count too."""
+        usual = self._graph.outputs.get(topic, self._graph.defaults)
+        with self._exclusive() as driver:
+            records = _native.driver_take(driver, topic)
+        return _decoded(records, Formats(as_serde(key, usual.key), as_serde(value, usual.value)))
+
+    def rows(self, store: str, *, key: SerdeLike = None, value: SerdeLike = None) -> list[Record]:
+        """The rows of a store, in its own order."""
+        usual = self._graph.stores.get(store, self._graph.defaults)
+        with self._exclusive() as driver:
+            records = _native.driver_rows(driver, store)
+        return _decoded(records, Formats(as_serde(key, usual.key), as_serde(value, usual.value)))
+
+    def table(self, store: str) -> dict[Any, Any]:
+        """The values of a store by their keys."""
+        return {row.key: row.value for row in self.rows(store)}
+
+    def topics(self) -> list[str]:
+        """The topics that have been written to."""
+        with self._exclusive() as driver:
+            return _native.driver_topics(driver)
+
+    def advance_wall_clock(self, by: timedelta) -> None:
+        """Moves the wall clock, and calls the punctuations that are due."""
+        with self._exclusive() as driver:
+            self._now_ms += to_ms(by)
+            _native.driver_advance(driver, to_ms(by))
+
+    def restart(self) -> None:
+        """Discards the processors and restores the stores from their changelogs, as an instance does that takes over."""
+        with self._exclusive() as driver:
+            _native.driver_restart(driver)
+
+    @contextlib.contextmanager
+    def _exclusive(self) -> Iterator[_native.Driver]:
+        if not self._lock.acquire(blocking=False):
+            raise StreamsError("the driver is busy: neither its topology's functions nor another thread may call it")
+        try:
+            yield self._driver
+        finally:
+            self._lock.release()

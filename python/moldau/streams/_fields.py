@@ -1,0 +1,162 @@
+"""Steps on a field of the value. On plain JSON, the engine runs them without Python.
+
+The Python code here defines their results. The engine calls it for other formats, and for unusual cases such as a missing
+field, an escape or a very long number.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import decimal
+import enum
+import operator
+from collections.abc import Callable, Mapping
+from decimal import Decimal
+from fractions import Fraction
+from typing import Any, NoReturn
+
+from ._serdes import JSON
+
+_REQUIRED = object()
+_EXACT = decimal.Context(prec=1000, traps=[decimal.Inexact, decimal.InvalidOperation, decimal.Overflow])
+
+
+class Operation(enum.IntEnum):
+    """As `native_operation` in python/binding/step_function.hpp."""
+
+    NONE = 0
+    FIELD = 1
+    EQUAL = 2
+    NOT_EQUAL = 3
+    LESS = 4
+    LESS_OR_EQUAL = 5
+    GREATER = 6
+    GREATER_OR_EQUAL = 7
+    ADD = 8
+    SUBTRACT = 9
+    MINIMUM = 10
+    MAXIMUM = 11
+    ADD_TO_MEAN = 12
+    MERGE_MEANS = 13
+    FINISH_MEAN = 14
+
+
+class NativeStep:
+    """A function that the engine can run by itself."""
+
+    def __init__(self, operation: Operation, path: tuple[str, ...], function: Callable[..., Any],
+                 operand: bytes = b"") -> None:
+        self._operation = operation
+        self._path = path
+        self._function = function
+        self._operand = operand
+
+    def __call__(self, *arguments: Any) -> Any:
+        return self._function(*arguments)
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("fields and conditions don't work with `and`, `or` or `not`: chain filters, or use a lambda")
+
+
+class Condition(NativeStep):
+    """A comparison of a field with a constant, for `filter` and `branch`."""
+
+
+def _exact(value: Any) -> Any:
+    """A float stands for the decimal that it prints as, so that 0.1 equals JSON's 0.1."""
+    return Decimal(repr(value)) if isinstance(value, float) else value
+
+
+class Field(NativeStep):
+    """Made by `field`. It is a function of the value, and comparing it with a constant gives a `Condition`."""
+
+    def __init__(self, path: tuple[str, ...], default: object = _REQUIRED) -> None:
+        def read(value: Any) -> Any:
+            for name in path:
+                if isinstance(value, Mapping) and name in value:
+                    value = value[name]
+                elif dataclasses.is_dataclass(value) and hasattr(value, name):
+                    value = getattr(value, name)
+                elif default is _REQUIRED:
+                    raise KeyError(f"the value has no field {'.'.join(path)}")
+                else:
+                    return default
+            return value
+
+        super().__init__(Operation.FIELD, path, read)
+
+    def _compare(self, operation: Operation, compare: Callable[[Any, Any], Any], constant: object) -> Condition:
+        if constant is not None and not isinstance(constant, (str, int, float, Decimal)):
+            raise TypeError(f"a field is compared with text, a number, a bool or None, not {constant!r}: use a lambda")
+        other = _exact(constant)
+        return Condition(operation, self._path, lambda value: compare(_exact(self(value)), other),
+                         JSON.encode(other) or b"null")
+
+    def __eq__(self, constant: object) -> Condition:  # type: ignore[override]
+        return self._compare(Operation.EQUAL, operator.eq, constant)
+
+    def __ne__(self, constant: object) -> Condition:  # type: ignore[override]
+        return self._compare(Operation.NOT_EQUAL, operator.ne, constant)
+
+    def __lt__(self, constant: object) -> Condition:
+        return self._compare(Operation.LESS, operator.lt, constant)
+
+    def __le__(self, constant: object) -> Condition:
+        return self._compare(Operation.LESS_OR_EQUAL, operator.le, constant)
+
+    def __gt__(self, constant: object) -> Condition:
+        return self._compare(Operation.GREATER, operator.gt, constant)
+
+    def __ge__(self, constant: object) -> Condition:
+        return self._compare(Operation.GREATER_OR_EQUAL, operator.ge, constant)
+
+
+def field(*path: str, default: object = _REQUIRED) -> Field:
+    """A member of the value: `field("amount")`, or for a nested one `field("customer", "country")`.
+
+    Use it in place of a function: `filter(field("amount") > 100)`, `group_by(field("customer"))`. A record without the
+    field fails with KeyError, unless there is a default.
+    """
+    if not all(isinstance(name, str) for name in path):
+        raise TypeError(f"the names of fields are str: {path!r}")
+    return Field(path, default)
+
+
+def _number(value: object) -> int | Decimal:
+    if isinstance(value, bool) or not isinstance(value, (int, float, Decimal)):
+        raise TypeError(f"expected a number, not {value!r:.80}")
+    return Decimal(repr(value)) if isinstance(value, float) else value
+
+
+def _add(one: int | Decimal, other: int | Decimal) -> int | Decimal:
+    return one + other if isinstance(one, int) and isinstance(other, int) else _EXACT.add(one, other)
+
+
+def _negated(number: int | Decimal) -> int | Decimal:
+    return -number if isinstance(number, int) else number.copy_negate()
+
+
+def _merge_means(state: list[Any] | None, other: list[Any]) -> list[Any]:
+    return other if state is None else [_add(state[0], other[0]), state[1] + other[1]]
+
+
+_FOLDS: dict[Operation, Callable[[Any, Any], Any]] = {
+    Operation.ADD: lambda total, number: number if total is None else _add(total, number),
+    Operation.SUBTRACT: lambda total, number: _add(0 if total is None else total, _negated(number)),
+    Operation.MINIMUM: lambda least, number: number if least is None else min(least, number),
+    Operation.MAXIMUM: lambda most, number: number if most is None else max(most, number),
+    Operation.ADD_TO_MEAN: lambda state, number: _merge_means(state, [number, 1]),
+}
+
+MERGE_MEANS = NativeStep(Operation.MERGE_MEANS, (), _merge_means)
+FINISH_MEAN = NativeStep(Operation.FINISH_MEAN, (), lambda state: float(Fraction(state[0]) / state[1]))
+
+
+def fold(operation: Operation, of: Field | Callable[[Any], Any] | str | None = None) -> Callable[[Any, Any], Any]:
+    """The function that adds a value's number to an aggregate, which is None at first."""
+    read = field() if of is None else field(of) if isinstance(of, str) else of
+
+    def add(aggregate: Any, value: Any) -> Any:
+        return _FOLDS[operation](aggregate, _number(read(value)))
+
+    return NativeStep(operation, read._path, add) if isinstance(read, Field) else add

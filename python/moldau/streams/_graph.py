@@ -1,0 +1,82 @@
+"""The state that a builder shares with its streams and tables."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from .. import _native
+from ._fields import NativeStep, Operation
+from ._options import Store, as_store
+from ._serdes import Serde
+
+Function = Callable[..., Any]
+INNER, LEFT, OUTER = range(3)
+
+
+class Formats(NamedTuple):
+    key: Serde
+    value: Serde
+
+
+def count_parameters(function: Function, least: int, most: int) -> int:
+    """The number of arguments to call a step's function with. Raises TypeError if no number in that range fits."""
+    if not callable(function):
+        raise TypeError(f"expected a function, not {function!r}")
+    called = function if inspect.isroutine(function) else type(function).__call__
+    if inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(called) or inspect.isasyncgenfunction(function):
+        raise TypeError(f"{function!r} is async, and the engine can't await it")
+    try:
+        signature = inspect.signature(function)
+    except ValueError:
+        # Some built-in functions have none.
+        return least
+    for count in range(least, most + 1):
+        try:
+            signature.bind(*[None] * count)
+        except TypeError:
+            continue
+        return count
+    raise TypeError(f"this step calls its function with {' or '.join(map(str, range(least, most + 1)))} arguments, "
+                    f"but it takes {signature}")
+
+
+class Graph:
+    def __init__(self, defaults: Formats) -> None:
+        self.native = _native.topology()
+        self.defaults = defaults
+        self.inputs: dict[str, Formats] = {}
+        self.patterns: dict[str, Formats] = {}
+        self.outputs: dict[str, Formats] = {}
+        self.stores: dict[str, Formats] = {}
+        self.versioned_stores: set[str] = set()
+
+    def function(self, function: Function, arguments: int = 1, *, nulls: bool = False,
+                 may_take_key: bool = True) -> _native.Function:
+        """A function takes `arguments`, or the key too if it needs one more."""
+        if isinstance(function, NativeStep):
+            if (arguments == 2) != (Operation.ADD <= function._operation <= Operation.MERGE_MEANS):
+                raise TypeError("this step's function takes two values, which a field or a condition doesn't")
+            return _native.function(self.native, function._function, False, nulls, function._operation, function._path,
+                                    function._operand)
+        takes_key = count_parameters(function, arguments, arguments + may_take_key) > arguments
+        return _native.function(self.native, function, takes_key, nulls, Operation.NONE, (), b"")
+
+    def store(self, given: Store | str, formats: Formats) -> Store:
+        """Remembers a named store's formats, for processors, queries and tests."""
+        store = as_store(given)
+        if store.name:
+            self.stores[store.name] = formats
+            if store.history is not None:
+                self.versioned_stores.add(store.name)
+        return store
+
+    def formats_of_store(self, name: str) -> Formats:
+        if name not in self.stores:
+            raise ValueError(f"the topology has no store named {name!r}; it has {sorted(self.stores)}")
+        return self.stores[name]
+
+    def check_same(self, other: Graph) -> None:
+        if other is not self:
+            raise ValueError("streams and tables of different builders can't be combined")

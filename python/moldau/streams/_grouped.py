@@ -1,0 +1,205 @@
+"""Aggregates of grouped streams and tables, with or without windows."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, Union
+
+from .. import _native
+from ._fields import FINISH_MEAN, MERGE_MEANS, Operation, fold
+from ._graph import Formats, Function, Graph
+from ._options import Store, Windows
+from ._serdes import INT64, JSON, JSON_FLOATS, Serde, SerdeLike, WindowedKeys, aggregate_serde
+from ._table import Table
+
+Number = Union[str, Callable[[Any], Any], None]
+"""The name of a field, a `field`, a function of the value, or None for the value itself."""
+
+
+@dataclass(frozen=True)
+class _Windowing:
+    """Without windows, it changes nothing."""
+
+    windows: Windows | None = None
+    emits_on_close: bool = False
+    has_time_per_input: bool = False
+
+    @property
+    def has_sessions(self) -> bool:
+        return self.windows is not None and self.windows.kind == "sessions"
+
+    def begin(self, graph: Graph, windows: Windows) -> _Windowing:
+        if self.windows is not None or not isinstance(windows, Windows):
+            raise TypeError("windowed takes one kind of windows, such as tumbling(...), and is called once")
+        # One record may count in several windows.
+        _native.copy_arguments(graph.native)
+        return _Windowing(windows)
+
+    def result_key(self, key: Serde) -> Serde:
+        return key if self.windows is None else WindowedKeys(key, None if self.has_sessions else self.windows.length_ms)
+
+    def native(self, result_key: Serde) -> _native.Windows | None:
+        if self.windows is None:
+            return None
+        return _native.windows(self.windows.kind, self.windows.length_ms, self.windows.advance_ms, self.windows.grace_ms,
+                               result_key._codec, self.emits_on_close, self.has_time_per_input)
+
+    def merger(self, graph: Graph, merge: Function | None) -> _native.Function | None:
+        if self.has_sessions != (merge is not None):
+            raise TypeError("an aggregate of sessions needs merge=, and no other takes it")
+        return None if merge is None else graph.function(merge, 2, may_take_key=False)
+
+
+class GroupedStream:
+    """The records of a stream, gathered by key and perhaps by window: Kafka's KGroupedStream and its windowed kinds.
+
+    Records with a null key are dropped. The results of windows have `Windowed` keys.
+    """
+
+    def __init__(self, graph: Graph, at: _native.Position, formats: Formats, nulls: bool,
+                 windowing: _Windowing = _Windowing()) -> None:
+        self._graph = graph
+        self._at = at
+        self._formats = formats
+        self._nulls = nulls
+        self._windowing = windowing
+
+    def windowed(self, windows: Windows) -> GroupedStream:
+        """Gathers the records of each window. Records that come after a window's grace period are dropped."""
+        return GroupedStream(self._graph, self._at, self._formats, self._nulls, self._windowing.begin(self._graph, windows))
+
+    def emit_on_close(self) -> GroupedStream:
+        """The aggregate that follows sends one final result for each window, once the stream's time has closed it."""
+        if self._windowing.windows is None or self._windowing.windows.kind == "unlimited":
+            raise TypeError("emit_on_close needs windows that close")
+        return GroupedStream(self._graph, self._at, self._formats, self._nulls,
+                             dataclasses.replace(self._windowing, emits_on_close=True))
+
+    def count(self, store: Store | str = "") -> Table:
+        """The number of records of each key, as INT64."""
+        return self._table("KSTREAM-AGGREGATE", _native.counting(INT64._codec), INT64, store)
+
+    def sum(self, of: Number = None, store: Store | str = "") -> Table:
+        """The exact sum of a field, or of the values themselves, as JSON."""
+        return self._fold(fold(Operation.ADD, of), fold(Operation.ADD), store)
+
+    def min(self, of: Number = None, store: Store | str = "") -> Table:
+        """The least number of a field, as JSON."""
+        return self._fold(fold(Operation.MINIMUM, of), fold(Operation.MINIMUM), store)
+
+    def max(self, of: Number = None, store: Store | str = "") -> Table:
+        """The greatest number of a field, as JSON."""
+        return self._fold(fold(Operation.MAXIMUM, of), fold(Operation.MAXIMUM), store)
+
+    def mean(self, of: Number = None, store: Store | str = "") -> Table:
+        """The mean of a field, as a float. The store holds the exact `[sum, count]`."""
+        return self._fold(fold(Operation.ADD_TO_MEAN, of), MERGE_MEANS, store).map_values(FINISH_MEAN, value=JSON_FLOATS)
+
+    def reduce(self, join: Function, store: Store | str = "") -> Table:
+        """Makes one value of all: `join(so_far, value)` returns the next."""
+        function = self._graph.function(join, 2, nulls=self._nulls, may_take_key=False)
+        how = _native.aggregating(self._formats.value._codec, None, True, function, None, function)
+        return self._table("KSTREAM-REDUCE", how, self._formats.value, store)
+
+    def aggregate(self, first: object, add: Function, store: Store | str = "", *, merge: Function | None = None,
+                  value: SerdeLike = None) -> Table:
+        """Adds each value to its key's aggregate, which begins as a copy of `first`.
+
+        `add(aggregate, value)` or `add(aggregate, key, value)` returns the new aggregate, or DELETE. It may change the
+        aggregate in place, but must return it too. Sessions also need `merge(aggregate, other)`.
+        """
+        serde = aggregate_serde(first, value, self._graph.defaults.value)
+        how = _native.aggregating(serde._codec, serde.encode(first), False, self._graph.function(add, 2, nulls=self._nulls),
+                                  None, self._windowing.merger(self._graph, merge))
+        return self._table("KSTREAM-AGGREGATE", how, serde, store)
+
+    def cogroup(self, add: Function) -> CogroupedStream:
+        """Begins an aggregate that further streams add to. `add` is as for `aggregate`."""
+        return CogroupedStream(self._graph, self._formats.key, ()).cogroup(self, add)
+
+    def _fold(self, add: Function, merge: Function, store: Store | str) -> Table:
+        how = _native.aggregating(JSON._codec, None, False, self._graph.function(add, 2), None,
+                                  self._graph.function(merge, 2))
+        return self._table("KSTREAM-AGGREGATE", how, JSON, store)
+
+    def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str) -> Table:
+        formats = Formats(self._windowing.result_key(self._formats.key), value)
+        rows = _native.aggregate(self._at, kind, how, self._windowing.native(formats.key),
+                                 self._graph.store(store, formats))
+        return Table(self._graph, rows, formats)
+
+
+class CogroupedStream:
+    """Several streams that add to one aggregate for each key: Kafka's CogroupedKStream."""
+
+    def __init__(self, graph: Graph, key: Serde, inputs: tuple[tuple[_native.Position, _native.Function], ...],
+                 windowing: _Windowing = _Windowing()) -> None:
+        self._graph = graph
+        self._key = key
+        self._inputs = inputs
+        self._windowing = windowing
+
+    def cogroup(self, other: GroupedStream, add: Function) -> CogroupedStream:
+        """Adds a stream, with the function for its records."""
+        self._graph.check_same(other._graph)
+        if other._windowing.windows is not None:
+            raise TypeError("call windowed on the cogroup, not on its streams")
+        added = (other._at, self._graph.function(add, 2, nulls=other._nulls))
+        return CogroupedStream(self._graph, self._key, (*self._inputs, added), self._windowing)
+
+    def windowed(self, windows: Windows) -> CogroupedStream:
+        """An aggregate for each key and window. A window closes for all streams at once."""
+        return CogroupedStream(self._graph, self._key, self._inputs, self._windowing.begin(self._graph, windows))
+
+    def with_time_per_input(self) -> CogroupedStream:
+        """A window closes for each stream by that stream's own time, as in Kafka Streams."""
+        if self._windowing.windows is None:
+            raise TypeError("with_time_per_input follows windowed")
+        return CogroupedStream(self._graph, self._key, self._inputs,
+                               dataclasses.replace(self._windowing, has_time_per_input=True))
+
+    def aggregate(self, first: object, store: Store | str = "", *, merge: Function | None = None,
+                  value: SerdeLike = None) -> Table:
+        """A table of the aggregates, as from `GroupedStream.aggregate`."""
+        formats = Formats(self._windowing.result_key(self._key), aggregate_serde(first, value, self._graph.defaults.value))
+        how = _native.aggregating(formats.value._codec, formats.value.encode(first), False, None, None,
+                                  self._windowing.merger(self._graph, merge))
+        rows = _native.cogroup(self._inputs, how, self._windowing.native(formats.key), self._graph.store(store, formats))
+        return Table(self._graph, rows, formats)
+
+
+class GroupedTable:
+    """The rows of a table, gathered by another key: Kafka's KGroupedTable. An update takes back the row before it."""
+
+    def __init__(self, graph: Graph, at: _native.Position, formats: Formats) -> None:
+        self._graph = graph
+        self._at = at
+        self._formats = formats
+
+    def count(self, store: Store | str = "") -> Table:
+        """The number of rows of each key, as INT64."""
+        return self._table("KTABLE-AGGREGATE", _native.counting(INT64._codec), INT64, store)
+
+    def sum(self, of: Number = None, store: Store | str = "") -> Table:
+        """The exact sum of a field of the rows, or of the rows themselves, as JSON."""
+        return self.aggregate(None, fold(Operation.ADD, of), fold(Operation.SUBTRACT, of), store, value=JSON)
+
+    def reduce(self, add: Function, subtract: Function, store: Store | str = "") -> Table:
+        """Makes one value of all rows of a key: `add(so_far, row)` and `subtract(so_far, old_row)` return the next."""
+        how = _native.aggregating(self._formats.value._codec, None, True, self._graph.function(add, 2, may_take_key=False),
+                                  self._graph.function(subtract, 2, may_take_key=False), None)
+        return self._table("KTABLE-REDUCE", how, self._formats.value, store)
+
+    def aggregate(self, first: object, add: Function, subtract: Function, store: Store | str = "", *,
+                  value: SerdeLike = None) -> Table:
+        """As `GroupedStream.aggregate`, and `subtract` takes an old row back."""
+        serde = aggregate_serde(first, value, self._graph.defaults.value)
+        how = _native.aggregating(serde._codec, serde.encode(first), False, self._graph.function(add, 2),
+                                  self._graph.function(subtract, 2), None)
+        return self._table("KTABLE-AGGREGATE", how, serde, store)
+
+    def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str) -> Table:
+        formats = Formats(self._formats.key, value)
+        return Table(self._graph, _native.aggregate(self._at, kind, how, None, self._graph.store(store, formats)), formats)

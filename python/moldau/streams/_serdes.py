@@ -1,0 +1,148 @@
+"""Serdes: the formats of keys and values in topics and stores."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import functools
+import typing
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any, Union
+
+from .. import _native
+from . import _support  # noqa: F401 (the native module needs it)
+from ._dataclasses import Convert, converter_of, plain_form
+
+
+class Kind(enum.IntEnum):
+    """As `codec_kind` in python/binding/codec.hpp."""
+
+    BYTES = 0
+    TEXT = 1
+    INT64 = 2
+    FLOAT64 = 3
+    JSON = 4
+    JSON_FLOATS = 5
+
+
+def _refuse_other_type(value: object) -> Any:
+    raise TypeError(f"plain JSON wouldn't give a {type(value).__name__} back: give this step a serde with key= or value=, "
+                    "such as a dataclass or Json(set[str])")
+
+
+class Serde:
+    """A format of keys or values. None is always Kafka's null, and never reaches a serde."""
+
+    def __init__(self, kind: Kind, read: Convert | None = None, write: Convert | None = None) -> None:
+        self._codec = _native.codec(kind, read, write, _refuse_other_type)
+
+    def encode(self, value: object) -> bytes | None:
+        """The bytes of a value in a topic."""
+        return _native.encode(self._codec, value)
+
+    def decode(self, data: bytes | None) -> Any:
+        """The value of a topic's bytes."""
+        return _native.decode(self._codec, data)
+
+    def _output_codec(self) -> _native.Codec:
+        """For a topic that the application doesn't read back."""
+        return self._codec
+
+    def _writes_like(self, other: Serde) -> bool:
+        return self is other
+
+
+class Json(Serde):
+    """JSON in UTF-8. Integers have any size, and other numbers are read as `Decimal`, or with `floats` as `float`.
+
+    `of` is a dataclass or another annotation, such as `set[str]`. Values are then checked and converted. Members of an
+    object that the dataclass lacks are ignored.
+    """
+
+    def __init__(self, of: Any = None, *, floats: bool = False) -> None:
+        self._of = of
+        self._kind = Kind.JSON_FLOATS if floats else Kind.JSON
+        super().__init__(self._kind, *(() if of is None else converter_of(of)))
+
+    def _output_codec(self) -> _native.Codec:
+        return _native.codec(self._kind, None, None, plain_form) if self._of is None else self._codec
+
+    def _writes_like(self, other: Serde) -> bool:
+        return isinstance(other, Json) and self._of == other._of
+
+
+class Custom(Serde):
+    """A format of your own, such as `Custom(pickle.loads, pickle.dumps)`. Both functions run on several threads."""
+
+    def __init__(self, read: Callable[[bytes], Any], write: Callable[[Any], bytes]) -> None:
+        super().__init__(Kind.BYTES, read, write)
+
+
+class WindowedKeys(Serde):
+    """Kafka's format of a key with its window. Sessions have no size."""
+
+    def __init__(self, inner: Serde, size_ms: int | None) -> None:
+        self.inner = inner
+        self.size_ms = size_ms
+        self._codec = _native.window_codec(inner._codec, size_ms)
+
+    def _writes_like(self, other: Serde) -> bool:
+        return isinstance(other, WindowedKeys) and self.size_ms == other.size_ms and self.inner._writes_like(other.inner)
+
+
+BYTES = Serde(Kind.BYTES)
+TEXT = Serde(Kind.TEXT)
+"""`str` as UTF-8."""
+INT64 = Serde(Kind.INT64)
+"""`int` as the 8 bytes of Java's LongSerializer."""
+FLOAT64 = Serde(Kind.FLOAT64)
+"""`float` as the 8 bytes of Java's DoubleSerializer."""
+JSON = Json()
+JSON_FLOATS = Json(floats=True)
+
+SerdeLike = Union[Serde, type, None]
+"""A dataclass stands for `Json(that_class)`, and None for the step's default."""
+
+
+@functools.cache
+def _json_of(kind: type) -> Json:
+    return Json(kind)
+
+
+def as_serde(given: SerdeLike, default: Serde) -> Serde:
+    if given is None:
+        return default
+    if isinstance(given, Serde):
+        return given
+    if isinstance(given, type) and dataclasses.is_dataclass(given):
+        return _json_of(given)
+    raise TypeError(f"a serde is a dataclass or a Serde, such as TEXT or JSON, not {given!r}")
+
+
+def result_serde(function: Callable[..., Any], given: SerdeLike, default: Serde) -> Serde:
+    """A function that is a dataclass, or is annotated to return one, needs no serde."""
+    if given is not None:
+        return as_serde(given, default)
+    try:
+        returned = function if isinstance(function, type) else typing.get_type_hints(function).get("return")
+        return _json_of(returned) if isinstance(returned, type) and dataclasses.is_dataclass(returned) else default
+    except (NameError, TypeError):
+        # The default serde refuses such a value if it is ever stored.
+        return default
+
+
+def _has_floats(value: object) -> bool:
+    if isinstance(value, (dict, list, tuple)):
+        return any(map(_has_floats, value.values() if isinstance(value, dict) else value))
+    return isinstance(value, float)
+
+
+def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:
+    """The serde that gives an aggregate back with the types of its first value."""
+    if given is None and (dataclasses.is_dataclass(first) or isinstance(first, Decimal)):
+        kind: type = type(first)
+        return _json_of(kind)
+    if given is None and _has_floats(first):
+        return JSON_FLOATS
+    return as_serde(given, default)

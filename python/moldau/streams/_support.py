@@ -1,0 +1,36 @@
+"""The names that the native module uses."""
+
+from __future__ import annotations
+
+import sys
+from copy import deepcopy
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
+
+from .. import _native
+from ._errors import describe_exception, make_error
+from ._records import Windowed
+
+__all__ = ["DELETE", "Decimal", "Windowed", "deepcopy", "describe_exception", "make_error", "to_epoch_ms"]
+
+_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+
+
+class _Delete:
+    def __repr__(self) -> str:
+        return "DELETE"
+
+
+DELETE = _Delete()
+"""An aggregate's function returns this to delete the row."""
+
+
+def to_epoch_ms(time: object) -> int:
+    if isinstance(time, datetime) and time.utcoffset() is not None:
+        return (time - _EPOCH) // timedelta(milliseconds=1)
+    if isinstance(time, int) and not isinstance(time, bool):
+        return time
+    raise TypeError(f"a time is an int of ms since 1970, or a datetime with a time zone, not {time!r}")
+
+
+_native.set_support(sys.modules[__name__])

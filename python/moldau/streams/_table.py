@@ -1,0 +1,94 @@
+"""Tables, and their steps."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from .. import _native
+from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph
+from ._options import Store, Suppression
+from ._serdes import SerdeLike, WindowedKeys, as_serde, result_serde
+
+if TYPE_CHECKING:
+    from ._grouped import GroupedTable
+    from ._stream import Stream
+
+
+class Table:
+    """The last value of each key, and its changes: Kafka's KTable.
+
+    A null value deletes the row, so functions never see one. They take `(value)` or `(key, value)`. A step keeps its own
+    rows only if `store` has a name.
+    """
+
+    def __init__(self, graph: Graph, rows: _native.Rows, formats: Formats) -> None:
+        self._graph = graph
+        self._rows = rows
+        self._formats = formats
+
+    def filter(self, keep: Function, store: Store | str = "") -> Table:
+        """Keeps the rows for which `keep` returns a true value."""
+        rows = _native.filter_rows(self._rows, self._graph.function(keep), self._graph.store(store, self._formats))
+        return Table(self._graph, rows, self._formats)
+
+    def map_values(self, change: Function, store: Store | str = "", *, value: SerdeLike = None) -> Table:
+        """Changes the rows' values. None deletes the row."""
+        formats = Formats(self._formats.key, result_serde(change, value, self._graph.defaults.value))
+        rows = _native.map_rows(self._rows, self._graph.function(change), formats.value._codec,
+                                self._graph.store(store, formats))
+        return Table(self._graph, rows, formats)
+
+    def to_stream(self, *, nulls: bool = False, name: str = "") -> Stream:
+        """Every change of a row as a record. With `nulls`, the stream's functions are called for deletions too."""
+        from ._stream import Stream
+        return Stream(self._graph, _native.to_stream(self._rows, name), self._formats, nulls)
+
+    def group_by(self, choose: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> GroupedTable:
+        """Regroups the rows: `choose` returns a pair of the new key and value."""
+        from ._grouped import GroupedTable
+        formats = Formats(as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value))
+        at = _native.regroup(self._rows, self._graph.function(choose), formats.key._codec, name)
+        return GroupedTable(self._graph, _native.with_codecs(at, formats.key._codec, formats.value._codec, False), formats)
+
+    def suppress(self, until: Suppression, *, name: str = "") -> Table:
+        """Holds changes back, so that fewer come out: see `until_window_closes` and `until_time_limit`."""
+        rows = _native.suppress(self._rows, until.wait_ms, until.max_records, until.max_bytes, name)
+        return Table(self._graph, rows, self._formats)
+
+    def join(self, other: Table, make: Function, store: Store | str = "", *, on: Function | None = None,
+             value: SerdeLike = None) -> Table:
+        """Joins rows of the same key: `make(left, right)`, or with the key first. The result changes with both tables.
+
+        `on` makes it a foreign-key join: it takes a row of this table, and returns a key of `other` or None.
+        """
+        return self._join(INNER, other, make, store, on, value)
+
+    def left_join(self, other: Table, make: Function, store: Store | str = "", *, on: Function | None = None,
+                  value: SerdeLike = None) -> Table:
+        """As `join`, and a row of this table without a partner is joined with None."""
+        return self._join(LEFT, other, make, store, on, value)
+
+    def outer_join(self, other: Table, make: Function, store: Store | str = "", *, value: SerdeLike = None) -> Table:
+        """As `left_join`, for the rows of both tables."""
+        return self._join(OUTER, other, make, store, None, value)
+
+    def _join(self, kind: int, other: Table, make: Function, store: Store | str, on: Function | None,
+              value: SerdeLike) -> Table:
+        if not isinstance(other, Table):
+            raise TypeError("a table joins only another table")
+        if on is not None and isinstance(other._formats.key, WindowedKeys):
+            raise TypeError("a foreign key can't name the rows of a table with windows")
+        self._graph.check_same(other._graph)
+        formats = Formats(self._formats.key, result_serde(make, value, self._graph.defaults.value))
+        rows = _native.join_tables(self._rows, other._rows, None if on is None else self._graph.function(on),
+                                   self._graph.function(make, 2), kind, formats.value._codec,
+                                   self._graph.store(store, formats))
+        return Table(self._graph, rows, formats)
+
+
+class GlobalTable:
+    """A table that every instance holds in full, for `Stream.join` by any key: Kafka's GlobalKTable."""
+
+    def __init__(self, graph: Graph, rows: _native.Rows) -> None:
+        self._graph = graph
+        self._rows = rows

@@ -1,0 +1,13 @@
+# moldau.streams for Python, from the package that python/CMakeLists.txt lays out in the build folder.
+if(NOT TARGET python_binding)
+  return()
+endif()
+set(common NEEDS python_binding
+           ENVIRONMENT PYTHONPATH=${PROJECT_BINARY_DIR}/python:${PROJECT_SOURCE_DIR}/testing/python:${PROJECT_SOURCE_DIR})
+moldau_test(streams.python KIND unit ${common} UNITTEST test_recorded_runs test_values test_steps test_example.Page)
+list(APPEND common PROGRAM TIMEOUT 600)
+moldau_test(streams.python_cluster KIND faults SLOW ${common} UNITTEST test_application test_example.OnMoldau)
+moldau_test(streams.python_lifetime KIND faults SLOW ${common} UNITTEST test_lifetime)
+moldau_test(streams.python_kills KIND faults SLOW ${common} UNITTEST test_kills.OnThreeNodes)
+moldau_test(streams.python_kafka KIND interop REQUIRES interop_peers ${common}
+            UNITTEST test_example.OnKafka test_kills.OnKafka)

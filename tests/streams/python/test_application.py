@@ -1,0 +1,151 @@
+"""Applications in this process, on a real broker."""
+
+import contextlib
+import threading
+import unittest
+from dataclasses import dataclass
+from datetime import timedelta
+from decimal import Decimal
+
+import moldau.streams as ms
+from cluster_case import ClusterCase
+from testbed.ports import free_ports
+from testbed.waiting import wait_until
+
+MINUTE = timedelta(minutes=1)
+PAYMENT = {"type": "record", "name": "Payment", "fields": [
+    {"name": "id", "type": "long"}, {"name": "note", "type": ["null", "string"]},
+    {"name": "amount", "type": {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}}]}
+
+
+@dataclass
+class Payment:
+    id: int
+    amount: Decimal
+    note: str | None = None
+
+
+def until_answer(query, expected):
+    def is_expected():
+        with contextlib.suppress(ms.TryAgain):
+            return query() == expected
+        return False
+
+    wait_until(f"a query returns {expected}", is_expected)
+
+
+class Applications(ClusterCase):
+    def application(self, flow, **options):
+        return ms.Application(flow, self.name, self.cluster.bootstrap_servers, state_dir=self.folder, **options)
+
+    def test_threads_share_the_work_and_stores_answer_queries(self):
+        words, names = self.topic("words", 4), self.topic("names")
+        flow = ms.Builder()
+        flow.stream(names).select_key(ms.field()).to(self.output)
+        known = flow.global_table(self.output, "known")
+        threads, states, local = set(), [], threading.local()
+
+        def note_thread(_):
+            local.seen = getattr(local, "seen", object())
+            threads.add(local.seen)
+
+        grouped = flow.stream(words, timestamp_of=lambda _: 90_000).group_by(ms.field())
+        grouped.count("counts").to_stream().peek(note_thread).left_join(known, lambda count, name: count)
+        grouped.windowed(ms.tumbling(MINUTE)).count("minutes")
+        self.write([f"word{number % 20}" for number in range(2000)], words)
+        self.write(["word1"], names)
+        with self.assertLogs("moldau.streams", "INFO") as logs:
+            with self.application(flow, threads=2, guarantee="exactly_once",
+                                  on_state_change=lambda now, _: states.append(now)) as app:
+                counts, minutes = app.store("counts"), app.store("minutes")
+                until_answer(lambda: {row.key: row.value for row in counts.range()}, {f"word{n}": 100 for n in range(20)})
+                until_answer(lambda: (counts.find("word1"), counts.find("no")), (100, None))
+                until_answer(lambda: list(minutes.fetch("word1")),
+                             [ms.Record(ms.Windowed("word1", 60_000, 120_000), 100, 90_000)])
+                until_answer(lambda: app.store("known").find("word1"), "word1")
+                self.assertEqual(len(counts.hosts()), 4)
+        self.assertIn(len(threads), (1, 2))
+        self.assertEqual((app.state, states[-1]), ("stopped", "stopped"))
+        self.assertGreaterEqual(app.metrics().processed, 4000)
+        self.assertIn("has been assigned", "".join(logs.output))
+        self.assertRaisesRegex(ms.StreamsError, "isn't running", counts.find, "word1")
+
+    def test_nothing_after_an_exception_is_committed(self):
+        self.write([1, 0, 2])
+        for function, expected in ((lambda number: 2 // number, []), (abs, [1, 0, 2])):
+            flow = ms.Builder()
+            flow.stream(self.input).map_values(function).to(self.output)
+            app = self.application(flow, guarantee="exactly_once", commit_interval=timedelta(seconds=0 if expected else 9))
+            if expected:
+                with app:
+                    wait_until("all are written", lambda: len(self.read()) >= 3)
+            else:
+                with self.assertLogs("moldau.streams", "ERROR"), self.assertRaises(ms.StreamsError) as raised:
+                    app.run()
+                self.assertIn("at offset 1", str(raised.exception))
+                self.assertIsInstance(raised.exception.__cause__, ZeroDivisionError)
+                self.assertEqual(app.state, "failed")
+            self.assertEqual(self.read(), expected)
+
+    def test_a_function_may_call_its_application(self):
+        outcomes = []
+
+        def call_back(_):
+            for call in (app.wait, lambda: app.store("rows").find("k"), app.close):
+                try:
+                    outcomes.append(call())
+                except ms.StreamsError:
+                    outcomes.append("refused")
+
+        flow = ms.Builder()
+        flow.table(self.output, "rows")
+        flow.stream(self.input).for_each(call_back)
+        app = self.application(flow).start()
+        self.write([1])
+        self.assertTrue(app.wait(MINUTE))
+        self.assertEqual(outcomes, ["refused", "refused", None])
+
+    def test_a_listener_may_close_its_application(self):
+        flow = ms.Builder()
+        flow.stream(self.input).to(self.output)
+        app = self.application(flow, on_state_change=lambda now, _: now == "running" and app.close())
+        self.assertTrue(app.start().wait(MINUTE))
+
+    def test_a_wrong_property_fails_the_start(self):
+        flow = ms.Builder()
+        flow.stream(self.input).to(self.output)
+        self.assertRaisesRegex(ms.StreamsError, "linger.mss", self.application(flow, properties={"linger.mss": 1}).start)
+
+    def test_the_record_cache_forwards_the_latest_result_at_the_close(self):
+        flow = ms.Builder()
+        flow.stream(self.input).group_by(ms.field("k")).sum("n", "sums").to_stream().to(self.output)
+        self.write([{"k": "hot", "n": 1}] * 1000)
+        with self.application(flow, record_cache_bytes=1 << 20, commit_interval=10 * MINUTE) as app:
+            until_answer(lambda: app.store("sums").find("hot"), 1000)
+            self.assertEqual(self.read(), [])
+        self.assertEqual(self.read(), [1000])
+
+    def test_avro_goes_through_the_registry(self):
+        registry = ms.SchemaRegistry(self.cluster.schema_registry_url)
+        payments, seen = self.topic("payments"), []
+        typed = ms.Avro(registry, PAYMENT, subject=f"{payments}-value", of=Payment)
+        amount = Decimal("1234567890123456789012.30")
+        flow = ms.Builder()
+        flow.stream(self.input).map_values(lambda number: Payment(number, amount)).to(payments, value=typed)
+        flow.stream(payments, value=ms.Avro(registry)).filter(ms.field("id") > 1).for_each(seen.append)
+        self.write([1, 2**62])
+        with self.application(flow):
+            wait_until("the payment is read", lambda: seen)
+        self.assertEqual(seen, [{"id": 2**62, "note": None, "amount": amount}])
+        self.assertEqual(typed.decode(typed.encode(Payment(1, amount, "é"))), Payment(1, amount, "é"))
+        self.assertRaises(ms.StreamsError, typed.encode, Payment(1, Decimal("0.001")))
+
+
+class WithoutARegistry(unittest.TestCase):
+    def test_no_policy_skips_a_record(self):
+        registry = ms.SchemaRegistry(f"http://127.0.0.1:{free_ports(1)[0]}", {"max.retries": "0"})
+        flow = ms.Builder()
+        flow.stream("in", value=ms.Avro(registry)).to("out")
+        with self.assertRaises(ms.StreamsError) as raised:
+            ms.TopologyDriver(flow, on_error=ms.OnError.SKIP).send_bytes("in", None, bytes([0, 0, 0, 0, 1, 2]))
+        self.assertIsInstance(raised.exception.__cause__, ms.Unavailable)
