@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """moldau's Streams beside Kafka Streams 4.3.1 on one moldau broker: `./dev bench streams`.
 
-Rows: streams.{filter,flat_map,count,window,stream_table,stream_stream,count_large}.{per_cpu,wall}, streams.restore,
-streams.memory, streams.first_output, streams.count_large.{memory,fixed_mb}, streams.exactly_once.{share,wall},
+Rows: streams.{filter,flat_map,count,count_hot,window,stream_table,stream_stream,count_large}.{per_cpu,wall},
+streams.restore, streams.memory, streams.first_output, streams.count_large.{memory,fixed_mb},
+streams.exactly_once.{share,wall},
 streams.nexmark.{q1,q3,q5,q7,q8}.{per_cpu,wall}, streams.failover and streams.failover.since_kill.
 docs/internals/benchmarks.md defines them.
 
@@ -47,8 +48,11 @@ class Workload:
         return self.stream_records + (self.keys if self.topology == "stream_table" else 0)
 
 
+# With this few keys, moldau runs with a record cache too.
+HOT_KEYS = 10
 WORKLOADS = {
     "count": Workload("count", 1_500_000),
+    "count_hot": Workload("count", 1_500_000, keys=HOT_KEYS),
     "window": Workload("window", 1_500_000),
     "stream_table": Workload("stream_table", 500_000),
     "stream_stream": Workload("stream_stream", 500_000),
@@ -76,6 +80,7 @@ class WorkloadInput(Input):
         self.records = load.stream_records
         self.pass_mb = max(2 * load.input_records, load.keys) * (load.key_bytes + load.value_bytes) // MB
         self.properties = {"state.memory.max.bytes": load.budget_mb * MB}
+        self.caches_ours = load.keys <= HOT_KEYS and bool(self.last_of)
 
     def prepare_pass(self, application_id: str) -> None:
         if self.load.topology == "restore":

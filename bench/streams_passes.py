@@ -74,6 +74,8 @@ class Input:
     digest = "digest"
     # "key" or "window", if a record cache leaves out all but the last of several updates.
     last_of = ""
+    # Whether moldau runs with a record cache of Kafka's default size.
+    caches_ours = False
     # Subclasses set these: the records that a pass waits for, the memory that it fills, and its own properties.
     records: int
     partial_results = 0
@@ -98,7 +100,8 @@ class Input:
         return bench_streams("expect", **self.shape, last_of=self.last_of)
 
     def check_output(self, who: str, topic: str) -> None:
-        only_last = {"last_of": self.last_of} if self.last_of and who == "kafka" else {}
+        is_cached = who == "kafka" or (who == OURS and self.caches_ours)
+        only_last = {"last_of": self.last_of} if self.last_of and is_cached else {}
         expected = self.expected_last_updates if only_last else self.expected
         found = bench_streams("digest", bootstrap=self.broker.bootstrap, topic=topic, **only_last)
         method.check_output(f"{who}'s output", *({key: one[key] for key in ("records", self.digest)}
@@ -116,6 +119,8 @@ class Input:
         name = f"pass-{next(self.numbers)}"
         output, state, file = f"{name}-output", self.folder / name, self.folder / "pass.properties"
         cache = {"statestore.cache.max.bytes": 0} if who == UNCACHED else {}
+        if who == OURS and self.caches_ours:
+            cache = {"statestore.cache.max.bytes": 10 * MB}
         write_properties(file, {**PROPERTIES, **cache, "bootstrap.servers": self.broker.bootstrap, "application.id": name,
                                 "state.dir": state, **self.properties, **(more or {})})
         try:
