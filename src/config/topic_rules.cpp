@@ -80,8 +80,8 @@ bool is_rule_violation(errc code, std::string_view message) {
 
 bool is_cluster_topic(const broker_config& config, std::string_view name) {
   // The last is for the tiered storage of Apache Kafka's brokers.
-  constexpr std::array<std::string_view, 5> fixed{"__consumer_offsets", "__transaction_state", "__share_group_state", mirror_state_topic,
-                                                  "__remote_log_metadata"};
+  constexpr std::array<std::string_view, 5> fixed{"__consumer_offsets", "__transaction_state", "__share_group_state",
+                                                  mirror_state_topic, "__remote_log_metadata"};
   return std::ranges::find(fixed, name) != fixed.end() || name == config.string("moldau.schema.registry.topic");
 }
 

@@ -45,7 +45,8 @@ result<void> consumer_reconciler::subscribe(std::string_view member, const consu
   // A first expression that matches nothing yet changes no assignment.
   const bool has_other_matches =
       has_regex_changed && (!before.regex.empty() || !group_.topics_matching(next.regex).empty());
-  if (has_other_matches || before.topics != next.topics || before.assignor != next.assignor || before.rack != next.rack) {
+  if (has_other_matches || before.topics != next.topics || before.assignor != next.assignor ||
+      before.rack != next.rack) {
     needs_epoch_ = true;
   }
   edit_.set_subscription(member, next);
