@@ -6,7 +6,8 @@ import subprocess
 from collections.abc import Iterable
 from pathlib import Path
 
-FOLDERS = ("include", "src", "connectors", "testing", "apps", "tests", "bench", "examples", "python", "docs", "tools", "cmake")
+FOLDERS = ("include", "src", "connectors", "testing", "apps", "tests", "bench", "examples", "python", "docs",
+           "tools", "cmake")
 PASSED = "tools/lint/passed.txt"
 OLDER = "tools/lint/older.txt"
 RULES = (".clang-tidy", "tools/lint/gcc12_coroutines.query")
