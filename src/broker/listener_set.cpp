@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include "broker/acceptor.hpp"
@@ -23,6 +24,26 @@ bool has_endpoint(const std::vector<config::endpoint>& endpoints, const config::
   return std::ranges::find(endpoints, wanted) != endpoints.end();
 }
 
+/// Without this, an edit of the file that has no effect would go unnoticed.
+void warn_of_overridden_listeners(const std::vector<config::endpoint>& of_file,
+                                  const std::vector<config::endpoint>& in_effect, const base::logger& log) {
+  for (const config::endpoint& one : of_file) {
+    const auto used = std::ranges::find(in_effect, one.listener, &config::endpoint::listener);
+    if (used == in_effect.end()) {
+      log.warn("the listener {} of the file stays closed, because the dynamic property listeners lacks it",
+               one.listener);
+    } else if (*used != one) {
+      log.warn("the listener {} differs from the file: dynamic properties make it {} on {}", one.listener,
+               name(used->protocol), rt::endpoint{used->host, used->port}.to_string());
+    }
+  }
+}
+
+std::vector<config::endpoint> listeners_of_file(config::broker_config config) {
+  std::ignore = config.apply_dynamic({}, {});
+  return config.broker_listeners();
+}
+
 }  // namespace
 
 listener_set::listener_set(node& owner, acceptor& sockets, std::string host_name, std::function<void()> on_change)
@@ -34,6 +55,7 @@ listener_set::listener_set(node& owner, acceptor& sockets, std::string host_name
       configured_(owner.view().config->broker_listeners()) {}
 
 rt::task<void> listener_set::start() {
+  warn_of_overridden_listeners(configured_, node_.view().config->broker_listeners(), node_.log());
   co_await close_removed();
   co_await open_added();
   acceptor_.start(true);
@@ -54,15 +76,18 @@ rt::task<void> listener_set::stop() {
 result<void> listener_set::check(const config::broker_config& proposed) const {
   // All are held together, because two new listeners may want the same port.
   std::vector<std::unique_ptr<rt::listener>> probes;
+  const std::vector<config::endpoint> of_file = listeners_of_file(proposed);
   for (const config::endpoint& wanted : proposed.broker_listeners()) {
     const auto present = std::ranges::find(configured_, wanted.listener, &config::endpoint::listener);
-    if (present == configured_.end()) {
-      MOLDAU_TRY_ASSIGN(probes.emplace_back(), acceptor_.try_bind(wanted.listener, {wanted.host, wanted.port}));
-    } else if (*present != wanted) {
+    const bool is_open = present != configured_.end();
+    // A listener may return to the file's in one step, because one that the file advertises can't be removed first.
+    if (is_open && *present != wanted && !has_endpoint(of_file, wanted)) {
       return fail(errc::invalid_request,
                   fmt::format("The {} of the listener {} can't change while it is open: remove it, then add it again.",
                               present->protocol != wanted.protocol ? "security protocol" : "address", wanted.listener));
     }
+    if (is_open && present->port == wanted.port) continue;
+    MOLDAU_TRY_ASSIGN(probes.emplace_back(), acceptor_.try_bind(wanted.listener, {wanted.host, wanted.port}));
   }
   return {};
 }

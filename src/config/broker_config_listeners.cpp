@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "config/broker_config_builder.hpp"
+#include "config/listener_security.hpp"
 #include "config/text.hpp"
 
 namespace moldau::config {
@@ -18,6 +19,11 @@ constexpr std::string_view protocol_map_property = "listener.security.protocol.m
 const endpoint* find_endpoint(const std::vector<endpoint>& endpoints, std::string_view listener) {
   const auto found = std::ranges::find(endpoints, listener, &endpoint::listener);
   return found == endpoints.end() ? nullptr : &*found;
+}
+
+/// A login counts for more than TLS, which by itself may admit anybody.
+bool is_weaker_protocol(security_protocol one, security_protocol than) {
+  return std::pair(uses_sasl(one), uses_tls(one)) < std::pair(uses_sasl(than), uses_tls(than));
 }
 
 }  // namespace
@@ -58,6 +64,15 @@ void broker_config_builder::override_protocols(std::string_view text) {
     wrong(protocol_map_property,
           fmt::format("{} must keep {}:{}, because the nodes use that listener among themselves.",
                       protocol_map_property, listener, name(protocol)));
+  }
+  // The stored map may be older than the file, whose listeners may have been added or secured since.
+  for (const endpoint& of_file : out.broker_listeners_) {
+    security_protocol& stored = next.emplace(of_file.listener, of_file.protocol).first->second;
+    if (!is_weaker_protocol(stored, of_file.protocol)) continue;
+    wrong(protocol_map_property,
+          fmt::format("{} can't lower {} to {}, because the file has {}. Correct or delete the dynamic value.",
+                      protocol_map_property, of_file.listener, name(stored), name(of_file.protocol)));
+    stored = of_file.protocol;
   }
   out.protocols_ = std::move(next);
 }

@@ -133,6 +133,38 @@ class Listeners(ClusterTest):
         node.restart(hard=False)
         self.assertFalse(is_open(port))
 
+    def restart_with_file(self, node, *properties):
+        node.properties |= dict(one.split("=", 1) for one in properties)
+        node.write_config()
+        node.restart(hard=False)
+
+    def test_a_stored_protocol_does_not_weaken_a_listener_that_the_file_secures_later(self):
+        node = self.single().start()
+        port, = free_ports(1)
+        self.change(node, *listeners_of(node, NEW=port))
+        self.restart_with_file(node, *listeners_of(node, "SASL_PLAINTEXT", NEW=port),
+                               "listener.name.new.sasl.enabled.mechanisms=SCRAM-SHA-256")
+        self.assertTrue(is_open(port))
+        self.assertFalse(probes.serves_clients(port))
+        self.assertIn("can't lower NEW to PLAINTEXT", node.said())
+
+    def test_deleting_the_stored_list_returns_to_the_listeners_of_the_file(self):
+        node = self.single().start()
+        stored, moved, other = free_ports(3)
+        self.change(node, *listeners_of(node, NEW=stored))
+        self.restart_with_file(node, *listeners_of(node, NEW=moved, OTHER=other),
+                               f"advertised.listeners=PLAINTEXT://{node.bootstrap},NEW://127.0.0.1:{moved}")
+        said = node.said()
+        with socket.create_server(("127.0.0.1", moved)):
+            taken = run("config", "delete", "broker", 1, "listeners", bootstrap=node.bootstrap)
+        self.tool(node, "config", "delete", "broker", 1, "listeners")
+        self.until("the file's listeners are open",
+                   lambda: brokers_at(moved) == {1: moved} and brokers_at(other) == {1: other})
+        self.assertFalse(is_open(stored))
+        self.assertIn(f"cannot listen on 127.0.0.1:{moved} (NEW)", taken.err)
+        self.assertIn("the listener NEW differs from the file", said)
+        self.assertIn("the listener OTHER of the file stays closed", said)
+
     def test_a_port_that_is_taken_at_a_restart_is_reported_and_opened_later(self):
         node = self.single().start()
         port, = free_ports(1)
