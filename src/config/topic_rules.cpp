@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "config/mirror_marker.hpp"
+#include "config/schema_validation.hpp"
 #include "config/text.hpp"
 #include "config/topic_config.hpp"
 
@@ -53,10 +54,31 @@ result<value> parse_without_range(definition def, std::string_view text) {
   return parse_value(def, text);
 }
 
+bool is_validation_setting(const definition& def) {
+  return std::ranges::count(schema_validation_definitions(), def.name, &definition::name) > 0;
+}
+
+/// The settings of schema validation have several names. Returns the one that `topic` uses for `def`, or else `def`.
+const definition& spelling_in_use(const settings& topic, const definition& def) {
+  if (!is_validation_setting(def)) return def;
+  for (const definition& other : schema_validation_definitions()) {
+    const bool is_same = other.type == def.type && other.name.contains(".key.") == def.name.contains(".key.");
+    if (is_same && topic.contains(other.name)) return other;
+  }
+  return def;
+}
+
+/// A subject name strategy is the same with and without its Java package.
+value without_strategy_package(const definition& def, value given) {
+  auto* const text = std::get_if<std::string>(&given);
+  if (text != nullptr && is_validation_setting(def)) text->erase(0, text->rfind('.') + 1);
+  return given;
+}
+
 value value_in_effect(const std::vector<described_config>& all, const definition& def) {
   const auto found = std::ranges::find(all, def.name, &described_config::name);
   if (found == all.end() || !found->value) return default_of(def);
-  value out = parse_without_range(def, *found->value).value_or(default_of(def));
+  value out = without_strategy_package(def, parse_without_range(def, *found->value).value_or(default_of(def)));
   constexpr std::string_view local = "local.";
   if (def.name.starts_with(local) && out == value(local_follows_total)) {
     return value_in_effect(all, *find_topic_definition(def.name.substr(local.size())));
@@ -110,7 +132,7 @@ result<topic_rules::setting_rule> topic_rules::setting_rule::parse(std::string_v
   for (std::size_t from = sign + 1; from <= text.size();) {
     const std::size_t end = std::min(text.find('|', from), text.size());
     MOLDAU_TRY_ASSIGN(value choice, parse_value(*out.setting, trimmed(text.substr(from, end - from))));
-    out.operands.push_back(std::move(choice));
+    out.operands.push_back(without_strategy_package(*out.setting, std::move(choice)));
     from = end + 1;
   }
   return out;
@@ -191,14 +213,18 @@ result<void> topic_rules::check_settings(std::string_view topic, const settings*
   if (settings_.empty()) return {};
   const std::vector<described_config> wanted = describe_topic(*config_, after);
   for (const setting_rule& one : settings_) {
-    const value given = value_in_effect(wanted, *one.setting);
+    const definition& used = spelling_in_use(after, *one.setting);
+    const value given = value_in_effect(wanted, used);
     if (one.allows(given)) continue;
-    if (before != nullptr && value_in_effect(describe_topic(*config_, *before), *one.setting) == given) continue;
+    if (before != nullptr &&
+        value_in_effect(describe_topic(*config_, *before), spelling_in_use(*before, *one.setting)) == given) {
+      continue;
+    }
     const bool is_unlimited = is_retention_setting(*one.setting) && std::get<std::int64_t>(given) < 0;
     return rule_violation(
         topic, settings_rule, one.text,
-        fmt::format("its {} would be {}{}{}", one.setting->name, to_text(given).value_or("null"),
-                    is_unlimited ? " (unlimited)" : "", after.contains(one.setting->name) ? "" : ", by default"));
+        fmt::format("its {} would be {}{}{}", used.name, to_text(given).value_or("null"),
+                    is_unlimited ? " (unlimited)" : "", after.contains(used.name) ? "" : ", by default"));
   }
   return {};
 }

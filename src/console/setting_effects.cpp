@@ -21,7 +21,9 @@ using setting_value = std::optional<std::string>;
 constexpr auto harmless_setting_prefixes = std::to_array<std::string_view>(
     {"compression.", "errors.deadletterqueue.", "file.delete.delay.ms", "flush.", "follower.replication.", "index.",
      "leader.replication.", "local.retention.", "max.message.bytes", "message.", "min.insync.replicas", "preallocate",
-     "remote.log.copy.disable"});
+     "remote.log.copy.disable",
+     // Schema validation checks only new records.
+     "confluent.key.", "confluent.value.", "moldau.key.", "moldau.value.", "redpanda.key.", "redpanda.value."});
 /// Lowering one of these lets compaction remove records sooner.
 constexpr auto compaction_delays = std::to_array<std::string_view>(
     {"delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio"});

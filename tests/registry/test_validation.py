@@ -68,6 +68,32 @@ class Validation(RegistryTest):
         self.assertEqual(registry.ask("DELETE", "/subjects/t-value")[0], 200)
         self.assert_refused(produce(node, "t", order), "was deleted from the subject 't-value'")
 
+    def test_a_rule_on_validation_holds_under_each_of_its_names(self):
+        node, _ = self.start_single()
+        package = "io.confluent.kafka.serializers.subject"
+        self.tool(node, "config", "set", "cluster", "-", "moldau.topic.rules.settings=moldau.value.schema.validation=true,"
+                  f"moldau.key.schema.validation=false,moldau.value.subject.name.strategy={package}.TopicNameStrategy")
+        self.create_topic(node, "t", "--config", "confluent.value.schema.validation=true")
+        self.tool(node, "config", "set", "topic", "t", f"confluent.value.subject.name.strategy={package}.TopicNameStrategy")
+        for verb, setting, fact in (
+            ("set", "confluent.value.schema.validation=false", "confluent.value.schema.validation would be false."),
+            ("delete", "confluent.value.schema.validation", "would be false, by default"),
+            ("set", "redpanda.key.schema.id.validation=true", "redpanda.key.schema.id.validation would be true"),
+            ("set", "confluent.value.subject.name.strategy=RecordNameStrategy", "would be RecordNameStrategy"),
+        ):
+            with self.subTest(setting):
+                self.assert_refused(run("config", verb, "topic", "t", setting, bootstrap=node.bootstrap), fact)
+
+    def test_the_tool_sees_no_loss_in_validation_and_a_mirror_leaves_it_behind(self):
+        node, _ = self.start_single()
+        self.tool(node, "produce", "t", stdin="older than the validation\n")
+        with self.subTest("no warning"):
+            self.assertEqual(self.tool(node, "config", "set", "topic", "t", "confluent.value.schema.validation=true").err, "")
+        done = run("mirror", node.bootstrap, node.bootstrap, "-t", "t", "--prefix", "copy-", "--once")
+        self.assert_taken(done)
+        self.assertIn("created without confluent.value.schema.validation", done.err)
+        self.assertEqual(self.tool(node, "consume", "copy-t", "-e").lines, ["older than the validation"])
+
     def test_a_broker_without_a_registry_port_sees_a_schema_at_once_and_never_guesses(self):
         nodes = self.nodes(properties={"moldau.schema.registry.replication.factor": "1"})
         registry = Registry(self.spare_ports[0])

@@ -10,6 +10,7 @@
 #include "cli/parser/suggest.hpp"
 #include "config/definition.hpp"
 #include "config/mirror_marker.hpp"
+#include "config/schema_validation.hpp"
 
 namespace moldau::cli::mirroring {
 
@@ -99,6 +100,12 @@ std::map<std::string, std::string> properties_of_copy(const std::string& topic,
       out[entry.name] = *entry.value;
     }
     if (entry.source != client::config_source::topic || !entry.value || stays_behind(entry.name)) continue;
+    // The destination's registry may lack the schemas, and the topic may have records from before the validation.
+    if (std::ranges::count(config::schema_validation_definitions(), entry.name, &config::definition::name) > 0) {
+      io::note(fmt::format("the copy of '{}' is created without {}: schema validation could refuse the copied records",
+                           topic, entry.name));
+      continue;
+    }
     // Such as message.format.version, which topics of older clusters still have: brokers refuse what they don't know.
     if (config::find_topic_definition(entry.name) == nullptr) {
       io::note(fmt::format("the copy of '{}' is created without {}: Kafka 4 has no such property", topic, entry.name));
