@@ -125,13 +125,14 @@ http::name_value login_routes::cookie_header(const http::request& request, std::
 void login_routes::log_login(const http::request& request, const std::string& user,
                              const result<std::string>& outcome) const {
   constexpr std::size_t name_bytes_max = 300;
+  // The name of a failed login may be a password in the wrong field.
+  const std::string proven = outcome ? user : "";
   json line = {
-      {"user", or_null(user.substr(0, name_bytes_max))}, {"address", request.client_address}, {"action", "login"}};
+      {"user", or_null(proven.substr(0, name_bytes_max))}, {"address", request.client_address}, {"action", "login"}};
   if (!options_.name.empty()) line["cluster"] = options_.name;
   if (!outcome) line["error"] = outcome.error().message;
   options_.log(json_text(line));
-  // The name of a failed login may be a password in the wrong field.
-  options_.audit.login(request, outcome ? user : "", outcome ? "" : outcome.error().message);
+  options_.audit.login(request, proven, outcome ? "" : outcome.error().message);
 }
 
 rt::task<http::response> login_routes::log_in_with_password(const http::request& request) {

@@ -106,6 +106,16 @@ class OneNode(AuditTest):
             self.assertEqual([one["hidden"] for one in self.event("failures", action=action)["settings"]], [True] * 3)
         self.assert_hidden(SECRET, '"dry"')
 
+    def test_hides_a_value_within_a_settings_name(self):
+        node = self.broker_on(self.folder / "node", {"moldau.audit.dir": self.audit}).start()
+        with RawClient(node.port) as raw:
+            raw.call("IncrementalAlterConfigs", 1, {"resources": [{"resource_type": 4, "resource_name": "1", "configs": [
+                {"name": f"listener.name.plaintext.ssl.key.password={SECRET}", "config_operation": 1, "value": None}]}]})
+        self.assertEqual(node.stop(), 0)
+        [event] = read_events(self.audit, "changes") + read_events(self.audit, "failures")
+        self.assertEqual(event["settings"],
+                         [{"name": "listener.name.plaintext.ssl.key.password", "hidden": True, "operation": "delete"}])
+
     def test_logs_logins_and_denials_of_all_ports(self):
         users = self.folder / "users"
         users.write_text(f"monitor={SECRET}\n")
@@ -246,3 +256,23 @@ class SeveralProcesses(AuditTest):
         self.event("logins", listener="console", **client)
         self.event("failures", listener="console", event="login", **client)
         self.assert_hidden(SECRET)
+
+    def test_the_console_logs_its_logins_without_a_password_in_the_name_field(self):
+        cluster = SecuredNode(self.folder, self.addCleanup)
+        cluster.add_user("ann")
+        with subprocess.Popen([os.environ["MOLDAU_BIN"], "console", "-b", cluster.bootstrap, "--listen", "127.0.0.1:0",
+                               "--command-config", cluster.client_file, "--login", "--audit-dir", self.audit],
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
+                              preexec_fn=die_with_parent) as console:
+            try:
+                url = console.stdout.readline().removeprefix("The console is at ").strip()
+                self.assertEqual(ask(url, "POST", "/api/login", body={"user": SECRET, "password": "ann"}), 401)
+                self.assertEqual(ask(url, "POST", "/api/login", body={"user": "ann", "password": password_of("ann")}), 200)
+            finally:
+                console.terminate()
+            log = console.stderr.read()
+        self.event("failures", listener="console", event="login", principal=None, address=CLIENT_ADDRESS)
+        self.event("logins", listener="console", principal="User:ann", address=CLIENT_ADDRESS)
+        self.assert_hidden(SECRET, password_of("ann"))
+        self.assertIn('"user":"ann"', log)
+        self.assertNotIn(SECRET, log)

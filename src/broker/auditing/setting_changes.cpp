@@ -85,7 +85,13 @@ void audit_settings(const change_exchange& of, std::string_view action) {
 
 void add_audited_setting(json_line& line, std::int8_t resource_type, std::string_view name,
                          std::optional<std::string_view> value) {
-  line.text("name", name);
+  // A name such as "ssl.key.password=secret" is a mistake that ends with the value.
+  const std::size_t separator = name.find_first_of("=: \t\r\n");
+  line.text("name", name.substr(0, separator));
+  if (separator != std::string_view::npos) {
+    line.flag("hidden", true);
+    return;
+  }
   if (!value) return;
   if (may_audit_value(static_cast<config_resource_type>(resource_type), name, *value)) {
     line.text("value", value);
