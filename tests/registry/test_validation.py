@@ -87,8 +87,9 @@ class Validation(RegistryTest):
     def test_the_tool_sees_no_loss_in_validation_and_a_mirror_leaves_it_behind(self):
         node, _ = self.start_single()
         self.tool(node, "produce", "t", stdin="older than the validation\n")
+        changed = self.tool(node, "config", "set", "topic", "t", "confluent.value.schema.validation=true")
         with self.subTest("no warning"):
-            self.assertEqual(self.tool(node, "config", "set", "topic", "t", "confluent.value.schema.validation=true").err, "")
+            self.assertEqual(changed.err, "")
         done = run("mirror", node.bootstrap, node.bootstrap, "-t", "t", "--prefix", "copy-", "--once")
         self.assert_taken(done)
         self.assertIn("created without confluent.value.schema.validation", done.err)
