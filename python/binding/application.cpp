@@ -64,6 +64,7 @@ void start_application(const instance_ptr& instance, const python_topology& flow
     };
   }
   const std::shared_ptr<streams::topology> graph = flow.finish();
+  remember_signal_mask();
   std::shared_ptr<streams::application> started;
   {
     const without_gil released;

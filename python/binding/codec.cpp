@@ -46,9 +46,10 @@ bool is_immutable(const object& value) {
 object copy_object(const object& value, int depth = 0) {
   constexpr int quick_depth_max = 8;
   if (is_immutable(value)) return value;
-  if (depth < quick_depth_max && PyList_CheckExact(value.get())) {
+  if (depth < quick_depth_max && (PyList_CheckExact(value.get()) || PyTuple_CheckExact(value.get()))) {
     object out = make_list();
     for (const object& item : value.items()) append(out, copy_object(item, depth + 1));
+    if (PyTuple_CheckExact(value.get())) return object::steal(PyList_AsTuple(out.get()));
     return out;
   }
   if (depth >= quick_depth_max || !PyDict_CheckExact(value.get())) return python_support().deep_copy(value);

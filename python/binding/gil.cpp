@@ -2,6 +2,8 @@
 
 #include <unistd.h>
 
+#include <csignal>
+#include <optional>
 #include <utility>
 
 #include "base/assert.hpp"
@@ -31,7 +33,24 @@ struct kept_thread_state {
 };
 thread_local kept_thread_state thread_state;
 
+/// The GIL guards it.
+std::optional<sigset_t> python_signal_mask;
+
+/// The engine's threads begin with all signals blocked. A process that a Python function starts would inherit that, and
+/// ignore SIGTERM.
+void adopt_python_signal_mask() {
+  if (python_signal_mask) ::pthread_sigmask(SIG_SETMASK, &*python_signal_mask, nullptr);
+}
+
 }  // namespace
+
+void remember_signal_mask() {
+  sigset_t mask{};
+  ::pthread_sigmask(SIG_SETMASK, nullptr, &mask);
+  // The engine's writes to sockets rely on this.
+  ::sigaddset(&mask, SIGPIPE);
+  python_signal_mask = mask;
+}
 
 with_gil::with_gil() {
   if (batch.has_gil) return;
@@ -42,6 +61,7 @@ with_gil::with_gil() {
   if (is_new_thread) {
     static_cast<void>(PyGILState_Ensure());
     thread_state.is_kept = true;
+    adopt_python_signal_mask();
   }
   releases_ = !batch.is_open;
   if (batch.is_open) batch = {.is_open = true, .has_gil = true, .before = before_};

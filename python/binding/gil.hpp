@@ -40,6 +40,9 @@ class without_gil {
 void begin_gil_batch();
 void end_gil_batch();
 
+/// Engine threads that call Python get the calling thread's signal mask, as Python's own threads would. Needs the GIL.
+void remember_signal_mask();
+
 /// Whether the engine started this thread. Call it with the GIL.
 [[nodiscard]] bool is_engine_thread();
 

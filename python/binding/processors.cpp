@@ -102,7 +102,7 @@ std::weak_ptr<streams::punctuation> schedule_punctuation(const context_token& to
                        uses_wall_clock ? streams::time_kind::wall_clock : streams::time_kind::stream,
                        [token, &node, callback](std::int64_t now_ms) {
                          const call_scope scope({.token = token.id.get(), .node = &node, .timestamp_ms = now_ms});
-                         callback(make_int(now_ms));
+                         check_finished(callback(make_int(now_ms)));
                        });
 }
 

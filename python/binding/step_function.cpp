@@ -110,7 +110,9 @@ bool step_function::test(const void* key, const void* value) const {
     if (const std::optional<bool> holds = test_natively(operation, *field, operand)) return *holds;
   }
   const with_gil held;
-  return call(key, value).is_true();
+  const object holds = call(key, value);
+  check_finished(holds);
+  return holds.is_true();
 }
 
 datum step_function::map(const void* key, const void* value) const {
@@ -118,6 +120,7 @@ datum step_function::map(const void* key, const void* value) const {
   if (field && operation == native_operation::field) {
     return *field == "null" ? datum() : datum(codec::plain(datum_at(value).format->kind()), *field);
   }
+  if (field && operation == native_operation::as_floats) return {codec::plain(codec_kind::json_floats), *field};
   if (field && operation == native_operation::finish_mean) {
     if (const auto mean = finish_mean_natively(*field)) return {codec::plain(codec_kind::json_floats), *mean};
   }
@@ -155,6 +158,14 @@ datum step_function::aggregate(const void* so_far, const void* key, const void* 
     throw streams::record_refused("the function returned None: return the new aggregate, or DELETE to delete its row");
   }
   return next.get() == python_support().deletion.get() ? datum() : datum(std::move(next));
+}
+
+void check_finished(const object& returned) {
+  if (returned.is_none() || PyBool_Check(returned.get())) return;
+  const std::string type = returned.type_name();
+  if (type == "coroutine" || type == "generator" || type == "async_generator") {
+    throw streams::record_refused(fmt::format("the function returned a {} object, which this step doesn't run", type));
+  }
 }
 
 std::pair<datum, datum> split_pair(const object& pair) {

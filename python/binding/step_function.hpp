@@ -29,6 +29,7 @@ enum class native_operation : std::uint8_t {
   add_to_mean,
   merge_means,
   finish_mean,
+  as_floats,
 };
 
 /// The function of a step. Keys and values are pointers to datums, or null. Any thread may call it.
@@ -64,5 +65,8 @@ using function_ptr = std::shared_ptr<const step_function>;
 
 /// Of a function's result, which must be a tuple or a list of key and value.
 [[nodiscard]] std::pair<datum, datum> split_pair(const object& pair);
+
+/// For a result that is ignored or only tested: refuses a coroutine or a generator, whose work would never be done.
+void check_finished(const object& returned);
 
 }  // namespace moldau::python

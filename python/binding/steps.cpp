@@ -39,7 +39,14 @@ std::vector<object> flat_results(const step_function& change, const untyped_reco
     throw streams::record_refused("the function must return a list or another iterable of results, and returned a " +
                                   all.type_name());
   }
-  return all.items();
+  if (PyIter_Check(all.get()) == 0) return all.items();
+  std::vector<object> results;
+  while (object item = all.next()) {
+    // A generator may change an object after it has yielded it.
+    const datum yielded(std::move(item));
+    results.push_back(to_python(pointer_to(yielded), true));
+  }
+  return results;
 }
 
 void run_map(const step_function& change, untyped_record in, context& here) {
@@ -69,7 +76,7 @@ void run_select_key(const step_function& choose, untyped_record in, context& her
 
 void run_peek(const step_function& look, untyped_record in, context& here) {
   const with_gil held;
-  look.call(in.key, in.value);
+  check_finished(look.call(in.key, in.value));
   here.forward(in);
 }
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import logging
 import os
-import signal
-import threading
 from collections.abc import Callable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Literal, NamedTuple
@@ -16,12 +14,12 @@ from ._engine import CLOSE_TIMEOUT_MS, LOG, Engine, wait_for
 from ._errors import ErrorPolicy, StreamsError, native_policy
 from ._options import to_ms
 from ._queries import StoreReader
+from ._signals import catching_stop_signals
 from ._tls import find_system_certificates
 
 # In the order of the engine's `log_severity`.
 _LEVELS = (logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
 _GUARANTEES = {"at_least_once": "at_least_once", "exactly_once": "exactly_once_v2", None: None}
-_STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
 class Metrics(NamedTuple):
@@ -117,25 +115,13 @@ class Application:
 
         A second signal ends the process at once. Only the main thread can take signals.
         """
-        signals: list[int] = []
-
-        def note_signal(number: int, _: object) -> None:
-            signals.append(number)
-            for each in _STOP_SIGNALS:
-                signal.signal(each, signal.SIG_DFL)
-
-        is_main = threading.current_thread() is threading.main_thread()
-        handlers = {number: signal.signal(number, note_signal) for number in _STOP_SIGNALS if is_main}
-        try:
+        with catching_stop_signals() as signals:
             engine = self._launch()
             try:
                 while not signals and not wait_for(engine.ended, 0.1):
                     pass
             finally:
                 self.close()
-        finally:
-            for number, handler in handlers.items():
-                signal.signal(number, signal.SIG_DFL if handler is None else handler)
 
     def start(self) -> Application:
         """Returns once the topics have been checked and the internal ones created. An application starts only once."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import enum
+import math
 import types
 import typing
 import uuid
@@ -36,8 +38,20 @@ def _checked(*kinds: type) -> Convert:
     return lambda value: value if type(value) is kinds[0] else _expect(value, *kinds)
 
 
-def _to_float(value: Any) -> float:
-    return float(_expect(value, float, int, Decimal))
+def _read_float(value: Any) -> float:
+    if isinstance(value, float):
+        return value
+    number = float(_expect(value, float, int, Decimal))
+    if math.isinf(number):
+        raise ValueError(f"the number {value!s:.40} doesn't fit in a float")
+    return number
+
+
+def _write_float(value: Any) -> float:
+    number = _read_float(value)
+    if not isinstance(value, float) and value not in (number, Decimal(repr(number))):
+        raise ValueError(f"a float would round {value!r:.80}")
+    return number
 
 
 def _to_decimal(value: Any) -> Decimal:
@@ -58,7 +72,7 @@ _SIMPLE: dict[object, Converter] = {
     **{kind: Converter(_checked(kind), _checked(kind)) for kind in (str, int, bool, bytes)},
     Any: Converter(_unchanged, _unchanged),
     object: Converter(_unchanged, _unchanged),
-    float: Converter(_to_float, _to_float),
+    float: Converter(_read_float, _write_float),
     Decimal: Converter(_to_decimal, _to_decimal),
     datetime: _as_text(datetime, datetime.fromisoformat, datetime.isoformat),
     date: _as_text(date, date.fromisoformat, _date_text),
@@ -74,6 +88,7 @@ def _both(make: Callable[[Convert], Convert], inner: Converter) -> Converter:
 def _of_dataclass(kind: type, known: dict[object, Converter]) -> Converter:
     members: dict[str, Converter] = {}
     late = [each.name for each in dataclasses.fields(kind) if not each.init]
+    has_post_init = hasattr(kind, "__post_init__")
 
     def convert(name: str, function: Convert, value: Any) -> Any:
         try:
@@ -93,13 +108,65 @@ def _of_dataclass(kind: type, known: dict[object, Converter]) -> Converter:
     def write(value: Any) -> Any:
         if type(value) is not kind:
             raise TypeError(f"expected {kind.__name__}, not {value!r:.80}")
-        return {name: convert(name, member.write, getattr(value, name)) for name, member in members.items()}
+        plain = {name: convert(name, member.write, getattr(value, name)) for name, member in members.items()}
+        if has_post_init:
+            check_post_init(value, plain)
+        return plain
+
+    def check_post_init(value: Any, plain: dict[str, Any]) -> None:
+        again = read(copy.deepcopy(plain))
+        for name, member in members.items():
+            before, after = getattr(value, name), getattr(again, name)
+            # Lists treat a NaN as equal to itself.
+            if [after] != [before] and [member.write(after)] != [plain[name]]:
+                raise TypeError(f"{kind.__name__}.__post_init__ runs at every read, and would change {name} from "
+                                f"{before!r:.40} to {after!r:.40}: make that change in a step")
 
     # Before its members, which may be of this type again.
     known[kind] = Converter(read, write)
     hints = typing.get_type_hints(kind)
     members.update({each.name: converter_of(hints[each.name], known) for each in dataclasses.fields(kind)})
     return known[kind]
+
+
+def _of_literals(allowed: tuple[Any, ...]) -> Converter:
+    def check(value: Any) -> Any:
+        if not any(type(value) is type(each) and value == each for each in allowed):
+            raise TypeError(f"expected one of {allowed!r}, not {value!r:.80}")
+        return value
+
+    return Converter(check, check)
+
+
+def _of_scalars(kinds: list[type]) -> Converter:
+    """A union of types that JSON and Avro tell apart."""
+    def read(value: Any) -> Any:
+        return _read_float(value) if float in kinds and type(value) not in kinds else _expect(value, *kinds)
+
+    def write(value: Any) -> Any:
+        return _write_float(value) if float in kinds and type(value) not in kinds else _expect(value, *kinds)
+
+    return Converter(read, write)
+
+
+def _of_union(kind: Any, known: dict[object, Converter]) -> Converter:
+    kinds = [each for each in typing.get_args(kind) if each is not type(None)]
+    if len(kinds) > 1 and not all(each in (str, int, float, bool) for each in kinds):
+        raise _unsupported(kind)
+    present = converter_of(kinds[0], known) if len(kinds) == 1 else _of_scalars(kinds)
+    if type(None) not in typing.get_args(kind):
+        return present
+    return _both(lambda function: lambda value: None if value is None else function(value), present)
+
+
+def _of_tuple(items: list[Converter]) -> Converter:
+    return Converter(
+        lambda plain: tuple(item.read(each) for item, each in zip(items, _expect(plain, list), strict=True)),
+        lambda value: [item.write(each) for item, each in zip(items, _expect(value, tuple), strict=True)])
+
+
+def _unsupported(kind: Any) -> TypeError:
+    return TypeError(f"{kind!r} has no plain form that reads back unchanged: use another type, or a Custom serde")
 
 
 def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Converter:
@@ -112,9 +179,14 @@ def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Con
     if isinstance(kind, type) and issubclass(kind, enum.Enum):
         return Converter(kind, lambda member: _expect(member, kind).value)
     origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
-    if origin in (typing.Union, getattr(types, "UnionType")) and len(arguments) == 2 and type(None) in arguments:
-        present = converter_of(next(each for each in arguments if each is not type(None)), known)
-        return _both(lambda function: lambda value: None if value is None else function(value), present)
+    if hasattr(kind, "__supertype__"):
+        return converter_of(kind.__supertype__, known)
+    if origin is typing.Literal and all(type(each) in (str, int, bool, type(None)) for each in arguments):
+        return _of_literals(arguments)
+    if origin in (typing.Union, getattr(types, "UnionType")):
+        return _of_union(kind, known)
+    if origin is tuple and arguments and ... not in arguments:
+        return _of_tuple([converter_of(each, known) for each in arguments])
     if origin is dict and arguments[:1] in ((), (str,)):
         item = converter_of(arguments[1] if arguments else Any, known)
         return _both(lambda function: lambda items: {name: function(each) for name, each in _expect(items, dict).items()},
@@ -123,7 +195,7 @@ def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Con
         item = converter_of(arguments[0] if arguments else Any, known)
         return Converter(lambda items: origin(map(item.read, _expect(items, list))),
                          lambda items: [item.write(each) for each in _expect(items, origin)])
-    raise TypeError(f"{kind!r} has no plain form that reads back unchanged: use another type, or a Custom serde")
+    raise _unsupported(kind)
 
 
 def plain_form(value: Any) -> Any:

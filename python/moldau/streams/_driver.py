@@ -14,13 +14,19 @@ from ._builder import Builder
 from ._errors import ErrorPolicy, OnError, StreamsError, native_policy
 from ._graph import Formats
 from ._options import to_ms
-from ._records import Headers, Record
+from ._records import Headers, Record, Windowed
 from ._serdes import SerdeLike, as_serde
 
 
 def _decoded(records: Iterable[tuple[bytes | None, bytes | None, int, Headers]], formats: Formats) -> list[Record]:
     return [Record(formats.key.decode(key), formats.value.decode(value), timestamp_ms, headers or ())
             for key, value, timestamp_ms, headers in records]
+
+
+def _hashable(key: Any) -> Any:
+    if isinstance(key, Windowed):
+        return Windowed(_hashable(key.key), key.start_ms, key.end_ms)
+    return tuple(map(_hashable, key)) if isinstance(key, list) else key
 
 
 class TopologyDriver:
@@ -71,8 +77,8 @@ class TopologyDriver:
         return _decoded(records, Formats(as_serde(key, usual.key), as_serde(value, usual.value)))
 
     def table(self, store: str) -> dict[Any, Any]:
-        """The values of a store by their keys."""
-        return {row.key: row.value for row in self.rows(store)}
+        """The values of a store by their keys. A key that is a list becomes a tuple; for dicts as keys, use `rows`."""
+        return {_hashable(row.key): row.value for row in self.rows(store)}
 
     def topics(self) -> list[str]:
         """The topics that have been written to."""

@@ -53,6 +53,9 @@ class Engine:
 
     def launch(self) -> None:
         _unfinished.add(self)
+        # The last exit handler runs first. Earlier ones may close things that the application's functions use.
+        atexit.unregister(_close_at_exit)
+        atexit.register(_close_at_exit)
         self._events.start()
         self._runner.start()
 
@@ -108,7 +111,6 @@ class Engine:
                 LOG.exception("the listener for %s failed", event[0])
 
 
-@atexit.register
 def _close_at_exit() -> None:
     try:
         for engine in list(_unfinished):

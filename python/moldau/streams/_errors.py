@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import enum
+import threading
 import traceback
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -66,12 +67,19 @@ _CLASSES = {"NETWORK_EXCEPTION": Unavailable, "LEADER_NOT_AVAILABLE": TryAgain, 
 _recent: collections.deque[tuple[str, BaseException]] = collections.deque(maxlen=32)
 
 
+def _is_caused_by_exit(exception: BaseException) -> bool:
+    """Python ends its executors before any exit handler runs. From then on they raise RuntimeError for every record."""
+    is_exiting = getattr(threading, "_SHUTTING_DOWN", False) or not threading.main_thread().is_alive()
+    return is_exiting and isinstance(exception, RuntimeError)
+
+
 def describe_exception(exception: BaseException) -> tuple[str, bool]:
     """Returns the traceback, and whether a policy may skip the record."""
     text = "".join(traceback.format_exception(type(exception), exception, exception.__traceback__)).rstrip()
     text = text.encode(errors="backslashreplace").decode()
     _recent.append((text, exception))
-    return text, isinstance(exception, Exception) and not isinstance(exception, (Unavailable, MemoryError))
+    is_ordinary = isinstance(exception, Exception) and not isinstance(exception, (Unavailable, MemoryError))
+    return text, is_ordinary and not _is_caused_by_exit(exception)
 
 
 def _find_exception(message: str) -> BaseException | None:

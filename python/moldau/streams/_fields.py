@@ -15,7 +15,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Any, NoReturn
 
-from ._serdes import JSON
+from ._serdes import JSON, JSON_FLOATS
 
 _REQUIRED = object()
 _EXACT = decimal.Context(prec=1000, traps=[decimal.Inexact, decimal.InvalidOperation, decimal.Overflow])
@@ -39,6 +39,7 @@ class Operation(enum.IntEnum):
     ADD_TO_MEAN = 12
     MERGE_MEANS = 13
     FINISH_MEAN = 14
+    AS_FLOATS = 15
 
 
 class NativeStep:
@@ -150,6 +151,7 @@ _FOLDS: dict[Operation, Callable[[Any, Any], Any]] = {
 
 MERGE_MEANS = NativeStep(Operation.MERGE_MEANS, (), _merge_means)
 FINISH_MEAN = NativeStep(Operation.FINISH_MEAN, (), lambda state: float(Fraction(state[0]) / state[1]))
+AS_FLOATS = NativeStep(Operation.AS_FLOATS, (), lambda number: JSON_FLOATS.decode(JSON.encode(number)))
 
 
 def fold(operation: Operation, of: Field | Callable[[Any], Any] | str | None = None) -> Callable[[Any, Any], Any]:

@@ -8,14 +8,19 @@ from dataclasses import dataclass
 from typing import Any, Union
 
 from .. import _native
-from ._fields import FINISH_MEAN, MERGE_MEANS, Operation, fold
+from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, fold
 from ._graph import Formats, Function, Graph
 from ._options import Store, Windows
-from ._serdes import INT64, JSON, JSON_FLOATS, Serde, SerdeLike, WindowedKeys, aggregate_serde
+from ._serdes import INT64, JSON, JSON_FLOATS, Serde, SerdeLike, WindowedKeys, aggregate_serde, reads_floats
 from ._table import Table
 
 Number = Union[str, Callable[[Any], Any], None]
 """The name of a field, a `field`, a function of the value, or None for the value itself."""
+
+
+def _with_numbers_like(values: Serde, exact: Table) -> Table:
+    """Python doesn't mix Decimal and float, so later steps get floats if the values had them. The store stays exact."""
+    return exact.map_values(AS_FLOATS, value=JSON_FLOATS) if reads_floats(values) else exact
 
 
 @dataclass(frozen=True)
@@ -83,15 +88,15 @@ class GroupedStream:
 
     def sum(self, of: Number = None, store: Store | str = "") -> Table:
         """The exact sum of a field, or of the values themselves, as JSON."""
-        return self._fold(fold(Operation.ADD, of), fold(Operation.ADD), store)
+        return self._fold_numbers(Operation.ADD, of, store)
 
     def min(self, of: Number = None, store: Store | str = "") -> Table:
         """The least number of a field, as JSON."""
-        return self._fold(fold(Operation.MINIMUM, of), fold(Operation.MINIMUM), store)
+        return self._fold_numbers(Operation.MINIMUM, of, store)
 
     def max(self, of: Number = None, store: Store | str = "") -> Table:
         """The greatest number of a field, as JSON."""
-        return self._fold(fold(Operation.MAXIMUM, of), fold(Operation.MAXIMUM), store)
+        return self._fold_numbers(Operation.MAXIMUM, of, store)
 
     def mean(self, of: Number = None, store: Store | str = "") -> Table:
         """The mean of a field, as a float. The store holds the exact `[sum, count]`."""
@@ -118,6 +123,9 @@ class GroupedStream:
     def cogroup(self, add: Function) -> CogroupedStream:
         """Begins an aggregate that further streams add to. `add` is as for `aggregate`."""
         return CogroupedStream(self._graph, self._formats.key, ()).cogroup(self, add)
+
+    def _fold_numbers(self, operation: Operation, of: Number, store: Store | str) -> Table:
+        return _with_numbers_like(self._formats.value, self._fold(fold(operation, of), fold(operation), store))
 
     def _fold(self, add: Function, merge: Function, store: Store | str) -> Table:
         how = _native.aggregating(JSON._codec, None, False, self._graph.function(add, 2), None,
@@ -184,7 +192,8 @@ class GroupedTable:
 
     def sum(self, of: Number = None, store: Store | str = "") -> Table:
         """The exact sum of a field of the rows, or of the rows themselves, as JSON."""
-        return self.aggregate(None, fold(Operation.ADD, of), fold(Operation.SUBTRACT, of), store, value=JSON)
+        exact = self.aggregate(None, fold(Operation.ADD, of), fold(Operation.SUBTRACT, of), store, value=JSON)
+        return _with_numbers_like(self._formats.value, exact)
 
     def reduce(self, add: Function, subtract: Function, store: Store | str = "") -> Table:
         """Makes one value of all rows of a key: `add(so_far, row)` and `subtract(so_far, old_row)` return the next."""

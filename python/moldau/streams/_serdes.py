@@ -132,6 +132,10 @@ def result_serde(function: Callable[..., Any], given: SerdeLike, default: Serde)
         return default
 
 
+def reads_floats(serde: Serde) -> bool:
+    return isinstance(serde, Json) and serde._kind == Kind.JSON_FLOATS
+
+
 def _has_floats(value: object) -> bool:
     if isinstance(value, (dict, list, tuple)):
         return any(map(_has_floats, value.values() if isinstance(value, dict) else value))

@@ -82,6 +82,45 @@ busy.wait()
 """)
         self.assertIn("exits before an application has stopped", self.expect_end(process, 0, []))
 
+    def test_the_exit_commits_before_earlier_exit_handlers_run(self):
+        process = self.launch("""
+import atexit
+atexit.register(lambda: print(app.state))
+app = make().start()
+busy.wait()
+""")
+        self.assertEqual(self.expect_end(process, 0, [7]), "busy\nstopped\n")
+
+    def test_no_policy_skips_a_record_because_the_exit_has_ended_an_executor(self):
+        process = self.launch("""
+from concurrent.futures import ThreadPoolExecutor
+executor = ThreadPoolExecutor(1)
+def hook():
+    while True:
+        executor.submit(time.sleep, 0.01).result()
+ms.Application(flow, name, servers, state_dir=folder, on_processing_error=ms.OnError.SKIP).start()
+busy.wait()
+""")
+        output = self.expect_end(process, 0, [])
+        self.assertIn("the application stops", output)
+        self.assertNotIn("left out", output)
+
+    def test_sigterm_ends_processes_that_were_started_while_the_application_runs(self):
+        process = self.launch("""
+import multiprocessing, subprocess
+def hook():
+    forked = multiprocessing.get_context("fork").Process(target=time.sleep, args=[5])
+    forked.start()
+    forked.terminate()
+    program = subprocess.Popen(["sleep", "5"])
+    program.terminate()
+    forked.join()
+    print(forked.exitcode, program.wait())
+    os.kill(os.getpid(), 15)
+make().run()
+""")
+        self.assertEqual(self.expect_end(process, 0, [7]), "busy\n-15 -15\n")
+
     def test_a_child_that_was_forked_earlier_runs_an_application_and_uses_the_registry(self):
         process = self.launch(f"""
 numbers = ms.Avro(ms.SchemaRegistry({self.cluster.schema_registry_url!r}), '"long"', subject=name)

@@ -77,6 +77,53 @@ class Functions(unittest.TestCase):
         driver.send("in", "k", 1)
         self.assertEqual(values(driver.take("out")), [{"list": [1], "total": {"cents": 0}}])
 
+    def test_a_generator_may_change_an_object_after_yielding_it(self):
+        def lines(order):
+            for order["line"]["item"] in order.pop("items"):
+                yield order
+
+        self.stream.flat_map_values(lines).to("values")
+        self.stream.flat_map(lambda order: (("k", each) for each in lines(order))).to("pairs")
+        driver = ms.TopologyDriver(self.flow)
+        driver.send("in", "k", {"items": [1, 2], "line": {}})
+        for topic in ("values", "pairs"):
+            self.assertEqual(values(driver.take(topic)), [{"line": {"item": 1}}, {"line": {"item": 2}}])
+
+    def test_a_coroutine_or_generator_that_nobody_would_run_is_refused(self):
+        async def save(value):
+            pass
+
+        def generate(value):
+            yield value
+
+        def begin(value):
+            coroutine = save(value)
+            self.addCleanup(coroutine.close)
+            return coroutine
+
+        class Timer(ms.Processor):
+            def init(self):
+                self.context.every(timedelta(seconds=1), begin, clock="stream")
+
+            def process(self, record):
+                pass
+
+        for number, build in enumerate((lambda s: s.for_each(begin), lambda s: s.peek(generate), lambda s: s.filter(begin),
+                                        lambda s: s.process(Timer))):
+            flow = ms.Builder()
+            build(flow.stream("in"))
+            with self.subTest(number), self.assertRaisesRegex(ms.StreamsError, "this step doesn't run"):
+                ms.TopologyDriver(flow).send("in", "k", 1)
+
+    def test_the_driver_shows_a_table_with_composite_keys(self):
+        grouped = self.stream.group_by(lambda value: ("a", value), key=ms.JSON)
+        grouped.count("all")
+        grouped.windowed(ms.tumbling(timedelta(seconds=1))).count("windows")
+        driver = ms.TopologyDriver(self.flow)
+        driver.send("in", "k", 7)
+        self.assertEqual(driver.table("all"), {("a", 7): 1})
+        self.assertEqual(driver.table("windows"), {ms.Windowed(("a", 7), 0, 1000): 1})
+
     def test_each_key_begins_with_its_own_aggregate_and_old_rows_stay_unchanged(self):
         def add(total, cents):
             total.cents += cents

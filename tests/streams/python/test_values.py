@@ -11,6 +11,7 @@ import uuid
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
+from typing import Literal, NewType
 
 import moldau.streams as ms
 
@@ -91,6 +92,40 @@ class Serdes(unittest.TestCase):
                       (Item(Decimal("19.90"), 0.1, [Item(Decimal(2))]),), {"gift"})
         serde = ms.Json(Order)
         self.assertEqual(repr(serde.decode(serde.encode(order))), repr(order))
+
+    def test_literals_new_types_tuples_and_unions_of_scalars_come_back(self):
+        for kind, good, bad in ((Literal["paid", 1], ["paid", 1], ["open", True]), (NewType("Id", int), [1], ["1"]),
+                                (tuple[str, float], [("a", 0.1)], [("a",), ("a", 0.1, 1), (0.1, "a")]),
+                                (int | float, [1, 1.0, 2**70 + 1], ["1", True, [1]]),
+                                (str | int | None, ["1", 1, None], [1.5, True])):
+            with self.subTest(kind):
+                serde = ms.Json(list[kind])
+                self.assertEqual(repr(serde.decode(serde.encode(good))), repr(good))
+                for value in bad:
+                    self.assertRaises((TypeError, ValueError), serde.encode, [value])
+                    self.assertRaises((TypeError, ValueError), serde.decode, ms.JSON.encode([value]))
+        self.assertRaisesRegex(TypeError, "no plain form", ms.Json, str | datetime)
+
+    def test_a_float_member_refuses_numbers_that_it_cannot_hold(self):
+        serde = ms.Json(float)
+        self.assertEqual([serde.encode(each) for each in (3, Decimal("0.1"))], [b"3.0", b"0.1"])
+        for number in (2**53 + 1, Decimal("0.12345678901234567890")):
+            self.assertRaisesRegex(ValueError, "would round", serde.encode, number)
+        self.assertRaisesRegex(ValueError, "doesn't fit in a float", serde.decode, b"1e999")
+
+    def test_a_post_init_that_would_change_a_stored_value_again_is_refused(self):
+        @dataclass
+        class User:
+            email: str
+            cents: int
+
+            def __post_init__(self):
+                self.email = self.email.lower()
+                self.cents *= 100
+
+        serde = ms.Json(User)
+        self.assertEqual(serde.encode(serde.decode(b'{"email":"A@b","cents":0}')), b'{"email":"a@b","cents":0}')
+        self.assertRaisesRegex(TypeError, "would change cents from 100 to 10000", serde.encode, User("a@b", 1))
 
     def test_state_is_pickled_only_on_request(self):
         for serde in (None, ms.Json(set[int]), ms.Custom(pickle.loads, pickle.dumps)):
@@ -177,6 +212,19 @@ class NativeSteps(unittest.TestCase):
         self.assertEqual([driver.take(name)[-1].value for name in ("sum", "min", "max", "mean")],
                          [Decimal("0.3"), Decimal("0.1"), Decimal("0.2"), 0.15])
         self.assertEqual(driver.table("count"), {ms.Windowed("s", 1000, 2000): 2})
+
+    def test_aggregates_of_floats_reach_later_steps_as_floats(self):
+        flow = ms.Builder(value=ms.Json(floats=True))
+        stream = flow.stream("in")
+        tables = [getattr(stream.group_by_key(), name)(store=name) for name in ("sum", "min", "max")]
+        tables += [stream.group_by_key().sum(abs), stream.to_table().group_by(lambda value: ("all", value)).sum()]
+        for number, table in enumerate(tables):
+            table.to_stream().map_values(lambda result: result * 0.5).to(f"out{number}")
+        driver = ms.TopologyDriver(flow)
+        for value in (0.1, 0.2):
+            driver.send("in", "k", value)
+        self.assertEqual([driver.take(f"out{number}")[-1].value for number in range(5)], [0.15, 0.05, 0.1, 0.15, 0.1])
+        self.assertEqual(driver.table("sum"), {"k": Decimal("0.3")})
 
     def test_a_regrouped_sum_takes_old_rows_back(self):
         flow = ms.Builder()
