@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 from .. import _native
+from ._avro_floats import float_converter
 from ._dataclasses import converter_of
 from ._serdes import Kind, Serde
 from ._tls import find_system_certificates
@@ -36,6 +37,9 @@ class Avro(Serde):
 
     Without `schema` it only reads, and gives data as it was written. To write, it also needs the `subject`, usually
     `<topic>-value`. If the registry can't be reached, the application stops, whatever its error policy.
+
+    A number for Avro's `float` is rounded to its 32 bits. A union of several types besides null is read as a dict of the
+    branch's name and the value, such as `{"long": 1}`.
     """
 
     def __init__(self, registry: SchemaRegistry, schema: str | Mapping[str, Any] = "", *, subject: str = "",
@@ -43,5 +47,6 @@ class Avro(Serde):
         text = schema if isinstance(schema, str) else json.dumps(schema)
         avro = _per_process(lambda: _native.avro(registry._client(), text, subject, auto_register))
         read, write = converter_of(Any if of is None else of)
+        with_floats = float_converter(text)
         super().__init__(Kind.BYTES, lambda data: read(_native.read_avro(avro(), data)),
-                         lambda value: _native.write_avro(avro(), write(value)))
+                         lambda value: _native.write_avro(avro(), with_floats(write(value))))

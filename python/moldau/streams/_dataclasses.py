@@ -139,7 +139,7 @@ def _of_literals(allowed: tuple[Any, ...]) -> Converter:
 
 
 def _of_scalars(kinds: list[type]) -> Converter:
-    """A union of types that JSON and Avro tell apart."""
+    """A union of types that JSON tells apart."""
     def read(value: Any) -> Any:
         return _read_float(value) if float in kinds and type(value) not in kinds else _expect(value, *kinds)
 

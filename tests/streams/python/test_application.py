@@ -140,6 +140,22 @@ class Applications(ClusterCase):
         self.assertEqual(typed.decode(typed.encode(Payment(1, amount, "é"))), Payment(1, amount, "é"))
         self.assertRaises(ms.StreamsError, typed.encode, Payment(1, Decimal("0.001")))
 
+    def test_avro_takes_ordinary_numbers_for_floats_and_doubles(self):
+        def record(name, **fields):
+            return {"type": "record", "name": name, "fields": [{"name": key, "type": kind} for key, kind in fields.items()]}
+
+        schema = record("a.Reading", one=record("Point", x=["null", "float"]), other=record("b.Point", x="double"),
+                        points={"type": "array", "items": "Point"}, named={"type": "map", "values": "b.Point"})
+        serde = ms.Avro(ms.SchemaRegistry(self.cluster.schema_registry_url), schema, subject=self.name)
+        given = {"one": {"x": 0.1}, "other": {"x": 0.1}, "points": [{"x": Decimal("0.1")}, {"x": None}],
+                 "named": {"n": {"x": Decimal("0.1")}}}
+        rounded = {"x": 0.10000000149011612}
+        expected = {"one": rounded, "other": {"x": 0.1}, "points": [rounded, {"x": None}], "named": {"n": {"x": 0.1}}}
+        self.assertEqual(serde.decode(serde.encode(given)), expected)
+        self.assertEqual(given["one"], {"x": 0.1})
+        self.assertRaises(OverflowError, serde.encode, {**given, "one": {"x": 1e300}})
+        self.assertRaisesRegex(ValueError, "would round", serde.encode, {**given, "other": {"x": Decimal("0." + "3" * 30)}})
+
 
 class WithoutARegistry(unittest.TestCase):
     def test_no_policy_skips_a_record(self):

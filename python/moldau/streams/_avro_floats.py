@@ -1,0 +1,73 @@
+"""Prepares numbers for Avro's `float` and `double`. The native serde takes only floats that fit exactly."""
+
+from __future__ import annotations
+
+import json
+import struct
+from decimal import Decimal
+from typing import Any
+
+from ._dataclasses import Convert, converter_of
+
+_FLOAT32 = struct.Struct("<f")
+_FLOAT64 = converter_of(float)
+
+
+def _to_float32(value: Any) -> Any:
+    if not isinstance(value, (float, Decimal)):
+        return value
+    return _FLOAT32.unpack(_FLOAT32.pack(_FLOAT64.read(value)))[0]
+
+
+def _to_float64(value: Any) -> Any:
+    return _FLOAT64.write(value) if isinstance(value, Decimal) else value
+
+
+def _of_record(schema: dict[str, Any], namespace: str, records: dict[str, Convert]) -> Convert | None:
+    name = schema["name"]
+    namespace = name.rpartition(".")[0] if "." in name else schema.get("namespace", namespace) or ""
+    full_name = f"{namespace}.{name.rpartition('.')[2]}"
+    fields: dict[str, Convert] = {}
+
+    def convert(record: Any) -> Any:
+        if not isinstance(record, dict):
+            return record
+        return {**record, **{field: function(record[field]) for field, function in fields.items() if field in record}}
+
+    # Before its fields, which may be of this type again.
+    records[full_name] = convert
+    for each in schema["fields"]:
+        if (function := _of_type(each["type"], namespace, records)) is not None:
+            fields[each["name"]] = function
+    return convert if fields else None
+
+
+def _of_type(schema: Any, namespace: str, records: dict[str, Convert]) -> Convert | None:
+    if isinstance(schema, str):
+        simple = {"float": _to_float32, "double": _to_float64}
+        return simple.get(schema) or records.get(schema if "." in schema else f"{namespace}.{schema}")
+    if isinstance(schema, list):
+        # Every branch is visited for its names, but only the native serde can choose among several.
+        branches = [_of_type(each, namespace, records) for each in schema if each != "null"]
+        return branches[0] if len(branches) == 1 else None
+    kind = schema["type"]
+    if kind in ("record", "error"):
+        return _of_record(schema, namespace, records)
+    if kind not in ("array", "map"):
+        return _of_type(kind, namespace, records)
+    item = _of_type(schema["items" if kind == "array" else "values"], namespace, records)
+    if item is None:
+        return None
+    if kind == "array":
+        return lambda items: list(map(item, items)) if isinstance(items, (list, tuple)) else items
+    return lambda items: {name: item(each) for name, each in items.items()} if isinstance(items, dict) else items
+
+
+def float_converter(text: str) -> Convert:
+    """For a valid schema. Values of the wrong shape stay as they are, for the native serde to refuse."""
+    try:
+        schema = json.loads(text)
+    except ValueError:
+        # A serde that only reads has no schema.
+        schema = "null"
+    return _of_type(schema, "", {}) or (lambda value: value)
