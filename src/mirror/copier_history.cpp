@@ -67,7 +67,10 @@ rt::task<result<bool>> copier::check_last_batch(fetch_round& round, fetch_slot& 
   const history found = compare_batches(last, fingerprint::of_source(*first));
   if (found == history::different)
     co_return refuse_history(slot, fmt::format("it has another batch at offset {}", slot.from.value()), true);
-  if (found == history::unknown) MOLDAU_CO_TRY(co_await check_epoch(round, slot));
+  if (found == history::same) co_return true;
+  MOLDAU_CO_TRY(co_await check_epoch(round, slot));
+  // A restored source can have the same epoch again, so only its keys can show another history.
+  if (slot.copy->tombstone_retention_ms) slot.copy->request_key_check();
   co_return true;
 }
 

@@ -1,15 +1,15 @@
 #pragma once
 
 #include <optional>
+#include <string>
 
 #include "mirror/site.hpp"
 
 namespace moldau::mirror {
 
-/// Reads a compacted partition at both sites. Returns the offset of a value in the copy whose key the source no longer
-/// has: the source removed its tombstone before it was copied. The partition must be copied meanwhile.
-/// It takes about 40 bytes of memory for each key.
-[[nodiscard]] rt::task<result<std::optional<offset>>> find_undeleted_key(site& source, site& destination,
-                                                                         topic_partition of);
+/// Compares the newest record of each key in a compacted partition and in its copy. Returns the reason to stop the
+/// partition if they differ. It reads both logs in full, and the copying must go on meanwhile.
+[[nodiscard]] rt::task<result<std::optional<std::string>>> compare_keys(site& source, site& destination,
+                                                                        topic_partition of);
 
 }  // namespace moldau::mirror

@@ -59,12 +59,13 @@ struct partition_copy {
   void note_fetch(broker_id leader, bool has_gap, std::int64_t now_ms);
   /// The source ended at `source_end` when a fetch was sent at `sent_ms`, and that fetch's batches are appended.
   void note_success(offset source_end, std::int64_t sent_ms);
+  /// Has the keys of both logs compared, once the copy has caught up.
+  void request_key_check();
   /// Returns true when failures have lasted long enough to become the partition's problem.
   bool note_failure(const std::string& message, rt::time_point now);
 
  private:
   [[nodiscard]] bool may_miss_tombstones(std::int64_t now_ms) const;
-  void request_key_check();
 
   /// An end of the source that the copy hasn't reached, with its time.
   std::optional<std::pair<offset, std::int64_t>> goal_;

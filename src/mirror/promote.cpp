@@ -22,7 +22,7 @@ constexpr std::int64_t promotion_poll_ms = 1000;
 constexpr std::chrono::seconds obstacle_note_interval(10);
 
 std::unexpected<error> obstacle(std::string why) {
-  return fail(errc::timed_out, std::move(why));
+  return fail(errc::operation_not_attempted, std::move(why));
 }
 
 class promotion_run {
@@ -250,7 +250,7 @@ class promotion_run {
       if (!plan.changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(plan.changes)));
     }
     const scope copied = link().copied;
-    if (copied.has_acls && !link().is_promoted) MOLDAU_CO_TRY(co_await copy_acls(*source_, site_, log_));
+    if (copied.has_acls && !link().is_promoted) MOLDAU_CO_TRY(co_await copy_acls(*source_, site_, log_, options_.note));
     if (copied.has_groups) MOLDAU_CO_TRY(co_await copy_groups(ends));
     std::map<topic_partition, offset> starts = source_starts_;
     std::erase_if(starts, [&](const auto& one) {

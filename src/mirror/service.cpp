@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "backup/workers.hpp"
@@ -77,7 +78,7 @@ class mirror_service {
       return allowed;
     });
     if (options_.copied.has_acls) {
-      const auto copied = co_await copy_acls(source_, destination_, log_);
+      const auto copied = co_await follow_acls();
       if (!copied && !client::may_retry(copied.error().code)) {
         co_return fail(copied.error().code,
                        fmt::format("the ACLs can't be copied: {}. --no-acls leaves them out", copied.error().message));
@@ -85,6 +86,12 @@ class mirror_service {
     }
     options_.note(fmt::format("mirroring the cluster {} into the cluster {}", source_.id(), destination_.id()));
     co_return result<void>();
+  }
+
+  rt::task<result<void>> follow_acls() {
+    return copy_acls(source_, destination_, log_, [this](const std::string& line) {
+      if (noted_acls_.insert(line).second) options_.note(line);
+    });
   }
 
   result<void> listen(const rt::endpoint& at) {
@@ -156,7 +163,7 @@ class mirror_service {
       MOLDAU_CO_TRY(same);
     }
     result<void> acls;
-    if (options_.copied.has_acls) acls = co_await copy_acls(source_, destination_, log_);
+    if (options_.copied.has_acls) acls = co_await follow_acls();
     set_problem("ACLs", acls);
     MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(acls.has_value()));
     for (const auto& [subject, problem] : std::map(link_.problems)) {
@@ -339,13 +346,11 @@ class mirror_service {
         const bool is_current = source_.world().wall_ms() - progress.caught_up_ms < options_.commit_interval_ms + 1000;
         if (!progress.needs_key_check || !copy->is_active() || !is_current) continue;
         const std::uint64_t requests = copy->key_check_requests;
-        const auto found = co_await find_undeleted_key(source_, destination_, copy->name);
+        const auto found = co_await compare_keys(source_, destination_, copy->name);
         if (!found) {
           outcome = std::unexpected(found.error());
         } else if (*found && copy->is_active()) {
-          copier_.stop_partition(*copy, fmt::format("the key at offset {} was deleted at the source, and its tombstone "
-                                                    "expired (delete.retention.ms) before it was copied",
-                                                    (*found)->value()));
+          copier_.stop_partition(*copy, **found);
         } else if (copy->key_check_requests == requests) {
           copy->progress.needs_key_check = false;
         }
@@ -362,6 +367,7 @@ class mirror_service {
   topic_follower follower_;
   http::server server_;
   link_record link_;
+  std::set<std::string> noted_acls_;
   rt::time_point checkpoint_at_;
   /// Set when the service is to end.
   std::optional<result<void>> outcome_;

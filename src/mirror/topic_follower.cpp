@@ -7,6 +7,7 @@
 
 #include "backup/workers.hpp"
 #include "client/concurrently.hpp"
+#include "config/topic_rules.hpp"
 
 namespace moldau::mirror {
 
@@ -118,6 +119,31 @@ rt::task<result<void>> topic_follower::check_copy(const std::string& name, const
       "promotion, run 'moldau mirror rejoin'");
 }
 
+rt::task<result<std::map<std::string, error>>> topic_follower::apply_changes(
+    const std::string& name, config::mirror_marker marker, std::vector<client::config_change> changes) {
+  std::map<std::string, error> refused;
+  // The new generation makes the controller refuse the changes if the topic was promoted meanwhile.
+  ++marker.generation;
+  const auto all = co_await write_marker(destination_, name, marker, changes);
+  if (all) co_return refused;
+  if (!config::is_rule_violation(all.error().code, all.error().message)) co_return std::unexpected(all.error());
+  MOLDAU_CO_TRY(co_await write_marker(destination_, name, marker));
+  for (const client::config_change& change : changes) {
+    config::mirror_marker next = marker;
+    ++next.generation;
+    std::vector<client::config_change> alone{change};
+    const auto done = co_await write_marker(destination_, name, next, std::move(alone));
+    if (done) {
+      marker = std::move(next);
+    } else if (config::is_rule_violation(done.error().code, done.error().message)) {
+      refused.emplace(change.name, done.error());
+    } else {
+      co_return std::unexpected(done.error());
+    }
+  }
+  co_return refused;
+}
+
 rt::task<result<void>> topic_follower::update_copy(const std::string& name, const topic_facts& source,
                                                    const topic_facts& copy) {
   config::mirror_marker marker = copy.marker.value_or(config::mirror_marker{.generation = 0});
@@ -126,18 +152,29 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
   if (!source.id.is_zero()) marker.source_topic = source.id;
   std::vector<client::config_change> changes = plan_changes(name, source, copy);
   const bool grows = copy.partitions < source.partitions;
+  // A refused setting or partition is a problem of the topic, but doesn't stop its records.
+  result<void> out;
   if (marker != copy.marker || !changes.empty() || grows) {
-    // The new generation makes the controller refuse the changes if the topic was promoted meanwhile.
-    ++marker.generation;
-    MOLDAU_CO_TRY(co_await write_marker(destination_, name, marker, std::move(changes)));
+    MOLDAU_CO_TRY_ASSIGN(const auto refused, co_await apply_changes(name, std::move(marker), std::move(changes)));
+    if (const auto policy = refused.find("cleanup.policy"); policy != refused.end() && copy.is_compacted()) {
+      // Compaction would remove records that the source keeps.
+      copier_.drop_topic(name);
+      co_return std::unexpected(policy->second);
+    }
+    if (!refused.empty()) out = std::unexpected(refused.begin()->second);
   }
+  topic_facts copied = source;
   if (grows) {
-    std::map<std::string, client::new_partitions> grown{
+    std::map<std::string, client::new_partitions> totals{
         {name, {.total = static_cast<std::int32_t>(source.partitions)}}};
-    MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().create_partitions(std::move(grown))));
+    const auto grown = co_await destination_.wait_for_all(destination_.admin().create_partitions(std::move(totals)));
+    if (!grown) {
+      out = std::unexpected(grown.error());
+      copied.partitions = copy.partitions;
+    }
   }
-  copier_.set_topic(name, source, copy.id, log_.state().find_progress(name, copy.id));
-  if (copy.partitions <= source.partitions) co_return result<void>();
+  copier_.set_topic(name, copied, copy.id, log_.state().find_progress(name, copy.id));
+  if (copy.partitions <= source.partitions) co_return out;
   co_return fail(errc::invalid_partitions, "the copy has more partitions than the source");
 }
 

@@ -44,6 +44,9 @@ class topic_follower {
   rt::task<result<void>> create_copy(const std::string& name, const topic_facts& source);
   rt::task<result<void>> check_copy(const std::string& name, const topic_facts& source, const topic_facts& copy);
   rt::task<result<void>> update_copy(const std::string& name, const topic_facts& source, const topic_facts& copy);
+  /// Writes the marker with the changes, and returns the errors of those that the rules for topics refuse, by setting.
+  rt::task<result<std::map<std::string, error>>> apply_changes(const std::string& name, config::mirror_marker marker,
+                                                               std::vector<client::config_change> changes);
   [[nodiscard]] std::vector<client::config_change> plan_changes(const std::string& name, const topic_facts& source,
                                                                 const topic_facts& copy);
 

@@ -5,16 +5,19 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import unittest
 import urllib.request
 
 from testbed import ROOT
+from testbed.acls import ALLOW, AUTHORIZER, DENY, add_read_acl
 from testbed.cases import FaultTest
 from testbed.mirror import Mirror
 from testbed.ports import free_port
 from testbed.process import die_with_parent, write_properties
 from testbed.secured import SecuredNode, password_of
+from testbed.streams_member import join_streams_group
 from testbed.tool import run
 
 
@@ -119,6 +122,101 @@ class Guide(MirrorTest):
         self.until("the standby follows again", lambda: self.records(standby, "orders") == self.records(primary, "orders"))
         self.assertEqual(again.stop(), 0, again.log_tail())
         self.assertEqual(self.commands, [])
+
+
+class SingleRuns(MirrorTest):
+    def start_nodes(self, properties=None):
+        self.old, self.new = (self.broker_on(self.folder / name, {"moldau.cores": 1, **(properties or {})}).start()
+                              for name in ("old", "new"))
+
+    def once(self, code=0):
+        done = run("mirror", self.old.bootstrap, self.new.bootstrap, "--keep-offsets", "--once")
+        self.assertEqual(done.code, code, done.err)
+        return done.err
+
+    def put(self, topic, key, value):
+        self.tool(self.old, "produce", topic, "--json", stdin=json.dumps({"key": key, "value": value}))
+
+    def test_only_narrows_access_while_a_denial_is_refused(self):
+        self.start_nodes(AUTHORIZER)
+        self.tool(self.old, "cluster", "update-features", "metadata.version=32")
+        add_read_acl(self.old, ALLOW, "User:former", "orders")
+        add_read_acl(self.old, DENY, "User:replaced", "orders", "10.0.0.7")
+        self.once()
+        for user in ("former", "replaced"):
+            self.tool(self.old, "acl", "remove", user, "--all")
+        add_read_acl(self.old, DENY, "User:*", "orders", "10.0.0.0/8")
+        add_read_acl(self.old, ALLOW, "User:shop", "orders")
+        refusal = self.once(code=1)
+        self.assertEqual([row[0] for row in self.tool(self.new, "acl", "list").rows], ["User:replaced"])
+        self.tool(self.new, *re.search(r"Run 'moldau (.*?)' there", refusal)[1].split())
+        self.once()
+        self.assertEqual(*(self.tool(node, "acl", "list").out for node in (self.old, self.new)))
+
+    def test_copies_records_while_a_rule_refuses_a_setting_or_a_partition(self):
+        self.start_nodes()
+        self.tool(self.new, "config", "set", "cluster", "-", "moldau.topic.rules.partitions.max=1",
+                  "moldau.topic.rules.settings=retention.ms<=5000000,cleanup.policy=compact")
+        topics = ("longer", "wider", "uncompacted")
+        self.tool(self.old, "topic", "create", *topics, "-c", "retention.ms=5000000", "-c", "cleanup.policy=compact")
+        self.once()
+        self.tool(self.old, "topic", "alter", "longer", "-c", "retention.ms=-1", "-c", "segment.ms=7777777")
+        self.tool(self.old, "topic", "alter", "uncompacted", "-c", "cleanup.policy=delete")
+        for topic in topics:
+            self.put(topic, "key", "value")
+        self.tool(self.old, "topic", "alter", "wider", "-p", 2)
+        problems = self.once(code=1)
+        for topic in topics:
+            self.assertRegex(problems, f"topic {topic}: .* would break the rule")
+        # The copy of the last would be compacted, unlike its source.
+        self.assertEqual([len(self.records(self.new, topic)) for topic in topics], [1, 1, 0])
+        self.assertIn("segment.ms=7777777", self.tool(self.new, "topic", "describe", "longer").out)
+        refused = run("mirror", "promote", self.old.bootstrap, self.new.bootstrap, "-t", "wider", "--wait", 1)
+        self.assertIn("another number of partitions", refused.err)
+        self.assertNotIn("is the broker running", refused.err)
+
+    def test_notices_a_restored_source_that_has_compacted_the_last_copied_batch(self):
+        self.start_nodes({"log.cleaner.backoff.ms": 50})
+        topics = ("lost", "skipped", "changed", "same")
+        self.tool(self.old, "topic", "create", *topics, "-c", "cleanup.policy=compact", "-c", "segment.ms=1",
+                  "-c", "min.cleanable.dirty.ratio=0")
+        for topic in topics:
+            self.put(topic, "first", "1")
+        self.old.stop()
+        shutil.copytree(self.old.data, self.folder / "snapshot")
+
+        def write_history(records):
+            self.old.start()
+            for topic, record in zip(topics, records):
+                self.put(topic, *record)
+                self.put(topic, "filler", "x")
+
+        write_history([("first", "2"), ("filler", "x"), ("key", "old"), ("key", "1")])
+        self.once()
+        self.old.stop()
+        self.old.wipe()
+        shutil.copytree(self.folder / "snapshot", self.old.data)
+        write_history([("filler", "x"), ("key", "new"), ("key", "new"), ("key", "1")])
+
+        def is_compacted(topic):
+            self.put(topic, "filler", "x")
+            return all(json.loads(record)["offset"] != 2 for record in self.records(self.old, topic))
+
+        for topic in topics:
+            self.until(f"{topic} is compacted", lambda topic=topic: is_compacted(topic))
+        self.once(code=1)
+        self.assertEqual({topic["topic"]: topic["state"] for topic in self.status(self.new)["topics"]},
+                         {"lost": "stopped", "skipped": "stopped", "changed": "stopped", "same": "mirroring"})
+
+    def test_copies_the_offsets_of_a_streams_group(self):
+        self.start_nodes({"group.streams.initial.rebalance.delay.ms": 0})
+        self.tool(self.old, "topic", "create", "orders")
+        self.tool(self.old, "produce", "orders", stdin="a\nb\nc\n")
+        self.tool(self.old, "group", "reset", "app", "-t", "orders", "--to", 2, "--execute")
+        join_streams_group(self.old.port, "app", "first", ["orders"])
+        self.once()
+        join_streams_group(self.new.port, "app", "second", ["orders"])
+        self.assertRegex(self.tool(self.new, "group", "describe", "app").out, r"(?s)streams protocol.*orders +0 +2 +3 ")
 
 
 class Console(MirrorTest):

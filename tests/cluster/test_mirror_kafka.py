@@ -7,6 +7,7 @@ import unittest
 from pathlib import Path
 
 from testbed import install
+from testbed.acls import ALLOW, AUTHORIZER, DENY, add_read_acl
 from testbed.cases import FaultTest
 from testbed.java import kafka_command
 from testbed.mirror import Mirror
@@ -112,6 +113,27 @@ class Move(FaultTest):
         self.assertEqual(self.committed(new, "legacy"), self.committed(old, "legacy"))
         self.tool(new, "produce", "legacy", stdin="d\n")
         self.assertEqual(self.committed(new, "legacy", "%o%s"), [f"{at}{value}" for at, value in enumerate("abcabcabcd")])
+
+    def test_leaves_out_acls_that_could_never_match_if_that_lets_nobody_in(self):
+        old = self.enterContext(Node("kafka", self.folder / "old", AUTHORIZER, ready_seconds=SECONDS))
+        new = self.broker_on(self.folder / "new", {**AUTHORIZER, "moldau.cores": 1}).start()
+
+        def mirror_after(*acls):
+            for acl in acls:
+                add_read_acl(old, *acl)
+                self.until("Kafka lists the ACL", lambda acl=acl: acl[1] in self.tool(old, "acl", "list").out)
+            return run("mirror", old.bootstrap, new.bootstrap, "--keep-offsets", "--once")
+
+        done = mirror_after((ALLOW, "User:shop", "orders"), (ALLOW, "User:reader", "logs-*"),
+                            (ALLOW, "Group:staff", "orders"), (DENY, "User:guest", "orders", "gateway.example"))
+        self.assertEqual((done.code, done.err.count("It is left out")), (0, 3), done.err)
+        # Without any ACL, allow.everyone.if.no.acl.found would open the topic.
+        done = mirror_after((ALLOW, "Group:auditors", "payments"))
+        self.assertEqual(done.code, 1)
+        self.assertIn("allows Group:auditors", done.err)
+        done = mirror_after((DENY, "Group:interns", "orders"), (ALLOW, "User:intern", "orders"))
+        self.assertIn("denies Group:interns", done.err)
+        self.assertEqual([row[0] for row in self.tool(new, "acl", "list").rows], ["User:shop"])
 
     def test_from_kafka_4_3(self):
         self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS))
