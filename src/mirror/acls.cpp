@@ -40,13 +40,32 @@ bool is_never_matching(const error& why) {
   return why.code == errc::invalid_request && why.message.contains("could never match");
 }
 
+bool has_acl_for_resource(const acl_set& acls, const client::acl_binding& like) {
+  return std::ranges::any_of(acls, [&](const client::acl_binding& other) {
+    return other.resource == like.resource && other.name == like.name && other.pattern == like.pattern;
+  });
+}
+
+/// Denials that match no client, for the resources that the revocations would leave without an ACL although the source
+/// has one. With allow.everyone.if.no.acl.found those would be open to all. A later pass revokes the placeholders.
+std::vector<client::acl_binding> make_placeholder_acls(const acl_set& revoked, const acl_set& wanted, acl_set present) {
+  std::vector<client::acl_binding> out;
+  for (client::acl_binding one : revoked) {
+    if (!has_acl_for_resource(wanted, one) || has_acl_for_resource(present, one)) continue;
+    one.principal = "User:moldau-mirror-placeholder";
+    one.host = "*";
+    one.permission = client::acl_permission::deny;
+    present.insert(one);
+    out.push_back(std::move(one));
+  }
+  return out;
+}
+
 /// Whether nobody gains access if the destination lacks this ACL, which could never match there.
 bool can_leave_out(const client::acl_binding& acl, const acl_set& present) {
   if (acl.resource == client::acl_resource::topic && acl.name != "*" && acl.name.contains('*')) return true;
   // With allow.everyone.if.no.acl.found, any ACL closes its resource.
-  return std::ranges::any_of(present, [&](const client::acl_binding& other) {
-    return other.resource == acl.resource && other.name == acl.name && other.pattern == acl.pattern;
-  });
+  return has_acl_for_resource(present, acl);
 }
 
 /// Adds the created ACLs to `present`, and returns the others with their errors.
@@ -65,7 +84,7 @@ rt::task<result<refused_acls>> create_acls(site& at, std::vector<client::acl_bin
 }
 
 /// Denials come first, since an ACL that allows would otherwise let in a client that the source denies.
-rt::task<result<void>> create_missing_acls(site& at, const std::vector<client::acl_binding>& missing, acl_set present,
+rt::task<result<void>> create_missing_acls(site& at, const std::vector<client::acl_binding>& missing, acl_set& present,
                                            const note_sink& note) {
   std::vector<client::acl_binding> denials;
   std::vector<client::acl_binding> grants;
@@ -106,10 +125,18 @@ rt::task<result<void>> copy_acls(site& source, site& destination, state_log& log
   copied.insert(missing.begin(), missing.end());
   MOLDAU_CO_TRY(co_await store_copied_acls(log, source.id(), copied));
   for (const client::acl_binding& one : revoked) present.erase(one);
-  const auto created = co_await create_missing_acls(destination, missing, std::move(present), note);
+  const auto created = co_await create_missing_acls(destination, missing, present, note);
   // A denial stays until its replacement exists. A grant is revoked in any case.
-  if (!created) std::erase_if(revoked, denies);
+  if (!created) {
+    std::ranges::copy_if(revoked, std::inserter(present, present.end()), denies);
+    std::erase_if(revoked, denies);
+  }
   if (revoked.empty()) co_return created;
+  if (auto placeholders = make_placeholder_acls(revoked, wanted, present); !created && !placeholders.empty()) {
+    copied.insert(placeholders.begin(), placeholders.end());
+    MOLDAU_CO_TRY(co_await store_copied_acls(log, source.id(), copied));
+    MOLDAU_CO_TRY(co_await destination.wait_for_all(destination.admin().create_acls(std::move(placeholders))));
+  }
   std::vector<client::acl_filter> filters;
   for (const client::acl_binding& one : revoked) {
     filters.push_back({one.resource, one.name, one.pattern, one.principal, one.host, one.operation, one.permission});

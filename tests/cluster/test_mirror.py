@@ -153,6 +153,21 @@ class SingleRuns(MirrorTest):
         self.once()
         self.assertEqual(*(self.tool(node, "acl", "list").out for node in (self.old, self.new)))
 
+    def test_keeps_a_resource_closed_while_the_replacement_of_its_last_acl_is_refused(self):
+        self.start_nodes(AUTHORIZER)
+        self.tool(self.old, "cluster", "update-features", "metadata.version=32")
+        add_read_acl(self.old, ALLOW, "User:former", "orders")
+        self.once()
+        self.tool(self.old, "acl", "remove", "former", "--all")
+        add_read_acl(self.old, ALLOW, "User:shop", "orders", "10.0.0.0/8")
+        for _ in range(2):
+            self.once(code=1)
+            principals = [row[0] for row in self.tool(self.new, "acl", "list").rows]
+            self.assertEqual(principals, ["User:moldau-mirror-placeholder"])
+        self.tool(self.new, "cluster", "update-features", "metadata.version=32")
+        self.once()
+        self.assertEqual(*(self.tool(node, "acl", "list").out for node in (self.old, self.new)))
+
     def test_copies_records_while_a_rule_refuses_a_setting_or_a_partition(self):
         self.start_nodes()
         self.tool(self.new, "config", "set", "cluster", "-", "moldau.topic.rules.partitions.max=1",

@@ -5,6 +5,7 @@
 #include <chrono>
 
 #include "mirror/log_calls.hpp"
+#include "mirror/partition_copy.hpp"
 #include "mirror/topics.hpp"
 #include "moldau/client/transaction.hpp"
 #include "tests/cluster/mirror/sites.hpp"
@@ -411,6 +412,20 @@ TEST(MirrorSettings, LeaveOutAndNameThoseThatTheDestinationCannotTake) {
   ASSERT_EQ(plan.changes.size(), 2U);
   EXPECT_EQ(plan.changes[0].name + "=" + plan.changes[0].value, "min.insync.replicas=1");
   EXPECT_EQ(plan.changes[1].name + "=" + plan.changes[1].value, "retention.ms=5000");
+}
+
+TEST(MirrorRestart, ComparesTheKeysOfACompactedCopyThatGrewAfterTheLastReport) {
+  const auto needs_check = [](std::int64_t end, std::optional<std::int64_t> tombstone_retention_ms) {
+    partition_copy copy;
+    copy.tombstone_retention_ms = tombstone_retention_ms;
+    copy.progress.end = offset(5);
+    copy.progress.caught_up_ms = 1000;
+    copy.set_tail({.end = offset(end)}, 1001);
+    return copy.progress.needs_key_check;
+  };
+  EXPECT_TRUE(needs_check(6, 86'400'000));
+  EXPECT_FALSE(needs_check(5, 86'400'000));
+  EXPECT_FALSE(needs_check(6, std::nullopt));
 }
 
 }  // namespace
