@@ -19,9 +19,10 @@ TEST_JARS = ("kafka-clients-integration-tests", "kafka-tools", "kafka-server", "
 EMBEDDED_CLASSES = (
     *(f"org.apache.kafka.streams.integration.{name}IntegrationTest" for name in (
         "DeadLetterQueue", "EOSUncleanShutdown", "FineGrainedAutoReset", "GlobalKTable", "GlobalKTableEOS",
-        "KafkaStreamsCloseOptions", "KStreamAggregationDedup", "KTableSourceTopicRestart", "LagFetch",
-        "PurgeRepartitionTopic", "RegexSource", "ResetPartitionTime", "StandbyTaskEOS", "Suppression",
-        "SwallowUnknownTopicError", "VersionedKeyValueStore")),
+        "HandlingSourceTopicDeletion", "InternalTopic", "JoinWithIncompleteMetadata", "KafkaStreamsCloseOptions",
+        "KStreamAggregationDedup", "KTableSourceTopicRestart", "LagFetch", "PurgeRepartitionTopic",
+        "RebalanceProtocolMigration", "RegexSource", "ResetPartitionTime", "StandbyTaskCreation", "StandbyTaskEOS",
+        "Suppression", "SwallowUnknownTopicError", "VersionedKeyValueStore")),
     *(f"org.apache.kafka.connect.integration.{name}IntegrationTest" for name in (
         "ErrorHandling", "ExampleConnect", "InternalTopics", "SinkConnectors", "SourceConnectors")),
 )
