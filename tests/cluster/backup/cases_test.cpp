@@ -162,10 +162,10 @@ TEST_F(Backups, DoNotTakeTheTopicsOfABrokerWithOutdatedMetadataForAll) {
   world_.run_for(20s);
   client::client_options options = source().options();
   options.bootstrap_servers = {"broker-2:9092"};
-  rig_->source.emplace(*rig_, options);
+  rig_->source.emplace(rig_->time, options);
   source().all(source().admin().create_topics({{.name = "orders", .partitions = 1, .replication_factor = 2}}));
   options.bootstrap_servers = {"broker-1:9092"};
-  rig_->source.emplace(*rig_, options);
+  rig_->source.emplace(rig_->time, options);
   const auto made = rig_->back_up();
   if (made) {
     EXPECT_TRUE(made->topics.contains("orders"));
