@@ -33,6 +33,7 @@
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/producer_ids.hpp"
 #include "config/memory_plan.hpp"
+#include "config/mirror_marker.hpp"
 #include "metadata/changes.hpp"
 #include "metadata/image.hpp"
 #include "metadata/loader.hpp"
@@ -141,7 +142,8 @@ void warn_of_unknown_topic_properties(const metadata::image& image, const metada
   for (const auto& [type, topic] : changes.configs) {
     if (type != metadata::config_resource_type::topic) continue;
     for (const auto& [name, value] : image.config_of(type, topic)) {
-      if (config::find_topic_definition(name) == nullptr) topics_by_property[name].push_back(topic);
+      if (name == config::mirror_property || config::find_topic_definition(name) != nullptr) continue;
+      topics_by_property[name].push_back(topic);
     }
   }
   for (const auto& [name, topics] : topics_by_property) {
