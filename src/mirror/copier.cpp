@@ -123,12 +123,18 @@ rt::task<void> copier::read_missing_tails() {
     std::vector<topic_partition> names;
     for (const partition_ptr& copy : chosen) names.push_back(copy->name);
     const auto tails = co_await read_tails(destination_, std::move(names), persistence::once);
+    // After a promotion a log may end with the destination's own records, which would look like another history.
+    std::map<topic_partition, offset> ends;
+    for (const auto& [name, found] : tails) {
+      if (found) ends[name] = found->end;
+    }
+    const auto owned = co_await probe_leaders(destination_, std::move(ends));
     for (const partition_ptr& copy : chosen) {
       const result<log_tail>& found = tails.at(copy->name);
-      if (found) {
+      if (found && owned.at(copy->name)) {
         copy->set_tail(*found, source_.world().wall_ms());
       } else {
-        note_failure(*copy, found.error());
+        note_failure(*copy, found ? owned.at(copy->name).error() : found.error());
       }
     }
   } while (co_await source_.sleep_ms(lane_idle_ms));

@@ -195,4 +195,11 @@ rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
   co_return position.next;
 }
 
+rt::task<partition_outcomes<void>> probe_leaders(site& at, std::map<topic_partition, offset> ends) {
+  std::map<topic_partition, std::vector<std::byte>> fields;
+  std::map<topic_partition, bytes_view> appends;
+  for (const auto& [partition, end] : ends) appends[partition] = fields[partition] = begin_append(end);
+  co_return co_await append_batches(at, std::move(appends), persistence::once);
+}
+
 }  // namespace moldau::mirror

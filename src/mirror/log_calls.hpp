@@ -33,6 +33,8 @@ using partition_outcomes = client::outcomes<topic_partition, T>;
 /// to; `policy_violation` if the site doesn't own the topic.
 [[nodiscard]] rt::task<partition_outcomes<void>> append_batches(site& to, std::map<topic_partition, bytes_view> appends,
                                                                 persistence how);
+/// Appends nothing. The leader checks the owner and the end all the same, and waits until that end is committed.
+[[nodiscard]] rt::task<partition_outcomes<void>> probe_leaders(site& at, std::map<topic_partition, offset> ends);
 
 /// One partition of a fetch response, whose bytes are `body`.
 [[nodiscard]] backup::fetched_batches batches_of(const shared_bytes& body,

@@ -102,8 +102,16 @@ class rejoin_run {
     promotions_[name] = *shared;
     std::vector<std::string> differences;
     if (copy.partitions > source.partitions) differences.push_back(fmt::format("'{}' has more partitions", name));
+    const auto starts = co_await list_offsets(source_, partitions_of(name, source.partitions),
+                                              client::offset_spec::earliest(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(starts));
     for (const auto& [partition, tail] : tails) {
       ends_[partition] = tail->end;
+      // A mirror only appends, so it couldn't restore these.
+      if (const auto start = starts.find(partition); start != starts.end() && *start->second < tail->start) {
+        differences.push_back(fmt::format("{} has deleted the offsets {} to {}, which the source still has",
+                                          backup::name_of(partition), start->second->value(), tail->start.value() - 1));
+      }
       const auto index = static_cast<std::size_t>(partition.partition.value());
       std::string line = describe_difference(
           partition, index < shared->partitions.size() ? shared->partitions[index] : log_tail(), *tail);

@@ -18,14 +18,6 @@ rt::task<result<std::optional<config::mirror_marker>>> read_marker(site& at, con
   co_return std::nullopt;
 }
 
-/// Appends nothing. The leader checks the owner and the end all the same, and waits until that end is committed.
-rt::task<partition_outcomes<void>> probe_leaders(site& at, std::map<topic_partition, offset> ends) {
-  std::map<topic_partition, std::vector<std::byte>> fields;
-  std::map<topic_partition, bytes_view> appends;
-  for (const auto& [partition, end] : ends) appends[partition] = fields[partition] = begin_append(end);
-  co_return co_await append_batches(at, std::move(appends), persistence::once);
-}
-
 }  // namespace
 
 std::vector<topic_partition> sealed_topics::partitions() const {

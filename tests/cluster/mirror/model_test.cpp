@@ -252,7 +252,8 @@ class mirror_model {
 
     const bool has_tail =
         east_.end_of(model_input) > ends.at(model_input) || east_.end_of(model_trimmed) > ends.at(model_trimmed);
-    EXPECT_EQ(must(sites_.rejoin(sites_.west, sites_.east, true)).discarded.contains("orders"), has_tail);
+    const bool lacks_head = east_.start_of(model_trimmed) > west_.start_of(model_trimmed);
+    EXPECT_EQ(must(sites_.rejoin(sites_.west, sites_.east, true)).discarded.contains("orders"), has_tail || lacks_head);
     go_back();
   }
 
