@@ -202,12 +202,14 @@ class InAFolder(FaultTest):
                           for line, at in zip(lines(0, len(times)).splitlines(), times, strict=True))
         self.tool(self.broker, "produce", "orders", "--json", stdin=records)
         self.until_local_start("orders", 15000)
-        self.broker.restart(hard=True)
+        # Read before the kill: the local start moves before the segment's files are deleted, so it can go back.
         local = list_offset(self.broker, "orders", EARLIEST_LOCAL)
+        self.broker.restart(hard=True)
         found = {at: list_offset(self.broker, "orders", at)
                  for at in (EARLIEST, MAX_TIMESTAMP, LATEST_TIERED, PENDING_UPLOAD, 0, 1500, 2000, 5001)}
         self.assertEqual(found, {EARLIEST: 0, MAX_TIMESTAMP: 7000, LATEST_TIERED: local - 1, PENDING_UPLOAD: local,
                                  0: 0, 1500: 5000, 2000: 7000, 5001: -1})
+        self.until_local_start("orders", local - 1)
         self.assertTrue(self.tool(self.broker, "consume", "orders", "-e").out == lines(0, len(times)))
         self.assertEqual(self.tool(self.broker, "consume", "orders", "-o", 12345, "-c", 2).out, lines(12345, 12347))
         self.tool(self.broker, "group", "reset", "queue", "--share", "-t", "orders", "--to", "earliest", "--execute")
