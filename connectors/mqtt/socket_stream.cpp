@@ -5,7 +5,6 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -17,6 +16,7 @@
 #include <utility>
 
 #include "security/tls/failure.hpp"
+#include "security/tls/server_name.hpp"
 
 namespace moldau::connectors::mqtt {
 namespace {
@@ -96,14 +96,9 @@ result<void> socket_stream::shake_hands(const std::string& host) {
   SSL* const tls = tls_.get();
   // Buffers instead of the socket, whose writes would raise SIGPIPE.
   SSL_set_bio(tls, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
-  X509_VERIFY_PARAM* const checks = SSL_get0_param(tls);
-  X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  if (X509_VERIFY_PARAM_set1_ip_asc(checks, host.c_str()) != 1) {
-    const std::string name = host.substr(0, host.find_last_not_of('.') + 1);
-    if (name.empty() || X509_VERIFY_PARAM_set1_host(checks, name.data(), name.size()) != 1) {
-      return connect::fatal("no certificate can be checked against this host name");
-    }
-    SSL_set_tlsext_host_name(tls, name.c_str());
+  security::tls::send_server_name(*tls, host);
+  if (!security::tls::require_server_name(*tls, host)) {
+    return connect::fatal("no certificate can be checked against this host name");
   }
   const clock::time_point deadline = clock::now() + options_.timeout;
   while (true) {

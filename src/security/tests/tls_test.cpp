@@ -218,6 +218,12 @@ TEST(Tls, ChecksHostNamesAndAddresses) {
     EXPECT_EQ(pair.client_outcome.error().code, refused);
     EXPECT_THAT(problem_of(pair.server_outcome), HasSubstr("the client refused our certificate 'CN=broker'"));
   }
+  pair.host_name = "a.";
+  EXPECT_EQ(pair.connect(), "no error");
+  for (const char* unusable : {".", ".a"}) {
+    pair.host_name = unusable;
+    EXPECT_THAT(pair.connect(), HasSubstr("a certificate can't be checked against the host name"));
+  }
   pair.client.verify_host_name = false;
   EXPECT_EQ(pair.connect(), "no error");
 }

@@ -20,6 +20,7 @@
 #include "security/tls/certificate.hpp"
 #include "security/tls/failure.hpp"
 #include "security/tls/handles.hpp"
+#include "security/tls/server_name.hpp"
 
 namespace moldau::security::tls {
 namespace {
@@ -255,17 +256,10 @@ result<void> connection::session::prepare_handshake() {
     return {};
   }
   SSL_set_connect_state(ssl_.get());
-  if (host_.ends_with('.')) host_.pop_back();
-  const std::string address = host_.substr(0, host_.find('%'));
-  const bool is_address = handle<ASN1_OCTET_STRING, ASN1_OCTET_STRING_free>(a2i_IPADDRESS(address.c_str())) != nullptr;
-  if (!is_address && !host_.empty()) SSL_set_tlsext_host_name(ssl_.get(), host_.c_str());
-  if (!context_->verifies_host_name()) return {};
-  X509_VERIFY_PARAM_set_hostflags(checks, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-  // OpenSSL takes an empty name for "don't check", and a leading dot for "any subdomain".
-  const bool is_set = !host_.empty() && !host_.starts_with('.') &&
-                      (is_address ? X509_VERIFY_PARAM_set1_ip_asc(checks, address.c_str())
-                                  : X509_VERIFY_PARAM_set1_host(checks, host_.data(), host_.size())) == 1;
-  if (!is_set) return fail(refused, fmt::format("a certificate can't be checked against the host name '{}'", host_));
+  send_server_name(*ssl_, host_);
+  if (context_->verifies_host_name() && !require_server_name(*ssl_, host_)) {
+    return fail(refused, fmt::format("a certificate can't be checked against the host name '{}'", host_));
+  }
   return {};
 }
 
