@@ -10,6 +10,7 @@
 #include "connect/connector_keys.hpp"
 #include "connect/tasks/exactly_once.hpp"
 #include "connect/tasks/topic_ids.hpp"
+#include "data/backoff.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -315,7 +316,7 @@ rt::task<void> herder::settle(connector_slot& slot) {
                  made.error().message);
       slot.retry = in_.home.post_at(in_.home.now() + std::chrono::milliseconds(slot.retry_ms),
                                     [this, name = slot.name] { look_at(name); });
-      slot.retry_ms = std::min(slot.retry_ms * 2, make_tasks_retry_max_ms);
+      slot.retry_ms = data::backoff_ms(slot.retry_ms, 1, make_tasks_retry_max_ms);
     }
   }
 }

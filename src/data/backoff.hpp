@@ -14,4 +14,9 @@ namespace moldau::data {
   return std::min(first_ms, max_ms);
 }
 
+/// The wait after one more failure: `first_ms` if there was no wait yet, and otherwise twice `last_ms`.
+[[nodiscard]] constexpr std::int64_t next_backoff_ms(std::int64_t last_ms, std::int64_t first_ms, std::int64_t max_ms) {
+  return last_ms == 0 ? backoff_ms(first_ms, 0, max_ms) : backoff_ms(last_ms, 1, max_ms);
+}
+
 }  // namespace moldau::data

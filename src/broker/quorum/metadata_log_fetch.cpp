@@ -8,6 +8,7 @@
 #include "broker/quorum/metadata_log.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/read_log.hpp"
+#include "data/backoff.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
 #include "wire/protocol/fetch_snapshot_request.hpp"
@@ -106,7 +107,7 @@ rt::task<void> metadata_log::fetch_loop() {
     }
     // Not woken by the log's other news, which are many.
     co_await pause(again_ms);
-    again_ms = std::min(again_ms * 2, fetch_again_ms_max);
+    again_ms = data::backoff_ms(again_ms, 1, fetch_again_ms_max);
   }
 }
 

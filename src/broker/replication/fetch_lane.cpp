@@ -18,6 +18,7 @@
 #include "broker/wiring/disk_monitor.hpp"
 #include "broker/wiring/disk_watchdog.hpp"
 #include "config/memory_plan.hpp"
+#include "data/backoff.hpp"
 #include "metadata/remote_log.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
@@ -159,7 +160,7 @@ rt::task<void> fetch_lane::back_off(const error& why) {
               why.message.empty() ? std::string(name(why.code)) : why.message);
   }
   const std::int64_t most = std::max(shard_.config().int32("replica.fetch.backoff.ms"), 1);
-  backoff_ms_ = std::min(backoff_ms_ == 0 ? first_rest_ms : backoff_ms_ * 2, most);
+  backoff_ms_ = data::next_backoff_ms(backoff_ms_, first_rest_ms, most);
   co_await sleep_until(world_.now() + std::chrono::milliseconds(backoff_ms_));
 }
 
@@ -457,7 +458,7 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
 
 void fetch_lane::rest(followed& one) {
   const std::int64_t most = std::max(shard_.config().int32("replica.fetch.backoff.ms"), 1);
-  one.rest_ms = std::min(one.rest_ms == 0 ? first_rest_ms : one.rest_ms * 2, most);
+  one.rest_ms = data::next_backoff_ms(one.rest_ms, first_rest_ms, most);
   one.rests_until = world_.now() + std::chrono::milliseconds(one.rest_ms);
 }
 

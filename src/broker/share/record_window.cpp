@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/assert.hpp"
+#include "data/backoff.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -69,9 +70,7 @@ bool record_window::is_throttled(const run& one) const {
 }
 
 std::int64_t record_window::backoff_deadline_ms(std::int16_t delivery_count, std::int64_t now_ms) const {
-  constexpr int doublings_max = 30;
-  const std::int64_t delay_ms = std::min<std::int64_t>(
-      std::int64_t{settings_.backoff_ms} << std::clamp(delivery_count - 1, 0, doublings_max), settings_.backoff_max_ms);
+  const std::int64_t delay_ms = data::backoff_ms(settings_.backoff_ms, delivery_count - 1, settings_.backoff_max_ms);
   return delay_ms == 0 ? 0 : now_ms + delay_ms;
 }
 

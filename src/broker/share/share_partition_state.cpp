@@ -10,6 +10,7 @@
 #include "broker/share/share_partition.hpp"
 #include "broker/share/share_service.hpp"
 #include "broker/share/state_calls.hpp"
+#include "data/backoff.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -43,7 +44,7 @@ class share_partition::retry {
                             of_.key_.id.partition.value(), task_, why);
     }
     co_await of_.shard_.world().sleep_for(std::chrono::milliseconds(delay_ms_));
-    delay_ms_ = std::min(2 * delay_ms_, share_backoff_max_ms);
+    delay_ms_ = data::backoff_ms(delay_ms_, 1, share_backoff_max_ms);
     co_return !of_.is_closed_;
   }
   /// Call after a success, and at the end.

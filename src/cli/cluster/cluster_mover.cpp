@@ -11,6 +11,7 @@
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/text/table.hpp"
+#include "data/backoff.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -108,7 +109,7 @@ result<void> cluster_mover::start(moves wave) {
 result<void> cluster_mover::await(moves wave, moves waiting, move_progress& progress) {
   std::vector<balance::move> moving(wave.begin(), wave.end());
   std::int64_t next_reading_ms = 0;
-  for (std::int64_t poll_ms = move_poll_ms_min;; poll_ms = std::min(poll_ms * 2, move_poll_ms_max)) {
+  for (std::int64_t poll_ms = move_poll_ms_min;; poll_ms = data::backoff_ms(poll_ms, 1, move_poll_ms_max)) {
     MOLDAU_TRY(retry([&]() -> result<void> {
       MOLDAU_TRY_ASSIGN(const auto listed, admin_.list_reassignments().get());
       std::erase_if(moving, [&](const balance::move& one) { return !listed.contains(one.name); });

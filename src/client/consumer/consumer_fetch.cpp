@@ -6,6 +6,7 @@
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/consumer_impl.hpp"
+#include "data/backoff.hpp"
 #include "wire/protocol/fetch_request.hpp"
 
 namespace moldau::client {
@@ -159,7 +160,7 @@ rt::task<void> consumer::impl::refresh_leaders() {
     if (leaderless().empty()) break;
     pump();
     co_await wait_ms(backoff_ms);
-    backoff_ms = std::min(2 * backoff_ms, std::max(backoff_ms, options_.client.retry_backoff_max_ms));
+    backoff_ms = data::backoff_ms(backoff_ms, 1, std::max(backoff_ms, options_.client.retry_backoff_max_ms));
   }
   refreshing_ = false;
   pump();

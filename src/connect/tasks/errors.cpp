@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <vector>
 
 #include "connect/tasks/topic_rules.hpp"
@@ -94,7 +95,7 @@ bool error_handler::wait_to_retry(stage where, const error& why, int attempt, st
     return env_.wishes->wait_ms(data::backoff_ms(100, attempt, 5'000));
   }
   if (retry_timeout_ms_ == 0 || (retry_timeout_ms_ > 0 && waited_ms >= retry_timeout_ms_)) return false;
-  std::int64_t delay_ms = 300LL << std::min(attempt - 1, 30);
+  std::int64_t delay_ms = data::backoff_ms(300, attempt - 1, std::numeric_limits<std::int64_t>::max());
   if (delay_ms > retry_delay_max_ms_) {
     delay_ms = static_cast<std::int64_t>(env_.random() %
                                          static_cast<std::uint64_t>(std::max<std::int64_t>(retry_delay_max_ms_, 1)));

@@ -154,6 +154,9 @@ TEST(Backoff, DoublesUpToItsLimitWithoutOverflow) {
   EXPECT_EQ(backoff_ms(100, 0, 1000), 100);
   EXPECT_EQ(backoff_ms(100, 3, 1000), 800);
   EXPECT_EQ(backoff_ms(100, 4, 1000), 1000);
+  EXPECT_EQ(next_backoff_ms(0, 100, 1000), 100);
+  EXPECT_EQ(next_backoff_ms(100, 100, 1000), 200);
+  EXPECT_EQ(next_backoff_ms(800, 100, 1000), 1000);
   EXPECT_EQ(backoff_ms(2000, 0, 1000), 1000);
   EXPECT_EQ(backoff_ms(0, largest, 1000), 0);
   EXPECT_EQ(backoff_ms(3, largest, largest), largest);

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "data/backoff.hpp"
 #include "rt/spawn.hpp"
 
 namespace moldau::security::kerberos {
@@ -114,7 +115,7 @@ rt::task<void> ticket_source::refresh(std::shared_ptr<ticket_source> self) {
                 (self->current_->expires_at_ms - home.wall_ms()) / 1000);
     }
     self->failure_ = fresh.error();
-    self->backoff_ms_ = std::clamp(2 * self->backoff_ms_, kdc_backoff_min_ms, kdc_backoff_max_ms);
+    self->backoff_ms_ = data::next_backoff_ms(self->backoff_ms_, kdc_backoff_min_ms, kdc_backoff_max_ms);
   }
   self->next_attempt_ = home.now() + std::chrono::milliseconds(self->backoff_ms_);
   ++self->refreshes_;
