@@ -1,0 +1,84 @@
+"""The tables of the performance page, written from made-up figures."""
+
+import contextlib
+import io
+import re
+import unittest
+from pathlib import Path
+from xml.etree import ElementTree
+
+from bench import page
+from bench.figures import Figures, make_parser
+
+PAGE = """# Speed
+
+## Brokers
+
+![Bars](brokers.svg)
+
+| row | moldau | Kafka | ratio (range) |
+|---|---|---|---|
+| `rate`: records a second * | 1 | 1 | 1 |
+| `tiny` | 1 | curl 8: 1 | 1 |
+| `alone`: a start, ms | | | |
+
+To be measured by `./dev bench cluster --peers 'kafka'`.
+
+## Other
+
+| setting | meaning |
+|---|---|
+| `a` | b |
+"""
+
+
+def output_of(rows, unsettled=()):
+    """The lines that a bench prints for these rounds."""
+    bench = Figures(make_parser(None).parse_args([]))
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        for row, rounds in rows.items():
+            bench.add_row(row, rounds, {"kafka": "after 8 warm-up passes"} if row in unsettled else {})
+    return output.getvalue()
+
+
+ROUNDS = {"rate": {"moldau": [1_234_567, 1_300_000, 900_000], "kafka": [600_000] * 3, "other": [100_000] * 3},
+          "tiny": {"moldau": [0.00002] * 3, "kafka": [2] * 3},
+          "alone": {"moldau": [25, 37, 25]}}
+
+
+class PageTest(unittest.TestCase):
+    def test_finds_the_section_the_command_and_the_chart(self):
+        [table] = page.find_tables(PAGE)
+        self.assertEqual((table.section, table.arguments, table.chart),
+                         ("Brokers", ["cluster", "--peers", "kafka"], "brokers.svg"))
+
+    def test_writes_the_printed_figures_and_keeps_the_labels(self):
+        [table] = page.find_tables(PAGE)
+        written = page.rewrite_table(table, page.parse_results(output_of(ROUNDS, ["tiny"])), "in 3 rounds")
+        self.assertEqual(written.splitlines()[2:], [
+            "| `rate`: records a second | 1,230,000 | 600,000 | 2.06 (1.5 to 2.17) |",
+            "| `tiny` * | 0.00002 | curl 8: 2 | 0.00001 |",
+            "| `alone`: a start, ms | 25 (25 to 37) | | |",
+            "",
+            "Measured by `./dev bench cluster --peers 'kafka'` in 3 rounds."])
+        self.assertEqual(page.find_tables(PAGE.replace(table.text, written))[0].lines, table.lines)
+
+    def test_compares_with_a_further_peer_that_the_cell_names(self):
+        [table] = page.find_tables(PAGE.replace("* | 1 | 1 |", "* | 1 | `other`: 1 |"))
+        written = page.rewrite_table(table, page.parse_results(output_of(ROUNDS)), "")
+        self.assertIn("| 1,230,000 | `other`: 100,000 | 12.3 (9 to 13) |", written)
+
+    def test_refuses_a_run_that_lacks_a_row(self):
+        [table] = page.find_tables(PAGE)
+        with self.assertRaisesRegex(page.IncompleteRun, "no figure for tiny, alone"):
+            page.rewrite_table(table, page.parse_results(output_of({"rate": ROUNDS["rate"]})), "")
+
+    def test_draws_each_side_of_each_row(self):
+        [table] = page.find_tables(PAGE)
+        drawn = ElementTree.fromstring(page.draw_chart(table, page.parse_results(output_of(ROUNDS))))
+        self.assertEqual(len(drawn.findall("{*}rect")), 5)
+        self.assertLessEqual({"records a second", "Kafka", "1,234,567"}, {text.text for text in drawn.findall("{*}text")})
+
+    def test_every_table_of_the_manual_can_be_written(self):
+        text = (Path(__file__).parents[2] / "docs/guide/performance.md").read_text()
+        self.assertEqual(len(page.find_tables(text)), len(re.findall(r"^\|---", text, re.MULTILINE)))
