@@ -1,5 +1,6 @@
 # What `./dev bench` measures with: built on demand only, in the release preset.
-add_executable(bench_raw EXCLUDE_FROM_ALL raw/main.cpp raw/frames.cpp raw/load.cpp raw/serve.cpp raw/socket.cpp)
+add_executable(bench_raw EXCLUDE_FROM_ALL raw/main.cpp raw/frames.cpp raw/load.cpp raw/serve.cpp raw/socket.cpp
+               raw/responses.cpp raw/relay.cpp raw/relay_connection.cpp raw/relay_log.cpp raw/relay_node.cpp)
 target_include_directories(bench_raw PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(bench_raw PRIVATE moldau_wire Threads::Threads fmt::fmt)
 
@@ -7,7 +8,8 @@ add_executable(bench_limits EXCLUDE_FROM_ALL limits/main.cpp limits/disk.cpp lim
 target_include_directories(bench_limits PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(bench_limits PRIVATE Threads::Threads fmt::fmt)
 
-add_executable(bench_client EXCLUDE_FROM_ALL client/main.cpp client/allocations.cpp client/consume.cpp client/latency.cpp client/produce.cpp client/usage.cpp client/values.cpp)
+add_executable(bench_client EXCLUDE_FROM_ALL client/main.cpp client/allocations.cpp client/consume.cpp client/latency.cpp client/produce.cpp client/usage.cpp client/values.cpp
+               client/record_checker.cpp client/shape.cpp)
 target_include_directories(bench_client PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(bench_client PRIVATE moldau_client moldau_client_factory Threads::Threads fmt::fmt)
 

@@ -11,14 +11,16 @@
 ///              [--codec C] [--linger-ms L]
 /// bench_client consume --bootstrap HOST:PORT --topic T [--partitions N] [--records N] [--partition-bytes B]
 ///              [--prefetch-bytes B]
+/// bench_client shape: see shape.cpp
 int main(int argc, char** argv) {
   using namespace moldau::bench;
   const std::map<std::string_view, std::function<void(const arguments&)>> known{
       {"produce", produce},
       {"latency", latency},
       {"consume", consume},
+      {"shape", run_shape},
   };
   const auto chosen = known.find(argc > 1 ? argv[1] : "");
-  if (chosen == known.end()) give_up("say one of bench_client's subcommands: produce, latency, consume");
+  if (chosen == known.end()) give_up("say one of bench_client's subcommands: produce, latency, consume, shape");
   chosen->second(arguments(argc, argv, 2));
 }

@@ -9,5 +9,6 @@ namespace moldau::bench {
 void produce(const arguments& given);
 void latency(const arguments& given);
 void consume(const arguments& given);
+void run_shape(const arguments& given);
 
 }  // namespace moldau::bench

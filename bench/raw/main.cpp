@@ -4,15 +4,17 @@
 
 #include "bench/arguments.hpp"
 #include "bench/raw/load.hpp"
+#include "bench/raw/relay.hpp"
 #include "bench/raw/serve.hpp"
 
 /// bench_raw create|produce|fetch|unpack|serve --port N --topic T [--pid N] [--partitions N] [--record-bytes N]
 ///           [--batch-bytes N] [--brokers N]
 ///           [--connections N] [--in-flight N] [--fetches-in-flight N] [--acks N] [--partition-bytes-max N]
 ///           [--megabytes N] [--warm-megabytes N]
+/// bench_raw relay --topic T --directory D [--partitions N] [--brokers N] [--megabytes N]
 ///
 /// Prints one line of JSON: bytes (of batches), records, seconds, cpu_seconds (of --pid). `serve` is a broker for other
-/// clients, and prints its port.
+/// clients, and prints its port. relay.hpp describes `relay`.
 int main(int argc, char** argv) {
   using namespace moldau::bench;
   const std::string_view what = argc > 1 ? argv[1] : "";
@@ -38,6 +40,7 @@ int main(int argc, char** argv) {
     return 0;
   }
   if (what == "serve") serve(of);
+  if (what == "relay") relay(of, given.text("directory", "."));
   if (what == "produce") {
     out = run_produce(of);
   } else if (what == "fetch") {
@@ -45,7 +48,7 @@ int main(int argc, char** argv) {
   } else if (what == "unpack") {
     out = run_unpack(of);
   } else {
-    give_up("say create, produce, fetch, unpack or serve");
+    give_up("say create, produce, fetch, unpack, serve or relay");
   }
   fmt::print(R"({{"bytes": {}, "records": {}, "seconds": {:.6f}, "cpu_seconds": {:.2f}}})"
              "\n",
