@@ -280,6 +280,7 @@ def main():
     add_peers_option(parser, ("kafka", machine.TUNED), default=["kafka"])
     parser.add_argument("--without-limits", action="store_true")
     options = parser.parse_args()
+    options.peers = machine.without_tuned_peer(options.peers)
     if not os.path.exists(machine.release_binary("moldau")):
         raise SystemExit("there is no release binary; ./dev bench builds it")
     with machine.disk_folder() as disk, machine.memory_folder() as memory:

@@ -1,18 +1,20 @@
 #!/usr/bin/env python3
-"""Three moldau nodes beside three of Apache Kafka 4.3.1 on this machine's disk: `./dev bench cluster`.
+"""Three moldau nodes beside three of Apache Kafka 4.3.1 on a safe file system: `./dev bench cluster`.
 
 Rows: cluster.{produce,cpu_per_gb,memory}.{java,librdkafka}.{100b,1k}, cluster.spread.{produce,cpu_per_gb},
 cluster.memory.spread, cluster.memory, cluster.{p99,p50}, cluster.paced.{rate,cpu_per_gb}, cluster.transactions,
+cluster.floor.{java,librdkafka}.{100b,1k}, cluster.floor.spread, cluster.limit, cluster.limit.cpu_per_gb,
+shape.{steady,fan_out}.{p50,p99,p999,cpu_per_gb}, shape.backlog.{drain,produce_p99},
 share.{per_cpu,rate}, tiered.{read,produce}, cluster.failover, and
 beside 10,000 idle partitions cluster.many.{write_cost,failover}.
 docs/internals/benchmarks.md defines them.
 
-The peer `kafka` has its defaults, `kafka_tuned` other threads, socket buffers and JVM options, and `kafka_flush`
-flush.messages=1. `client_limit` is the same producer beside a broker that does nothing.
+The peer `kafka` has its defaults, and `kafka_flush` flush.messages=1. `client_limit` is the same producer beside a broker
+that does nothing, and `floor` a bare relay. A ratio is to Kafka's best round, and `median.ROW` to its median round.
 
 Aims, as ours ÷ Kafka's: produce ≥ 2, or 0.9 of the client's or the disk's limit; spread.produce ≥ 2;
-transactions ≥ 1.5; cpu_per_gb ≤ 0.25; p99 ≤ 0.5; memory ≤ 0.1; failover ≤ 0.15; many.failover ≤ 0.2. Of the rows with
-other baselines: many.write_cost ≤ 1.2; tiered.read ≥ 0.7; tiered.produce ≥ 0.85.
+transactions ≥ 1.5; cpu_per_gb ≤ 0.25; p99 ≤ 0.5; memory ≤ 0.1; limit ≥ 3; failover ≤ 0.15; many.failover ≤ 0.2. Of the
+rows with other baselines: floor ≤ 1.3; many.write_cost ≤ 1.2; tiered.read ≥ 0.7; tiered.produce ≥ 0.85.
 """
 
 import argparse
@@ -28,8 +30,9 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from bench import chart, in_sync, machine, method, shares, tiering, transactions
-from bench.figures import LIMIT, OURS, Figures, add_peers_option, make_parser
+from bench import (broker_limit, chart, floor, in_sync, machine, method, safe_disk, shapes, shares, tiering, transactions,
+                   warm_peer)
+from bench.figures import LIMIT, OURS, add_peers_option, make_parser
 from testbed import ROOT, install
 from testbed.node import BrokerFailed, new_cluster_id
 from testbed.ports import free_ports
@@ -42,11 +45,9 @@ REPLICATED = {"offsets.topic.replication.factor": "3", "default.replication.fact
               "broker.session.timeout.ms": "9000", "broker.heartbeat.interval.ms": "2000",
               **transactions.PROPERTIES, **shares.PROPERTIES}
 FLUSHING = "kafka_flush"
-PEERS = ("kafka", machine.TUNED, FLUSHING)
+PEERS = ("kafka", FLUSHING)
 CLIENT_LIMIT = "client_limit"
 PASS_SECONDS = 300
-# One pass's topic exists at a time. The largest takes 3 GB, and Kafka's indexes are sparse files.
-DISK_BYTES = 8 * GB
 # A record's length, attributes, deltas and empty key in a batch.
 RECORD_OVERHEAD_BYTES = 8
 # The latency rows run at this share of Kafka's rate with the same client and records.
@@ -89,7 +90,6 @@ WORKLOADS = {
 PACED_ROWS = ("cluster.paced.cpu_per_gb", "cluster.p99", "cluster.p50", "cluster.paced.rate")
 
 SERIES = {OURS: chart.Series("moldau", "#1f77b4"), "kafka": chart.Series("Kafka", "#ff9f40"),
-          machine.TUNED: chart.Series("Kafka, tuned", "#e8803a"),
           FLUSHING: chart.Series("Kafka, flush.messages=1", "#c9662b"), LIMIT: chart.Series("bare disk loop", "#bbbbbb")}
 CLIENT_TITLES = {"java.100b": "Java, 100 B", "java.1k": "Java, 1 KiB", "librdkafka.100b": "librdkafka, 100 B",
                  "librdkafka.1k": "librdkafka, 1 KiB"}
@@ -97,6 +97,7 @@ TITLES = {**{f"cluster.produce.{name}": f"Records a second: {title}" for name, t
           "cluster.spread.produce": "Records a second: 100 Java producers, 200 partitions, 1 KiB",
           **{f"cluster.cpu_per_gb.{name}": f"The nodes' processor seconds a GB: {title} (less is better)"
              for name, title in CLIENT_TITLES.items()},
+          broker_limit.RATE_ROW: broker_limit.TITLE,
           transactions.ROW: transactions.TITLE,
           "cluster.p99": "p99 latency from producer to consumer, ms (less is better)",
           "cluster.memory": "The nodes' peak memory, MB (less is better)",
@@ -182,8 +183,8 @@ class Cluster:
         machine.remove_topics(self, "probe")
 
 
-class ClusterBench(Figures):
-    peers = ("kafka", tiering.CURL, tiering.UNTIERED)
+class ClusterBench(warm_peer.WarmPeerFigures):
+    peers = ("kafka", floor.FLOOR, tiering.CURL, tiering.UNTIERED)
 
     def __init__(self, options: argparse.Namespace, folder: Path, clusters: dict[str, Cluster],
                  jvm: machine.Resident) -> None:
@@ -195,6 +196,10 @@ class ClusterBench(Figures):
         # moldau has nothing to compile at run time. It is warmed only if no peer warms the Java client.
         self.warmed: list[str] = options.peers or [OURS]
         self.size_divisor = 20 if options.quick else 1
+        self.shape_runner = shapes.Runner(clusters, self.ready_topic, safe_disk.topic_bytes_max(options))
+
+    def exercise_peer(self) -> None:
+        self.shape_runner.exercise("kafka" if "kafka" in self.clusters else FLUSHING, 2 if self.options.quick else 10)
 
     @functools.cached_property
     def disk_rates(self) -> Iterator[float]:
@@ -246,8 +251,13 @@ class ClusterBench(Figures):
         if who == CLIENT_LIMIT:
             with machine.bare_server("discarded", partitions=load.partitions, brokers=NODES) as server:
                 return {rate_row: load.records / self.run_client(load, server, "discarded", "none")["seconds"]}
+        if who == floor.FLOOR:
+            cpu_seconds = floor.run_pass(self.folder, NODES, load.partitions, load.bytes,
+                                         lambda relay, topic: self.run_client(load, relay, topic, "along"))
+            return {floor.row_name(name): cpu_seconds / (load.bytes / GB)}
         done = self.run_load(load, who)
-        return {rate_row: load.records / done["seconds"], cpu_row: done["cpu_per_gb"], memory_row: done["memory_mb"]}
+        figures = {rate_row: load.records / done["seconds"], cpu_row: done["cpu_per_gb"], memory_row: done["memory_mb"]}
+        return figures | ({floor.row_name(name): done["cpu_per_gb"]} if who == OURS else {})
 
     def latency(self, load: Workload, who: str) -> dict[str, float]:
         if who == LIMIT:
@@ -335,18 +345,22 @@ class ClusterBench(Figures):
         is_paced = self.wanted(*PACED_ROWS)
         for name, load in WORKLOADS.items():
             sets_rate = name == "java.1k" and is_paced and not self.options.rate
-            if self.wanted(*row_names(name), "cluster.memory") or sets_rate:
+            if self.wanted(*row_names(name), floor.row_name(name), "cluster.memory") or sets_rate:
                 load = load.divided(self.size_divisor)
+                contenders = [*self.clusters, *([LIMIT, CLIENT_LIMIT] if self.wanted(row_names(name)[0]) else []),
+                              *([floor.FLOOR] if self.wanted(floor.row_name(name)) else [])]
                 with self.attempt(name):
-                    self.measure([*self.clusters, LIMIT, CLIENT_LIMIT], functools.partial(self.throughput, name, load),
+                    self.measure(contenders, functools.partial(self.throughput, name, load),
                                  warm=self.warmed, settle=row_names(name)[:2],
                                  warm_pass=functools.partial(self.throughput, name, load.divided(WARM_UP_DIVISOR)))
         self.add_highest("cluster.memory")
         if is_paced:
             with self.attempt("cluster.p99"):
                 self.measure_latency()
-        # Without the flushing peer: its setting wouldn't cover the transaction log.
+        # Without the flushing peer: its setting wouldn't cover the internal topics.
         plain = {who: cluster for who, cluster in self.clusters.items() if who != FLUSHING}
+        broker_limit.measure(self, list(plain), self.shape_runner)
+        shapes.measure(self, list(plain), self.shape_runner)
         transactions.measure(self, self.folder, plain, self.ready_topic)
         shares.measure(self, self.folder, plain, self.ready_topic)
         tiering.measure(self, self.folder, functools.partial(Cluster, OURS))
@@ -373,15 +387,16 @@ class ClusterBench(Figures):
 
 def main() -> int:
     parser = make_parser(__doc__)
-    add_peers_option(parser, PEERS, default=PEERS)
+    add_peers_option(parser, ("kafka", machine.TUNED, FLUSHING), default=PEERS)
+    for part in (warm_peer, safe_disk, broker_limit, shapes):
+        part.add_options(parser)
     parser.add_argument("--rate", type=int, help="records a second of the latency rows; default: 0.7 of Kafka's rate")
     parser.add_argument("--partitions", type=int, help=f"idle ones of the rows cluster.many.*; default: {MANY_PARTITIONS}")
     parser.add_argument("--chart", type=Path, default=ROOT / "build" / "bench" / "cluster.svg", metavar="FILE")
     options = parser.parse_args()
+    options.peers = machine.without_tuned_peer(options.peers)
     machine.peers.loop()
-    with machine.disk_folder() as folder, machine.java_client(folder) as jvm, contextlib.ExitStack() as running:
-        if shutil.disk_usage(folder).free < DISK_BYTES:
-            raise SystemExit(f"bench: {folder.parent} needs {DISK_BYTES // GB} GB of free disk space")
+    with safe_disk.folder(options) as folder, machine.java_client(folder) as jvm, contextlib.ExitStack() as running:
         kinds = {who: "kafka" if who == FLUSHING else who for who in [*options.peers, OURS]}
         started = {kind: running.enter_context(Cluster(kind, folder)) for kind in dict.fromkeys(kinds.values())}
         clusters = {who: started[kind] for who, kind in kinds.items()}

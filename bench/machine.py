@@ -11,6 +11,7 @@ import shutil
 import socket
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 import types
@@ -32,14 +33,6 @@ KAFKA_JVM = ["-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMilli
              "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15",
              "-Djava.awt.headless=true"]
 TUNED = "kafka_tuned"
-CORES = len(os.sched_getaffinity(0))
-# The options of "Java Version" in Kafka's operations guide, with a heap of which three fit beside the page cache.
-TUNED_JVM = ["-Xmx2G", "-Xms2G", *KAFKA_JVM[2:], "-XX:MetaspaceSize=96m", "-XX:G1HeapRegionSize=16M",
-             "-XX:MinMetaspaceFreeRatio=50", "-XX:MaxMetaspaceFreeRatio=80"]
-# Threads in proportion to the cores, and socket buffers that the kernel grows instead of fixed ones of 64 and 100 KB.
-TUNED_PROPERTIES = {"num.replica.fetchers": str(min(CORES, 4)), "num.network.threads": str(CORES),
-                    "num.io.threads": str(2 * CORES), "socket.send.buffer.bytes": "-1",
-                    "socket.receive.buffer.bytes": "-1", "replica.socket.receive.buffer.bytes": "-1"}
 # Kafka otherwise deletes no files in its first 30 s.
 PROPERTIES = {"moldau": {"moldau.admin.port": "-1"}, "kafka": {"log.initial.task.delay.ms": "1000"}}
 # A deleted topic's files otherwise stay for a minute, in which the next passes would fill the disk.
@@ -48,22 +41,24 @@ PROMPT_DELETION = {"log.segment.delete.delay.ms": "200"}
 until = functools.partial(wait_until, seconds=300, interval=0.01, error=BrokerFailed)
 
 
+def without_tuned_peer(chosen):
+    """Scripts may still name the peer `kafka_tuned`, which was slower than Kafka's defaults. `kafka` runs in its place."""
+    if TUNED in chosen:
+        print(f"bench: the peer {TUNED} is gone; kafka runs in its place", file=sys.stderr)
+    return list(dict.fromkeys("kafka" if who == TUNED else who for who in chosen))
+
+
 def release_binary(name):
     return str(Path(os.environ.get("MOLDAU_BENCH_BIN") or ROOT / "build" / "release" / "bin") / name)
 
 
 class Broker(Node):
-    """As the interop tests' broker, with Kafka's own heap and collector, and moldau's release binary.
-
-    `kind` may also be TUNED.
-    """
+    """As the interop tests' broker, with Kafka's own heap and collector, and moldau's release binary."""
 
     jvm = KAFKA_JVM
 
     def __init__(self, kind, folder, properties=None, **options):
         os.environ["MOLDAU_BIN"] = release_binary("moldau")
-        if kind == TUNED:
-            kind, properties, self.jvm = "kafka", {**TUNED_PROPERTIES, **(properties or {})}, TUNED_JVM
         super().__init__(kind, folder, {**PROPERTIES[kind], **(properties or {})}, **options)
 
     def add_tls_listener(self, key_store, password):

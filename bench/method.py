@@ -1,6 +1,7 @@
 """The rules that every bench measures by: warm-up, turns, checks of the output, medians and ranges. Nothing here reads a
 clock or starts a process."""
 
+import math
 import statistics
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
@@ -9,10 +10,16 @@ from typing import NamedTuple
 TOLERANCE = 0.1
 # A smaller step from one pass to the next is no trend.
 FLAT_STEP = 0.03
+# The search for a limit changes its rate by at most this factor.
+LARGEST_STEP = 2.0
 
 
 class WrongOutput(Exception):
     """A pass gave other results than it should have, so its figures mean nothing."""
+
+
+class NothingSustained(Exception):
+    """The search for a limit failed even at its lowest rate."""
 
 
 def check_output(subject: str, expected: object, found: object) -> None:
@@ -48,6 +55,56 @@ def warm_up(run_pass: Callable[[], Sequence[float]], most_passes: int) -> bool:
         if all(has_settled(figures) for figures in zip(*passes, strict=True)):
             return True
     return False
+
+
+def warm_up_for(seconds: float, run_pass: Callable[[], object], clock: Callable[[], float],
+                most_passes: int | None = None) -> bool:
+    """Runs passes for `seconds`, and at least one. Returns False if `most_passes` cut that short."""
+    end = clock() + seconds
+    passes = 0
+    while passes != most_passes:
+        run_pass()
+        passes += 1
+        if clock() >= end:
+            return True
+    return False
+
+
+def find_limit(is_sustained: Callable[[int], bool], start: int, step: float, lowest: int, highest: int) -> int:
+    """Returns a sustained rate that is `highest`, or within the tolerance of a rate that isn't sustained.
+
+    The rate moves from `start` by the factor `step`, which grows, until the outcome changes. Bisection does the rest.
+    """
+    assert step > 1 and 1 / TOLERANCE <= lowest <= highest
+    passed = failed = 0
+    rate = start
+    while not (passed and failed and agree(passed, failed)):
+        rate = min(max(rate, lowest), highest)
+        if is_sustained(rate):
+            passed = rate
+        else:
+            failed = rate
+        if passed == highest:
+            break
+        if failed == lowest:
+            raise NothingSustained(f"not even {lowest} records a second were sustained")
+        if passed and failed:
+            rate = round(math.sqrt(passed * failed))
+        else:
+            rate = math.ceil(rate * step) if passed else math.floor(rate / step)
+            step = min(step * step, LARGEST_STEP)
+    return passed
+
+
+def percentile(histogram: Sequence[tuple[float, int]], per_mille: int) -> float:
+    """The least bound that covers this share of the samples. `histogram` has each bucket's upper bound and count."""
+    total = sum(count for _, count in histogram)
+    covered = 0
+    for bound, count in sorted(histogram):
+        covered += count
+        if covered and covered * 1000 >= total * per_mille:
+            return bound
+    raise WrongOutput("no latency was measured")
 
 
 def turns(contenders: Sequence[str], round_number: int) -> list[str]:
