@@ -6,7 +6,7 @@ int main() {
   // [guide
   using namespace moldau;
   auto cluster = testing::fake_broker::start({.topics = {{.name = "orders"}}}).value();
-  // The next two answers to a producer are errors.
+  // Fail the next two produce requests.
   cluster.inject({.what = testing::fault::kind::error,
                   .of = testing::api::produce,
                   .times = 2,

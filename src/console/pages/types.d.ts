@@ -1,4 +1,4 @@
-// The API's responses, as docs/internals/console.md describes them. This file is for the type checker, and isn't served.
+// The API's responses; docs/internals/console.md has the conventions. This file is for the type checker, and isn't served.
 
 type Count = number | null;
 type State = "starting" | "ok" | "unreachable";

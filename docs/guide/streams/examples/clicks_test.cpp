@@ -8,7 +8,7 @@ using namespace std::chrono_literals;
 namespace ms = moldau::streams;
 using moldau::streams_testing::topology_driver;
 
-/// How often each page is opened in a minute, told once the minute is over.
+/// Counts each page's clicks per minute, and sends the count when the minute is over.
 ms::builder clicks_per_minute() {
   ms::builder flow;
   flow.stream<std::string, std::string>("clicks")  // page -> user

@@ -7,7 +7,7 @@ using namespace std::chrono_literals;
 // [guide
 namespace ms = moldau::streams;
 
-/// Each shop's sales less its refunds, once an hour, in a topic for each shop.
+/// Writes each shop's hourly sales minus its refunds to that shop's own topic.
 ms::builder hourly_balances() {
   ms::builder flow;
   const auto sales = flow.stream<std::string, std::int64_t>("sales").group_by_key();  // shop -> cents

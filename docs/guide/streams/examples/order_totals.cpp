@@ -34,7 +34,7 @@ struct json_serde {
   }
 };
 
-/// Runs until one of the signals comes. The program blocks them before it starts any thread.
+/// Runs until one of the signals arrives. The program must block them before it starts any thread.
 moldau::result<void> total_orders(const std::string& properties_file, const sigset_t& signals) {
   ms::builder flow;
   flow.stream<std::string, order>("orders-json", moldau::serde<std::string>(), json_serde<order>())

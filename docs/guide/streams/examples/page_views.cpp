@@ -8,7 +8,7 @@
 // [guide
 namespace ms = moldau::streams;
 
-/// Page views by country: each view, by its user's id, meets what the table knows of that user.
+/// Joins each view with its user's country, and counts the views of each country and page.
 ms::builder views_by_country() {
   ms::builder flow;
   const auto users = flow.table<std::string, std::string>("users");  // id -> country

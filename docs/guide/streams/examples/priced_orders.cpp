@@ -7,7 +7,7 @@ using namespace std::chrono_literals;
 // [guide
 namespace ms = moldau::streams;
 
-/// Each order costs what its product cost when it was placed, even if that price arrives up to a minute late.
+/// Joins each order with the price at the order's time, even if that price arrives up to a minute late.
 ms::builder priced_orders() {
   ms::builder flow;
   const auto prices = flow.table<std::string, std::int64_t>("prices", {.name = "prices", .history_ms = 3'600'000});

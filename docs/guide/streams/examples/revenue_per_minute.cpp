@@ -16,8 +16,8 @@ struct sale {
   std::int64_t cents = 0;
 };
 
-/// What each product brings in a minute, of orders that are paid within ten. Both topics have the order's number as
-/// key; an order's value is the product, a payment's the cents.
+/// Sums each product's revenue per minute, from the orders that are paid within ten minutes. Both topics are keyed by
+/// the order's number. An order's value is its product, and a payment's value is its amount in cents.
 ms::builder revenue_per_minute() {
   ms::builder flow;
   const auto payments = flow.stream<std::string, std::int64_t>("payments");

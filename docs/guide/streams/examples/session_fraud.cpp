@@ -11,8 +11,7 @@ using namespace std::chrono_literals;
 // [guide
 namespace ms = moldau::streams;
 
-/// Payments by one card that follow each other within five minutes are a session. Once they come to more than 1000.00,
-/// the card is reported.
+/// Reports a card once its payments in one session exceed 1000.00. A session ends after five minutes without a payment.
 ms::builder suspicious_cards() {
   ms::builder flow;
   flow.stream<std::string, std::int64_t>("card-payments")  // card -> cents
