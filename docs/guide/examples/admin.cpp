@@ -6,7 +6,7 @@ int main(int, char** arguments) {
   using namespace moldau::client;
   auto admin = admin::make({.bootstrap_servers = {arguments[1]}}).value();
 
-  // A call for several topics returns a result for each.
+  // A call that names several things answers for each.
   const auto made =
       admin.create_topics({{.name = "orders", .partitions = 3, .configs = {{"retention.ms", "86400000"}}}}).get();
   if (!made) return std::cerr << made.error().message << '\n', 1;

@@ -13,7 +13,7 @@ int main(int, char** arguments) {
   moldau::adapters::asio_executor here(loop.get_executor());
   auto producer = producer::make({.client = {.bootstrap_servers = {arguments[1]}, .handlers = &here}}).value();
 
-  // Keep the loop running until the handler has run.
+  // Keeps the loop going while the answer is on its way.
   std::optional working(boost::asio::make_work_guard(loop));
   const auto main_thread = std::this_thread::get_id();
   producer.send({.topic = "greetings", .value = moldau::as_bytes("over Asio")})

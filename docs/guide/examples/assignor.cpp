@@ -7,17 +7,17 @@
 // [guide
 using namespace moldau::client;
 
-/// Assigns all partitions to the member with the most memory; the others stand by.
+/// Gives everything to the member with the most memory; the others stand by.
 class strongest_first final : public assignor {
  public:
   explicit strongest_first(int memory_gib) : memory_(std::to_string(memory_gib)) {}
 
   std::string_view name() const override { return "strongest-first"; }
-  /// The data that this member sends to the group's leader when it joins.
+  /// What this member says of itself when it joins.
   std::optional<moldau::shared_bytes> user_data(const std::set<std::string>&) override {
     return moldau::shared_bytes::copy_of(moldau::as_bytes(memory_));
   }
-  /// Called only on the group's leader.
+  /// Called at one member only, which the group has chosen to lead.
   moldau::async<group_assignments> assign(assignable_topics topics, group_subscriptions members) override {
     const auto memory = [](const auto& member) { return std::stoi(std::string(as_text(*member.second.user_data))); };
     const std::string& strongest = std::ranges::max_element(members, {}, memory)->first;

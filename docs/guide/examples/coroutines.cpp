@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 // [guide
 moldau::async<void> greet(producer& producer, admin& admin, std::stop_token stop) {
-  // A call can have a timeout, and can be cancelled with a stop token.
+  // A call may have a deadline, and end when somebody asks it to.
   const auto topics = co_await admin.list_topics().within(10s).stopped_by(stop);
   if (topics) std::cout << "the cluster answers\n";
   const auto sent = co_await producer.send({.topic = "greetings", .value = moldau::as_bytes("from a coroutine")});

@@ -6,7 +6,7 @@ using namespace moldau::client;
 
 int main(int, char** arguments) {
   // [guide
-  // The error lists all mistakes, and suggests the closest property name.
+  // All mistakes at once, with the nearest name.
   const auto options = producer_options::from_properties(
       {{"bootstrap.servers", arguments[1]}, {"liner.ms", "5"}, {"request.timeout.ms", "soon"}});
   if (!options) std::cout << options.error().message << '\n';
@@ -20,7 +20,7 @@ int main(int, char** arguments) {
               << ")\n";
   }
 
-  // After close, every call fails with errc::closed, and no more handlers run.
+  // After close every call fails with errc::closed, and no handler runs any more.
   admin.close().get().value();
   std::cout << moldau::name(admin.list_topics().get().error().code) << '\n';
   // guide]

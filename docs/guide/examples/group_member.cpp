@@ -5,16 +5,16 @@
 // [guide
 using namespace moldau::client;
 
-/// Divides six shards among the group's workers.
+/// Divides six shards among all workers that there are.
 class shard_worker final : public group_work {
  public:
   shard_worker(std::string name, std::counting_semaphore<>& rounds) : name_(std::move(name)), rounds_(rounds) {}
 
-  /// The assignment protocols that this member supports, each with metadata for the leader.
+  /// What the group may divide the work by, and what the leader is to know of this member.
   std::vector<group_protocol> protocols() override {
     return {{.name = "shards", .metadata = moldau::shared_bytes::copy_of(moldau::as_bytes(name_))}};
   }
-  /// Called only on the group's leader.
+  /// Called at one member only, which the group has chosen to lead.
   moldau::async<std::map<std::string, moldau::shared_bytes>> lead(std::string,
                                                                   std::vector<group_peer> members) override {
     std::map<std::string, std::string> parts;
@@ -25,7 +25,7 @@ class shard_worker final : public group_work {
     for (const auto& [id, shards] : parts) out[id] = moldau::shared_bytes::copy_of(moldau::as_bytes(shards));
     return out;
   }
-  /// Called on every member after each rebalance. It runs on the I/O thread, so it must not block.
+  /// Called at every member in each round, on its I/O thread: nothing may block here.
   moldau::result<void> joined(const group_part& part) override {
     std::cout << name_ + " has" + std::string(moldau::as_text(part.bytes)) + '\n';
     rounds_.release();
@@ -46,9 +46,9 @@ int main(int, char** arguments) {
         .value();
   };
   auto first = worker("anna");
-  first.join().get().value();  // After the first rebalance, anna has all six shards.
+  first.join().get().value();  // The first round is over: all is anna's.
   auto second = worker("bert");
-  second.join().get().value();  // After the second, each worker has three.
+  second.join().get().value();  // Another one: they have three each.
   for (int i = 0; i < 3; ++i) rounds.acquire();
 }
 // guide]

@@ -6,7 +6,7 @@ int main() {
   // [guide
   using namespace moldau;
   auto cluster = testing::fake_broker::start({.topics = {{.name = "orders"}}}).value();
-  // Fail the next two produce requests.
+  // The next two answers to a producer are errors.
   cluster.inject({.what = testing::fault::kind::error,
                   .of = testing::api::produce,
                   .times = 2,

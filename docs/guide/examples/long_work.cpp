@@ -23,16 +23,16 @@ int main(int, char** arguments) {
                                   .auto_commit = false})
                       .value();
   consumer.subscribe({"films"}).get().value();
-  // A batch owns its bytes, and any thread may use it.
+  // Batches may be used on any thread; their bytes live as long as they do.
   std::deque<record_batch> waiting;
   std::future<void> work;
   while (!is_over) {
-    // Keep polling during the work, so that the member stays in its group.
+    // Goes on while the work is done, so that the member stays in its group.
     const polled got = consumer.poll(100ms).get().value();
     waiting.insert(waiting.end(), got.batches.begin(), got.batches.end());
     if (work.valid() && work.wait_for(0s) == std::future_status::ready) {
       work.get();
-      // If a rebalance has moved the partition meanwhile, its new owner repeats this work.
+      // If a rebalance took the partition away meanwhile, whoever has it now does this work again.
       if (const auto kept = consumer.commit(waiting.front()).get(); !kept) std::cerr << kept.error().message << '\n';
       waiting.pop_front();
       is_over = waiting.empty();
@@ -41,7 +41,7 @@ int main(int, char** arguments) {
     if (waiting.empty()) {
       consumer.resume(partitions).get().value();
     } else {
-      // Pause until the work is done. Only newly assigned partitions still return records.
+      // Until then nothing more comes in, but from partitions that are new.
       consumer.pause(partitions).get().value();
       if (!work.valid()) work = std::async(std::launch::async, [&, films = waiting.front()] { convert(films); });
     }

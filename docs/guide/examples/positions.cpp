@@ -35,7 +35,7 @@ int main(int, char** arguments) {
   std::cout << "the first: " << next() << '\n';
   consumer.seek(first, moldau::offset(7)).get().value();
   std::cout << "at offset 7: " << next() << '\n';
-  // Seek to the first record at or after this time, in milliseconds since 1970.
+  // In milliseconds since 1970: the first record that isn't older.
   consumer.seek_to_time({{first, start_ms + 4 * minute_ms}}).get().value();
   std::cout << "from minute 4 on: " << next() << '\n';
 

@@ -19,7 +19,7 @@ int main(int, char** arguments) {
       consumer::make(
           {.client = to_cluster, .group_id = "workers", .offset_reset = offset_reset::earliest, .auto_commit = false})
           .value();
-  // The offsets that are processed but not yet committed.
+  // How far the work has come since the last commit.
   std::map<moldau::topic_partition, committed_offset> done;
   const auto tell = [](const char* what, const std::vector<moldau::topic_partition>& partitions) {
     for (const auto& each : partitions) std::cout << what << ' ' << each.topic << '-' << each.partition.value() << '\n';
@@ -27,9 +27,9 @@ int main(int, char** arguments) {
   consumer
       .subscribe({"jobs"}, {.on_assigned = [&](const auto& partitions) { tell("given", partitions); },
                             .on_revoked = [&](const auto& partitions) { tell("gone", partitions); },
-                            // This member was removed from the group, so a commit would fail.
+                            // The group went on without this member: a commit would be refused.
                             .on_lost = [&](const auto&) { done.clear(); },
-                            // The rebalance waits for this commit, and the new owners start from it.
+                            // The others wait for what this returns, and go on from there.
                             .before_revoked = [&](const auto&) { return consumer.commit(std::exchange(done, {})); }})
       .get()
       .value();

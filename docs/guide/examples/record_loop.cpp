@@ -21,14 +21,14 @@ int main(int, char** arguments) {
           {.client = to_cluster, .group_id = "packers", .offset_reset = offset_reset::earliest, .auto_commit = false})
           .value();
   consumer.subscribe({"baskets"}).get().value();
-  // Any thread may end the loop. This one waits for the third record; a service would wait for a signal.
+  // Any thread may end the loop: here one that waits for the third record, mostly one that waits for a signal.
   std::jthread elsewhere([&] {
     all_handled.wait();
     consumer.wakeup();
   });
   for (const consumed_record& record : consumer) {
     std::cout << record.topic << " at " << record.offset.value() << ": " << moldau::as_text(*record.value) << '\n';
-    // Commit up to and including this record.
+    // Up to and with this one.
     if (const auto kept = consumer.commit(record).get(); !kept) std::cerr << kept.error().message << '\n';
     all_handled.count_down();
   }

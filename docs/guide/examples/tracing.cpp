@@ -8,7 +8,7 @@
 using namespace moldau::client;
 using namespace moldau::adapters;
 
-/// Stands in for a tracing library, which would return the current span.
+/// What a tracing library gives: the span that is under way.
 span_context current_span() {
   return parse_traceparent("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01").value();
 }
@@ -31,7 +31,7 @@ int main(int, char** arguments) {
     for (const moldau::header_view& header : record.headers) {
       std::cout << header.key << ": " << moldau::as_text(*header.value) << '\n';
     }
-    // ...and the consumer uses that span as the parent of its own.
+    // ...and whoever reads the record makes its own span a child of it.
     const auto parent = context_of(record.headers);
     std::cout << (parent && parent->trace_id == current_span().trace_id ? "same trace\n" : "another trace\n");
     break;

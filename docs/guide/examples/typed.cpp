@@ -36,7 +36,7 @@ void show(const record_batch& batch) {
     if (record) {
       std::cout << record->key << ": " << record->value.degrees << '\n';
     } else {
-      // The error has the topic, partition and offset, both in its message and as fields.
+      // Names the topic, partition and offset; they are there as fields too.
       std::cout << record.error().message << '\n';
     }
   }
