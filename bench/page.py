@@ -31,7 +31,7 @@ PEER_COLOUR = "#999999"
 
 
 class IncompleteRun(Exception):
-    """A run lacks a row of a table, which therefore stays as it is."""
+    """A run can't fill a table, which therefore stays as it is."""
 
 
 class Result(NamedTuple):
@@ -108,6 +108,13 @@ def parse_results(output: str) -> dict[str, Result]:
     return results
 
 
+def find_warnings(output: str) -> list[str]:
+    """The lines about a rate that a side didn't sustain or a limit that it didn't reach. Refuses an unsafe file system."""
+    if "NOT SAFE" in output:
+        raise IncompleteRun("the tables are unchanged, because the run wasn't on a safe file system")
+    return list(dict.fromkeys(re.findall(r"^NOT (?:SUSTAINED|REACHED) .*", output, re.MULTILINE)))
+
+
 def format_figure(value: float) -> str:
     """Three significant digits, without an exponent."""
     rounded = float(f"{value:.3g}")
@@ -128,15 +135,19 @@ def format_line(line: Line, result: Result) -> str:
             f"| {format_range(result.ratio)} |\n")
 
 
-def rewrite_table(table: Table, results: Mapping[str, Result], conditions: str) -> str:
-    """A table has the figures of one run only, so `results` must have all of its rows."""
+def rewrite_table(table: Table, output: str, conditions: str) -> str:
+    """A table has the figures of one run only, so the run's `output` must have all of its rows."""
+    results = parse_results(output)
+    warnings = "".join(f" {warning}." for warning in find_warnings(output)
+                       if any(line.row.startswith(warning.split()[2].rstrip(":")) for line in table.lines))
     if missing := [line.result_name for line in table.lines if line.result_name not in results]:
         raise IncompleteRun(f"'{table.section}' is unchanged, because the run has no figure for {', '.join(missing)}")
     lines = "".join(format_line(line, results[line.result_name]) for line in table.lines)
-    return f"{table.header}{lines}\nMeasured by `./dev bench {table.command}` {conditions}.\n"
+    return f"{table.header}{lines}\nMeasured by `./dev bench {table.command}` {conditions}.{warnings}\n"
 
 
-def draw_chart(table: Table, results: Mapping[str, Result]) -> str:
+def draw_chart(table: Table, output: str) -> str:
+    results = parse_results(output)
     peer = split_cells(table.header.splitlines()[0])[2]
     figures: dict[str, dict[str, Summary]] = {}
     for line in table.lines:

@@ -48,11 +48,10 @@ def publish(tables: Sequence[page.Table]) -> bool:
     if output is None:
         print(f"bench: `./dev bench {tables[0].command}` failed, so its tables are unchanged", file=sys.stderr)
         return False
-    results = page.parse_results(output)
     is_complete = True
     for table in tables:
         try:
-            written = page.rewrite_table(table, results, describe_conditions(arguments))
+            written = page.rewrite_table(table, output, describe_conditions(arguments))
         except page.IncompleteRun as failure:
             print(f"bench: {failure}", file=sys.stderr)
             is_complete = False
@@ -64,7 +63,7 @@ def publish(tables: Sequence[page.Table]) -> bool:
             continue
         PAGE.write_text(text.replace(table.text, written))
         if table.chart:
-            (PAGE.parent / table.chart).write_text(page.draw_chart(table, results))
+            (PAGE.parent / table.chart).write_text(page.draw_chart(table, output))
         print(f"# wrote '{table.section}' in {PAGE.relative_to(ROOT)}", flush=True)
     return is_complete
 

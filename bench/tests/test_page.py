@@ -54,7 +54,7 @@ class PageTest(unittest.TestCase):
 
     def test_writes_the_printed_figures_and_keeps_the_labels(self):
         [table] = page.find_tables(PAGE)
-        written = page.rewrite_table(table, page.parse_results(output_of(ROUNDS, ["tiny"])), "in 3 rounds")
+        written = page.rewrite_table(table, output_of(ROUNDS, ["tiny"]), "in 3 rounds")
         self.assertEqual(written.splitlines()[2:], [
             "| `rate`: records a second | 1,230,000 | 600,000 | 2.06 (1.5 to 2.17) |",
             "| `tiny` * | 0.00002 | curl 8: 2 | 0.00001 |",
@@ -65,17 +65,27 @@ class PageTest(unittest.TestCase):
 
     def test_compares_with_a_further_peer_that_the_cell_names(self):
         [table] = page.find_tables(PAGE.replace("* | 1 | 1 |", "* | 1 | `other`: 1 |"))
-        written = page.rewrite_table(table, page.parse_results(output_of(ROUNDS)), "")
+        written = page.rewrite_table(table, output_of(ROUNDS), "")
         self.assertIn("| 1,230,000 | `other`: 100,000 | 12.3 (9 to 13) |", written)
 
     def test_refuses_a_run_that_lacks_a_row(self):
         [table] = page.find_tables(PAGE)
         with self.assertRaisesRegex(page.IncompleteRun, "no figure for tiny, alone"):
-            page.rewrite_table(table, page.parse_results(output_of({"rate": ROUNDS["rate"]})), "")
+            page.rewrite_table(table, output_of({"rate": ROUNDS["rate"]}), "")
+
+    def test_refuses_a_run_on_an_unsafe_file_system(self):
+        [table] = page.find_tables(PAGE)
+        with self.assertRaisesRegex(page.IncompleteRun, "safe file system"):
+            page.rewrite_table(table, "# file system: ext2; NOT SAFE\n" + output_of(ROUNDS), "")
+
+    def test_repeats_the_warnings_about_its_own_rows(self):
+        [table] = page.find_tables(PAGE)
+        output = output_of(ROUNDS) + "NOT SUSTAINED rate: kafka fell behind\nNOT REACHED another: too fast\n" * 2
+        self.assertTrue(page.rewrite_table(table, output, "once").endswith("once. NOT SUSTAINED rate: kafka fell behind.\n"))
 
     def test_draws_each_side_of_each_row(self):
         [table] = page.find_tables(PAGE)
-        drawn = ElementTree.fromstring(page.draw_chart(table, page.parse_results(output_of(ROUNDS))))
+        drawn = ElementTree.fromstring(page.draw_chart(table, output_of(ROUNDS)))
         self.assertEqual(len(drawn.findall("{*}rect")), 5)
         self.assertLessEqual({"records a second", "Kafka", "1,234,567"}, {text.text for text in drawn.findall("{*}text")})
 
