@@ -75,6 +75,9 @@ result<unique_fd> open_descriptor(file_call_tracker* tracker, std::string_view d
 result<std::unique_ptr<rt::file>> posix_file_system::open(const std::string& path, rt::open_mode mode) {
   const std::string_view doing = mode == rt::open_mode::create_new ? "create" : "open";
   MOLDAU_TRY_ASSIGN(unique_fd fd, open_descriptor(tracker_.get(), doing, path, flags_of(mode)));
+  // Otherwise each read after a write changes the inode, and a core that calls sendfile can wait for the file system's
+  // journal. Only a file's owner may set the flag, so a refusal is ignored.
+  (void)::fcntl(fd.get(), F_SETFL, O_NOATIME);
   return std::make_unique<posix_file>(std::move(fd), path, tracker_);
 }
 

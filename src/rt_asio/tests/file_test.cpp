@@ -34,6 +34,20 @@ int in_child(F body) {
   return status;
 }
 
+TEST_F(Files, ReadsDoNotChangeTheAccessTime) {
+  const std::string path = where / "segment";
+  const auto file = files.open(path, rt::open_mode::create);
+  ASSERT_TRUE(file);
+  ASSERT_TRUE((*file)->write_at(0, as_bytes("batch")));
+  const std::array<timespec, 2> times{timespec{.tv_sec = 1, .tv_nsec = 0}, timespec{.tv_sec = 2, .tv_nsec = 0}};
+  ASSERT_EQ(::utimensat(AT_FDCWD, path.c_str(), times.data(), 0), 0);
+  std::array<std::byte, 5> read{};
+  ASSERT_EQ((*file)->read_at(0, read), read.size());
+  struct stat about{};
+  ASSERT_EQ(::stat(path.c_str(), &about), 0);
+  EXPECT_EQ(about.st_atim.tv_sec, 1);
+}
+
 TEST_F(Files, KeepsFailingAfterASyncErrorThatTheKernelReportsOnce) {
   // A device can't be synced. The descriptor then becomes a regular file's, which can.
   posix_file file(unique_fd(::open("/dev/null", O_WRONLY | O_CLOEXEC)), "segment");
