@@ -17,6 +17,7 @@ import subprocess
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from bench import cluster, machine, method
@@ -25,11 +26,12 @@ from testbed.ports import free_port
 from testbed.probes import read_exactly
 from testbed.process import die_with_parent
 
-PARTITIONS = 8
+BATCH_BYTES = 16384
 RECORD_BYTES = 1024
 RECORDS_PER_BATCH = 15
-PRODUCER = ["batch.size=16384", "linger.ms=5", "max.in.flight.requests.per.connection=5", "acks=all"]
-SYSTEM_CALLS = ["epoll_wait", "recvfrom", "sendmsg", "futex", "write", "epoll_ctl", "timerfd_settime"]
+PRODUCER = ["linger.ms=5", "max.in.flight.requests.per.connection=5", "acks=all"]
+SYSTEM_CALLS = ["epoll_wait", "recvfrom", "sendmsg", "sendfile64", "futex", "write", "epoll_ctl", "timerfd_settime",
+                "pwritev", "pwritev2", "fdatasync"]
 SYSTEM_EVENTS = {"system calls": "raw_syscalls:sys_enter",
                  **{f"  {name}": f"syscalls:sys_enter_{name}" for name in SYSTEM_CALLS},
                  "context switches": "sched:sched_switch"}
@@ -65,11 +67,11 @@ def function_probes(program: str) -> Iterator[dict[str, str]]:
         subprocess.run(["perf", "probe", "--quiet", "--del", f"{group}:*"], check=False)
 
 
-def create_topic_led_by_first(node: machine.Broker, topic: str) -> None:
+def create_topic_led_by_first(node: machine.Broker, topic: str, partitions: int) -> None:
     """CreateTopics v2 with node 1 as every partition's leader."""
-    assignments = b"".join(struct.pack(">5i", partition, 3, 1, 2, 3) for partition in range(PARTITIONS))
+    assignments = b"".join(struct.pack(">5i", partition, 3, 1, 2, 3) for partition in range(partitions))
     request = (struct.pack(">hhihih", 19, 2, 1, 0, 1, len(topic)) + topic.encode() +
-               struct.pack(">ihi", -1, -1, PARTITIONS) + assignments + struct.pack(">ii?", 0, 30_000, False))
+               struct.pack(">ihi", -1, -1, partitions) + assignments + struct.pack(">ii?", 0, 30_000, False))
     with socket.create_connection(("127.0.0.1", node.port), timeout=60) as connection:
         connection.sendall(struct.pack(">i", len(request)) + request)
         response = read_exactly(connection, struct.unpack(">i", read_exactly(connection, 4))[0])
@@ -95,7 +97,7 @@ class PathBench:
             node.properties["moldau.cores"] = str(options.cores)
             node.serve_admin_port(free_port())
         self.jvm = jvm
-        self.records = options.batches * RECORDS_PER_BATCH
+        self.records = options.batches * RECORDS_PER_BATCH // options.producers * options.producers
 
     def command(self, *words: object) -> list[str]:
         return [machine.release_binary("moldau"), "-b", self.cluster.bootstrap, "--output", "json", *map(str, words)]
@@ -104,25 +106,28 @@ class PathBench:
     def ready_topic(self) -> Iterator[str]:
         topic = f"topic-{next(machine.TOPIC_NUMBERS):05}"
         if self.options.one_leader:
-            create_topic_led_by_first(self.cluster.nodes[0], topic)
+            create_topic_led_by_first(self.cluster.nodes[0], topic, self.options.partitions)
         else:
-            machine.make_topic(self.cluster, topic, PARTITIONS, cluster.NODES)
-        machine.prime(self.cluster, topic, PARTITIONS)
+            machine.make_topic(self.cluster, topic, self.options.partitions, cluster.NODES)
+        machine.prime(self.cluster, topic, self.options.partitions)
         machine.touch_memory(cluster.NODES * self.records * RECORD_BYTES // cluster.MB)
         yield topic
         machine.remove_topics(self.cluster, topic)
 
     def run_load(self, topic: str) -> None:
+        partitions, producers, rate = self.options.partitions, self.options.producers, self.options.rate
         if self.jvm:
-            self.jvm.ask(self.cluster.bootstrap, topic, PARTITIONS, 1, self.records, RECORD_BYTES, self.options.rate,
+            self.jvm.ask(self.cluster.bootstrap, topic, partitions, producers, self.records, RECORD_BYTES, rate,
                          "along", timeout=cluster.PASS_SECONDS)
             return
-        expected = self.records + PARTITIONS
-        with subprocess.Popen(self.command("perf", "consume", "-t", topic, "-n", expected), stdout=subprocess.PIPE,
-                              preexec_fn=die_with_parent) as consumer:
-            output_of(*self.command("perf", "produce", "-t", topic, "-n", self.records, "--record-size", RECORD_BYTES,
-                                    "--throughput", self.options.rate or -1),
-                      *(f"--property={one}" for one in PRODUCER))
+        expected = self.records + partitions
+        produce = self.command("perf", "produce", "-t", topic, "-n", self.records // producers,
+                               "--record-size", RECORD_BYTES, "--throughput", rate / producers or -1,
+                               *(f"--property={one}" for one in [f"batch.size={self.options.batch_size}", *PRODUCER]))
+        with (subprocess.Popen(self.command("perf", "consume", "-t", topic, "-n", expected), stdout=subprocess.PIPE,
+                               preexec_fn=die_with_parent) as consumer,
+              ThreadPoolExecutor(producers) as pool):
+            list(pool.map(lambda _: output_of(*produce), range(producers)))
             method.check_output("records read", expected, json.loads(consumer.communicate()[0])["records"])
 
     def count_events(self, events: dict[str, str]) -> list[Counter[str]]:
@@ -196,6 +201,10 @@ def main() -> int:
     parser.add_argument("--batches", type=int, default=4000, help="of each pass; default: 4000")
     parser.add_argument("--rounds", type=int, default=3, help="default: 3")
     parser.add_argument("--rate", type=int, default=0, help="records a second; default: as fast as they go")
+    parser.add_argument("--partitions", type=int, default=8, help="default: 8")
+    parser.add_argument("--producers", type=int, default=1, help="default: 1")
+    parser.add_argument("--batch-size", type=int, default=BATCH_BYTES, metavar="BYTES",
+                        help="of `moldau perf`; the counts stay those for 16 KiB")
     parser.add_argument("--cores", type=int, default=2, help="of each node; default: 2")
     parser.add_argument("--one-leader", action="store_true", help="node 1 leads all partitions, so roles count apart")
     parser.add_argument("--java", action="store_true", help="Kafka's Java clients instead of `moldau perf`")
@@ -203,6 +212,8 @@ def main() -> int:
     parser.add_argument("--quick", action="store_true", help="without the counts of function calls")
     parser.add_argument("--profile", type=Path, metavar="FILE", help="also record a profile, for `perf report -i FILE`")
     options = parser.parse_args()
+    if options.java and options.batch_size != BATCH_BYTES:
+        parser.error("--batch-size doesn't apply to --java")
     require_perf("the counts")
     # Unwind at SIGTERM too, which stops the nodes and removes the probes.
     signal.signal(signal.SIGTERM, lambda number, _: sys.exit(128 + number))
