@@ -1,7 +1,7 @@
 """The size of each long check, and the folders that it is about.
 
-The goals keep `./dev release` within six hours on two cores, and favour storage, replication, transactions and tiering.
-Seconds are estimates for such a machine; `./dev release --list` adds them up.
+The goals keep `./dev release` within six hours on two cores, before the long run. They favour storage, replication,
+transactions and tiering. Seconds are estimates for such a machine; `./dev release --list` adds them up.
 """
 
 from typing import NamedTuple
@@ -53,6 +53,7 @@ SEEDS = {
     "streams": Goal(2.4, "src/streams include/moldau/streams", 200),
 }
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
+LONG_RUN_SECONDS = 3600
 
 # Processor seconds for each fuzz target. The long ones read logs, metadata, replicated requests and three schema languages.
 FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180

@@ -2,6 +2,7 @@
 
 import functools
 import os
+import random
 import re
 import signal
 import subprocess
@@ -186,9 +187,24 @@ def platform_lines() -> list[Line]:
                  functools.partial(run_platform, name)) for name in names]
 
 
+def run_long(_done: int, _most: int) -> float:
+    """It builds its own programs, so that no other line shares the cores with it."""
+    run_dev("build", "check", "moldau", "connectors", "fault_load", "streams_counted_records")
+    command = [sys.executable, "-B", "-m", "tests.soak.long_run", "--seed", str(random.randrange(1 << 32))]
+    run_or_fail(command, f"for the same faults: {' '.join(command)}")
+    return 1
+
+
+def long_run_line() -> Line:
+    """A release needs it once: it is about no folder, so during a freeze no fix repeats it."""
+    code = sources.digest(ROOT, [*PROGRAM, "src/streams"], [
+        "testing/python", "tests/soak/long_run", "tests/broker/faults/load.cpp", "tests/streams/counted_records.cpp"])
+    return Line("long_run", 1, "runs", code, sources.digest(ROOT, []), goals.LONG_RUN_SECONDS, run_long)
+
+
 def all_lines() -> list[Line]:
     sources.forget_digests()
     kills = Line("kills", goals.KILLS.count, "kills", sources.digest(ROOT, ["apps/moldau"], SCRIPTS),
                  sources.digest(ROOT, [], goals.KILLS.about.split()), goals.KILLS.count * goals.KILLS.seconds, run_kills,
                  "check", ("program_under_test", "fault_load"))
-    return [*seed_lines(), kills, *fuzz_lines(), *tsan_lines(), *platform_lines()]
+    return [*seed_lines(), kills, *fuzz_lines(), *tsan_lines(), *platform_lines(), long_run_line()]

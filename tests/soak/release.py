@@ -1,4 +1,4 @@
-"""Every check for a release: CI, all tests with sanitizers and upgrades, and the soak with the platforms.
+"""Every check for a release: CI, all tests with sanitizers and upgrades, and the soak with the platforms and the long run.
 
 The run resumes from tests/soak/tally.json; commit that file to resume on another machine. A failure stays in the tally
 until its line is restarted with --again. The status is 0 only if every chosen line is current.

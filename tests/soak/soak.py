@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import itertools
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -127,6 +128,10 @@ def run_lines(lines: list[Line], read_lines: Callable[[], list[Line]], options: 
         if name in os.environ:
             raise SystemExit(f"soak: {name} would change what is checked; unset it")
     tally = Tally(TALLY)
+    if any(line.name == "long_run" and (options.again or tally.state_of(line) != "current") for line in lines):
+        # Refused now, because a failure would enter the tally.
+        if os.geteuid() != 0 or not shutil.which("ip"):
+            raise SystemExit("soak: long_run needs root, and the program ip of the package iproute2; or name other parts")
     # Two runs would overwrite each other's counts.
     with locked(LOCK, "another soak or release run", threading.Event()):
         for line in lines if options.again else []:

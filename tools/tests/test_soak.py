@@ -12,6 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 from tests.soak import goals, lines, release, soak, sources
+from tests.soak.tally import Tally
 
 
 class WithLines(unittest.TestCase):
@@ -159,12 +160,24 @@ class Lines(unittest.TestCase):
         self.assertEqual(registered.split(), [one.commit for one in release.RELEASES])
 
     def test_the_goals_fit_six_hours_and_favour_the_data_path(self) -> None:
-        self.assertLessEqual(sum(release.estimate_seconds(release.release_lines()).values()), 6 * 3600)
+        estimates = release.estimate_seconds(release.release_lines())
+        self.assertEqual(estimates.pop("long_run"), 3600)
+        self.assertLessEqual(sum(estimates.values()), 6 * 3600)
         favoured = {"src/storage", "src/replica", "src/broker/transactions", "src/tiering"}
         seconds = {True: 0.0, False: 0.0}
         for goal in goals.SEEDS.values():
             seconds[bool(favoured.intersection(goal.about.split()))] += goal.count * goal.seconds
         self.assertGreater(seconds[True], 2 * seconds[False])
+
+    def test_a_freeze_needs_the_long_run_once(self) -> None:
+        tally = Tally(Path(self.enterContext(tempfile.TemporaryDirectory())) / "tally.json")
+        line = lines.long_run_line()
+        with mock.patch.object(sources, "digest_path", return_value="changed"):
+            after_a_fix = lines.long_run_line()
+        tally.keep(line.name, tally.progress(line) | {"done": 1})
+        self.assertEqual("expired", tally.state_of(after_a_fix))
+        tally.set_freeze("abc", [line])
+        self.assertEqual("current", tally.state_of(after_a_fix))
 
     def test_a_digest_of_files_covers_tests_and_pages_but_not_the_tally(self) -> None:
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))

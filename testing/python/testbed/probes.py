@@ -38,10 +38,10 @@ def read_brokers(connection: socket.socket) -> dict[int, int]:
     return found
 
 
-def serves_clients(port: int) -> bool:
+def serves_clients(port: int, host: str = "127.0.0.1") -> bool:
     """True if the node on `port` answers ApiVersions v0 and lists a live broker."""
     try:
-        with socket.create_connection(("127.0.0.1", port), timeout=2) as connection:
+        with socket.create_connection((host, port), timeout=2) as connection:
             connection.settimeout(10)
             return exchange(connection, API_VERSIONS, 0, b"")[:2] == bytes(2) and bool(read_brokers(connection))
     except (OSError, struct.error):

@@ -1,7 +1,6 @@
 """Runs an OCI image in a chroot with its own processes, mounts, host name and network, as an engine would.
 
-The network is a bridge in a namespace of its own, so no container reaches this machine or anything beyond it. All
-containers share one read-only root. It needs no cgroups, unlike the runc of tests/platforms/test_image_runc.py.
+All containers share one read-only root. It needs no cgroups, unlike the runc of tests/platforms/test_image_runc.py.
 """
 
 import json
@@ -9,19 +8,20 @@ import os
 import shlex
 import signal
 import subprocess
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 
+from testbed.network import Network
 from testbed.process import die_with_parent
 from testbed.waiting import wait_until
 
 from tests.packaging.install.support import run
 
 
-class Engine(ExitStack):
+class Engine(Network):
     """`hosts` are the names that containers may have; all of them resolve everywhere."""
 
     def __init__(self, archive, folder, hosts):
-        super().__init__()
+        super().__init__(hosts)
         self.folder = folder
         (folder / "layout").mkdir()
         run("tar", "-xf", archive, "-C", folder / "layout")
@@ -29,43 +29,16 @@ class Engine(ExitStack):
         self.root = folder / "bundle/rootfs"
         # The image's user, environment and command.
         self.settings = self.read_runtime_config()["process"]
-        self.addresses = {host: f"192.0.2.{number}" for number, host in enumerate(hosts, 1)}
         (self.root / "etc/hosts").write_text("".join(
             f"{address} {host}\n" for host, address in {"localhost": "127.0.0.1", **self.addresses}.items()))
         for name in ("null", "urandom"):
             (self.root / "dev" / name).touch()
         (self.root / "dev/shm").mkdir()
         (self.root / "dev/fd").symlink_to("/proc/self/fd")
-        self.networks = {}
         self.started = 0
-
-    def __enter__(self):
-        super().__enter__()
-        self.switch = self.new_namespace()
-        self.configure(self.switch, "link add bridge0 type bridge", "link set bridge0 up")
-        return self
 
     def read_runtime_config(self):
         return json.loads((self.folder / "bundle/config.json").read_text())
-
-    def new_namespace(self):
-        """The id of a process that holds a new network namespace until its input closes."""
-        holder = self.enter_context(subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"],
-                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        assert holder.stdout.readline() == b"\n", "unshare --net has failed"
-        return holder.pid
-
-    @staticmethod
-    def configure(namespace, *commands):
-        run("nsenter", f"--net=/proc/{namespace}/ns/net", "ip", "-batch", "-", input="\n".join(commands) + "\n")
-
-    def network_of(self, host):
-        if host not in self.networks:
-            own = self.networks[host] = self.new_namespace()
-            self.configure(self.switch, f"link add v{own} type veth peer name eth0 netns {own}",
-                           f"link set v{own} master bridge0 up")
-            self.configure(own, "link set lo up", f"address add {self.addresses[host]}/24 dev eth0", "link set eth0 up")
-        return f"/proc/{self.networks[host]}/ns/net"
 
     def new_volume(self, name, path):
         """Owned like the image's folder `path`, as a new named volume is."""

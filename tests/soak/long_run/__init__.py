@@ -1,0 +1,1 @@
+"""The long run: three nodes, Connect and Streams under load, with kills, pauses and cut links."""
