@@ -7,7 +7,7 @@
 
 include(CMakePackageConfigHelpers)
 # The number in the libraries' file names. Raise it when a public struct changes: programs that were linked before keep
-# the library that they were built for.
+# the library that they were built for, which is in the Debian package libmoldau<number>.
 set(MOLDAU_ABI 2)
 set(MOLDAU_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/moldau)
 
@@ -27,7 +27,8 @@ function(moldau_version_script file)
       string(APPEND patterns "    _Z${prefix}${mangled}*;\n")
     endforeach()
   endforeach()
-  file(CONFIGURE OUTPUT ${file} CONTENT "MOLDAU_${PROJECT_VERSION_MAJOR} {\n  global:\n${patterns}  local: *;\n};\n")
+  # Linked programs ask for this name, so it doesn't follow the release's number.
+  file(CONFIGURE OUTPUT ${file} CONTENT "MOLDAU_0 {\n  global:\n${patterns}  local: *;\n};\n")
 endfunction()
 
 # moldau_shared_library(name OBJECTS a b DEPS c d NAMESPACE ns... DESCRIPTION text LINKS e): libmoldau_<name>.so of all
@@ -64,6 +65,8 @@ function(moldau_shared_library name)
 
   install(TARGETS ${target} EXPORT moldau_${name} COMPONENT ${name} LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR}
           NAMELINK_COMPONENT ${name})
+  install(TARGETS ${target} LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT debian_runtime EXCLUDE_FROM_ALL
+          NAMELINK_SKIP)
   install(EXPORT moldau_${name} NAMESPACE moldau:: DESTINATION ${MOLDAU_CMAKE_DIR} COMPONENT ${name})
   set(MOLDAU_PC_NAME ${name})
   file(RELATIVE_PATH MOLDAU_PC_UP "/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/")

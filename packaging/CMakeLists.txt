@@ -1,5 +1,5 @@
 # The installed manual page, completions and guide, and the Debian packages that `./dev package` makes with CPack:
-# moldau (the program, its connectors and services) and libmoldau-dev (the libraries and their headers).
+# moldau (the program, its connectors and services), libmoldau<ABI> (the shared libraries) and libmoldau-dev (their headers).
 
 # moldau_printed_file(path word...): share/<path> holds the output of `moldau word...`.
 set(printed_files)
@@ -30,6 +30,10 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/moldau RENAME 
         COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/libmoldau-dev RENAME copyright
         COMPONENT debian_dev EXCLUDE_FROM_ALL)
+set(runtime_package libmoldau${MOLDAU_ABI})
+install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/${runtime_package} RENAME copyright
+        COMPONENT debian_runtime EXCLUDE_FROM_ALL)
+install(FILES ${PROJECT_SOURCE_DIR}/NOTICE DESTINATION share/doc/${runtime_package} COMPONENT debian_runtime EXCLUDE_FROM_ALL)
 # The site is built straight into the package, so that it is never out of date, and no other build needs its tools.
 install(CODE "execute_process(COMMAND python3 -B -m tools.site
                                       \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/doc/moldau/html\"
@@ -48,7 +52,7 @@ set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-set(CPACK_COMPONENTS_ALL program debian site client streams schema testing connect debian_dev)
+set(CPACK_COMPONENTS_ALL program debian site client streams schema testing connect debian_dev debian_runtime)
 
 set(CPACK_COMPONENT_PROGRAM_GROUP server)
 set(CPACK_COMPONENT_DEBIAN_GROUP server)
@@ -62,12 +66,26 @@ set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/debian/)
 
+set(CPACK_COMPONENT_DEBIAN_RUNTIME_GROUP runtime)
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_NAME ${runtime_package})
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_SECTION libs)
+set(CPACK_DEBIAN_RUNTIME_DESCRIPTION "The client, Streams, schema and testing libraries, for the programs that link them.")
+# Release 0.4 had these files in libmoldau-dev. There is no Breaks, because apt would also apply it to release 0.3 and
+# remove that package with its own libraries.
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_REPLACES "libmoldau-dev (<< 0.5.0)")
+# The client loads Kerberos at its first GSSAPI login.
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_RECOMMENDS libgssapi-krb5-2)
+set(CPACK_DEBIAN_RUNTIME_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
+
 foreach(component CLIENT STREAMS SCHEMA TESTING CONNECT DEBIAN_DEV)
-  set(CPACK_COMPONENT_${component}_GROUP libraries)
+  set(CPACK_COMPONENT_${component}_GROUP development)
 endforeach()
-set(CPACK_DEBIAN_LIBRARIES_PACKAGE_NAME libmoldau-dev)
-set(CPACK_DEBIAN_LIBRARIES_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_LIBRARIES_DESCRIPTION "The client, Streams, schema and testing libraries, and Connect's headers.")
-set(CPACK_DEBIAN_LIBRARIES_PACKAGE_SUGGESTS "libgssapi-krb5-2, nlohmann-json3-dev, libprotobuf-dev")
-set(CPACK_DEBIAN_LIBRARIES_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libmoldau-dev)
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The headers and build files of the libraries, and Connect's headers.")
+# The upgrade keeps the libraries of release 0.3 (see preinst). They need libdate-tz3, and apt keeps suggested packages.
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SUGGESTS "nlohmann-json3-dev, libprotobuf-dev, libdate-tz3")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_CONTROL_EXTRA preinst postinst postrm)
+list(TRANSFORM CPACK_DEBIAN_DEVELOPMENT_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/debian/development/)
+set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_SOURCE_DIR}/split_libraries.cmake)
 include(CPack)

@@ -1,5 +1,5 @@
 # CPack reads this file when it packs. Each commit gives a higher version than those before it:
-# 0.4.0+git20261225.203000.0123abcdef
+# 0.5.0+git20261225.203000.0123abcdef
 get_filename_component(source ${CMAKE_CURRENT_LIST_DIR} DIRECTORY)
 include(${source}/cmake/commit.cmake)
 moldau_commit(${source} commit)
@@ -10,3 +10,8 @@ if(NOT commit STREQUAL unknown)
   string(REPLACE "-" "." commit ${commit})
   set(CPACK_DEBIAN_PACKAGE_VERSION ${CPACK_PACKAGE_VERSION}+git${time}.${commit})
 endif()
+
+if(NOT CPACK_DEBIAN_PACKAGE_VERSION)
+  set(CPACK_DEBIAN_PACKAGE_VERSION ${CPACK_PACKAGE_VERSION})
+endif()
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "${CPACK_DEBIAN_RUNTIME_PACKAGE_NAME} (= ${CPACK_DEBIAN_PACKAGE_VERSION})")

@@ -1,5 +1,6 @@
 """The whole product outside of any checkout: by `cmake --install`, and from the Debian packages. Needs MOLDAU_BUILD."""
 
+import itertools
 import json
 import os
 import shutil
@@ -9,6 +10,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from library_upgrades import LIBRARIES, RELEASE_0_3, RELEASE_0_4, Root
 from support import check_parquet
 from testbed.node import Node
 from testbed.ports import free_port, free_ports
@@ -116,20 +118,59 @@ class Packages(WithPrefix):
         return cls.folder / "root" / "usr"
 
     def test_have_every_part(self):
-        self.assertEqual(sorted(self.packages), ["libmoldau-dev", "moldau"])
+        self.assertEqual(sorted(self.packages), ["libmoldau-dev", "libmoldau2", "moldau"])
         self.check_files()
         depends = run("dpkg-deb", "--field", self.packages["moldau"], "Depends")
-        for library in ("librocksdb", "libsqlite3", "libcurl", "libpq5", "libmariadb3"):
+        for library in ("librocksdb", "libsqlite3", "libcurl", "libpq5", "libmariadb3", "libgssapi-krb5-2"):
             self.assertIn(library, depends)
+        self.assertIn("librocksdb", run("dpkg-deb", "--field", self.packages["libmoldau2"], "Depends"))
+        self.assertIn("libgssapi-krb5-2", run("dpkg-deb", "--field", self.packages["libmoldau2"], "Recommends"))
+
+    def test_have_the_release_of_the_program(self):
+        release = run(self.moldau, "--version").split()[1]
+        version, = {run("dpkg-deb", "--field", package, "Version").strip() for package in self.packages.values()}
+        self.assertEqual(version.partition("+")[0], release)
+        self.assertEqual(run("dpkg-deb", "--field", self.packages["libmoldau-dev"], "Depends"), f"libmoldau2 (= {version})\n")
+
+    def test_have_each_service_with_its_file_and_user(self):
+        scripts = run("dpkg-deb", "--info", self.packages["moldau"], "conffiles", "postinst", "prerm")
+        for service, file in (("moldau", "server"), ("moldau-connect", "connect"), ("moldau-mirror", "mirror")):
+            unit = (self.folder / f"root/lib/systemd/system/{service}.service").read_text()
+            self.assertIn(f"/etc/moldau/{file}.properties", unit)
+            self.assertIn(f"User={service}\n", unit)
+            self.assertTrue((self.folder / f"root/etc/moldau/{file}.properties").is_file())
+            for text in (f"/etc/moldau/{file}.properties\n", f" {service}.service"):
+                self.assertIn(text, scripts)
+            self.assertRegex(scripts, rf"for user in .*\b{service}[ ;]")
+
+    def test_programs_that_link_a_released_library_start_at_every_step_of_an_upgrade(self):
+        packages = {name: self.packages[name] for name in ("libmoldau2", "libmoldau-dev")}
+        for (abi, version), order in itertools.product((RELEASE_0_3, RELEASE_0_4), itertools.permutations(packages)):
+            with self.subTest(version=version, order=order), tempfile.TemporaryDirectory() as folder:
+                root = Root(Path(folder), packages)
+                program, sonames = root.install_release(abi, version), [f"libmoldau_{name}.so.{abi}" for name in LIBRARIES]
+                # The last two steps stand for the next upgrade, and for a machine that builds nothing any more.
+                for step in (("--unpack", order[0]), ("--unpack", order[1]), ("--configure", "--pending"),
+                             ("--install", "libmoldau-dev"), ("--remove", "libmoldau-dev")):
+                    root.dpkg(*step)
+                    self.assertEqual(root.loaded_by(program), sonames, step)
+                    if step[0] == "--configure":
+                        self.assertEqual(root.diversions(), "")
+                        self.assertEqual(root.owner_of("/usr/lib/libmoldau_client.so.2.0.0"), "libmoldau2")
+                        self.assertGreater((root.path / "usr/lib/libmoldau_client.so").stat().st_size, 100_000)
+                        self.assertFalse((root.path / "usr/include/moldau/removed.hpp").exists())
+                root.dpkg("--purge", "libmoldau-dev", "libmoldau2")
+                self.assertEqual(list(root.path.glob("usr/lib/*")), [])
 
     def test_have_the_site(self):
         for path in ("index.html", "search.html", "lunr.js", "reference/topic.html", "reference/api/client/producer.html"):
             self.assertGreater((self.prefix / "share/doc/moldau/html" / path).stat().st_size, 0, path)
 
     def test_share_no_file(self):
-        first, second = ({line.split()[5] for line in run("dpkg-deb", "--contents", package).splitlines() if line[0] != "d"}
-                         for package in self.packages.values())
-        self.assertEqual(first & second, set())
+        files = [{line.split()[5] for line in run("dpkg-deb", "--contents", package).splitlines() if line[0] != "d"}
+                 for package in self.packages.values()]
+        for first, second in itertools.combinations(files, 2):
+            self.assertEqual(first & second, set())
 
     def test_the_services_start_with_their_files(self):
         root = self.folder / "root"
