@@ -110,7 +110,9 @@ result<void> sql_sink_task::load(const partition_name& which, owned_partition& i
   if (next > into.known_next) {
     // Another task has read on from the old position, so that one needs no check.
     if (std::exchange(into.restart_offset, std::nullopt)) --into.known_next;
-    into.written_from = into.known_next;
+    // Records of an earlier skipped range may still arrive, so that range is extended.
+    const bool is_skipping = into.written_from < into.written_until;
+    into.written_from = is_skipping ? std::min(into.written_from, into.known_next) : into.known_next;
     into.written_until = next;
   }
   into.next = next;

@@ -77,6 +77,33 @@ TEST_P(SqlSink, OfTwoTasksWithOnePartitionEachRecordIsWrittenByOne) {
   EXPECT_EQ(rows("SELECT id, name FROM people ORDER BY id"), "1|Ada;2|Bob;3|Cem");
 }
 
+TEST_P(SqlSink, ATaskThatIsOvertakenTwiceRepeatsNoRecord) {
+  start({{"auto.create", "true"}});
+  const auto other = make();
+  put({person(0, 1, "Ada")});
+  ASSERT_TRUE(other->put(std::vector{person(0, 1, "Ada"), person(1, 2, "Bob"), person(2, 3, "Cem")}));
+  put({person(1, 2, "Bob")});
+  ASSERT_TRUE(other->put(std::vector{person(3, 4, "Dee")}));
+  put({person(2, 3, "Cem"), person(3, 4, "Dee"), person(4, 5, "Eve")});
+  EXPECT_EQ(rows("SELECT id FROM people ORDER BY id"), "1;2;3;4;5");
+}
+
+TEST_P(SqlSink, ANewTaskDoesNotRepeatTheLastRecordWhenThePreviousTaskWritesOnceMore) {
+  start({{"auto.create", "true"}});
+  std::vector<record> all = {person(0, 1, "Ada"), person(1, 2, "Bob"), person(2, 3, "Cem")};
+  for (record& one : all) one.timestamp_ms = 1000 + one.offset;
+  put({all[0]});
+  const auto successor = make();
+  const topic_offset committed{"people", 0, 0};
+  ASSERT_TRUE(successor->open({&committed, 1}));
+  // The successor reads the last written record again, to recognise the topic.
+  ASSERT_EQ(worker_.positions.size(), 1U);
+  ASSERT_EQ(worker_.positions[0].offset, 0);
+  put({all[1]});
+  ASSERT_TRUE(successor->put(all));
+  EXPECT_EQ(rows("SELECT id FROM people ORDER BY id"), "1;2;3");
+}
+
 TEST_P(SqlSink, UpsertChangesRowsAndATombstoneDeletesThem) {
   run("CREATE TABLE people (id INTEGER NOT NULL PRIMARY KEY, name VARCHAR(20), note VARCHAR(20) DEFAULT 'kept')");
   start({{"insert.mode", "upsert"},
