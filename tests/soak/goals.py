@@ -1,7 +1,8 @@
 """The size of each long check, and the folders that it is about.
 
-The goals keep `./dev release` within six hours on two cores, before the long run. They favour storage, replication,
-transactions and tiering. Seconds are estimates for such a machine; `./dev release --list` adds them up.
+The goals keep `./dev release` within six hours on two cores, apart from other clients' suites and the long run. They favour
+storage, replication, transactions and tiering.
+Seconds are estimates for such a machine; `./dev release --list` adds them up.
 """
 
 from typing import NamedTuple
@@ -54,6 +55,7 @@ SEEDS = {
 }
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 LONG_RUN_SECONDS = 3600
+SUITE_TEST_SECONDS, SUITES_ABOUT = 30, "src/broker src/coord"
 
 # Processor seconds for each fuzz target. The long ones read logs, metadata, replicated requests and three schema languages.
 FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
@@ -85,4 +87,4 @@ PARTS = {
 }
 
 # The first build of each part's preset.
-BUILD_SECONDS = {"tests": 900, "fuzz": 600, "tsan": 800}
+BUILD_SECONDS = {"tests": 900, "fuzz": 600, "tsan": 800, "suites": 300}

@@ -4,6 +4,7 @@ import functools
 import os
 import random
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -12,11 +13,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.fuzz import run as fuzz
-from tests.soak import goals, sources
+from tests.soak import client_suites, goals, sources
 from tools.checks.pipeline import SKIPPED
 
 ROOT = Path(__file__).resolve().parents[2]
-FUZZ_SLICE_SECONDS, SEEDS_SLICE, KILLS_SLICE = 60, 25, 10
+FUZZ_SLICE_SECONDS, SEEDS_SLICE, KILLS_SLICE, SUITE_SLICE = 60, 25, 10, 10
 THREADED_KILLS = 5
 PROGRAM = ["apps/moldau", "connectors"]
 FAKES = ["src/client/factory", "testing/fake_broker/factory", "testing/sim", "testing/certificates"]
@@ -73,14 +74,15 @@ def binary(preset: str, name: str) -> str:
     return str(ROOT / "build" / preset / "bin" / name)
 
 
-def run_or_fail(command: list[str], again: str, folder: Path = ROOT, **settings: str) -> None:
-    """Runs a check; `again` says how to see a failure again, beside what the check has printed."""
+def run_or_fail(command: list[str], again: str, folder: Path = ROOT, **settings: str) -> str:
+    """Runs a check, and returns its output. `again` says how to see a failure again, beside what the check has printed."""
     done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           errors="replace", env=os.environ | settings, check=False)
     if done.returncode != 0:
         raise Failed(f"{done.stdout[-6000:]}\nended with {done.returncode}\n{again}")
     if SKIPPED.search(done.stdout):
         raise Failed(f"{done.stdout[-6000:]}\nit skipped a case, or ran none\n{again}")
+    return done.stdout
 
 
 def run_fuzzer(name: str, _done: int, most: int) -> float:
@@ -187,6 +189,44 @@ def platform_lines() -> list[Line]:
                  functools.partial(run_platform, name)) for name in names]
 
 
+def run_suite(command: list[str], outcome_pattern: re.Pattern[str], wanted: list[str], **settings: str) -> float:
+    """These tests measure times, so their lines run alone and build the program themselves."""
+    run_dev("build", "check", "moldau")
+    again = "to see it again: " + " ".join([*(f"{name}={text}" for name, text in settings.items()), shlex.join(command)])
+    printed = run_or_fail(command, again, MOLDAU_BIN=binary("release", "moldau"), **settings)
+    if problems := client_suites.find_problems(printed, outcome_pattern, wanted):
+        raise Failed(f"{printed[-3000:]}\n{', '.join(problems)}; {again}")
+    return len(wanted)
+
+
+def run_librdkafka(numbers: list[str], protocol: str, done: int, most: int) -> float:
+    wanted = numbers[done:done + min(SUITE_SLICE, most)]
+    return run_suite(["tests/interop/librdkafka/run.sh", "moldau", *wanted], client_suites.LIBRDKAFKA_OUTCOME, wanted,
+                     SUITE_PROTOCOL=protocol)
+
+
+def run_franz(done: int, _most: int) -> float:
+    name = client_suites.FRANZ[done]
+    command = [sys.executable, "-B", "tests/interop/franz/suite.py", "moldau", f"{client_suites.FRANZ_FIRST}|{name}"]
+    return run_suite(command, client_suites.FRANZ_OUTCOME, [name], KGO_TEST_RECORDS="20000")
+
+
+def suite_lines() -> list[Line]:
+    """Other clients' own tests. Apache Kafka's are among the tests of the part `broker`."""
+    code = sources.digest(ROOT, ["apps/moldau"], ["testing/python", "tests/soak/client_suites.py"])
+    scripts = ["tests/interop/franz", "tests/interop/librdkafka", "tests/interop/peers/go"]
+    code += sources.digest_files(ROOT, scripts)
+    subject = sources.digest(ROOT, [], goals.SUITES_ABOUT.split())
+    librdkafka = {"librdkafka": (client_suites.LIBRDKAFKA_CLASSIC, "classic"),
+                  "librdkafka_kip848": (client_suites.LIBRDKAFKA_KIP_848, "consumer"),
+                  "librdkafka_share": (client_suites.LIBRDKAFKA_SHARE, "classic")}
+    return [Line("suites.franz", len(client_suites.FRANZ), "tests", code, subject,
+                 len(client_suites.FRANZ) * goals.SUITE_TEST_SECONDS, run_franz),
+            *(Line(f"suites.{name}", len(numbers), "tests", code, subject, len(numbers) * goals.SUITE_TEST_SECONDS,
+                   functools.partial(run_librdkafka, numbers, protocol))
+              for name, (numbers, protocol) in librdkafka.items())]
+
+
 def run_long(_done: int, _most: int) -> float:
     """It builds its own programs, so that no other line shares the cores with it."""
     run_dev("build", "check", "moldau", "connectors", "fault_load", "streams_counted_records")
@@ -207,4 +247,4 @@ def all_lines() -> list[Line]:
     kills = Line("kills", goals.KILLS.count, "kills", sources.digest(ROOT, ["apps/moldau"], SCRIPTS),
                  sources.digest(ROOT, [], goals.KILLS.about.split()), goals.KILLS.count * goals.KILLS.seconds, run_kills,
                  "check", ("program_under_test", "fault_load"))
-    return [*seed_lines(), kills, *fuzz_lines(), *tsan_lines(), *platform_lines(), long_run_line()]
+    return [*seed_lines(), kills, *fuzz_lines(), *tsan_lines(), *platform_lines(), *suite_lines(), long_run_line()]

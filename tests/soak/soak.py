@@ -16,6 +16,7 @@ import sys
 import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 from tests.soak.lines import ROOT, Failed, Line, all_lines
 from tests.soak.tally import Tally
@@ -24,9 +25,11 @@ from tools.checks.processes import descendants
 
 TALLY = ROOT / "tests" / "soak" / "tally.json"
 LOCK = ROOT / "build" / ".soak.lock"
+# Without it, librdkafka's test of transactions skips itself.
+RAPIDJSON = Path("/usr/include/rapidjson")
 # These would leave cases out, or replace the product under test.
 REFUSED_VARIABLES = ("GTEST_FILTER", "MOLDAU_ARCHIVE", "MOLDAU_FAULT_SEED", "MOLDAU_IMAGE", "MOLDAU_SIM_FIRST",
-                     "MOLDAU_SIM_SEED")
+                     "MOLDAU_SIM_SEED", "SUITE_QUICK")
 
 
 def commit() -> str:
@@ -122,16 +125,23 @@ def stop_children(_number: int, _frame: object) -> None:
     raise KeyboardInterrupt
 
 
+def check_tools(lines: list[Line]) -> None:
+    """Refuses now rather than hours into the run, where the failure would enter the tally."""
+    names = {line.name for line in lines}
+    if "long_run" in names and (os.geteuid() != 0 or not shutil.which("ip")):
+        raise SystemExit("soak: long_run needs root and Debian's package iproute2; or name other parts")
+    if any(name.startswith("suites.librdkafka") for name in names) and not (shutil.which("cargo") and RAPIDJSON.is_dir()):
+        raise SystemExit("soak: librdkafka's suite needs cargo on the PATH, which fetches its source, and Debian's package "
+                         "rapidjson-dev; or name other parts")
+
+
 def run_lines(lines: list[Line], read_lines: Callable[[], list[Line]], options: argparse.Namespace) -> list[Line]:
     """Returns the same lines with their present digests, since the checkout may have changed meanwhile."""
     for name in REFUSED_VARIABLES:
         if name in os.environ:
             raise SystemExit(f"soak: {name} would change what is checked; unset it")
     tally = Tally(TALLY)
-    if any(line.name == "long_run" and (options.again or tally.state_of(line) != "current") for line in lines):
-        # Refused now, because a failure would enter the tally.
-        if os.geteuid() != 0 or not shutil.which("ip"):
-            raise SystemExit("soak: long_run needs root, and the program ip of the package iproute2; or name other parts")
+    check_tools([line for line in lines if options.again or tally.state_of(line) != "current"])
     # Two runs would overwrite each other's counts.
     with locked(LOCK, "another soak or release run", threading.Event()):
         for line in lines if options.again else []:

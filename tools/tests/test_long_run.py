@@ -69,11 +69,24 @@ class Topic(RecordCases, unittest.TestCase):
         with self.assertRaisesRegex(WrongRecord, "has the offset 1"):
             self.new_output().add(b"0 1 0 0")
 
-    def test_finds_an_acknowledgement_at_a_reused_offset_and_a_failed_record(self):
-        self.assertEqual(records.parse_acknowledgement(b"acknowledged records 2 5 5")[:2], (2, 5))
-        for line in (b"acknowledged records 2 5 4", b"failed records 2 5 timed out"):
-            with self.assertRaises(WrongRecord):
-                records.parse_acknowledgement(line)
+
+class Acknowledgements(unittest.TestCase):
+    def check(self, *lines):
+        journal = records.Acknowledgements()
+        for line in lines:
+            journal.add((line if isinstance(line, str) else f"acknowledged records 2 {line} {line}").encode())
+        journal.check_complete()
+        return journal.counts
+
+    def test_accepts_any_order(self):
+        self.assertEqual(self.check(0, 2, 3, 1), {2: 4})
+
+    def test_finds_a_missing_a_doubled_and_a_failed_report_and_a_reused_offset(self):
+        for lines, text in (((0, 2), "never reported record 1"), ((0, 0), "twice"), ((1, 1), "twice"),
+                            (("failed records 2 0 timed out",), "timed out"),
+                            ((0, "acknowledged records 2 1 0"), "has the offset 0")):
+            with self.assertRaisesRegex(WrongRecord, text):
+                self.check(*lines)
 
 
 class Results(RecordCases, unittest.TestCase):
@@ -105,8 +118,8 @@ class Growth(unittest.TestCase):
     def grows(self, resource, value_at):
         """`value_at` takes the share of the run that has passed. Noise is added, and peaks as faults cause them."""
         noise = random.Random(1)
-        return resources.grows(resource, [value_at(at / self.SAMPLES) * noise.uniform(0.97, 1.03) * (3 if at % 10 == 0 else 1)
-                                          for at in range(self.SAMPLES)])
+        series = [value_at(at / self.SAMPLES) * noise.uniform(0.97, 1.03) for at in range(self.SAMPLES)]
+        return resources.grows(resource, [value * (3 if at % 10 == 0 else 1) for at, value in enumerate(series)])
 
     def test_a_steady_leak_grows(self):
         self.assertTrue(self.grows(resources.MEMORY, lambda time: 50 + 20 * time))

@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from tests.soak import goals, lines, release, soak, sources
+from tests.soak import client_suites, goals, lines, release, soak, sources
 from tests.soak.tally import Tally
 
 
@@ -162,6 +162,7 @@ class Lines(unittest.TestCase):
     def test_the_goals_fit_six_hours_and_favour_the_data_path(self) -> None:
         estimates = release.estimate_seconds(release.release_lines())
         self.assertEqual(estimates.pop("long_run"), 3600)
+        self.assertLessEqual(estimates.pop("suites"), 1.2 * 3600)
         self.assertLessEqual(sum(estimates.values()), 6 * 3600)
         favoured = {"src/storage", "src/replica", "src/broker/transactions", "src/tiering"}
         seconds = {True: 0.0, False: 0.0}
@@ -203,6 +204,20 @@ class Lines(unittest.TestCase):
     def test_a_slice_without_cases_fails(self) -> None:
         with self.assertRaisesRegex(lines.Failed, "ran none"):
             lines.run_seeds(["echo", "[==========] 0 tests from 0 test suites ran."], 0, 7)
+
+    def test_a_suite_passes_only_if_every_chosen_test_ran_and_passed_and_the_broker_lived(self) -> None:
+        def problems(printed: str) -> list[str]:
+            return client_suites.find_problems(printed, client_suites.LIBRDKAFKA_OUTCOME, ["0001", "0081"])
+
+        good = "0001_multiobj passed (3 s)\n0081_admin CreateTopics (KIP-848) passed (12 s)\nmoldau stopped with 0\n"
+        self.assertEqual([], problems(good))
+        for old, new, problem in (("passed (3", "skipped (3", "0001_multiobj: skipped"),
+                                  ("passed (12", "too slow (12", "0081_admin: too slow"), ("0081", "0082", "0081 didn't run"),
+                                  ("with 0", "with -6", "moldau stopped with -6"),
+                                  ("stopped with 0", "has died", "moldau has died")):
+            self.assertEqual([problem], problems(good.replace(old, new)))
+        self.assertEqual(["TestB/one: FAIL"], client_suites.find_problems(
+            "TestA PASS\nTestB/one FAIL\nmoldau stopped with 0; the logs are here", client_suites.FRANZ_OUTCOME, ["TestA"]))
 
     def test_every_fuzz_target_has_a_line(self) -> None:
         targets = {"fuzz." + path.name.removesuffix("_fuzz.cpp") for path in lines.ROOT.glob("tests/fuzz/*_fuzz.cpp")}

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs franz-go's own tests of transactions and groups against Apache Kafka or moldau, by hand.
+"""Runs franz-go's own tests of transactions and groups against Apache Kafka or moldau.
 
     suite.py kafka|moldau [PATTERN]
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds librdkafka's own regression suite, once, and runs it, by hand:
+# Builds librdkafka's own regression suite, once, and runs it:
 #
 #   run.sh kafka|moldau|HOST:PORT [TEST...]    against a broker that it starts, or one that runs already
 #   run.sh table                               what the runs against both gave, side by side

@@ -130,7 +130,8 @@ class Packages(WithPrefix):
         release = run(self.moldau, "--version").split()[1]
         version, = {run("dpkg-deb", "--field", package, "Version").strip() for package in self.packages.values()}
         self.assertEqual(version.partition("+")[0], release)
-        self.assertEqual(run("dpkg-deb", "--field", self.packages["libmoldau-dev"], "Depends"), f"libmoldau2 (= {version})\n")
+        self.assertEqual(run("dpkg-deb", "--field", self.packages["libmoldau-dev"], "Depends"),
+                         f"libmoldau2 (= {version})\n")
 
     def test_have_each_service_with_its_file_and_user(self):
         scripts = run("dpkg-deb", "--info", self.packages["moldau"], "conffiles", "postinst", "prerm")

@@ -6,13 +6,13 @@ from pathlib import Path
 
 from testbed.process import Server, die_with_parent
 
-from tests.soak.long_run.records import Output
+from tests.soak.long_run.records import Acknowledgements, Output
 
 READ_BYTES = 1 << 20
 
 
 class Client(Server):
-    def __init__(self, title: str, folder: Path, command: list[str], output: Output) -> None:
+    def __init__(self, title: str, folder: Path, command: list[str], output: Output | Acknowledgements) -> None:
         super().__init__(title, folder / f"{title}.log")
         self.output, self.rest, self.is_at_end = output, b"", False
         with open(self.log, "ab") as log:

@@ -77,13 +77,32 @@ def check_offset(partition: int, sequence: int, offset: int) -> None:
         raise WrongRecord(f"record {sequence} of partition {partition} has the offset {offset}")
 
 
-def parse_acknowledgement(line: bytes) -> tuple[int, int, int]:
-    """A line of fault_load's journal."""
-    if not line.startswith(b"acknowledged "):
-        raise WrongRecord(f"the producer reports: {line.decode(errors='replace')}")
-    partition, sequence, offset = map(int, line.split()[2:])
-    check_offset(partition, sequence, offset)
-    return partition, sequence, size_of(partition, sequence)
+class Acknowledgements:
+    """fault_load's journal. A batch that is retried may be acknowledged after later ones, so the order is free."""
+
+    name = "the acknowledgements"
+
+    def __init__(self) -> None:
+        # For each partition, up to the first record that isn't acknowledged yet.
+        self.counts: Counter[int] = Counter()
+        self.early: set[tuple[int, int]] = set()
+
+    def add(self, line: bytes) -> None:
+        if not line.startswith(b"acknowledged "):
+            raise WrongRecord(f"the producer reports: {line.decode(errors='replace')}")
+        partition, sequence, offset = map(int, line.split()[2:])
+        check_offset(partition, sequence, offset)
+        if sequence < self.counts[partition] or (partition, sequence) in self.early:
+            raise WrongRecord(f"record {sequence} of partition {partition} is acknowledged twice")
+        self.early.add((partition, sequence))
+        while (place := (partition, self.counts[partition])) in self.early:
+            self.early.remove(place)
+            self.counts[partition] += 1
+
+    def check_complete(self) -> None:
+        if self.early:
+            partition, _ = min(self.early)
+            raise WrongRecord(f"the producer never reported record {self.counts[partition]} of partition {partition}")
 
 
 def parse_record(line: bytes) -> tuple[int, int, int]:

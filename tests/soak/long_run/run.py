@@ -16,7 +16,7 @@ from testbed.process import Server
 
 from tests.soak.long_run import faults, records, resources, servers
 from tests.soak.long_run.clients import Client
-from tests.soak.long_run.records import Output
+from tests.soak.long_run.records import Acknowledgements, Output
 
 TESTER = "tester"
 # After a fault has ended, the cluster must be healthy and every output up to date within this time.
@@ -36,6 +36,7 @@ class LongRun(ExitStack):
         self.folder, self.rate, self.retention_seconds = folder, rate, retention_seconds
         self.servers: dict[str, Server] = {}
         self.clients: dict[str, Client] = {}
+        self.acknowledged = Acknowledgements()
         # Processes that may be absent at the moment.
         self.ended: set[str] = set()
         # By process and resource; only from the end of the warm-up.
@@ -58,7 +59,7 @@ class LongRun(ExitStack):
         for server in added:
             server.wait_until_ready()
 
-    def start_client(self, name: str, host: str, output: Output, *words: object) -> Client:
+    def start_client(self, name: str, host: str, output: Output | Acknowledgements, *words: object) -> Client:
         client = self.clients[name] = Client(name, self.folder, self.network.command_on(host, *words), output)
         self.callback(client.kill)
         return client
@@ -91,7 +92,7 @@ class LongRun(ExitStack):
         for topic, output in self.outputs.items():
             self.start_reader(f"reader-of-{topic}", topic, output)
         self.producer = self.start_client(
-            faults.PRODUCER, faults.PRODUCER, Output("the acknowledgements", records.parse_acknowledgement),
+            faults.PRODUCER, faults.PRODUCER, self.acknowledged,
             os.environ["MOLDAU_FAULT_LOAD"], "produce", self.bootstrap, "none",
             max(self.rate * BURST_PAUSE_MS // 1000, 1), BURST_PAUSE_MS, f"records:{records.PARTITIONS}")
         self.began = time.monotonic()
@@ -155,7 +156,7 @@ class LongRun(ExitStack):
 
     def wait_for_outputs(self, deadline: float | None = None) -> None:
         """Until each output has all records that are acknowledged now."""
-        counts = self.producer.output.counts.copy()
+        counts = self.acknowledged.counts.copy()
         for output in self.outputs.values():
             self.wait_until(f"{output.name} catches up", lambda: output.has_reached(counts), deadline)
 
@@ -163,11 +164,13 @@ class LongRun(ExitStack):
         """The outputs' lag stays below the retention, because the next fault begins only after this."""
         deadline = time.monotonic() + RECOVERY_SECONDS
         self.wait_until("the cluster is healthy", self.is_healthy, deadline, interval=1)
+        for server in self.servers.values():
+            self.wait_until(f"{server.title} is ready", server.is_ready, deadline, interval=0.5)
 
         def is_up_to_date() -> bool:
-            begun, before = time.monotonic(), self.producer.output.counts.copy()
+            begun, before = time.monotonic(), self.acknowledged.counts.copy()
             self.wait_until("every partition acknowledges records", lambda: all(
-                self.producer.output.counts[partition] > before[partition] for partition in range(records.PARTITIONS)),
+                self.acknowledged.counts[partition] > before[partition] for partition in range(records.PARTITIONS)),
                 deadline)
             self.wait_for_outputs(deadline)
             return time.monotonic() - begun <= MAX_LAG_SECONDS
@@ -203,7 +206,7 @@ class LongRun(ExitStack):
             self.inject(scheduled)
             repaired = time.monotonic()
             self.wait_for_recovery()
-            self.report(f"recovered in {time.monotonic() - repaired:.1f} s; {self.producer.output.counts.total()} records")
+            self.report(f"recovered in {time.monotonic() - repaired:.1f} s; {self.acknowledged.counts.total()} records")
             self.watch(scheduled.calm_seconds)
 
     def wait_for_end(self, client: Client) -> None:
@@ -219,6 +222,7 @@ class LongRun(ExitStack):
         """Stops everything cleanly. A second reading shows records that were lost or repeated after the first."""
         self.producer.input.close()
         self.wait_for_end(self.producer)
+        self.acknowledged.check_complete()
         self.wait_for_outputs()
         for server in (*self.workers, *self.instances):
             self.stop_server(server)
@@ -226,7 +230,7 @@ class LongRun(ExitStack):
             again = output.restarted()
             self.wait_for_end(self.start_reader(f"second-reader-of-{topic}", topic, again, "--exit"))
             for reading in (output, again):
-                reading.check_complete(self.producer.output.counts)
+                reading.check_complete(self.acknowledged.counts)
             self.report(f"{output.name}: each of {output.counts.total()} records once; {again.counts.total()} are retained")
         for client in self.clients.values():
             self.ended.add(client.title)

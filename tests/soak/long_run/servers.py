@@ -87,10 +87,11 @@ class StreamsInstance(Server):
                                           self.data, BUCKETS)
 
     def launch(self) -> Self:
+        self.earlier_starts = self.log_text().count("started\n")
         return self.spawn(self.command)
 
     def is_ready(self) -> bool:
-        return "started" in self.log_text()
+        return self.log_text().count("started\n") > self.earlier_starts
 
 
 def topic_arguments(rate: int, retention_seconds: int) -> list[list[object]]:
