@@ -41,6 +41,8 @@ void copier::set_topic(const std::string& name, const topic_facts& source, topic
       copy->id = id;
       const auto index = static_cast<std::size_t>(one.partition.value());
       if (stored != nullptr && index < stored->partitions.size()) copy->progress = stored->partitions[index];
+      if (copy->progress.is_unconfirmed && !has_strict_history_)
+        copy->progress.is_unconfirmed = copy->progress.is_stopped = false;
       if (copy->progress.is_stopped) {
         note_(fmt::format("{} is stopped: {}", backup::name_of(one), copy->progress.problem));
       } else {
@@ -82,6 +84,7 @@ void copier::note_failure(partition_copy& copy, const error& why, bool backs_off
 
 rt::task<void> copier::run() {
   running_.spawn(read_missing_tails());
+  running_.spawn(run_history_checks());
   do {
     co_await refresh_leaders();
     for (const auto& [id, node] : std::map(source_.cluster()->view().nodes())) {
@@ -146,7 +149,7 @@ std::vector<copier::fetch_slot> copier::choose_partitions(broker_id leader) cons
   if (view.cluster_id() != source_.id()) return out;
   const rt::time_point now = source_.world().now();
   for (const auto& [name, copy] : partitions_) {
-    if (!copy->is_active() || !copy->tail || copy->is_busy || copy->retry_at > now) continue;
+    if (!copy->is_active() || !copy->tail || copy->is_busy || copy->awaits_report || copy->retry_at > now) continue;
     const client::partition_view* known = view.partition(name.topic, name.partition);
     if (known == nullptr || known->leader != leader) continue;
     if (!are_different_topics(view.topic(name.topic)->id, copy->source_id))
@@ -209,7 +212,7 @@ rt::task<result<void>> copier::fetch(fetch_round& round) {
     request.topics.back().partitions.push_back({.partition = copy.name.partition,
                                                 .current_leader_epoch = slot.epoch,
                                                 .fetch_offset = slot.from,
-                                                .partition_max_bytes = max_bytes});
+                                                .partition_max_bytes = copy.awaits_check() ? 1 : max_bytes});
   }
   round.sent_ms = source_.world().wall_ms();
   const peer::call_options versions{.version_max =

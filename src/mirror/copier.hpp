@@ -21,9 +21,13 @@ using partition_ptr = std::shared_ptr<partition_copy>;
 /// partitions that the broker leads, and appends the result before it fetches again.
 class copier {
  public:
-  /// A `bytes_per_second` of 0 is no limit.
-  copier(site& source, site& destination, std::int64_t bytes_per_second, note_sink note)
-      : source_(source), destination_(destination), bytes_per_second_(bytes_per_second), note_(std::move(note)) {}
+  /// `service_options` explains the rate and the strictness.
+  copier(site& source, site& destination, std::int64_t bytes_per_second, bool has_strict_history, note_sink note)
+      : source_(source),
+        destination_(destination),
+        bytes_per_second_(bytes_per_second),
+        has_strict_history_(has_strict_history),
+        note_(std::move(note)) {}
 
   /// The topic must exist at the destination and be owned by this process. `stored` may be null.
   void set_topic(const std::string& name, const topic_facts& source, topic_id id, const topic_progress* stored);
@@ -57,12 +61,15 @@ class copier {
   rt::task<result<void>> take(fetch_round& round, fetch_slot& slot);
   rt::task<result<bool>> check_last_batch(fetch_round& round, fetch_slot& slot, bytes_view batches);
   rt::task<result<void>> check_epoch(fetch_round& round, fetch_slot& slot);
+  rt::task<void> run_history_checks();
+  rt::task<void> run_history_check(partition_copy& copy);
   rt::task<result<void>> handle_out_of_range(fetch_round& round, fetch_slot& slot);
   [[nodiscard]] std::unexpected<error> refuse_history(fetch_slot& slot, const std::string& evidence, bool is_certain);
 
   site& source_;
   site& destination_;
   std::int64_t bytes_per_second_;
+  bool has_strict_history_;
   note_sink note_;
   std::map<topic_partition, partition_ptr> partitions_;
   std::set<broker_id> lanes_;

@@ -2,16 +2,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <memory>
 #include <utility>
 
 #include "backup/workers.hpp"
 #include "mirror/copier.hpp"
+#include "mirror/key_check.hpp"
 #include "wire/protocol/offset_for_leader_epoch_request.hpp"
 #include "wire/protocol/offset_for_leader_epoch_response.hpp"
 #include "wire/restored_batches.hpp"
 
 namespace moldau::mirror {
 namespace {
+
+constexpr std::int64_t history_check_poll_ms = 100;
+/// A partition is still fetched while it is compared, so that the connection for which the result holds stays open.
+constexpr std::chrono::milliseconds fetch_interval_during_check(500);
 
 /// The last of the whole batches, whose framing has been checked.
 std::optional<wire::batch_view> find_last_batch(bytes_view batches) {
@@ -24,8 +31,7 @@ std::optional<wire::batch_view> find_last_batch(bytes_view batches) {
 }  // namespace
 
 std::unexpected<error> copier::refuse_history(fetch_slot& slot, const std::string& evidence, bool is_certain) {
-  const std::string reason =
-      fmt::format("the source's history has changed, as after an unclean election or a restore: {}", evidence);
+  const std::string reason = describe_changed_history(evidence);
   if (is_certain) stop_partition(*slot.copy, reason);
   return fail(errc::offset_out_of_range, is_certain ? reason : reason + ", or its metadata is outdated");
 }
@@ -68,10 +74,53 @@ rt::task<result<bool>> copier::check_last_batch(fetch_round& round, fetch_slot& 
   if (found == history::different)
     co_return refuse_history(slot, fmt::format("it has another batch at offset {}", slot.from.value()), true);
   if (found == history::same) co_return true;
+  std::shared_ptr<partition_copy::history_check>& check = slot.copy->check;
+  if (check != nullptr && check->connection.lock() == round.connection && check->epoch == slot.epoch) {
+    MOLDAU_ASSERT(check->last == last);
+    co_return check->has_passed;
+  }
+  check.reset();
   MOLDAU_CO_TRY(co_await check_epoch(round, slot));
-  // A restored source can have the same epoch again, so only its keys can show another history.
-  if (slot.copy->tombstone_retention_ms) slot.copy->request_key_check();
-  co_return true;
+  // A restored source can reach the same epoch again, so only its records can show another history.
+  check = std::make_shared<partition_copy::history_check>(
+      partition_copy::history_check{.connection = round.connection, .epoch = slot.epoch, .last = last});
+  co_return false;
+}
+
+rt::task<void> copier::run_history_checks() {
+  while (co_await source_.sleep_ms(history_check_poll_ms)) {
+    // One at a time, since each holds its partition's keys.
+    for (const partition_ptr& copy : active_partitions()) {
+      if (copy->is_active() && copy->awaits_check()) co_await run_history_check(*copy);
+    }
+  }
+}
+
+rt::task<void> copier::run_history_check(partition_copy& copy) {
+  const std::shared_ptr<partition_copy::history_check> check = copy.check;
+  const std::string name = backup::name_of(copy.name);
+  note_(fmt::format("{} waits for a comparison with the source, because compaction has changed its last batch", name));
+  const auto found = co_await compare_histories(source_, destination_, copy.name, check->last,
+                                                copy.tombstone_retention_ms.has_value());
+  if (copy.check != check || !copy.is_active()) co_return;
+  if (!found) {
+    copy.check.reset();
+    co_return note_failure(copy, found.error());
+  }
+  if (found->difference) co_return stop_partition(copy, *found->difference);
+  std::string outcome = "the source has confirmed its records";
+  if (found->unconfirmed_from) {
+    outcome = fmt::format("no key differs, but the source has replaced or deleted the records at the offsets {} to {}",
+                          found->unconfirmed_from->value(), check->last.end.value() - 1);
+    if (has_strict_history_) {
+      copy.progress.is_unconfirmed = true;
+      co_return stop_partition(copy, outcome +
+                                         ", so a restore can't be ruled out. If there was none, it goes on "
+                                         "with strict.history=false");
+    }
+  }
+  check->has_passed = true;
+  note_(fmt::format("{} goes on: {}", name, outcome));
 }
 
 rt::task<result<void>> copier::handle_out_of_range(fetch_round& round, fetch_slot& slot) {
@@ -96,6 +145,7 @@ rt::task<result<void>> copier::handle_out_of_range(fetch_round& round, fetch_slo
     MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().delete_records(std::move(before))));
   }
   copy.tail = {.start = copy.tail->end, .end = copy.tail->end};
+  copy.check.reset();
   if (start > copy.next && copy.next > offset(0)) {
     missed_offsets_ += static_cast<std::uint64_t>(start.value() - copy.next.value());
     note_(fmt::format("the source has deleted the offsets {} to {} of {} before they were copied", copy.next.value(),
@@ -122,10 +172,16 @@ rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
   if (slot.is_check) {
     MOLDAU_CO_TRY_ASSIGN(const bool is_proven, co_await check_last_batch(round, slot, fetched.bytes));
     if (!is_proven) {
-      note_no_records();
+      if (copy.awaits_check()) {
+        copy.progress.source_end = data.high_watermark;
+        copy.retry_at = source_.world().now() + fetch_interval_during_check;
+      } else {
+        note_no_records();
+      }
       co_return result<void>();
     }
   }
+  copy.check.reset();
   copy.proven = {round.connection, slot.epoch, round.proven_until};
   copy.source_start = std::max(data.log_start_offset, offset(0));
 

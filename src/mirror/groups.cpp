@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/workers.hpp"
 #include "client/concurrently.hpp"
 #include "mirror/log_calls.hpp"
 
@@ -127,6 +128,22 @@ void remember_offsets(const std::string& group, const offset_map& offsets, const
 void claim_offsets(const std::string& group, const offset_map& offsets, std::int64_t now_ms, const stored_state& state,
                    state_changes& into) {
   remember_offsets(group, offsets, {}, now_ms, state, into);
+}
+
+result<void> check_unread_offsets(const group_snapshot& groups, const std::map<topic_partition, missing_head>& heads) {
+  for (const auto& [name, group] : groups.groups) {
+    for (const auto& [partition, position] : group.offsets) {
+      const auto head = heads.find(partition);
+      if (head == heads.end() || position.offset < head->second.source_start ||
+          position.offset >= head->second.copy_start)
+        continue;
+      return fail(errc::offset_out_of_range,
+                  fmt::format("the group '{}' has yet to read the offsets of {} below {}, which the destination has "
+                              "deleted. Let it read them, or delete the copy to have it copied in full",
+                              name, backup::name_of(partition), head->second.copy_start.value()));
+    }
+  }
+  return {};
 }
 
 rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final) {

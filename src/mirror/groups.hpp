@@ -37,6 +37,15 @@ struct group_outcome {
                                                            const group_snapshot& from,
                                                            std::map<topic_partition, offset> ends);
 
+/// Offsets that the source still has, but its copy has deleted. That can happen only before a rejoin.
+struct missing_head {
+  offset source_start;
+  offset copy_start;
+};
+/// Fails, with the remedy, if a group has yet to read such offsets: it would skip them at the destination.
+[[nodiscard]] result<void> check_unread_offsets(const group_snapshot& groups,
+                                                const std::map<topic_partition, missing_head>& heads);
+
 /// Records these offsets as the mirror's own, so that it may replace them.
 void claim_offsets(const std::string& group, const std::map<topic_partition, client::committed_offset>& offsets,
                    std::int64_t now_ms, const stored_state& state, state_changes& into);

@@ -1,5 +1,7 @@
 #include "mirror/history.hpp"
 
+#include <fmt/format.h>
+
 #include "backup/batches.hpp"
 #include "bytes/crc32c.hpp"
 
@@ -37,7 +39,13 @@ history compare_batches(const fingerprint& copy, const fingerprint& source) {
   if (source.is_marker || copy.is_marker) {
     return has_same_time && !copy.has_records && !source.has_records ? history::same : history::different;
   }
-  return has_epochs && source.epoch != copy.epoch ? history::different : history::unknown;
+  if (has_epochs && source.epoch != copy.epoch) return history::different;
+  // The placeholder of an aborted batch has only its range and its time.
+  return !copy.has_records && has_same_time && copy.max_timestamp_ms >= 0 ? history::same : history::unknown;
+}
+
+std::string describe_changed_history(std::string_view evidence) {
+  return fmt::format("the source's history has changed, as after an unclean election or a restore: {}", evidence);
 }
 
 shared_bytes make_placeholder(const wire::batch_view& dropped) {

@@ -2,6 +2,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/ids.hpp"
@@ -40,12 +42,15 @@ struct log_tail {
 enum class history : std::uint8_t {
   same,
   different,
-  /// Compaction has removed the evidence, so the leader epochs must decide.
+  /// Compaction has removed the evidence, so the leader epochs and the records must decide.
   unknown,
 };
 
 /// Compares a copy's last batch with the first batch that the source returns for that batch's last offset.
 [[nodiscard]] history compare_batches(const fingerprint& copy, const fingerprint& source);
+
+/// The message for a source with another history.
+[[nodiscard]] std::string describe_changed_history(std::string_view evidence);
 
 /// A batch without records that stands for a marker or an aborted batch, so that the copy ends where the source does.
 [[nodiscard]] shared_bytes make_placeholder(const wire::batch_view& dropped);

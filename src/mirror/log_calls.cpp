@@ -115,6 +115,11 @@ rt::task<partition_outcomes<offset>> list_offsets(site& at, std::vector<topic_pa
   co_return out;
 }
 
+rt::task<result<offset>> find_offset(site& at, topic_partition of, client::offset_spec which) {
+  std::vector<topic_partition> one{of};
+  co_return (co_await list_offsets(at, std::move(one), which, persistence::until_timeout)).at(of);
+}
+
 rt::task<partition_outcomes<log_tail>> read_tails(site& at, std::vector<topic_partition> of, persistence how) {
   const auto starts = co_await list_offsets(at, of, client::offset_spec::earliest(), how);
   partition_outcomes<log_tail> out;
@@ -169,7 +174,7 @@ backup::fetched_batches batches_of(const shared_bytes& body,
   return out;
 }
 
-rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
+rt::task<result<scan_step>> scan_once(site& at, topic_partition of, offset from,
                                       std::function<void(const record_view&)> visit, offset until) {
   const auto fetch =
       [&](peer::connection& leader,
@@ -178,21 +183,27 @@ rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
     out[of] = co_await fetch_one(leader, of, part.at(of), true);
     co_return out;
   };
-  wire::codec_context codecs;
+  std::map<topic_partition, offset> asked{{of, from}};
+  const auto fetched = co_await client::ask_leaders<fetched_part, offset>(at.cluster(), std::move(asked), fetch, {});
+  const result<fetched_part>& got = fetched.at(of);
+  if (!got) co_return std::unexpected(at.named(got.error()));
   backup::read_position position{.next = from};
-  while (position.next < until) {
-    std::map<topic_partition, offset> asked{{of, position.next}};
-    const auto fetched = co_await client::ask_leaders<fetched_part, offset>(at.cluster(), std::move(asked), fetch, {});
-    const result<fetched_part>& got = fetched.at(of);
-    if (!got) co_return std::unexpected(at.named(got.error()));
-    std::vector<std::byte> batches;
-    MOLDAU_CO_TRY(backup::take_committed(got->batches, position, until, batches));
-    MOLDAU_CO_TRY(backup::for_each_record(batches, codecs, [&](const record_view& record) {
-      if (record.offset >= from) visit(record);
-    }));
-    if (position.next >= got->stable_end) break;
+  std::vector<std::byte> batches;
+  MOLDAU_CO_TRY(backup::take_committed(got->batches, position, until, batches));
+  wire::codec_context codecs;
+  MOLDAU_CO_TRY(backup::for_each_record(batches, codecs, [&](const record_view& record) {
+    if (record.offset >= from) visit(record);
+  }));
+  co_return scan_step{.next = position.next, .is_at_end = position.next >= got->stable_end};
+}
+
+rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
+                                      std::function<void(const record_view&)> visit, offset until) {
+  scan_step step{.next = from};
+  while (step.next < until && !step.is_at_end) {
+    MOLDAU_CO_TRY_ASSIGN(step, co_await scan_once(at, of, step.next, visit, until));
   }
-  co_return position.next;
+  co_return step.next;
 }
 
 rt::task<partition_outcomes<void>> probe_leaders(site& at, std::map<topic_partition, offset> ends) {

@@ -23,6 +23,8 @@ using partition_outcomes = client::outcomes<topic_partition, T>;
 /// The start offsets or the high watermarks.
 [[nodiscard]] rt::task<partition_outcomes<offset>> list_offsets(site& at, std::vector<topic_partition> of,
                                                                 client::offset_spec which, persistence how);
+/// The same for one partition, with retries.
+[[nodiscard]] rt::task<result<offset>> find_offset(site& at, topic_partition of, client::offset_spec which);
 /// The ranges up to the high watermarks, with the last batches as `fingerprint::of_copy` sees them.
 [[nodiscard]] rt::task<partition_outcomes<log_tail>> read_tails(site& at, std::vector<topic_partition> of,
                                                                 persistence how);
@@ -43,6 +45,16 @@ using partition_outcomes = client::outcomes<topic_partition, T>;
 /// Visits the committed records from `from` on, until it has reached the last stable offset or `until`. Returns the
 /// offset behind them. Errors: `offset_out_of_range`, `corrupt_message`, `timed_out`.
 [[nodiscard]] rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
+                                                    std::function<void(const record_view&)> visit,
+                                                    offset until = offset(INT64_MAX));
+
+struct scan_step {
+  offset next{0};
+  /// It has reached the last stable offset.
+  bool is_at_end = false;
+};
+/// One fetch of `scan_records`.
+[[nodiscard]] rt::task<result<scan_step>> scan_once(site& at, topic_partition of, offset from,
                                                     std::function<void(const record_view&)> visit,
                                                     offset until = offset(INT64_MAX));
 

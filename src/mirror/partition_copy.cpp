@@ -16,11 +16,15 @@ void partition_copy::set_tail(const log_tail& found, std::int64_t now_ms) {
   tail = found;
   next = found.end;
   proven = {};
-  // A killed process may have had a reason for a check that it didn't report any more.
-  const bool may_lack_request = successes == 0 && tombstone_retention_ms && !found.is_empty();
-  if (found.end > progress.end && (may_lack_request || may_miss_tombstones(now_ms))) request_key_check();
-  // The destination has lost records.
-  if (found.end < progress.end) progress.caught_up_ms = filling_since_ms_ = -1;
+  check.reset();
+  // A killed process may not have reported its reason for a key check. That reason holds for the stored times too,
+  // which are no later than its own.
+  if (found.end > progress.end && may_miss_tombstones(now_ms)) request_key_check();
+  if (found.end < progress.end) {
+    // The destination has lost records.
+    progress.caught_up_ms = filling_since_ms_ = -1;
+    awaits_report = tombstone_retention_ms.has_value();
+  }
   progress.end = found.end;
 }
 

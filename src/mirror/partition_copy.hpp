@@ -23,6 +23,15 @@ struct partition_copy {
     rt::time_point until;
   };
 
+  /// A comparison of the records, for a last batch that compaction has changed. Like a proof, it holds for one
+  /// connection and leader epoch.
+  struct history_check {
+    std::weak_ptr<peer::connection> connection;
+    leader_epoch epoch = no_leader_epoch;
+    fingerprint last;
+    bool has_passed = false;
+  };
+
   topic_partition name;
   topic_id source_id;
   topic_id id;
@@ -35,6 +44,8 @@ struct partition_copy {
   /// The next offset to fetch. It is beyond the tail's end only if the source has deleted the records between.
   offset next{0};
   proof proven;
+  /// Null while none is needed. A check that was replaced here counts for nothing.
+  std::shared_ptr<history_check> check;
   offset source_start{0};
   /// The start that the destination may take, because the groups' offsets have caught up with it.
   offset wanted_start{0};
@@ -46,6 +57,8 @@ struct partition_copy {
   std::uint64_t served_turn = 0;
   /// The destination has shown an earlier end. The tail is read again once no fetch uses it.
   bool is_tail_doubtful = false;
+  /// The stored progress overstates the copy, and could spare it a key check after a kill. It waits for a report.
+  bool awaits_report = false;
   /// A fetch or its append is under way.
   bool is_busy = false;
   /// The mirror has let go of the topic.
@@ -53,6 +66,7 @@ struct partition_copy {
   rt::time_point retry_at;
 
   [[nodiscard]] bool is_active() const { return !is_dropped && !progress.is_stopped; }
+  [[nodiscard]] bool awaits_check() const { return check != nullptr && !check->has_passed; }
   /// Takes the destination's log as it was read.
   void set_tail(const log_tail& found, std::int64_t now_ms);
   /// Call for each fetch that continues the copy, before its batches are appended.

@@ -224,6 +224,9 @@ class promotion_run {
     for (const auto& [name, topic] : chosen_) topics.insert(name);
     MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(*source_, std::move(topics), true));
     if (!groups.failures.empty()) co_return obstacle(backup::join_some(groups.failures, "; "));
+    std::map<topic_partition, missing_head> heads;
+    for (const auto& [partition, tail] : tails_) heads[partition] = {source_starts_.at(partition), tail->start};
+    MOLDAU_CO_TRY(check_unread_offsets(groups, heads));
     client::retry_timer timer(*site_.cluster(), site_.cluster()->options().api_timeout_ms);
     group_outcome written;
     // A coordinator refuses the offsets until it has seen the seal.

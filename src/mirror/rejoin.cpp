@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "backup/workers.hpp"
+#include "mirror/divergence.hpp"
 #include "mirror/groups.hpp"
 #include "mirror/seal.hpp"
 #include "mirror/state_log.hpp"
@@ -21,20 +22,16 @@ const promotion* find_promotion(const stored_state& state, const std::string& na
   return found.id == promoted.id && !are_different_topics(found.source_topic, origin.id) ? &found : nullptr;
 }
 
-/// Empty if the log still ends as the shared history did.
-std::string describe_difference(const topic_partition& of, const log_tail& shared, const log_tail& now) {
-  const std::string name = backup::name_of(of);
-  if (shared.end == no_offset) return fmt::format("{} was offline during the promotion", name);
-  if (now.end > shared.end) {
-    return fmt::format("{} has the offsets {} to {}, which the source never got", name, shared.end.value(),
-                       now.end.value() - 1);
+/// A line if the logs start at different offsets.
+std::optional<std::string> describe_starts(const topic_partition& of, offset source_start, const log_tail& now) {
+  if (source_start < now.start) {
+    return fmt::format(
+        "{} has deleted the offsets {} to {}, which the source still has; only a full copy brings them back",
+        backup::name_of(of), source_start.value(), now.start.value() - 1);
   }
-  if (now.end < shared.end) return fmt::format("{} has lost its offsets from {} on", name, now.end.value());
-  if (!shared.last || !now.last) return {};
-  fingerprint last = *now.last;
-  last.epoch = no_leader_epoch;
-  if (compare_batches(*shared.last, last) != history::different) return {};
-  return fmt::format("{} has another history below offset {}", name, now.end.value());
+  if (source_start == now.start || now.is_empty()) return std::nullopt;
+  return fmt::format("{} still has the offsets {} to {}, which the source has deleted, and will follow it",
+                     backup::name_of(of), now.start.value(), std::min(source_start, now.end).value() - 1);
 }
 
 class rejoin_run {
@@ -100,22 +97,37 @@ class rejoin_run {
       co_return result<void>();
     }
     promotions_[name] = *shared;
+    co_return co_await compare_topic(name, tails);
+  }
+
+  rt::task<result<void>> compare_topic(const std::string& name, const partition_outcomes<log_tail>& tails) {
+    const topic_facts& source = sources_.at(name);
+    const topic_facts& copy = copies_.at(name);
+    const std::vector<log_tail>& shared = promotions_.at(name).partitions;
+    const std::vector<topic_partition> originals = partitions_of(name, source.partitions);
+    const auto starts =
+        co_await list_offsets(source_, originals, client::offset_spec::earliest(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(starts));
+    const auto ends =
+        co_await list_offsets(source_, originals, client::offset_spec::latest(), persistence::until_timeout);
+    MOLDAU_CO_TRY(client::first_failure(ends));
     std::vector<std::string> differences;
     if (copy.partitions > source.partitions) differences.push_back(fmt::format("'{}' has more partitions", name));
-    const auto starts = co_await list_offsets(source_, partitions_of(name, source.partitions),
-                                              client::offset_spec::earliest(), persistence::until_timeout);
-    MOLDAU_CO_TRY(client::first_failure(starts));
     for (const auto& [partition, tail] : tails) {
       ends_[partition] = tail->end;
-      // A mirror only appends, so it couldn't restore these.
-      if (const auto start = starts.find(partition); start != starts.end() && *start->second < tail->start) {
-        differences.push_back(fmt::format("{} has deleted the offsets {} to {}, which the source still has",
-                                          backup::name_of(partition), start->second->value(), tail->start.value() - 1));
+      rejoined_partition compared{
+          .name = partition, .now = *tail, .is_compacted = source.is_compacted() || copy.is_compacted()};
+      if (const auto index = static_cast<std::size_t>(partition.partition.value()); index < shared.size())
+        compared.shared = shared[index];
+      if (ends.contains(partition)) {
+        compared.source_end = *ends.at(partition);
+        if (auto line = describe_starts(partition, *starts.at(partition), *tail))
+          plan_.other_starts.push_back(*std::move(line));
       }
-      const auto index = static_cast<std::size_t>(partition.partition.value());
-      std::string line = describe_difference(
-          partition, index < shared->partitions.size() ? shared->partitions[index] : log_tail(), *tail);
-      if (!line.empty()) differences.push_back(std::move(line));
+      MOLDAU_CO_TRY_ASSIGN(const auto found, co_await find_divergence(source_, site_, std::move(compared)));
+      if (!found) continue;
+      differences.push_back(found->description);
+      plan_.lost_records += found->records;
     }
     if (differences.empty()) {
       plan_.kept.push_back(name);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <string>
@@ -15,6 +16,10 @@ struct rejoin_plan {
   std::vector<std::string> kept;
   /// These are deleted at the destination and copied again. Each has lines that say where the histories differ.
   std::map<std::string, std::vector<std::string>> discarded;
+  /// The committed records of those topics that lie behind the differences, and so exist only at the destination.
+  std::int64_t lost_records = 0;
+  /// A line for each partition whose retention has run further at one of the sites. That is no difference.
+  std::vector<std::string> other_starts;
   /// No promotion links these to the source's topics of the same names, so they stay as they are.
   std::vector<std::string> unrelated;
 };

@@ -42,7 +42,7 @@ class mirror_service {
         destination_(destination),
         options_(std::move(options)),
         log_(destination),
-        copier_(source, destination, options_.bytes_per_second, options_.note),
+        copier_(source, destination, options_.bytes_per_second, options_.has_strict_history, options_.note),
         follower_(source, destination, log_, copier_,
                   {std::move(chosen), options_.copied.topics, options_.replication_factor}, options_.note),
         server_(source.world(), {}),
@@ -233,9 +233,12 @@ class mirror_service {
     MOLDAU_CO_TRY(client::first_failure(source_ends));
     MOLDAU_CO_TRY(co_await await_copies(copies, source_ends));
     std::map<topic_partition, offset> ends;
+    std::map<topic_partition, missing_head> heads;
     for (const partition_ptr& copy : copies) {
       if (copy->is_active()) ends[copy->name] = copy->progress.end;
+      if (copy->is_active() && copy->tail) heads[copy->name] = {copy->source_start, copy->tail->start};
     }
+    set_problem("unread records", check_unread_offsets(groups, heads));
     MOLDAU_CO_TRY_ASSIGN(group_outcome written, co_await write_groups(destination_, log_, groups, std::move(ends)));
     for (const std::string& group : written.kept) {
       if (!link_.kept_groups.contains(group))
@@ -265,6 +268,7 @@ class mirror_service {
     // The first checkpoint began before the source's start offsets were known.
     MOLDAU_CO_TRY(co_await make_checkpoint());
     MOLDAU_CO_TRY(co_await make_checkpoint());
+    set_problem("groups", {});
     MOLDAU_CO_TRY(co_await move_starts());
     const auto awaits_check = [](const partition_ptr& copy) { return copy->progress.needs_key_check; };
     while (std::ranges::any_of(copier_.active_partitions(), awaits_check) && !link_.problems.contains("key checks")) {
@@ -313,13 +317,15 @@ class mirror_service {
   }
 
   rt::task<result<void>> report() {
-    co_return co_await log_.write([&](const stored_state& state, state_changes& changes) -> result<void> {
+    std::vector<partition_ptr> waiting;
+    const auto describe = [&](const stored_state& state, state_changes& changes) -> result<void> {
       link_.reported_ms = source_.world().wall_ms();
       changes.set_link(source_.id(), link_);
       std::map<std::string, topic_progress> topics;
       for (const auto& [name, copy] : copier_.partitions()) {
         topics[name.topic].id = copy->id;
         topics[name.topic].partitions.push_back(copy->progress);
+        if (copy->awaits_report) waiting.push_back(copy);
       }
       for (const auto& [name, progress] : topics) {
         const topic_progress* stored = state.find_progress(name, progress.id);
@@ -327,7 +333,10 @@ class mirror_service {
           changes.set_progress(name, progress);
       }
       return {};
-    });
+    };
+    MOLDAU_CO_TRY(co_await log_.write(describe));
+    for (const partition_ptr& copy : waiting) copy->awaits_report = false;
+    co_return result<void>();
   }
 
   rt::task<void> report_progress() {
@@ -349,8 +358,8 @@ class mirror_service {
         const auto found = co_await compare_keys(source_, destination_, copy->name);
         if (!found) {
           outcome = std::unexpected(found.error());
-        } else if (*found && copy->is_active()) {
-          copier_.stop_partition(*copy, **found);
+        } else if (found->difference && copy->is_active()) {
+          copier_.stop_partition(*copy, *found->difference);
         } else if (copy->key_check_requests == requests) {
           copy->progress.needs_key_check = false;
         }

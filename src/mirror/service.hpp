@@ -19,6 +19,8 @@ struct service_options {
   std::int64_t refresh_interval_ms = 10'000;
   /// Between copies of the groups' offsets, and between reports of the lag.
   std::int64_t commit_interval_ms = 5'000;
+  /// Stops a partition whose last copied records the source can't confirm, although no key differs.
+  bool has_strict_history = false;
   /// Ends once the destination has all that the source had at the start.
   bool runs_once = false;
   /// Serves /metrics.

@@ -53,7 +53,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, exclude
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(link_record, owner, copied, is_promoted, reported_ms, offsets_ms,
                                                 problems, kept_groups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(partition_progress, end, source_end, caught_up_ms, needs_key_check,
-                                                is_stopped, problem)
+                                                is_stopped, problem, is_unconfirmed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_progress, id, partitions)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(promotion, source_cluster, source_topic, id, time_ms, partitions)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(written_offsets, time_ms, by_partition)

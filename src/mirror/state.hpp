@@ -50,6 +50,8 @@ struct partition_progress {
   /// For good, since the evidence of another history may not last.
   bool is_stopped = false;
   std::string problem;
+  /// It was stopped only by `strict.history`, and goes on without that.
+  bool is_unconfirmed = false;
 
   friend bool operator==(const partition_progress&, const partition_progress&) = default;
 };

@@ -82,6 +82,11 @@ class Guide(MirrorTest):
         self.assertEqual(self.commands, [])
         new.stop()
         self.assertEqual((checked := run("log", "verify", new.data)).code, 0, checked.out)
+        old.stop()
+        # The first batch: its attributes, which name the codec, and its compressed records.
+        original, copy = ((node.data / "payments-0" / f"{0:020}.log").read_bytes() for node in (old, new))
+        end = 12 + int.from_bytes(original[8:12])
+        self.assertEqual((copy[21:23], copy[61:end]), (b"\0\4", original[61:end]))
 
     def test_the_standby(self):
         primary, standby = self.two_nodes()
@@ -108,7 +113,8 @@ class Guide(MirrorTest):
         self.assertEqual(mirror.launch().wait_for_exit(), 0)
         self.assertIn("writes nothing", mirror.log_tail())
 
-        self.assertIn("orders-0 has the offsets 100 to 100", self.next_command("rejoin", stdin="no\n", code=1).err)
+        self.assertIn("orders-0 has the offsets 100 to 100, which the source never got: 1 record would be lost",
+                      self.next_command("rejoin", stdin="no\n", code=1).err)
         self.assertIn("never copied", "".join(self.records(primary, "orders")))
         self.assertIn("kept 1 topic, discarded 1 topic", self.next_command("rejoin", stdin="discard\n").out)
         self.mirror(*self.commands.pop(0), name="back")
@@ -190,13 +196,16 @@ class SingleRuns(MirrorTest):
         self.assertIn("another number of partitions", refused.err)
         self.assertNotIn("is the broker running", refused.err)
 
-    def test_notices_a_restored_source_that_has_compacted_the_last_copied_batch(self):
+    def test_appends_nothing_of_a_restored_source_that_has_compacted_the_last_copied_batch(self):
         self.start_nodes({"log.cleaner.backoff.ms": 50})
-        topics = ("lost", "skipped", "changed", "same")
+        # The fourth gets the same record again, with another timestamp. The last loses nothing by the restore.
+        topics = ("lost", "skipped", "changed", "repeated", "untouched")
         self.tool(self.old, "topic", "create", *topics, "-c", "cleanup.policy=compact", "-c", "segment.ms=1",
                   "-c", "min.cleanable.dirty.ratio=0")
         for topic in topics:
             self.put(topic, "first", "1")
+        for key in ("key", "filler"):
+            self.put("untouched", key, "1")
         self.old.stop()
         shutil.copytree(self.old.data, self.folder / "snapshot")
 
@@ -221,7 +230,50 @@ class SingleRuns(MirrorTest):
             self.until(f"{topic} is compacted", lambda topic=topic: is_compacted(topic))
         self.once(code=1)
         self.assertEqual({topic["topic"]: topic["state"] for topic in self.status(self.new)["topics"]},
-                         {"lost": "stopped", "skipped": "stopped", "changed": "stopped", "same": "mirroring"})
+                         {**dict.fromkeys(topics, "stopped"), "untouched": "mirroring"})
+        self.assertEqual([self.tool(self.new, "consume", topic, "-e", "-f", "%o\\n").lines[-1] for topic in topics[:4]],
+                         ["2"] * 4)
+
+    def test_a_strict_mirror_stops_at_records_that_the_source_has_replaced(self):
+        self.start_nodes({"log.cleaner.backoff.ms": 50})
+        self.tool(self.old, "topic", "create", "table", "-c", "cleanup.policy=compact", "-c", "segment.ms=1",
+                  "-c", "min.cleanable.dirty.ratio=0")
+        self.put("table", "key", "first")
+        self.once()
+
+        def is_compacted():
+            self.put("table", "key", "later")
+            return "first" not in "".join(self.records(self.old, "table"))
+
+        self.until("the first value is gone", is_compacted)
+        write_properties(config := self.folder / "mirror.properties", {"strict.history": "true"})
+        done = run("mirror", self.old.bootstrap, self.new.bootstrap, "--config", config, "--once")
+        self.assertEqual(done.code, 1)
+        self.assertIn("it goes on with strict.history=false", done.err)
+        self.assertIn("table-0 goes on: no key differs", self.once())
+
+    def test_refuses_to_add_partitions_to_a_copy(self):
+        self.start_nodes()
+        self.tool(self.old, "topic", "create", "orders")
+        self.once()
+        refused = run("topic", "alter", "orders", "-p", 2, bootstrap=self.new.bootstrap)
+        self.assertEqual(refused.code, 1)
+        self.assertIn("Add the partitions at its source", refused.err)
+        self.tool(self.old, "topic", "alter", "orders", "-p", 2)
+        self.once()
+        self.assertEqual(len(self.status(self.new)["topics"][0]["partitions"]), 2)
+
+    def test_never_moves_a_group_that_has_a_member_at_the_destination(self):
+        self.start_nodes({"group.streams.initial.rebalance.delay.ms": 0, "group.streams.session.timeout.ms": 3_600_000,
+                          "group.streams.max.session.timeout.ms": 3_600_000})
+        self.tool(self.old, "topic", "create", "orders")
+        self.tool(self.old, "produce", "orders", stdin="a\nb\nc\n")
+        self.tool(self.old, "group", "reset", "app", "-t", "orders", "--to", 1, "--execute")
+        self.once()
+        join_streams_group(self.new.port, "app", "member", ["orders"])
+        self.tool(self.old, "group", "reset", "app", "-t", "orders", "--to", 2, "--execute")
+        self.assertIn("the group 'app' is in use at the destination", self.once())
+        self.assertRegex(self.tool(self.new, "group", "describe", "app").out, r"orders +0 +1 +3 ")
 
     def test_copies_the_offsets_of_a_streams_group(self):
         self.start_nodes({"group.streams.initial.rebalance.delay.ms": 0})

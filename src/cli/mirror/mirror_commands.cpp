@@ -115,15 +115,19 @@ void print_possible_losses(const mirror::promotion_report& of) {
   for (const std::string& line : problems) fmt::print("{}\n", printable(line));
 }
 
+void print_destination_notes(const std::vector<std::string>& lines) {
+  for (const std::string& line : lines) print_mirror_note("at the destination, " + line);
+}
+
 bool confirm_discarding(const mirror::rejoin_plan& plan, bool is_confirmed) {
-  for (const auto& [name, differences] : plan.discarded) {
-    for (const std::string& line : differences) print_mirror_note("at the destination, " + line);
-  }
+  print_destination_notes(plan.other_starts);
+  for (const auto& [name, differences] : plan.discarded) print_destination_notes(differences);
   if (is_confirmed) return true;
-  io::tell(
-      fmt::format("The destination's {} above will be deleted, and copied again from the source. Save those records "
-                  "first if you need them.\nType 'discard' to go on: ",
-                  counted(plan.discarded.size(), "topic", "topics")));
+  io::tell(fmt::format(
+      "The destination's {} with differences will be deleted, and copied again from the source. That loses {}; save "
+      "them first if you need them.\nType 'discard' to go on: ",
+      counted(plan.discarded.size(), "topic", "topics"),
+      counted(static_cast<std::size_t>(plan.lost_records), "record", "records")));
   std::string answer;
   const auto lines = io::open_input("-", io::content::text);
   return lines && (*lines)->next('\n', answer).value_or(false) && answer == "discard";
@@ -200,6 +204,7 @@ int mirror_rejoin(const context& in, const mirror_arguments& told, const offset_
     return mirror::store_result(mirror::rejoin(*source, destination, settings->service.copied, confirm), plan);
   });
   if (!done) return report(done.error());
+  if (plan.discarded.empty()) print_destination_notes(plan.other_starts);
   for (const std::string& name : plan.unrelated) {
     print_mirror_note(
         fmt::format("'{}' shares no known history with the source's, and stays as it is. To mirror it, "
@@ -207,7 +212,10 @@ int mirror_rejoin(const context& in, const mirror_arguments& told, const offset_
                     name));
   }
   if (in.output == output_form::json) {
-    print_json({{"kept", plan.kept}, {"discarded", plan.discarded}, {"unrelated", plan.unrelated}});
+    print_json({{"kept", plan.kept},
+                {"discarded", plan.discarded},
+                {"lost_records", plan.lost_records},
+                {"unrelated", plan.unrelated}});
   } else {
     fmt::print("kept {}, discarded {}; the mirror can start\n", counted(plan.kept.size(), "topic", "topics"),
                counted(plan.discarded.size(), "topic", "topics"));

@@ -18,9 +18,9 @@
 namespace moldau::cli {
 namespace {
 
-constexpr std::array<std::string_view, 10> mirror_file_keys{
-    "topics",      "topics.regex", "topics.exclude",     "replication.factor",  "rate.limit.bytes",
-    "copy.groups", "copy.acls",    "commit.interval.ms", "refresh.interval.ms", "metrics.listener"};
+constexpr std::array<std::string_view, 11> mirror_file_keys{
+    "topics",    "topics.regex",       "topics.exclude",      "replication.factor", "rate.limit.bytes", "copy.groups",
+    "copy.acls", "commit.interval.ms", "refresh.interval.ms", "metrics.listener",   "strict.history"};
 
 struct mirror_file {
   client::properties source;
@@ -40,9 +40,10 @@ struct mirror_file {
     return fail(errc::invalid_argument,
                 fmt::format("{}: '{}' should be a whole number from 1 to {}", key, given, most));
   }
-  [[nodiscard]] result<bool> is_on(std::string_view key) const {
+  [[nodiscard]] result<bool> is_on(std::string_view key, bool fallback = true) const {
     const std::string given = text(key);
-    if (given.empty() || config::equal_ignoring_case(given, "true")) return true;
+    if (given.empty()) return fallback;
+    if (config::equal_ignoring_case(given, "true")) return true;
     if (config::equal_ignoring_case(given, "false")) return false;
     return fail(errc::invalid_argument, fmt::format("{}: '{}' should be true or false", key, given));
   }
@@ -115,6 +116,7 @@ result<mirror::service_options> make_service_options(const mirror_arguments& tol
   constexpr std::int64_t interval_max_ms = 86'400'000;
   mirror::service_options out{.runs_once = told.once};
   MOLDAU_TRY_ASSIGN(out.copied, make_scope(told, more, file));
+  MOLDAU_TRY_ASSIGN(out.has_strict_history, file.is_on("strict.history", false));
   MOLDAU_TRY_ASSIGN(const std::int64_t replicas, file.number("replication.factor", 0, INT16_MAX));
   MOLDAU_TRY_ASSIGN(const std::int64_t rate, file.number("rate.limit.bytes", 0, INT64_MAX));
   MOLDAU_TRY_ASSIGN(const auto commit_ms, file.number("commit.interval.ms", out.commit_interval_ms, interval_max_ms));

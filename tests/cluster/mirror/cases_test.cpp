@@ -16,13 +16,6 @@ namespace {
 using ::testing::HasSubstr;
 using writing = backup::cluster_client::writing;
 
-testing::sim::disk_image::node copy_tree(const testing::sim::inode& of) {
-  auto out = std::make_shared<testing::sim::inode>(of);
-  for (auto& [name, entry] : out->entries) entry = copy_tree(*entry);
-  out->durable_entries = out->entries;
-  return out;
-}
-
 class MirrorCases : public ::testing::Test {
  protected:
   result<void> mirror_once() { return sites.mirror_once(sites.east, sites.west); }
@@ -49,23 +42,6 @@ class MirrorCases : public ::testing::Test {
       if (one.name == name) return one.value.value_or("null");
     }
     return "absent";
-  }
-  /// Returns a function that puts the source's disk back to this moment.
-  std::function<void()> snapshot_east() {
-    scenarios::broker_process& broker = *sites.east.brokers.front();
-    const auto stop = [this, &broker] {
-      broker.stop();
-      sites.await("the broker stops", [&] { return !broker.host().running(); });
-      broker.host().disk().image().sync_all();
-    };
-    stop();
-    const auto image = copy_tree(*broker.host().disk().image().root());
-    sites.revive(sites.east);
-    return [this, &broker, stop, image] {
-      stop();
-      *broker.host().disk().image().root() = *image;
-      sites.revive(sites.east);
-    };
   }
   /// Writes until compaction has removed the record at that offset from the source.
   void compact_away(std::int64_t at) {
@@ -141,6 +117,8 @@ rt::task<result<void>> write_as_former_mirror(site& at, topic_partition to, std:
   codes.push_back(code_of(co_await at.wait_for_all(at.admin().delete_records(starts))));
   codes.push_back(code_of(co_await at.wait_for_all(at.admin().alter_group_offsets("billing", offsets))));
   codes.push_back(code_of(co_await at.wait_for_all(at.admin().alter_share_group_offsets("queue", starts))));
+  std::map<std::string, client::new_partitions> totals{{to.topic, {.total = 2}}};
+  codes.push_back(code_of(co_await at.wait_for_all(at.admin().create_partitions(totals))));
   co_return result<void>();
 }
 
@@ -152,9 +130,25 @@ TEST_F(MirrorCases, BrokersFenceAMirrorThatDoesNotOwnTheTopic) {
     std::vector<errc> codes;
     must(sites.run_command(nullptr, sites.west,
                            [&](site*, site& at) { return write_as_former_mirror(at, orders, codes); }));
-    EXPECT_EQ(codes, std::vector(4, errc::policy_violation));
+    EXPECT_EQ(codes, std::vector(5, errc::policy_violation));
     must(sites.promote(nullptr, sites.west));
   }
+}
+
+TEST_F(MirrorCases, ACopyGetsPartitionsOnlyFromItsMirrorUntilItIsPromoted) {
+  east.create("orders", 1);
+  west.create("own", 1);
+  must(mirror_once());
+  for (const bool validates_only : {true, false}) {
+    const auto done = must(sites.time.wait(
+        west.admin().create_partitions({{"orders", {.total = 2}}, {"own", {.total = 2}}}, validates_only)));
+    ASSERT_FALSE(done.at("orders"));
+    EXPECT_EQ(done.at("orders").error().code, errc::policy_violation);
+    EXPECT_THAT(done.at("orders").error().message, HasSubstr("read-only mirror"));
+    EXPECT_TRUE(done.at("own"));
+  }
+  must(sites.promote(&sites.east, sites.west));
+  west.all(west.admin().create_partitions({{"orders", {.total = 2}}}));
 }
 
 TEST_F(MirrorCases, ASecondMirrorEndsTheFirst) {
@@ -171,7 +165,7 @@ TEST_F(MirrorCases, ASecondMirrorEndsTheFirst) {
 TEST_F(MirrorCases, StopsAPartitionWhoseSourceWasRestoredAndHasGrownAgain) {
   east.create("orders", 1);
   east.write(orders, {{"a", "1"}});
-  const auto restore = snapshot_east();
+  const auto restore = sites.snapshot(sites.east);
   const backup::record_map lost = east.write(orders, {{"b", "old history"}});
   must(mirror_once());
   restore();
@@ -195,13 +189,49 @@ TEST_F(MirrorCases, StopsAPartitionWhoseSourceWasRestoredAndHasGrownAgain) {
 TEST_F(MirrorCases, ARunningMirrorStopsWhenItsSourceLosesRecords) {
   east.create("orders", 1);
   east.write(orders, {{"a", "1"}});
-  const auto restore = snapshot_east();
+  const auto restore = sites.snapshot(sites.east);
   east.write(orders, {{"b", "old history"}});
   sites.start_mirror(sites.east, sites.west);
   sites.time.sleep_ms(3000);
   ASSERT_EQ(west.end_of(orders), 2);
   restore();
   sites.await("the partition stops", [&] { return sites.has_noted("orders-0 is stopped"); });
+}
+
+TEST_F(MirrorCases, NoticesARestoreByAKeyThatTheLostHistoryDeletedLongAgo) {
+  east.create("table", 1, compacted);
+  east.write(table, {{"revived", "1"}});
+  east.write(table, {{"common", "1"}});
+  const auto restore = sites.snapshot(sites.east);
+  east.write(table, {{"revived", std::nullopt}});
+  compact_away(2);
+  must(mirror_once());
+  const std::int64_t end = west.end_of(table);
+  restore();
+  while (east.end_of(table) < end) east.write(table, {{"filler", "x"}});
+  compact_away(end - 1);
+  EXPECT_THAT(problem_of_mirror(), HasSubstr("table-0 is stopped"));
+  EXPECT_TRUE(sites.has_noted("the copy lacks its record at offset 0"));
+  EXPECT_EQ(west.end_of(table), end);
+}
+
+TEST_F(MirrorCases, AStrictMirrorGoesOnOnlyWithARecordOfTheLastBatch) {
+  const auto strictly = [&] { return sites.mirror_once(sites.east, sites.west, {.has_strict_history = true}); };
+  east.create("table", 1, compacted);
+  east.write(table, {{"filler", "x"}, {"kept", "1"}});
+  must(strictly());
+  compact_away(0);
+  must(strictly());
+  EXPECT_TRUE(sites.has_noted("table-0 goes on: the source has confirmed its records"));
+
+  const std::int64_t end = west.end_of(table);
+  compact_away(end - 1);
+  for (int start = 0; start < 2; ++start) EXPECT_FALSE(strictly());
+  EXPECT_TRUE(sites.has_noted("it goes on with strict.history=false"));
+  EXPECT_EQ(west.end_of(table), end);
+  must(mirror_once());
+  EXPECT_EQ(last_values(west.read(table)), last_values(east.read(table)));
+  must(strictly());
 }
 
 TEST_F(MirrorCases, LeavesTheCopyOfATopicThatWasDeletedOrCreatedAgain) {
@@ -333,6 +363,7 @@ TEST_F(MirrorCases, ARejoinDiscardsOnlyWithConsent) {
   const rejoin_plan plan = must(sites.rejoin(sites.west, sites.east, true));
   EXPECT_EQ(plan.kept, std::vector<std::string>{"table"});
   EXPECT_THAT(plan.discarded.at("orders").front(), HasSubstr("orders-0 has the offsets 0 to 0"));
+  EXPECT_EQ(plan.lost_records, 1);
   must(sites.mirror_once(sites.west, sites.east));
   for (const topic_partition& one : {orders, table}) EXPECT_EQ(east.read(one), west.read(one));
 
@@ -342,6 +373,51 @@ TEST_F(MirrorCases, ARejoinDiscardsOnlyWithConsent) {
   EXPECT_EQ(must(sites.rejoin(sites.east, sites.west, false)).kept.size(), 2U);
   must(mirror_once());
   EXPECT_EQ(west.read(table), east.read(table));
+}
+
+TEST_F(MirrorCases, ARejoinCountsCommittedRecordsFromTheFirstDifference) {
+  east.create("orders", 1);
+  east.create("table", 1);
+  east.write(orders, {{"a", "shared"}});
+  east.write(table, {{"a", "shared"}});
+  const auto restore = sites.snapshot(sites.east);
+  east.write(orders, {{"b", "old"}, {"c", "old"}});
+  east.write(table, {{"b", "only at the standby"}});
+  must(mirror_once());
+  must(sites.promote(nullptr, sites.west));
+  restore();
+  east.write(orders, {{"b", "new"}, {"c", "new"}});
+  east.write(orders, {{"d", "new"}}, writing::aborted);
+  east.write(orders, {{"e", "new"}});
+  const rejoin_plan plan = must(sites.rejoin(sites.west, sites.east, true));
+  EXPECT_EQ(plan.discarded.at("orders"),
+            std::vector<std::string>{
+                "orders-0 has the offsets 1 to 5, where the source has another history: 3 records would be lost"});
+  // A log that has only lost its end has nothing that the source lacks.
+  EXPECT_EQ(plan.kept, std::vector<std::string>{"table"});
+  must(sites.mirror_once(sites.west, sites.east));
+  for (const topic_partition& one : {orders, table}) EXPECT_EQ(east.read(one), west.read(one));
+}
+
+TEST_F(MirrorCases, ARejoinKeepsATopicWhoseRetentionHasRunFurtherButNoGroupSkipsRecords) {
+  east.create("orders", 1);
+  east.write(orders, {{"a", "1"}, {"b", "2"}, {"c", "3"}});
+  east.commit("billing", orders, 1);
+  must(mirror_once());
+  must(sites.promote(nullptr, sites.west));
+  east.all(east.admin().delete_records({{orders, offset(2)}}));
+  west.write(orders, {{"d", "4"}});
+  const rejoin_plan plan = must(sites.rejoin(sites.west, sites.east, false));
+  EXPECT_EQ(plan.kept, std::vector<std::string>{"orders"});
+  EXPECT_THAT(plan.other_starts, ::testing::ElementsAre(HasSubstr("orders-0 has deleted the offsets 0 to 1")));
+
+  const auto names_group = HasSubstr("the group 'billing' has yet to read the offsets of orders-0 below 2");
+  EXPECT_THAT(sites.mirror_once(sites.west, sites.east).error().message, names_group);
+  EXPECT_THAT(sites.promote(&sites.west, sites.east, {.wait_ms = 0}).error().message, names_group);
+  west.commit("billing", orders, 2);
+  must(sites.promote(&sites.west, sites.east));
+  EXPECT_EQ(east.read(orders), (backup::record_map{{2, {"c", "3"}}, {3, {"d", "4"}}}));
+  EXPECT_EQ(east.offsets_of("billing").at(orders), 2);
 }
 
 TEST_F(MirrorCases, KeepsToItsRateLimit) {
@@ -399,6 +475,11 @@ TEST(MirrorHistory, ComparesBatchesAsFarAsCompactionAllows) {
   EXPECT_EQ(compare_with([&](fingerprint& one) { thinned(one), one.epoch = leader_epoch(4); }), history::different);
   EXPECT_EQ(compare_with(later), history::unknown);
   EXPECT_EQ(compare_with([&](fingerprint& one) { later(one), one.epoch = leader_epoch(2); }), history::different);
+  fingerprint placeholder = copy;
+  placeholder.has_records = placeholder.is_whole = false;
+  EXPECT_EQ(compare_batches(placeholder, copy), history::same);
+  ++placeholder.max_timestamp_ms;
+  EXPECT_EQ(compare_batches(placeholder, copy), history::unknown);
 }
 
 TEST(MirrorSettings, LeaveOutAndNameThoseThatTheDestinationCannotTake) {
@@ -414,18 +495,22 @@ TEST(MirrorSettings, LeaveOutAndNameThoseThatTheDestinationCannotTake) {
   EXPECT_EQ(plan.changes[1].name + "=" + plan.changes[1].value, "retention.ms=5000");
 }
 
-TEST(MirrorRestart, ComparesTheKeysOfACompactedCopyThatGrewAfterTheLastReport) {
-  const auto needs_check = [](std::int64_t end, std::optional<std::int64_t> tombstone_retention_ms) {
+TEST(MirrorRestart, ComparesTheKeysOfACopyThatGrewAfterTheLastReportOnlyIfTombstonesMayHaveExpired) {
+  const auto restart = [](std::int64_t end, std::int64_t caught_up_ms, std::optional<std::int64_t> retention_ms) {
     partition_copy copy;
-    copy.tombstone_retention_ms = tombstone_retention_ms;
+    copy.tombstone_retention_ms = retention_ms;
     copy.progress.end = offset(5);
-    copy.progress.caught_up_ms = 1000;
-    copy.set_tail({.end = offset(end)}, 1001);
-    return copy.progress.needs_key_check;
+    copy.progress.caught_up_ms = caught_up_ms;
+    copy.set_tail({.end = offset(end)}, 10'000);
+    return copy;
   };
-  EXPECT_TRUE(needs_check(6, 86'400'000));
-  EXPECT_FALSE(needs_check(5, 86'400'000));
-  EXPECT_FALSE(needs_check(6, std::nullopt));
+  EXPECT_FALSE(restart(6, 9501, 1000).progress.needs_key_check);
+  EXPECT_TRUE(restart(6, 9500, 1000).progress.needs_key_check);
+  EXPECT_TRUE(restart(6, -1, 86'400'000).progress.needs_key_check);
+  EXPECT_FALSE(restart(5, 0, 1000).progress.needs_key_check);
+  EXPECT_FALSE(restart(6, 0, std::nullopt).progress.needs_key_check);
+  // The stored time no longer holds for a copy that has lost records.
+  EXPECT_TRUE(restart(4, 9999, 1000).awaits_report);
 }
 
 }  // namespace

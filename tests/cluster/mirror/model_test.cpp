@@ -22,15 +22,6 @@ const topic_partition model_output{"results", partition_id(0)};
 const topic_partition model_table{"table", partition_id(0)};
 const topic_partition model_trimmed{"orders", partition_id(1)};
 
-std::map<std::string, std::string> last_values(const record_map& records) {
-  std::map<std::string, std::string> out;
-  for (const auto& [at, record] : records) {
-    out.erase(record.key);
-    if (record.value) out[record.key] = *record.value;
-  }
-  return out;
-}
-
 /// Writes transactions and plain records. A transaction's result names its input, and is followed by the group's commit
 /// of that input, as in a pipeline.
 class model_load {
@@ -185,9 +176,11 @@ class mirror_model {
       SCOPED_TRACE(backup::name_of(one));
       EXPECT_EQ(east_.end_of(one), west_.end_of(one));
       const record_map original = east_.read(one);
-      const record_map copy = west_.read(one);
+      record_map copy = west_.read(one);
       if (one != model_table) {
-        EXPECT_EQ(east_.start_of(one), west_.start_of(one));
+        // A rejoin doesn't bring back the records that the primary had deleted.
+        EXPECT_EQ(east_.start_of(one), std::max(west_.start_of(one), one == model_trimmed ? kept_start_ : 0));
+        copy.erase(copy.begin(), copy.lower_bound(east_.start_of(one)));
         EXPECT_EQ(original, copy);
       }
       EXPECT_EQ(last_values(original), last_values(copy));
@@ -252,8 +245,20 @@ class mirror_model {
 
     const bool has_tail =
         east_.end_of(model_input) > ends.at(model_input) || east_.end_of(model_trimmed) > ends.at(model_trimmed);
-    const bool lacks_head = east_.start_of(model_trimmed) > west_.start_of(model_trimmed);
-    EXPECT_EQ(must(sites_.rejoin(sites_.west, sites_.east, true)).discarded.contains("orders"), has_tail || lacks_head);
+    if (!has_tail) kept_start_ = east_.start_of(model_trimmed);
+    --ends.at(model_output);
+    // The cleaner must not remove records between the two counts.
+    const client::config_change keep_all{.name = "min.compaction.lag.ms", .value = "86400000"};
+    east_.all(east_.admin().alter_configs({{{.name = "table"}, {keep_all}}}));
+    sites_.time.sleep_ms(2000);
+    std::int64_t lost_records = 0;
+    for (const topic_partition& one : partitions_) {
+      const record_map records = east_.read(one);
+      lost_records += std::distance(records.lower_bound(ends.at(one)), records.end());
+    }
+    const rejoin_plan plan = must(sites_.rejoin(sites_.west, sites_.east, true));
+    EXPECT_EQ(plan.discarded.contains("orders"), has_tail);
+    EXPECT_EQ(plan.lost_records, lost_records);
     go_back();
   }
 
@@ -274,6 +279,8 @@ class mirror_model {
   testing::sim::host& app_;
   model_load load_;
   mirror_process* mirror_ = nullptr;
+  /// The start of `model_trimmed` at the primary, if a rejoin has kept it.
+  std::int64_t kept_start_ = 0;
 };
 
 TEST(MirrorModel, APromotedCopyHasTheSourcesRecordsAtTheirOffsets) {

@@ -48,7 +48,23 @@ rt::task<void> run_mirror_process(rt::world& world, site_options sites, service_
       world, sites, [&](site* source, site& destination) { return run_service(*source, destination, options); });
 }
 
+testing::sim::disk_image::node copy_tree(const testing::sim::inode& of) {
+  auto out = std::make_shared<testing::sim::inode>(of);
+  for (auto& [name, entry] : out->entries) entry = copy_tree(*entry);
+  out->durable_entries = out->entries;
+  return out;
+}
+
 }  // namespace
+
+std::map<std::string, std::string> last_values(const backup::record_map& records) {
+  std::map<std::string, std::string> out;
+  for (const auto& [at, record] : records) {
+    out.erase(record.key);
+    if (record.value) out[record.key] = *record.value;
+  }
+  return out;
+}
 
 two_sites::two_sites(testing::sim::simulator& simulation, std::size_t brokers, const std::string& properties)
     : world(simulation),
@@ -93,6 +109,23 @@ void two_sites::revive(simulated_site& at) {
     }
     return std::ranges::all_of(at.brokers, [](const auto& one) { return one->ready(); });
   });
+}
+
+std::function<void()> two_sites::snapshot(simulated_site& of) {
+  scenarios::broker_process& broker = *of.brokers.front();
+  const auto stop = [this, &broker] {
+    broker.stop();
+    await("the broker stops", [&] { return !broker.host().running(); });
+    broker.host().disk().image().sync_all();
+  };
+  stop();
+  const auto image = copy_tree(*broker.host().disk().image().root());
+  revive(of);
+  return [this, &of, &broker, stop, image] {
+    stop();
+    *broker.host().disk().image().root() = *image;
+    revive(of);
+  };
 }
 
 void two_sites::await(const std::string& what, const std::function<bool()>& holds, rt::duration limit) {

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,9 @@
 namespace moldau::mirror {
 
 using backup::must;
+
+/// The keys that have a value, with their newest one.
+[[nodiscard]] std::map<std::string, std::string> last_values(const backup::record_map& records);
 
 /// A simulated cluster whose hosts are named after it.
 struct simulated_site {
@@ -53,6 +57,8 @@ class two_sites {
   void await(const std::string& what, const std::function<bool()>& holds, rt::duration limit = std::chrono::minutes(5));
   /// Starts the brokers that don't run, and waits until all serve.
   void revive(simulated_site& at);
+  /// Restarts a site of one broker, and returns a function that puts its disk back to this moment.
+  [[nodiscard]] std::function<void()> snapshot(simulated_site& of);
   [[nodiscard]] bool has_noted(std::string_view part) const;
 
   testing::sim::simulator& world;
