@@ -5,6 +5,7 @@ docs/internals/benchmarks.md defines the workload.
 """
 
 import argparse
+import hashlib
 import json
 import random
 import subprocess
@@ -73,6 +74,26 @@ def count_records(broker: Any, topic: str) -> int:
     return sum(int(offset) + 1 for offset in dict(line.split() for line in lines).values())
 
 
+def digest_partition(broker: Any, topic: str, partition: int) -> str:
+    """Of the records' timestamps, keys and values, in their order, with their offsets."""
+    command = [machine.release_binary("moldau"), "-b", broker.bootstrap, "consume", topic, "-p", str(partition), "-e",
+               "-f", "%o %T %K %k %s\\n"]
+    digest = hashlib.sha256()
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as consumer:
+        assert consumer.stdout is not None
+        while chunk := consumer.stdout.read(1 << 20):
+            digest.update(chunk)
+    method.check_output("the consumer's exit code", 0, consumer.returncode)
+    return digest.hexdigest()
+
+
+def check_content(source: Any, destination: Any, topic: str) -> None:
+    """The topic has no gaps, so MirrorMaker 2 arrives at the same offsets too."""
+    for partition in range(PARTITIONS):
+        method.check_output(f"the digest of {topic}-{partition} in the copy",
+                            *(digest_partition(broker, topic, partition) for broker in (source, destination)))
+
+
 def await_copy(copier: Server, destination: Any, topic: str, records: int) -> None:
     def is_copied() -> bool:
         copier.check_alive()
@@ -100,6 +121,7 @@ def measure(who: str, folder: Path, repeats: int) -> tuple[float, float]:
             seconds, memory_mb = machine.cpu_seconds(copier.pid) - before, copier.memory_mb("VmHWM")
         finally:
             copier.kill()
+        check_content(source, destination, "bench-measured")
         stored_bytes = sum(file.stat().st_size for file in source.data.glob("bench-measured-*/*.log"))
     return stored_bytes / 1e6 / seconds, memory_mb
 

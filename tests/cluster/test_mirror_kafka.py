@@ -1,5 +1,5 @@
-"""A move from Apache Kafka under load, through kills of the mirror and of both brokers. Java's and librdkafka's consumers
-and a Kafka Streams application then resume at moldau."""
+"""A move from Apache Kafka or moldau under load, through kills of the mirror and of both brokers. Java's and librdkafka's
+consumers and a Kafka Streams application then resume at moldau."""
 
 import collections
 import subprocess
@@ -137,6 +137,9 @@ class Move(FaultTest):
 
     def test_from_kafka_4_3(self):
         self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS))
+
+    def test_from_moldau(self):
+        self.move_from(Node("moldau", self.folder / "old", {**CLEANER, "moldau.cores": 1}))
 
 
 if __name__ == "__main__":

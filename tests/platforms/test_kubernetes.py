@@ -92,6 +92,7 @@ class Values(unittest.TestCase):
             ({"tls": {"enabled": False, "secret": "s"}}, "need tls.enabled"),
             ({"external": outside, "auth": {"enabled": False}}, "allowInsecure"),
             ({"external": outside}, "no outside names"),
+            ({"mirror": {"enabled": True}}, "needs source.bootstrap.servers"),
             ({"external": {**outside, "type": "LoadBalancer", "tlsSecret": "s"}}, "with {id}"),
             ({"external": {**outside, "sourceRanges": ["192.0.2.0/24"], "tlsSecret": "s"}}, "sourceRanges"),
         ):
@@ -498,6 +499,29 @@ class Release(unittest.TestCase):
         self.assertEqual(service["metadata"]["annotations"]["hostname"], "kafka-0.example")
         self.assertEqual(service["spec"]["loadBalancerSourceRanges"], ["192.0.2.0/24"])
         self.assertIn("EXTERNAL://kafka-0.example:9095", self.admin("config describe broker 0"))
+
+    def test_a_standby_mirrors_a_secured_release_until_it_is_promoted(self):
+        single = {"brokers": 1, "controllers": 1}
+        self.addCleanup(self.try_helm, "uninstall", "primary")
+        self.assert_succeeded(self.try_helm("install", "primary", CHART, values_file(single), "--wait"))
+        self.admin("topic create orders -p 1", pod="primary-0")
+        self.admin("produce orders", "a\nb\n", pod="primary-0")
+        source = {"bootstrap.servers": f"primary.{self.domain}:9092", "security.protocol": "SASL_SSL",
+                  "ssl.ca.location": "/etc/moldau/secrets/primary-tls/ca.crt", "sasl.mechanism": "SCRAM-SHA-512",
+                  "sasl.username": "admin", "sasl.password": "${dir:/etc/moldau/secrets/primary-passwords:admin}"}
+        self.upgrade(single)
+        self.upgrade({**single, "mirror": {"enabled": True, "secrets": ["primary-tls", "primary-passwords"],
+                                           "config": {f"source.{key}": value for key, value in source.items()}}})
+        wait_until("the topic is copied",
+                   lambda: [one["lag_records"] for one in self.describe("mirror status")["topics"]] == [0],
+                   interval=1, details=self.logs)
+        scrape = {"httpGet": {"port": "metrics", "path": "/metrics"}, "timeoutSeconds": 60}
+        self.assertTrue(self.pod("kafka-mirror").container.passes(scrape))
+        self.admin("mirror promote --config /etc/moldau/config/mirror.properties -t orders", pod="kafka-mirror")
+        self.upgrade(single)
+        wait_until("the mirror has stopped", lambda: self.pod("kafka-mirror").has_ended)
+        self.admin("produce orders", "c\n")
+        self.assertEqual(self.admin("consume orders -e -f %o%s"), "0a1b2c")
 
     def test_connect_the_console_and_a_pod_monitor(self):
         # Only the kind: the operator's schema isn't checked.

@@ -133,8 +133,9 @@ class Packages(WithPrefix):
 
     def test_the_services_start_with_their_files(self):
         root = self.folder / "root"
-        client_port, controller_port, rest_port = free_ports(3)
-        for name in ("server.properties", "connect.properties"):
+        client_port, controller_port, rest_port, metrics_port = free_ports(4)
+        source = self.enterContext(Node("moldau", self.folder / "mirrored"))
+        for name in ("server.properties", "connect.properties", "mirror.properties"):
             text = (root / "etc/moldau" / name).read_text()
             for old, new in (("9092", client_port), ("9093", controller_port), ("8083", rest_port), ("/var/lib/", "var-")):
                 text = text.replace(old, str(new))
@@ -148,6 +149,18 @@ class Packages(WithPrefix):
         self.launch(*words_of("moldau.service"), "--override", "moldau.admin.port=-1")
         self.assertIn("JdbcSinkConnector", self.plugins_of(self.launch(*words_of("moldau-connect.service")), rest_port))
         run(self.moldau, "-b", f"localhost:{client_port}", "topic", "describe", "connect-offsets")
+
+        run(self.moldau, "-b", source.bootstrap, "topic", "create", "orders")
+        run(self.moldau, "-b", source.bootstrap, "produce", "orders", input="mirrored\n")
+        with open(self.folder / "mirror.properties", "a") as config:
+            config.write(f"source.bootstrap.servers={source.bootstrap}\nmetrics.listener=localhost:{metrics_port}\n")
+        mirror = self.launch(*words_of("moldau-mirror.service"))
+        wait_until("the copy exists",
+                   lambda: "orders" in run(self.moldau, "mirror", "status", f"localhost:{client_port}"))
+        # The service isn't restarted after this exit code.
+        run(self.moldau, "mirror", "promote", "--config", "mirror.properties", "--all", cwd=self.folder)
+        self.assertEqual(mirror.wait(SECONDS), 0)
+        self.assertEqual(run(self.moldau, "-b", f"localhost:{client_port}", "consume", "orders", "-e"), "mirrored\n")
 
     def test_the_console_serves_all_its_files(self):
         port, broker_port = free_ports(2)

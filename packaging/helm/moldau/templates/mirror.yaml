@@ -35,6 +35,10 @@ spec:
           command: [moldau, mirror, --config, /etc/moldau/config/mirror.properties]
           ports:
             - {name: metrics, containerPort: 9465}
+          # The port opens once the mirror has reached both clusters.
+          readinessProbe:
+            tcpSocket: {port: metrics}
+            periodSeconds: 5
           volumeMounts:
             {{- include "moldau.mounts" (list "config" "node") | nindent 12 }}
             {{- range $index, $secret := .Values.mirror.secrets }}
