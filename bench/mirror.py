@@ -4,26 +4,29 @@
 docs/internals/benchmarks.md defines the workload.
 """
 
-import argparse
 import hashlib
 import json
 import random
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any, Self
 
 from bench import machine, method
+from bench.figures import OURS, Figures, make_parser
 from testbed import install
 from testbed.java import kafka_command
 from testbed.mirror import Mirror
 from testbed.process import Server, write_properties
 
 PARTITIONS = 8
+RECORDS = 2_000_000
 DISTINCT_RECORDS = 20_000
 MIRROR_MAKER = install.PEERS / "mirror-maker"
 # connect-mirror-maker.sh of Kafka 4.3.
 MIRROR_MAKER_JVM = ["-Xms256M", "-Xmx2G", *machine.KAFKA_JVM[2:]]
-OURS, THEIRS = "moldau", "MirrorMaker 2"
+THEIRS = "mirror_maker"
+ROWS = ("mirror.per_cpu", "mirror.memory")
 
 
 def install_mirror_maker() -> None:
@@ -126,21 +129,20 @@ def measure(who: str, folder: Path, repeats: int) -> tuple[float, float]:
     return stored_bytes / 1e6 / seconds, memory_mb
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--records", type=int, default=2_000_000, help="of each of the two topics, in steps of 20,000")
-    parser.add_argument("--rounds", type=int, default=3)
+def main() -> int:
+    parser = make_parser(__doc__)
+    parser.add_argument("--records", type=int, help="of each of the two topics, in steps of 20,000; default: 2 million")
     options = parser.parse_args()
-    results: dict[str, list[tuple[float, float]]] = {OURS: [], THEIRS: []}
-    for number in range(options.rounds):
-        for who in method.turns([OURS, THEIRS], number):
-            with machine.disk_folder() as folder:
-                results[who].append(measure(who, folder, max(options.records // DISTINCT_RECORDS, 1)))
-    for column, title in enumerate(("MB per processor second", "peak memory in MB")):
-        ours, theirs = ([one[column] for one in results[who]] for who in (OURS, THEIRS))
-        print(f"{title}: {OURS} {method.summarize(ours)}, {THEIRS} {method.summarize(theirs)}, "
-              f"ratio {method.ratio(ours, theirs)}")
+    repeats = max((options.records or (DISTINCT_RECORDS if options.quick else RECORDS)) // DISTINCT_RECORDS, 1)
+    bench = Figures(options)
+    bench.peers = (THEIRS,)
+
+    def run_pass(who: str) -> dict[str, float]:
+        with machine.disk_folder() as folder:
+            return dict(zip(ROWS, measure(who, folder, repeats), strict=True))
+
+    return bench.run(lambda: bench.measure([OURS, THEIRS], run_pass))
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())
