@@ -24,6 +24,8 @@ BUCKET = "lake"
 DUCKDB_PROGRAM = """
 import duckdb, json, pathlib, sys
 database = duckdb.connect(config={"autoinstall_known_extensions": False})
+# A slow query would draw it on the standard output.
+database.execute("SET enable_progress_bar = false")
 for name in ("avro", "httpfs", "iceberg"):
     database.load_extension(str(next(pathlib.Path(sys.prefix).rglob(f"{name}.duckdb_extension"))))
 print(json.dumps(database.execute(sys.argv[1]).fetchall(), default=str))
