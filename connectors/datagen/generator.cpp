@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "data/json_nesting.hpp"
+
 namespace moldau::connectors::datagen {
 namespace {
 
@@ -9,15 +11,15 @@ namespace {
 std::string without_comments(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   std::string out;
-  for (bool is_in_string = false; !text.empty();) {
-    std::size_t size = is_in_string && text.front() == '\\' ? 2 : 1;
-    if (!is_in_string && (text.starts_with("//") || text.starts_with("/*"))) {
+  for (data::json_nesting nesting; !text.empty();) {
+    std::size_t size = 1;
+    if (!nesting.is_in_string() && (text.starts_with("//") || text.starts_with("/*"))) {
       const std::string_view end = text[1] == '/' ? "\n" : "*/";
       size = std::min(text.find(end, 2), text.size()) + end.size();
       out += ' ';
     } else {
-      is_in_string = is_in_string != (text.front() == '"');
-      out += text.substr(0, size);
+      nesting.add(text.front());
+      out += text.front();
     }
     text.remove_prefix(std::min(size, text.size()));
   }

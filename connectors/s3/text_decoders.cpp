@@ -7,6 +7,7 @@
 #include "common/text/csv_reader.hpp"
 #include "common/text/line_splitter.hpp"
 #include "data/base64.hpp"
+#include "data/json_nesting.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "text_formats.hpp"
@@ -113,25 +114,14 @@ class document_decoder final : public object_decoder {
   }
 
   result<std::size_t> find_end() {
-    std::size_t depth = 0;
-    bool is_in_string = false;
+    data::json_nesting nesting;
     for (std::size_t at = 0;; ++at) {
       if (at > record_bytes_max_) return connect::bad_data("a JSON document is longer than record.max.bytes");
       while (at >= bytes_.unread().size() && !bytes_.is_complete()) MOLDAU_TRY(bytes_.read_more());
       if (at >= bytes_.unread().size()) return bytes_.unread().size();
       const char one = bytes_.unread()[at];
-      if (is_in_string) {
-        if (one == '\\') ++at;
-        is_in_string = one != '"';
-      } else if (one == '"') {
-        is_in_string = true;
-      } else if (one == '{' || one == '[') {
-        ++depth;
-      } else if (depth == 0 && std::string_view("]}, \t\r\n").contains(one)) {
-        return at;
-      } else if ((one == '}' || one == ']') && --depth == 0) {
-        return at + 1;
-      }
+      if (nesting.is_at_top_level() && std::string_view("]}, \t\r\n").contains(one)) return at;
+      if (nesting.add(one) && (one == '}' || one == ']') && nesting.depth() == 0) return at + 1;
     }
   }
 
@@ -210,22 +200,8 @@ std::string_view without_utf8_mark(std::string_view head) {
 /// True for `{"a":1}{"a":2}`, which Amazon Data Firehose writes.
 bool has_concatenated_objects(std::string_view line) {
   if (!line.starts_with('{')) return false;
-  std::size_t depth = 0;
-  bool is_in_string = false;
-  for (std::size_t at = 0; at < line.size(); ++at) {
-    const char one = line[at];
-    if (is_in_string) {
-      if (one == '\\') ++at;
-      is_in_string = one != '"';
-    } else if (one == '"') {
-      is_in_string = true;
-    } else if (one == '{') {
-      ++depth;
-    } else if (one == '}' && --depth == 0) {
-      return connect::detail::trim(line.substr(at + 1)).starts_with('{');
-    }
-  }
-  return false;
+  const std::size_t end = data::enclosed_json_length(line);
+  return line[end - 1] == '}' && connect::detail::trim(line.substr(end)).starts_with('{');
 }
 
 /// True for an array, for objects that share the first line, and if that line plainly goes on in the second.

@@ -3,78 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <iterator>
-
-#include "moldau/connect/utf8.hpp"
 
 namespace moldau::python {
 
-bool json_cursor::take_word(std::string_view word) {
-  if (!std::string_view(at_, end_).starts_with(word)) return false;
-  at_ += word.size();
-  return true;
-}
-
-bool json_cursor::take_digits() {
-  const char* const start = at_;
-  while (at_ != end_ && *at_ >= '0' && *at_ <= '9') ++at_;
-  return at_ != start;
-}
-
-bool json_cursor::take_number() {
-  take_adjacent('-');
-  if (!take_adjacent('0') && !take_digits()) return false;
-  if (take_adjacent('.') && !take_digits()) return false;
-  if (!take_adjacent('e') && !take_adjacent('E')) return true;
-  if (!take_adjacent('+')) take_adjacent('-');
-  return take_digits();
-}
-
-bool json_cursor::take_string() {
-  if (!take('"')) return false;
-  while (at_ != end_) {
-    const auto letter = static_cast<unsigned char>(*at_++);
-    if (letter == '"') return true;
-    if (letter < ' ') return false;
-    if (letter != '\\') continue;
-    if (take_adjacent('u')) {
-      const auto is_hex = [](char digit) { return std::isxdigit(static_cast<unsigned char>(digit)) != 0; };
-      if (end_ - at_ < 4 || !std::all_of(at_, at_ + 4, is_hex)) return false;
-    } else if (at_ == end_ || !std::string_view("btnfr\"\\/").contains(*at_++)) {
-      return false;
-    }
-  }
-  return false;
-}
-
-bool json_cursor::take_container(char close, int depth) {
-  ++at_;
-  if (depth >= json_nesting_max) return false;
-  if (take(close)) return true;
-  do {
-    if (close == '}' && !(take_string() && take(':'))) return false;
-    if (take_value(depth + 1).empty()) return false;
-  } while (take(','));
-  return take(close);
-}
-
-std::string_view json_cursor::take_value(int depth) {
-  const char first = peek();
-  const char* const start = at_;
-  const bool is_valid = first == '"'   ? take_string()
-                        : first == '{' ? take_container('}', depth)
-                        : first == '[' ? take_container(']', depth)
-                        : first == 't' ? take_word("true")
-                        : first == 'f' ? take_word("false")
-                        : first == 'n' ? take_word("null")
-                                       : take_number();
-  return is_valid ? std::string_view(start, at_) : std::string_view();
-}
-
 bool is_json(std::string_view text) {
   json_cursor cursor(text);
-  return !cursor.take_value().empty() && cursor.is_at_end() && connect::is_utf8(text);
+  return !cursor.take_value(json_nesting_max).empty() && cursor.is_at_end();
 }
 
 std::optional<std::string_view> find_member(std::string_view json, std::string_view name) {

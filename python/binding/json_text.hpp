@@ -4,43 +4,15 @@
 #include <string>
 #include <string_view>
 
+#include "data/json_cursor.hpp"
+
 /// Works on JSON where it lies, without building values and without Python.
 namespace moldau::python {
 
+using data::json_cursor;
+
 /// Functions that recurse over a document stop here.
 inline constexpr int json_nesting_max = 200;
-
-/// A position in a document.
-class json_cursor {
- public:
-  explicit json_cursor(std::string_view text) : at_(text.data()), end_(text.data() + text.size()) {}
-
-  /// The next character after white space; 0 at the end.
-  [[nodiscard]] char peek() {
-    while (at_ != end_ && (*at_ == ' ' || *at_ == '\n' || *at_ == '\r' || *at_ == '\t')) ++at_;
-    return at_ == end_ ? '\0' : *at_;
-  }
-  /// Takes the next character after white space, if it is this one.
-  bool take(char letter) { return peek() == letter && take_adjacent(letter); }
-  /// Takes a value and returns its text; empty if it is malformed. It doesn't check UTF-8.
-  std::string_view take_value(int depth = 0);
-  [[nodiscard]] bool is_at_end() { return peek() == '\0' && at_ == end_; }
-
- private:
-  bool take_adjacent(char letter) {
-    if (at_ == end_ || *at_ != letter) return false;
-    ++at_;
-    return true;
-  }
-  bool take_word(std::string_view word);
-  bool take_digits();
-  bool take_number();
-  bool take_string();
-  bool take_container(char close, int depth);
-
-  const char* at_;
-  const char* end_;
-};
 
 [[nodiscard]] bool is_json(std::string_view text);
 

@@ -108,6 +108,10 @@ std::string written_text(const value& number) {
   return out.append(width - std::min(width, digits.size()), '0').append(digits);
 }
 
+value with_fraction_digits(double number, std::uint8_t fraction_digits) {
+  return attach_notation(number, {.fraction_digits = fraction_digits});
+}
+
 std::optional<value> with_notation(const value& number, std::string_view text) {
   const std::size_t letter = std::min(text.find_first_of("eE"), text.size());
   const std::size_t fraction_digits = letter - std::min(text.find('.'), letter - 1) - 1;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,9 @@ namespace moldau::data {
 
 /// Returns `number` with the notation of `text`, from which it was parsed, or nothing if that can't be stored.
 [[nodiscard]] std::optional<connect::value> with_notation(const connect::value& number, std::string_view text);
+
+/// `with_notation` for a float whose text has at most 15 characters and no exponent.
+[[nodiscard]] connect::value with_fraction_digits(double number, std::uint8_t fraction_digits);
 
 [[nodiscard]] inline bool has_notation(const connect::value& number) {
   using connect::value_kind;

@@ -6,8 +6,8 @@
 #include <exception>
 #include <utility>
 
+#include "data/json_nesting.hpp"
 #include "http/codec.hpp"
-#include "http/json_shape.hpp"
 #include "http/memory_share.hpp"
 #include "http/session.hpp"
 #include "http/stream.hpp"
@@ -255,7 +255,7 @@ std::optional<response> server::check_body(session& self, const request& asked, 
   // The response to a change can't be refused later.
   const bool only_reads = asked.verb == method::get || asked.verb == method::head;
   if (!only_reads && response_bytes_ > options_.max_buffered_bytes) return busy_response();
-  const json_shape shape = rules.is_json ? measure_json(asked.body) : json_shape();
+  const data::json_shape shape = rules.is_json ? data::measure_json(asked.body) : data::json_shape();
   if (shape.depth > options_.max_json_depth) {
     return error_response(400,
                           fmt::format("the body's JSON is nested more than {} levels deep", options_.max_json_depth));

@@ -4,6 +4,7 @@
 
 #include <string_view>
 
+#include "data/json_nesting.hpp"
 #include "moldau/connect/config.hpp"
 #include "rest/responses.hpp"
 #include "wire/compression.hpp"
@@ -24,25 +25,14 @@ class document_ends {
 
  private:
   bool ends_document(char letter) {
-    if (is_in_string_) {
-      is_in_string_ = is_escaped_ || letter != '"';
-      is_escaped_ = !is_escaped_ && letter == '\\';
-      return false;
-    }
-    if (letter == '{' || letter == '[') {
-      ++depth_;
-      return false;
-    }
     // Anything else between documents is an error, which the sender should see at once.
     constexpr std::string_view blanks_and_byte_order_mark = " \t\r\n\xEF\xBB\xBF";
-    if (depth_ == 0) return !blanks_and_byte_order_mark.contains(letter);
-    is_in_string_ = letter == '"';
-    return (letter == '}' || letter == ']') && --depth_ == 0;
+    if (nesting_.depth() == 0 && letter != '{' && letter != '[') return !blanks_and_byte_order_mark.contains(letter);
+    nesting_.add(letter);
+    return nesting_.depth() == 0;
   }
 
-  std::size_t depth_ = 0;
-  bool is_in_string_ = false;
-  bool is_escaped_ = false;
+  data::json_nesting nesting_;
 };
 
 }  // namespace

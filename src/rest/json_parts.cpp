@@ -3,30 +3,16 @@
 #include <algorithm>
 
 #include "data/json.hpp"
+#include "data/json_nesting.hpp"
 
 namespace moldau::rest {
 namespace {
 
 constexpr std::string_view json_blanks = " \t\r\n";
 
-/// The position after the string that begins at `at`.
-std::size_t end_of_string(std::string_view text, std::size_t at) {
-  for (++at; at < text.size() && text[at] != '"'; ++at) {
-    if (text[at] == '\\') ++at;
-  }
-  return std::min(at + 1, text.size());
-}
-
 std::size_t end_of_value(std::string_view text, std::size_t at) {
-  if (text[at] == '"') return end_of_string(text, at);
-  if (text[at] != '{' && text[at] != '[') return std::min(text.find_first_of(" \t\r\n,{[\"", at + 1), text.size());
-  for (std::size_t depth = 0; at < text.size();) {
-    const char letter = text[at];
-    at = letter == '"' ? end_of_string(text, at) : at + 1;
-    if (letter == '{' || letter == '[') ++depth;
-    if ((letter == '}' || letter == ']') && --depth == 0) break;
-  }
-  return at;
+  if (text[at] == '"' || text[at] == '{' || text[at] == '[') return at + data::enclosed_json_length(text.substr(at));
+  return std::min(text.find_first_of(" \t\r\n,{[\"", at + 1), text.size());
 }
 
 std::vector<std::string_view> split_at(std::string_view text, std::string_view separators) {
@@ -61,10 +47,9 @@ std::map<std::string, std::string_view> json_members(std::string_view object) {
 
 std::string compact_json(std::string_view text) {
   std::string out;
-  for (std::size_t at = 0; at < text.size();) {
-    const std::size_t end = text[at] == '"' ? end_of_string(text, at) : at + 1;
-    if (!json_blanks.contains(text[at])) out += text.substr(at, end - at);
-    at = end;
+  data::json_nesting nesting;
+  for (const char letter : text) {
+    if (!nesting.add(letter) || letter > ' ' || !json_blanks.contains(letter)) out += letter;
   }
   return out;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "data/json.hpp"
+#include "data/json_nesting.hpp"
 
 namespace moldau::schema {
 
@@ -13,15 +14,7 @@ result<void> check_schema_size(std::string_view text) {
 }
 
 std::size_t count_json_values(std::string_view text) {
-  std::size_t out = 1;
-  bool is_in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char letter = text[i];
-    if (letter == '"') is_in_string = !is_in_string;
-    if (is_in_string && letter == '\\') ++i;
-    if (!is_in_string && (letter == ',' || letter == '[' || letter == '{')) ++out;
-  }
-  return out;
+  return data::measure_json(text).values;
 }
 
 std::unexpected<error> too_many_full_names() {
@@ -31,19 +24,8 @@ std::unexpected<error> too_many_full_names() {
 
 result<connect::value> parse_schema_json(std::string_view text) {
   MOLDAU_TRY(check_schema_size(text));
-  int depth = 0;
-  bool is_in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char letter = text[i];
-    if (is_in_string && letter == '\\') {
-      ++i;
-    } else if (letter == '"') {
-      is_in_string = !is_in_string;
-    } else if (!is_in_string && (letter == '}' || letter == ']')) {
-      --depth;
-    } else if (!is_in_string && (letter == '{' || letter == '[') && ++depth > schema_depth_max) {
-      return invalid_schema(fmt::format("the schema is nested more than {} levels deep", schema_depth_max));
-    }
+  if (data::measure_json(text).depth > schema_depth_max) {
+    return invalid_schema(fmt::format("the schema is nested more than {} levels deep", schema_depth_max));
   }
   auto parsed = data::parse_json(text);
   if (!parsed) return invalid_schema(std::move(parsed.error().message));

@@ -12,6 +12,7 @@
 #include "data/base64.hpp"
 #include "data/java_text.hpp"
 #include "data/json.hpp"
+#include "data/json_cursor.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -86,26 +87,6 @@ result<void> check_schema(const schema& type) {
 
 constexpr std::string_view before_schema = R"({"schema":)";
 constexpr std::string_view before_payload = R"(,"payload":)";
-
-/// Where the first object of a text that is JSON ends.
-std::size_t object_end(std::string_view text) {
-  int depth = 0;
-  bool is_in_text = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char one = text[i];
-    if (is_in_text) {
-      if (one == '\\') ++i;
-      is_in_text = one != '"';
-    } else if (one == '"') {
-      is_in_text = true;
-    } else if (one == '{') {
-      ++depth;
-    } else if (one == '}' && --depth == 0) {
-      return i + 1;
-    }
-  }
-  return text.size();
-}
 
 }  // namespace
 
@@ -349,7 +330,7 @@ result<typed_value> json_converter::from_bytes(std::string_view, std::optional<b
   if (!in || in->empty()) return typed_value{};
   const std::string_view text = as_text(*in);
   if (!has_schemas_) {
-    MOLDAU_TRY_ASSIGN(value json, data::parse_record_json(text));
+    MOLDAU_TRY_ASSIGN(value json, schemaless_.parse(text));
     return typed_value{{}, std::move(json)};
   }
   if (!last_beginning_.empty() && text.starts_with(last_beginning_) && text.ends_with('}')) {
@@ -379,10 +360,12 @@ result<typed_value> json_converter::from_bytes(std::string_view, std::optional<b
 }
 
 void json_converter::remember_beginning(std::string_view text, const schema& type) {
-  if (!type || !text.starts_with(before_schema)) return;
-  const std::size_t end = before_schema.size() + object_end(text.substr(before_schema.size()));
-  if (!text.substr(end).starts_with(before_payload)) return;
-  last_beginning_ = text.substr(0, end + before_payload.size());
+  data::json_cursor in(text);
+  if (!type || !in.take_text(before_schema) || in.take_value().empty() || !in.take_text(before_payload)) return;
+  const std::size_t size = text.size() - in.rest().size();
+  // A second member "schema" would override the first.
+  if (in.take_value().empty() || !in.take('}')) return;
+  last_beginning_ = text.substr(0, size);
   last_type_ = type;
 }
 

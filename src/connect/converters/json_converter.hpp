@@ -8,6 +8,7 @@
 
 #include "connect/converters/lending_converter.hpp"
 #include "connect/data/quick_json.hpp"
+#include "data/quick_json_reader.hpp"
 
 namespace moldau::connect {
 
@@ -48,6 +49,7 @@ class json_converter final : public lending_converter {
   std::string last_beginning_;
   schema last_type_;
   quick_json quick_;
+  data::quick_json_reader schemaless_{{.keeps_notation = true}};
 };
 
 }  // namespace moldau::connect

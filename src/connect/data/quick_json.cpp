@@ -6,8 +6,6 @@
 #include <utility>
 
 #include "data/base64.hpp"
-#include "data/json.hpp"
-#include "moldau/connect/utf8.hpp"
 
 namespace moldau::connect {
 
@@ -23,21 +21,21 @@ value_kind kind_of(const schema& type) {
 }
 
 std::optional<value> quick_json::read(const schema& type, std::string_view text) {
-  rest_ = text;
+  in_ = data::json_cursor(text);
   fields_.clear();
-  if (!read_into_fields(type) || !rest_.empty()) return std::nullopt;
+  if (!read_into_fields(type) || !in_.rest().empty()) return std::nullopt;
   value out = std::move(fields_.back());
   fields_.clear();
   return out;
 }
 
 bool quick_json::read_into_fields(const schema& type) {
-  if (rest_.starts_with('n')) return read_null(type);
+  if (in_.rest().starts_with('n')) return read_null(type);
   const value_kind kind = kind_of(type);
   switch (kind) {
     case value_kind::boolean:
-      fields_.emplace_back(rest_.starts_with('t'));
-      return skip("true") || skip("false");
+      fields_.emplace_back(in_.rest().starts_with('t'));
+      return in_.take_text("true") || in_.take_text("false");
     case value_kind::int8:
     case value_kind::int16:
     case value_kind::int32:
@@ -64,39 +62,18 @@ bool quick_json::read_null(const schema& type) {
   // A default may take its place.
   if (!type.is_optional() || type.raw()->has_default != 0) return false;
   fields_.emplace_back();
-  return skip("null");
-}
-
-/// What JSON allows for a number; empty if there is none.
-std::string_view quick_json::take_number() {
-  std::size_t at = rest_.starts_with('-') ? 1 : 0;
-  const auto digits = [&] {
-    const std::size_t from = at;
-    while (at < rest_.size() && rest_[at] >= '0' && rest_[at] <= '9') ++at;
-    return at - from;
-  };
-  const bool is_zero = rest_.substr(at).starts_with('0');
-  const std::size_t whole = digits();
-  if (whole == 0 || (is_zero && whole > 1)) return {};
-  if (rest_.substr(at).starts_with('.')) {
-    ++at;
-    if (digits() == 0) return {};
-  }
-  if (at < rest_.size() && (rest_[at] | 0x20) == 'e') {
-    ++at;
-    if (at < rest_.size() && (rest_[at] == '-' || rest_[at] == '+')) ++at;
-    if (digits() == 0) return {};
-  }
-  const std::string_view out = rest_.substr(0, at);
-  rest_.remove_prefix(at);
-  return out;
+  return in_.take_text("null");
 }
 
 bool quick_json::read_number(value_kind kind) {
-  const std::string_view text = take_number();
+  data::json_number token;
+  if (!in_.take_number(token) || !token.is_whole()) return false;
   std::int64_t number = 0;
-  const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (text.empty() || failed != std::errc() || end != text.data() + text.size()) return false;
+  if (token.is_short_integer()) {
+    number = token.short_integer();
+  } else if (std::from_chars(token.text.data(), token.text.data() + token.text.size(), number).ec != std::errc()) {
+    return false;
+  }
   switch (kind) {
     case value_kind::int64:
       fields_.emplace_back(number);
@@ -126,11 +103,17 @@ bool quick_json::read_number(value_kind kind) {
 }
 
 bool quick_json::read_fraction(value_kind kind) {
-  const std::string_view text = take_number();
+  data::json_number token;
+  if (!in_.take_number(token)) return false;
+  if (kind == value_kind::float64 && token.is_short_float() && token.digits != 0) {
+    fields_.emplace_back(token.short_float());
+    return true;
+  }
+  const std::string_view text = token.text;
   const auto read_as = [&](auto number) {
     // The ordinary reader takes "-0" for the integer 0, and limits a number's length and exponent.
     const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (text.empty() || text.size() > 32 || failed != std::errc() || (number == 0 && text != "0.0")) return false;
+    if (text.size() > 32 || failed != std::errc() || (number == 0 && text != "0.0")) return false;
     fields_.emplace_back(number);
     return true;
   };
@@ -138,10 +121,9 @@ bool quick_json::read_fraction(value_kind kind) {
 }
 
 bool quick_json::read_text(value_kind kind, const schema& type) {
-  if (!skip("\"")) return false;
-  const std::string_view text = rest_.substr(0, data::plain_json_length(rest_));
-  rest_.remove_prefix(text.size());
-  if (!skip("\"") || !is_utf8(text)) return false;
+  data::json_string token;
+  if (!in_.take_string(token) || token.has_escapes) return false;
+  const std::string_view text = token.content;
   if (kind == value_kind::string) {
     fields_.emplace_back(text);
     return true;
@@ -155,13 +137,14 @@ bool quick_json::read_text(value_kind kind, const schema& type) {
 
 bool quick_json::read_structure(const schema& type) {
   const std::size_t first = fields_.size();
-  if (!skip("{")) return false;
+  if (!in_.take_adjacent('{')) return false;
   for (std::size_t i = 0; i < type.field_count(); ++i) {
-    if (i > 0 && !skip(",")) return false;
-    if (!skip("\"") || !skip(type.field_name(i)) || !skip("\":")) return false;
-    if (!read_into_fields(type.field_type(i))) return false;
+    if (i > 0 && !in_.take_adjacent(',')) return false;
+    data::json_string name;
+    if (!in_.take_string(name) || name.has_escapes || name.content != type.field_name(i)) return false;
+    if (!in_.take_adjacent(':') || !read_into_fields(type.field_type(i))) return false;
   }
-  if (!skip("}")) return false;
+  if (!in_.take_adjacent('}')) return false;
   value made = value::structure(type, std::span(fields_).subspan(first));
   fields_.resize(first);
   fields_.push_back(std::move(made));

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "data/json_cursor.hpp"
 #include "moldau/connect/value.hpp"
 
 namespace moldau::connect {
@@ -22,18 +23,12 @@ class quick_json {
  private:
   [[nodiscard]] bool read_into_fields(const schema& type);
   [[nodiscard]] bool read_null(const schema& type);
-  [[nodiscard]] std::string_view take_number();
   [[nodiscard]] bool read_number(value_kind kind);
   [[nodiscard]] bool read_fraction(value_kind kind);
   [[nodiscard]] bool read_text(value_kind kind, const schema& type);
   [[nodiscard]] bool read_structure(const schema& type);
-  [[nodiscard]] bool skip(std::string_view expected) {
-    if (!rest_.starts_with(expected)) return false;
-    rest_.remove_prefix(expected.size());
-    return true;
-  }
 
-  std::string_view rest_;
+  data::json_cursor in_;
   /// Values that aren't in a structure yet.
   std::vector<value> fields_;
 };

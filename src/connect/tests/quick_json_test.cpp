@@ -67,5 +67,19 @@ TEST(QuickJson, AMessageWithAnotherSchemaIsReadByItsOwn) {
   EXPECT_FALSE(json.from_bytes("t", as_bytes(R"({"schema":{"type":"int32"},"payload":5,"more":1})")));
 }
 
+TEST(QuickJson, ARepeatedSchemaMemberDoesNotChangeLaterMessages) {
+  json_converter json;
+  ASSERT_TRUE(json.configure(settings(json_converter::definition(), {}), false));
+  const std::string beginning = R"({"schema":{"type":"int32"},"payload":5)";
+  EXPECT_EQ(json.from_bytes("t", as_bytes(beginning + R"(,"schema":{"type":"int64"}})")).value().value,
+            value(std::int64_t{5}));
+  EXPECT_EQ(json.from_bytes("t", as_bytes(beginning + "}")).value().value, value(5));
+}
+
+TEST(QuickJson, AnEscapeInANameIsNotTakenLiterally) {
+  const schema row = schema::structure().field(R"(a\nb)", schema::int32());
+  EXPECT_FALSE(quick_json().read(row, R"({"a\nb":1})"));
+}
+
 }  // namespace
 }  // namespace moldau::connect

@@ -6,6 +6,7 @@
 
 #include "data/base64.hpp"
 #include "data/java_text.hpp"
+#include "data/json_nesting.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/json_document.hpp"
@@ -27,21 +28,14 @@ std::unexpected<error> wrong_json_type() {
 /// The texts of the values in a valid JSON array or object.
 std::vector<std::string_view> split_values(std::string_view text) {
   std::vector<std::string_view> out;
-  int depth = 0;
-  bool is_in_string = false;
+  data::json_nesting nesting;
   std::size_t start = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char letter = text[i];
-    if (is_in_string) {
-      if (letter == '\\') ++i;
-      is_in_string = letter != '"';
-    } else if (letter == '"') {
-      is_in_string = true;
-    } else if (letter == '{' || letter == '[') {
-      if (++depth == 1) start = i + 1;
-    } else if (letter == ':') {
-      if (depth == 1) start = i + 1;
-    } else if (letter == ',' ? depth == 1 : (letter == '}' || letter == ']') && --depth == 0) {
+    if (!nesting.add(letter)) continue;
+    if (letter == '{' || letter == '[' || letter == ':') {
+      if (nesting.depth() == 1) start = i + 1;
+    } else if (letter == ',' ? nesting.depth() == 1 : (letter == '}' || letter == ']') && nesting.depth() == 0) {
       const std::string_view found = connect::detail::trim(text.substr(start, i - start));
       if (!found.empty()) out.push_back(found);
       start = i + 1;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "data/base64.hpp"
+#include "data/json_nesting.hpp"
 #include "moldau/schema/framing.hpp"
 #include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
@@ -25,14 +26,11 @@ namespace pb = google::protobuf;
 std::string with_negative_zeros(std::string json) {
   if (!json.contains("-0")) return json;
   std::string out;
-  bool is_in_string = false;
-  for (std::size_t i = 0; i < json.size(); ++i) {
-    const char letter = json[i];
-    const bool ends_value = letter == ',' || letter == ']' || letter == '}';
-    if (!is_in_string && ends_value && out.ends_with("-0")) out += ".0";
+  data::json_nesting nesting;
+  for (const char letter : json) {
+    const bool ends_value = nesting.add(letter) && (letter == ',' || letter == ']' || letter == '}');
+    if (ends_value && out.ends_with("-0")) out += ".0";
     out += letter;
-    if (letter == '"') is_in_string = !is_in_string;
-    if (is_in_string && letter == '\\' && i + 1 < json.size()) out += json[++i];
   }
   return out == "-0" ? "-0.0" : out;
 }
