@@ -233,6 +233,42 @@ std::optional<type_kind> debezium_kind(const schema& type) {
   return std::nullopt;
 }
 
+bool append_if_native(std::string& to, const field& column, const schema& type, const value& one) {
+  // A schema's name may give a number a unit.
+  const auto is_plain_integer = [&] { return is_whole_number(one) && (!type || type.name().empty()); };
+  switch (column.kind) {
+    case type_kind::boolean:
+      if (one.kind() != value_kind::boolean) return false;
+      to.push_back(one.boolean() ? '\1' : '\0');
+      return true;
+    case type_kind::int32:
+      if (!is_plain_integer() || !std::in_range<std::int32_t>(one.integer())) return false;
+      append_number(to, static_cast<std::int32_t>(one.integer()));
+      return true;
+    case type_kind::int64:
+      if (!is_plain_integer()) return false;
+      append_number(to, one.integer());
+      return true;
+    case type_kind::float64:
+      if (!is_float(one)) return false;
+      append_number(to, one.number());
+      return true;
+    case type_kind::timestamp:
+    case type_kind::timestamptz:
+      if (one.kind() != value_kind::timestamp && !is_plain_integer()) return false;
+      if (one.integer() < first_plain_ms || one.integer() > last_plain_ms) return false;
+      append_number(to, one.integer() * 1000);
+      return true;
+    case type_kind::string:
+      if (one.kind() != value_kind::string || !connect::is_utf8(one.text())) return false;
+      append_number(to, static_cast<std::uint32_t>(one.text().size()));
+      to += one.text();
+      return true;
+    default:
+      return false;
+  }
+}
+
 std::optional<scalar> to_scalar(const field& column, const schema& type, const value& one, std::string& scratch) {
   if (one.kind() == value_kind::structure && one.type().name() == variable_decimal_name) {
     const std::int64_t scale = one["scale"].integer();

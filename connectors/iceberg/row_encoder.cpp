@@ -74,14 +74,20 @@ result<void> row_encoder::encode_column(const field& column, const schema& type,
   if (column.kind == type_kind::structure) return encode_structure(column, type, one, out);
   if (column.is_nested()) return encode_collection(column, type, one, out);
   if (is_captured_ && is_number_without_unit(column, type, one)) return refuse_value(column, one, type);
+  for (watched_column& each : watched_) {
+    if (each.id == column.id) each.position = out.size();
+  }
+  if (append_if_native(out, column, type, one)) return {};
+  return encode_converted(column, type, one, out);
+}
+
+result<void> row_encoder::encode_converted(const field& column, const schema& type, const value& one,
+                                           std::string& out) {
   auto converted = to_scalar(column, type, one, scratch_);
   if (!converted && rules_.rounds_nanoseconds) {
     converted = to_scalar(column, type, without_nanoseconds(column, type, one), scratch_);
   }
   if (!converted) return refuse_value(column, one, type);
-  for (watched_column& each : watched_) {
-    if (each.id == column.id) each.position = out.size();
-  }
   append_scalar(out, column.kind, *converted);
   return {};
 }

@@ -34,6 +34,7 @@ class row_encoder {
   };
 
   result<void> encode_column(const field& column, const schema& type, const value& one, std::string& out);
+  result<void> encode_converted(const field& column, const schema& type, const value& one, std::string& out);
   result<void> encode_structure(const field& column, const schema& type, const value& one, std::string& out);
   result<void> encode_collection(const field& column, const schema& type, const value& one, std::string& out);
   [[nodiscard]] result<void> check_unknown(const field& parent, std::string_view name, const schema& type,

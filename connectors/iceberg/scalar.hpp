@@ -29,9 +29,14 @@ struct scalar {
   return kind == type_kind::string || kind == type_kind::binary || kind == type_kind::uuid || kind == type_kind::fixed;
 }
 
+/// Inlined whole, it is a check and a store; `append` calls `memcpy`.
 template <typename Number>
-void append_number(std::string& to, Number number) {
-  to.append(reinterpret_cast<const char*>(&number), sizeof number);
+[[gnu::flatten]] void append_number(std::string& to, Number number) {
+  const std::size_t size = to.size();
+  to.resize_and_overwrite(size + sizeof number, [&](char* bytes, std::size_t) {
+    std::memcpy(bytes + size, &number, sizeof number);
+    return size + sizeof number;
+  });
 }
 
 template <typename Number>

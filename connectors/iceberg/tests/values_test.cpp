@@ -30,6 +30,56 @@ std::string converted(const std::string& type, const value& one, const schema& o
   return has_bytes(column.kind) ? std::string(out->bytes) : std::to_string(static_cast<std::int64_t>(out->integer));
 }
 
+TEST(IcebergValues, TheShortcutWritesTheBytesOfTheFullConversion) {
+  std::vector<value> values = {true,
+                               false,
+                               std::int8_t{-7},
+                               std::int16_t{300},
+                               70'000,
+                               0.1F,
+                               -0.0,
+                               1e300,
+                               "",
+                               "007",
+                               "Grüße",
+                               "\xff",
+                               value::bytes(as_bytes("a")),
+                               value::date(1),
+                               value::time(1),
+                               std::numeric_limits<double>::quiet_NaN(),
+                               connect::parse_decimal("1.50").value()};
+  // The ends of int, of the years 1 to 9999, and of long.
+  for (const std::int64_t end : {std::int64_t{INT32_MIN}, std::int64_t{INT32_MAX}, -62'135'596'800'000,
+                                 253'402'300'799'999, INT64_MIN + 1, INT64_MAX - 1}) {
+    for (const std::int64_t step : {-1, 0, 1}) values.insert(values.end(), {end + step, value::timestamp(end + step)});
+  }
+  const schema types[] = {{},
+                          schema::int64(),
+                          schema::timestamp(),
+                          schema::int64().named("io.debezium.time.MicroTimestamp"),
+                          schema::int32().named("io.debezium.time.Date")};
+  int shortcuts = 0;
+  for (const char* const name : {"boolean", "int", "long", "float", "double", "date", "time", "timestamp",
+                                 "timestamptz", "string", "uuid", "binary", "decimal(9, 2)"}) {
+    const field column = column_of_type(name);
+    for (const schema& type : types) {
+      for (const value& one : values) {
+        std::string quick = "before";
+        std::string full = quick;
+        if (append_if_native(quick, column, type, one)) {
+          ++shortcuts;
+          std::string scratch;
+          const auto out = to_scalar(column, type, one, scratch);
+          ASSERT_TRUE(out) << name << " " << data::to_json(one);
+          append_scalar(full, column.kind, *out);
+        }
+        EXPECT_EQ(quick, full) << name << " " << data::to_json(one);
+      }
+    }
+  }
+  EXPECT_GT(shortcuts, 200);
+}
+
 TEST(IcebergValues, ArriveExactlyOrAreRefused) {
   const std::array<const char*, 3> cases[] = {
       {"int", "2147483647", "2147483647"},
