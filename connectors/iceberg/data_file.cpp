@@ -1,7 +1,11 @@
 #include "data_file.hpp"
 
+#include <algorithm>
+#include <array>
+#include <type_traits>
 #include <utility>
 
+#include "common/assert.hpp"
 #include "scalar.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -15,6 +19,8 @@ using parquet_format::schema_node;
 
 /// The values that go to the Parquet writer at once.
 constexpr std::size_t batch_values = 64U << 10U;
+/// The rows that are split at once, column by column. They should fit the processor's cache.
+constexpr std::size_t block_rows = 128;
 constexpr std::int32_t int32_digits = 9;
 constexpr std::int32_t int64_digits = 18;
 
@@ -70,7 +76,14 @@ class row_shredder {
 
   [[nodiscard]] const schema_node& parquet_schema() const { return schema_; }
   [[nodiscard]] bool is_full() const { return value_count_ >= batch_values; }
-  void add(const char* row) { shred(root_, row, 0, 0); }
+
+  /// Takes up to `block_rows`.
+  void add(std::span<const char* const> rows) {
+    MOLDAU_CONNECTOR_ASSERT(rows.size() <= block_rows && root_.column->is_required);
+    std::array<const char*, block_rows> positions{};
+    std::ranges::copy(rows, positions.begin());
+    for (const node& column : root_.children) add_column(column, std::span(positions).first(rows.size()));
+  }
 
   result<void> move_to(parquet_format::column_file& file) {
     if (std::exchange(value_count_, 0) > 0) MOLDAU_TRY(file.append(batches_));
@@ -144,6 +157,56 @@ class row_shredder {
     return out;
   }
 
+  /// Reads a top-level column at each of `positions`, and moves them past it.
+  void add_column(const node& at, std::span<const char*> positions) {
+    switch (at.column->kind) {
+      case type_kind::boolean:
+        return add_numbers<std::uint8_t>(at.first_leaf, positions);
+      case type_kind::int32:
+      case type_kind::date:
+        return add_numbers<std::int32_t>(at.first_leaf, positions);
+      case type_kind::int64:
+      case type_kind::time:
+      case type_kind::timestamp:
+      case type_kind::timestamptz:
+        return add_numbers<std::int64_t>(at.first_leaf, positions);
+      case type_kind::float64:
+        return add_numbers<double>(at.first_leaf, positions);
+      default:
+        for (const char*& from : positions) shred(at, from, 0, 0);
+    }
+  }
+
+  /// As `shred`, for a top-level column whose values have the same bytes in a row and in Parquet.
+  template <typename Number>
+  void add_numbers(std::size_t index, std::span<const char*> positions) {
+    leaf& to = leaves_[index];
+    column_batch& batch = batches_[index];
+    const bool is_optional = !to.column->is_required;
+    const std::size_t first = batch.definition_levels.size();
+    batch.definition_levels.resize(first + positions.size(), is_optional ? 1 : 0);
+    batch.repetition_levels.resize(first + positions.size());
+    value_count_ += positions.size();
+    std::array<Number, block_rows> all{};
+    std::size_t count = 0;
+    for (std::size_t i = 0; i < positions.size(); ++i) {
+      if (is_optional && *positions[i]++ == '\0') {
+        batch.definition_levels[first + i] = 0;
+        ++to.null_count;
+      } else {
+        all[count++] = take_number<Number>(positions[i]);
+      }
+    }
+    batch.values.append(reinterpret_cast<const char*>(all.data()), count * sizeof(Number));
+    if (!to.mode.has_counts || count == 0) return;
+    if constexpr (std::is_floating_point_v<Number>) {
+      for (const Number one : std::span(all).first(count)) to.range.add({.real = one});
+    } else {
+      to.range.add({.integer = std::ranges::min(std::span(all).first(count))});
+      to.range.add({.integer = std::ranges::max(std::span(all).first(count))});
+    }
+  }
+
   void add_levels(std::size_t index, int definition, int repeats) {
     batches_[index].definition_levels.push_back(static_cast<std::int16_t>(definition));
     batches_[index].repetition_levels.push_back(static_cast<std::int16_t>(repeats));
@@ -210,8 +273,8 @@ result<encoded_file> encode_file(const field& root, std::span<const char* const>
                                  parquet_format::column_file_factory open) {
   row_shredder shredder(root, options);
   MOLDAU_TRY_ASSIGN(const auto file, open(shredder.parquet_schema(), options.codec, options.compression_level));
-  for (const char* const row : rows) {
-    shredder.add(row);
+  for (std::size_t first = 0; first < rows.size(); first += block_rows) {
+    shredder.add(rows.subspan(first, std::min(block_rows, rows.size() - first)));
     if (shredder.is_full()) MOLDAU_TRY(shredder.move_to(*file));
   }
   MOLDAU_TRY(shredder.move_to(*file));

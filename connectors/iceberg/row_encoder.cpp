@@ -5,6 +5,7 @@
 #include "change.hpp"
 #include "common/assert.hpp"
 #include "conversion.hpp"
+#include "data/same_text.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -37,6 +38,15 @@ bool holds_items(const value& one) {
     if (holds_items(given.at(i))) return true;
   }
   return false;
+}
+
+bool has_columns_in_order(const members& given, const std::vector<field>& columns) {
+  const std::size_t size = given.size();
+  if (size != columns.size()) return false;
+  for (std::size_t i = 0; i < size; ++i) {
+    if (!data::is_same_text(given.name(i), columns[i].name)) return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -110,6 +120,12 @@ result<void> row_encoder::encode_structure(const field& column, const schema& ty
   const members given(type, one);
   if (!given.is_valid()) return refuse_value(column, one);
   const std::vector<field>& children = column.children;
+  if (has_columns_in_order(given, children)) {
+    for (std::size_t i = 0, size = children.size(); i < size; ++i) {
+      MOLDAU_TRY(encode_column(children[i], given.type(i), given.at(i), out));
+    }
+    return {};
+  }
   const std::size_t first = slots_.size();
   slots_.resize(first + children.size());
   // Members mostly come in the order of the columns.

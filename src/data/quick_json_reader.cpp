@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "data/same_text.hpp"
 #include "data/written_numbers.hpp"
 
 namespace moldau::data {
@@ -70,6 +71,13 @@ value move_into_map(const names_handle& names, std::span<value> entries) {
   }
   new (to + entries.size()) names_handle(names);
   return value(connect::abi::value{.kind = static_cast<std::uint8_t>(value_kind::map), .body = body});
+}
+
+bool take_expected_name(json_cursor& in, std::string_view quoted) {
+  const std::string_view rest = in.rest();
+  if (!is_same_text(rest.substr(0, quoted.size()), quoted)) return false;
+  in = json_cursor(rest.substr(quoted.size()));
+  return true;
 }
 
 bool has_repeated_name(std::span<const value> entries) {
@@ -155,8 +163,9 @@ bool quick_json_reader::read_long_number(std::string_view text) {
   double nearest = 0;
   if (std::from_chars(text.data(), end, nearest).ec != std::errc()) return false;
   auto converted = numbers_.convert(nearest, text);
-  if (converted) stack_.push_back(*std::move(converted));
-  return converted.has_value();
+  if (!converted) return false;
+  stack_.push_back(*std::move(converted));
+  return true;
 }
 
 bool quick_json_reader::read_string() {
@@ -192,7 +201,7 @@ bool quick_json_reader::read_object(layout* expected, int depth) {
   for (bool is_closed = in_.take('}'); !is_closed; ++count) {
     layout* const member = count < members.size() ? &members[count] : nullptr;
     in_.peek();
-    if (matches && member != nullptr && in_.take_text(member->quoted_name)) {
+    if (matches && member != nullptr && take_expected_name(in_, member->quoted_name)) {
       stack_.emplace_back();
     } else {
       if (std::exchange(matches, false)) restore_names(*expected, first);
