@@ -29,8 +29,9 @@
 #include "storage/tail_cache.hpp"
 
 namespace moldau::wire::protocol {
+struct fetch_request;
 struct fetch_response;
-}
+}  // namespace moldau::wire::protocol
 
 namespace moldau::broker {
 
@@ -201,6 +202,12 @@ class metadata_log final : private storage::log_listener {
   [[nodiscard]] std::optional<rt::endpoint> endpoint_to_fetch_from();
   /// One fetch and what follows from it. Errors: as `peer::connection::call`.
   [[nodiscard]] rt::task<result<void>> fetch_once(rt::endpoint from);
+  /// Whether a fetch at the log's end would confirm something that isn't on the disk yet.
+  [[nodiscard]] bool is_waiting_for_disk() const;
+  /// Repeats `message`, the fetch that was just answered, for as long as a slow disk holds up the next one. Otherwise
+  /// this voter and its leader would each take the other for dead.
+  [[nodiscard]] rt::task<result<void>> keep_contact(peer::connection& leader, raft::log_request request,
+                                                    wire::protocol::fetch_request message);
   /// Truncates the log to what it may have in common with a leader whose `diverging.epoch` ends at `diverging.end`.
   [[nodiscard]] rt::task<result<void>> truncate_to_common(raft::log_request request, raft::log_end diverging);
   void take(const shared_bytes& frame, const wire::protocol::fetch_response& response);

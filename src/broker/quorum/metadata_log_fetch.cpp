@@ -134,7 +134,7 @@ rt::task<result<void>> metadata_log::fetch_once(rt::endpoint from) {
   if (!connection) co_return std::unexpected<error>(connection.error());
   // A fetch at an offset confirms everything below it, also for a controller that becomes a voter only later. It may
   // have led for a moment while it waited.
-  while (!stopping_ && !failed_ && (carrying_ || (is_controller() && log_->synced_end() < quorum_.end_offset()))) {
+  while (!stopping_ && !failed_ && is_waiting_for_disk()) {
     co_await carried_out();
     if (is_controller()) MOLDAU_CO_TRY(co_await log_->await_synced(quorum_.end_offset()));
   }
@@ -162,8 +162,7 @@ rt::task<result<void>> metadata_log::fetch_once(rt::endpoint from) {
   fetched_leader_ = quorum_.leader();
   fetched_epoch_ = quorum_.epoch();
   const auto reply =
-      co_await (*connection)
-          ->call<wire::protocol::fetch_response>(std::move(message), {.version_min = leaders_address_since});
+      co_await (*connection)->call<wire::protocol::fetch_response>(message, {.version_min = leaders_address_since});
   fetched_epoch_ = no_leader_epoch;
   note_fetch(reply.has_value());
   if (!reply) co_return std::unexpected<error>(reply.error());
@@ -193,6 +192,43 @@ rt::task<result<void>> metadata_log::fetch_once(rt::endpoint from) {
     co_return co_await truncate_to_common(request, {.end = diverging.end_offset, .epoch = diverging.epoch});
   }
   take(reply->bytes, reply->message);
+  co_return co_await keep_contact(**connection, request, std::move(message));
+}
+
+bool metadata_log::is_waiting_for_disk() const {
+  return carrying_ || (is_controller() && log_->synced_end() < quorum_.end_offset());
+}
+
+rt::task<result<void>> metadata_log::keep_contact(peer::connection& leader, raft::log_request request,
+                                                  wire::protocol::fetch_request message) {
+  const broker_id leader_id = quorum_.leader();
+  const auto is_needed = [&] {
+    return !stopping_ && !failed_ && quorum_.is_voter() && is_waiting_for_disk() && quorum_.epoch() == request.epoch &&
+           quorum_.leader() == leader_id;
+  };
+  // The same position confirms nothing new. The records in the response are here already, and are dropped.
+  message.max_wait_ms = 0;
+  message.max_bytes = metadata_fetch_bytes_min;
+  const auto interval =
+      std::chrono::milliseconds(std::max<std::int64_t>(options_.quorum.times.fetch_timeout_ms / 4, 1));
+  while (is_needed()) {
+    const rt::time_point due = world_.now() + interval;
+    // The end of a sync notifies it too.
+    const auto timer = world_.post_at(due, [this] { carried_.notify_all(); });
+    while (is_needed() && world_.now() < due) co_await carried_.wait();
+    if (!is_needed()) break;
+    // A new leader ends this wait.
+    fetched_leader_ = leader_id;
+    fetched_epoch_ = request.epoch;
+    const auto reply =
+        co_await leader.call<wire::protocol::fetch_response>(message, {.version_min = leaders_address_since});
+    fetched_epoch_ = no_leader_epoch;
+    if (!reply) co_return std::unexpected<error>(reply.error());
+    const auto& topics = reply->message.responses;
+    // The next ordinary fetch reports a refusal.
+    if (stopping_ || failed_ || topics.size() != 1 || topics.front().partitions.size() != 1) break;
+    carry_out(quorum_.fetched(request, answer_of(reply->message, topics.front().partitions.front()), now_ms()));
+  }
   co_return result<void>{};
 }
 

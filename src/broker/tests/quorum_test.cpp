@@ -489,5 +489,65 @@ TEST(Readiness, EndsWithTheQuorumWhileHealthStays) {
   EXPECT_THAT(all.http_get(last, "/readyz"), StartsWith("HTTP/1.1 200"));
 }
 
+/// Three voters whose syncs take `latency` for the next twelve seconds.
+class busy_cluster : public quorum_cluster {
+ public:
+  busy_cluster(std::uint64_t seed, sim::delay_range latency) : quorum_cluster(three_voters, seed) {
+    EXPECT_TRUE(start());
+    world.run_for(3s);
+    first_leader = leader();
+    first_epoch = quorum(1).epoch();
+    for (const int id : {1, 2, 3}) {
+      at(id).machine->disk().faults().sync_latency = latency;
+      at(id).machine->spawn(calm_down(*at(id).machine));
+    }
+  }
+
+  int first_leader = 0;
+  leader_epoch first_epoch = no_leader_epoch;
+
+ private:
+  static rt::task<void> calm_down(host& on) {
+    co_await on.core().sleep_for(12s);
+    on.disk().faults().sync_latency = sim::disk_options{}.sync_latency;
+  }
+};
+
+TEST(SlowDisk, CreatingATopicCausesNoElection) {
+  for (std::uint64_t seed = 3; seed < 3 + seed_count(2); ++seed) {
+    SCOPED_TRACE(seed);
+    busy_cluster all(seed, {2500ms, 3500ms});
+    const int through = seed % 2 == 0 ? all.first_leader : all.first_leader % 3 + 1;
+    EXPECT_EQ(all.create_topic(through, "orders", 100), errc::none);
+    for (const int id : {1, 2, 3}) {
+      EXPECT_TRUE(all.await([&] { return all.knows_topic(id, "orders"); }));
+      EXPECT_EQ(all.quorum(id).epoch(), all.first_epoch);
+    }
+  }
+}
+
+TEST(SlowDisk, MetadataIsCommittedOnlyOnceAFollowerHasSyncedIt) {
+  busy_cluster all(1, {1ms, 2ms});
+  const int leader = all.first_leader;
+  for (const int id : {1, 2, 3}) {
+    if (id != leader) all.at(id).machine->disk().set_hung_directory("/data/__cluster_metadata-0");
+  }
+  all.world.run_for(2s);
+  const auto committed = all.quorum(leader).high_watermark();
+  all.world.run_for(6s);
+  EXPECT_GT(all.quorum(leader).end_offset(), committed);
+  EXPECT_EQ(all.quorum(leader).high_watermark(), committed);
+  for (const int id : {1, 2, 3}) all.at(id).machine->disk().set_hung_directory("");
+  EXPECT_EQ(all.create_topic(leader, "orders"), errc::none);
+  EXPECT_EQ(all.quorum(leader).epoch(), all.first_epoch);
+}
+
+TEST(SlowDisk, ADeadLeaderIsStillReplaced) {
+  busy_cluster all(1, {2500ms, 3500ms});
+  all.world.run_for(2s);
+  all.at(all.first_leader).machine->crash();
+  EXPECT_TRUE(all.await([&] { return all.leader() != 0; }, 40s));
+}
+
 }  // namespace
 }  // namespace moldau::broker
