@@ -8,6 +8,7 @@
 #include "rt/cache_hints.hpp"
 #include "rt/direct_writes.hpp"
 #include "rt/file.hpp"
+#include "rt/file_system_sync.hpp"
 #include "rt_asio/unique_fd.hpp"
 
 namespace moldau::rt_asio {
@@ -15,7 +16,10 @@ namespace moldau::rt_asio {
 class file_call_tracker;
 
 /// `rt::file` over a descriptor. Holds no position, so workers may share it as `rt::file` says.
-class posix_file final : public rt::file, public rt::cache_hints, public rt::direct_writes {
+class posix_file final : public rt::file,
+                         public rt::cache_hints,
+                         public rt::direct_writes,
+                         public rt::file_system_sync {
  public:
   posix_file(unique_fd fd, std::string path, std::shared_ptr<file_call_tracker> tracker = nullptr);
 
@@ -35,6 +39,9 @@ class posix_file final : public rt::file, public rt::cache_hints, public rt::dir
   bool is_in_memory() override;
   void bypass_cache() override;
   result<void> write_durably(std::uint64_t position, bytes_view bytes) override;
+  bool is_file_system_sync_useful(std::size_t folder_count) override;
+  bool shares_file_system(const std::string& path) override;
+  result<void> sync_file_system() override;
 
   /// For sendfile, as long as this object lives.
   [[nodiscard]] int descriptor() const { return fd_.get(); }

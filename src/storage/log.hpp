@@ -41,11 +41,13 @@
 
 namespace moldau::storage {
 
+class bulk_sync;
 class cold_read_limit;
 class segment;
 enum class index_sync : std::uint8_t;
 struct loaded_log;
 struct locate_request;
+struct save_job;
 
 /// What a core gives to its logs; all of it outlives them.
 struct log_context {
@@ -353,8 +355,14 @@ class log final {
   [[nodiscard]] bool has_much_unsaved() const;
   /// The same as `write_out`, and syncs all.
   [[nodiscard]] rt::task<result<void>> flush();
+  /// As `flush`, but a log that has little unsaved and was written within `idle_ms` only syncs its segment.
+  [[nodiscard]] rt::task<result<void>> flush_lazily(std::int64_t idle_ms);
   /// A clean stop: `flush`, indexes cut to what they hold. Nothing may be called afterwards but the destructor.
   [[nodiscard]] rt::task<result<void>> close();
+  /// Closes logs of one core and directory with two syncs for all of them. It may leave any of them open, for `close`.
+  /// Nothing may be appended meanwhile. An error fails the directory.
+  [[nodiscard]] static rt::task<void> close_together(std::vector<log*> logs, const bulk_sync& bulk);
+  [[nodiscard]] bool is_closed() const { return closed_; }
   /// Ends without saving indexes and snapshots, for a failed directory or before deletion.
   [[nodiscard]] rt::task<void> abandon();
 
@@ -378,6 +386,12 @@ class log final {
 
   rt::task<void> finish_rolled();
   rt::task<result<void>> save_locked(index_sync sync, bool closing = false);
+  /// For the active segment. The caller holds `changing_` until `finish_save`.
+  [[nodiscard]] save_job plan_save(index_sync sync, bool closing);
+  void finish_save(const save_job& done, bool is_synced);
+  struct bulk_closing;
+  /// The file work of `close_together`. Returns the logs that it has saved.
+  static rt::task<std::vector<log*>> save_together(std::vector<log*> logs, const bulk_sync& bulk);
   rt::task<result<void>> reload(offset log_start);
   rt::task<result<void>> cut_files(offset end, segment_set::cut_at where);
   rt::task<void> verify(offset from, std::uint32_t max_bytes);

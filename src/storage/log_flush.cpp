@@ -7,31 +7,15 @@
 #include "bytes/crc32c.hpp"
 #include "storage/folder_scan.hpp"
 #include "storage/log.hpp"
+#include "storage/save_job.hpp"
 #include "storage/segment.hpp"
 
 namespace moldau::storage {
 
 namespace {
 
-/// Writes what tells of a segment's batches, beside them: its indexes, and the producers' snapshot that follows them.
-/// Blocks.
-result<void> save(rt::file_system& files, segment& of, const index_write& indexes,
-                  const std::vector<std::byte>& snapshot, offset snapshot_at) {
-  MOLDAU_TRY(write_indexes(files, of, indexes));
-  if (snapshot.empty()) return {};
-  const std::string path = rt::join_path(of.directory(), segment_file_name(snapshot_at, names::snapshot));
-  if (indexes.sync != index_sync::only_needed) return files.write_file_atomically(path, snapshot);
-  // It has a checksum, and the one before it is still there.
-  MOLDAU_TRY_ASSIGN(const auto file, files.open(path, rt::open_mode::create_empty));
-  return file->write_at(0, snapshot);
-}
-
-/// Gives back what was reserved and never written. Blocks.
-result<void> trim(rt::file_system& files, segment& of) {
-  if (of.reserved <= of.size) return {};
-  MOLDAU_TRY_ASSIGN(const auto file, of.log_file.open(files, of.path(names::log), rt::open_mode::write));
-  return file->truncate(of.size);
-}
+/// Reading the headers of this many bytes adds little to a log's recovery.
+constexpr std::uint64_t postponed_save_bytes_max = 128U << 10U;
 
 }  // namespace
 
@@ -61,12 +45,13 @@ rt::task<result<void>> log::finish_oldest_rolled() {
   MOLDAU_CO_TRY(co_await writer_.sync_segments(end));
   // Journal rule 5: indexes and snapshots describe only bytes that the segment has synced.
   MOLDAU_ASSERT(old->synced == old->size);
-  index_write indexes = take_index_write(*old);
-  indexes.completes = true;
-  const auto done = co_await world_.offload([&]() -> result<void> {
-    MOLDAU_TRY(save(world_.files(), *old, indexes, old->pending_snapshot, end));
-    return trim(world_.files(), *old);
-  });
+  save_job job{.of = old,
+               .end = end,
+               .size_bytes = old->size,
+               .indexes = take_index_write(*old),
+               .snapshot = old->pending_snapshot};
+  job.indexes.completes = true;
+  const auto done = co_await world_.offload([&] { return job.run(world_.files()); });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
   newest_snapshot_ = {.at = end, .value = bytes::crc32c(old->pending_snapshot)};
   is_summary_outdated_ = true;
@@ -97,6 +82,21 @@ rt::task<result<void>> log::flush() {
   co_return co_await save_locked(index_sync::always);
 }
 
+rt::task<result<void>> log::flush_lazily(std::int64_t idle_ms) {
+  MOLDAU_CO_TRY(usable());
+  const auto held = co_await changing_.lock();
+  MOLDAU_CO_TRY(usable());
+  const segment& active = segments_.active();
+  const std::int64_t age_ms = world_.wall_ms() - active.modified_ms;
+  const bool may_postpone = segments_.rolled().empty() && flushed_ == saved_ && age_ms >= 0 && age_ms < idle_ms &&
+                            active.size - active.indexes->persisted_bytes < postponed_save_bytes_max;
+  if (!may_postpone) co_return co_await save_locked(index_sync::always);
+  MOLDAU_CO_TRY(co_await writer_.sync_segments(log_end_));
+  // A new log's first summary would describe nothing.
+  if (saved_ == offset(0) && log_start_ == offset(0)) co_return result<void>{};
+  co_return co_await save_summary();
+}
+
 rt::task<result<void>> log::save_locked(index_sync sync, bool closing) {
   MOLDAU_CO_TRY(usable());
   const offset wanted = log_end_;
@@ -107,52 +107,57 @@ rt::task<result<void>> log::save_locked(index_sync sync, bool closing) {
   const offset known = sync == index_sync::only_needed ? saved_ : flushed_;
   if (!closing && known >= wanted) co_return co_await save_summary();
 
-  const std::shared_ptr<segment> in = segments_.share_active();
-  const offset end = log_end_;
-  // As at a roll: with the next append, this may have been the whole segment.
-  in->indexes->times.maybe_append(in->largest_time.value_or(time_position{}));
-  index_write indexes = take_index_write(*in);
-  const std::uint64_t indexed_bytes = in->size;
-  indexes.completes = closing;
-  // Thousands of logs that nobody has written to are closed in no time.
-  indexes.sync = known < end ? sync : index_sync::if_changed;
-  std::vector<std::byte> snapshot;
-  if (known < end) {
-    producers_.set_map_end(end);
-    snapshot = producers_.encode_snapshot();
-  }
-  MOLDAU_CO_TRY(co_await writer_.sync_segments(end));
+  save_job job = plan_save(sync, closing);
+  MOLDAU_CO_TRY(co_await writer_.sync_segments(job.end));
   // Journal rule 5, as at a roll.
-  MOLDAU_ASSERT(in->synced >= indexed_bytes);
-  // Until the next checkpoint is written, a start after a kill goes on from the newest there is; after a power cut,
-  // that may be the last that was synced.
-  std::vector<offset> kept;
-  std::vector<std::string> gone;
-  for (const offset at : snapshots_) {
-    if (snapshot.empty() || at == snapshots_.back() || at == flushed_snapshot_) {
-      kept.push_back(at);
-    } else if (!segments_.contains(at)) {
-      gone.push_back(rt::join_path(directory_, segment_file_name(at, names::snapshot)));
-    }
-  }
+  MOLDAU_ASSERT(job.of->synced >= job.size_bytes);
   const auto done = co_await world_.offload([&]() -> result<void> {
-    MOLDAU_TRY(save(world_.files(), *in, indexes, snapshot, end));
-    if (closing) MOLDAU_TRY(trim(world_.files(), *in));
-    return remove_files(world_.files(), gone);
+    MOLDAU_TRY(job.run(world_.files()));
+    return remove_files(world_.files(), job.obsolete_files);
   });
   if (!done) co_return std::unexpected<error>(fail_directory(done.error()));
-  if (!snapshot.empty() && (kept.empty() || kept.back() != end)) kept.push_back(end);
-  snapshots_ = std::move(kept);
-  saved_ = std::max(saved_, end);
-  if (sync != index_sync::only_needed) {
-    flushed_ = std::max(flushed_, end);
-    if (!snapshot.empty()) flushed_snapshot_ = end;
-  }
-  if (!snapshot.empty()) {
-    newest_snapshot_ = {.at = end, .value = bytes::crc32c(snapshot)};
-    is_summary_outdated_ = true;
-  }
+  finish_save(job, sync != index_sync::only_needed);
   co_return co_await save_summary();
+}
+
+save_job log::plan_save(index_sync sync, bool closing) {
+  segment& active = segments_.active();
+  const bool has_news = (sync == index_sync::only_needed ? saved_ : flushed_) < log_end_;
+  // As at a roll: with the next append, this may have been the whole segment.
+  active.indexes->times.maybe_append(active.largest_time.value_or(time_position{}));
+  save_job out{.of = segments_.share_active(),
+               .end = log_end_,
+               .size_bytes = active.size,
+               .indexes = take_index_write(active),
+               .snapshot = {}};
+  out.indexes.completes = closing;
+  // Thousands of logs that nobody has written to are closed in no time.
+  out.indexes.sync = has_news || sync == index_sync::never ? sync : index_sync::if_changed;
+  if (has_news) {
+    producers_.set_map_end(log_end_);
+    out.snapshot = producers_.encode_snapshot();
+  }
+  // Until the next checkpoint is written, a start after a kill goes on from the newest there is; after a power cut,
+  // that may be the last that was synced.
+  for (const offset at : snapshots_) {
+    if (!has_news || at == snapshots_.back() || at == flushed_snapshot_) {
+      out.kept_snapshots.push_back(at);
+    } else if (!segments_.contains(at)) {
+      out.obsolete_files.push_back(rt::join_path(directory_, segment_file_name(at, names::snapshot)));
+    }
+  }
+  return out;
+}
+
+void log::finish_save(const save_job& done, bool is_synced) {
+  snapshots_ = done.kept_snapshots;
+  saved_ = std::max(saved_, done.end);
+  if (is_synced) flushed_ = std::max(flushed_, done.end);
+  if (done.snapshot.empty()) return;
+  if (snapshots_.empty() || snapshots_.back() != done.end) snapshots_.push_back(done.end);
+  if (is_synced) flushed_snapshot_ = done.end;
+  newest_snapshot_ = {.at = done.end, .value = bytes::crc32c(done.snapshot)};
+  is_summary_outdated_ = true;
 }
 
 log_summary log::summarize() const {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "storage/locate.hpp"
 #include "storage/log_recovery.hpp"
 #include "storage/manager_internal.hpp"
+#include "storage/parallel_jobs.hpp"
 
 namespace moldau::storage {
 
@@ -44,8 +46,8 @@ result<bool> folder_has_records(rt::file_system& files, const std::string& path)
 /// Loads a log. A replicated one with damage below its recovery point is checked in full and cut there, instead of
 /// keeping the broker from starting: the other replicas fill it again. Blocks.
 result<loaded_log> load_or_cut(rt::world& world, log_open_options options, const storage_options& storage,
-                               std::int64_t now_ms) {
-  auto loaded = load_log(world.files(), options, storage, now_ms, world.log());
+                               std::int64_t now_ms, const bulk_sync* bulk) {
+  auto loaded = load_log(world.files(), options, storage, now_ms, world.log(), bulk);
   if (loaded || !options.replicated || loaded.error().code != errc::corrupt_message) return loaded;
   world.log().warn("{} is damaged ({}): the whole log is checked", options.directory, loaded.error().message);
   options.clean_shutdown = false;
@@ -151,6 +153,7 @@ void log_manager::fail_directory(std::size_t index, const error& why) {
 rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vector<found_log>& found) {
   rt::file_system& files = world_.files();
   std::vector<std::string> doomed;
+  std::vector<found_log> here;
   const auto read = co_await world_.offload([&]() -> result<void> {
     const auto path = [&](std::string_view name) { return rt::join_path(in.path, name); };
     MOLDAU_TRY(make_directory_durably(files, in.path));
@@ -159,6 +162,7 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
       auto meta = meta_properties::parse(as_text(content));
       if (!meta) return fail(meta.error().code, fmt::format("{}: {}", in.path, meta.error().message));
       in.meta = *std::move(meta);
+      in.bulk = bulk_sync::open(files, in.path);
     }
     in.distrusted = files.exists(path(names::distrusted));
     in.synced_acks = files.exists(path(names::synced_acks));
@@ -182,18 +186,24 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
         world_.log().warn("{} isn't a partition's folder and is ignored", path(entry.name));
       }
       if (!partition || partition->topic == base::metadata_topic) continue;
-      MOLDAU_TRY_ASSIGN(const auto id, read_topic_id(files, path(entry.name)));
-      found.push_back({.directory = in.index,
-                       .path = path(entry.name),
-                       .partition = *std::move(partition),
-                       .topic_id = id,
-                       .is_future = future.has_value(),
-                       .is_unused_copy = files.exists(rt::join_path(path(entry.name), names::unused_copy))});
+      here.push_back({.directory = in.index,
+                      .path = path(entry.name),
+                      .partition = *std::move(partition),
+                      .topic_id = std::nullopt,
+                      .is_future = future.has_value()});
     }
     return {};
   });
   for (std::string& path : doomed) background_.spawn(remove_later(std::move(path), 0));
   if (!read) co_return read;
+  const auto identify = [&](std::size_t i) -> result<void> {
+    MOLDAU_TRY_ASSIGN(here[i].topic_id, read_topic_id(files, here[i].path));
+    here[i].is_unused_copy = files.exists(rt::join_path(here[i].path, names::unused_copy));
+    return {};
+  };
+  const auto identified = co_await run_in_parallel(world_, here.size(), identify);
+  found.insert(found.end(), std::make_move_iterator(here.begin()), std::make_move_iterator(here.end()));
+  if (!identified) co_return identified;
   MOLDAU_CO_TRY(co_await recover_from_journal(in, found));
   in.is_replayed = true;
   co_return result<void>{};
@@ -210,7 +220,7 @@ rt::task<result<void>> log_manager::recover_from_journal(const directory_state& 
   }
   if (folders.empty()) co_return result<void>{};
   MOLDAU_CO_TRY_ASSIGN(const restored_journal restored,
-                       co_await world_.offload([&] { return restore_from_journal(files, in.path, folders); }));
+                       co_await restore_in_parallel(world_, in.path, std::move(folders)));
   if (restored.restored_bytes > 0) {
     world_.log().info("{} bytes were restored from the journal of {}", restored.restored_bytes, in.path);
   }
@@ -385,16 +395,29 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
   std::vector<opening> all(found.size());
   const rt::time_point begun = world_.now();
   const std::int64_t now_ms = world_.wall_ms();
-  rt::gate jobs;
+  // By directory; null where each log syncs its own files.
+  std::vector<const bulk_sync*> bulk(directories_.size());
+  for (const auto& in : directories_) {
+    if (in->clean || in->distrusted || in->failed || in->bulk == nullptr) continue;
+    std::vector<std::string> folders;
+    for (const found_log& one : found) {
+      if (one.directory == in->index) folders.push_back(one.path);
+    }
+    if (co_await world_.offload([&] { return in->bulk->try_first_sync(folders, world_.log()); })) {
+      bulk[in->index] = in->bulk.get();
+    }
+  }
   for (std::size_t i = 0; i < found.size(); ++i) {
     const directory_state& in = *directories_[found[i].directory];
     // Journal rule 8: loading a log removes its marker, so the replay comes first.
     MOLDAU_ASSERT(in.is_replayed);
     all[i].directory = in.index;
+    // Working out a topic's options takes a while, and its partitions follow each other.
+    const bool is_same_topic = i > 0 && found[i - 1].partition.topic == found[i].partition.topic;
     all[i].options = {.directory = found[i].path,
                       .partition = found[i].partition,
                       .topic_id = found[i].topic_id.value_or(topic_id{}),
-                      .options = options_of(found[i].partition.topic),
+                      .options = is_same_topic ? all[i - 1].options.options : options_of(found[i].partition.topic),
                       .clean_shutdown = in.clean && !in.distrusted,
                       .rewrite = in.distrusted,
                       .recovery_point = value_of(in.checkpoints.recovery_points, found[i].partition),
@@ -405,12 +428,17 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     if (options_.is_stale_copy) chosen.integrity = log_integrity::incomplete;
     chosen.recorded_end = chosen.recovery_point;
     chosen.checks_segments = true;
-    jobs.spawn([](log_manager& self, opening& one, std::int64_t now) -> rt::task<void> {
-      one.loaded = co_await self.world_.offload(
-          [&] { return load_or_cut(self.world_, one.options, self.options_.storage, now); });
-    }(*this, all[i], now_ms));
   }
-  co_await jobs.drained();
+  const auto load_one = [&](std::size_t i) -> result<void> {
+    all[i].loaded = load_or_cut(world_, all[i].options, options_.storage, now_ms, bulk[all[i].directory]);
+    return {};
+  };
+  MOLDAU_CO_TRY(co_await run_in_parallel(world_, all.size(), load_one));
+  for (std::size_t i = 0; i < bulk.size(); ++i) {
+    if (bulk[i] == nullptr) continue;
+    const auto synced = co_await world_.offload([&] { return bulk[i]->sync(); });
+    if (!synced) MOLDAU_CO_TRY(spare_directory(i, synced.error()));
+  }
   std::uint64_t recovered = 0;
   bool ends_earlier = false;
   std::vector<std::vector<opening*>> by_core(cores_.size());

@@ -299,6 +299,8 @@ class log_manager {
                                       std::function<bool(const log&)> which = nullptr);
   rt::task<result<void>> for_each_log_in(const directory_state& in, std::function<rt::task<result<void>>(log&)> work,
                                          unsigned at_once, std::function<bool(const log&)> which);
+  /// At a clean stop: closes most logs of a directory that has many, faster than `log::close` would.
+  rt::task<void> close_in_bulk(const directory_state& in);
   rt::task<void> compact_all();
   /// False once none is due. Those that it couldn't compact join `left_out`.
   rt::task<bool> compact_dirtiest(std::size_t directory, std::set<topic_id_partition>& left_out);

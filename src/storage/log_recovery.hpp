@@ -16,6 +16,8 @@
 
 namespace moldau::storage {
 
+class bulk_sync;
+
 /// A log as it was found on disk, ready to be opened on its core.
 struct loaded_log {
   std::string directory;
@@ -51,11 +53,12 @@ struct loaded_log {
 /// Loads a partition's folder: finishes or undoes what compaction left half done, checks what the last process may not
 /// have finished (from the recovery point on, unless it stopped cleanly), cuts off what is torn, and rebuilds indexes
 /// and producer state as far as they are needed. Makes the folder and its first segment if they aren't there.
-/// Blocks: on a worker.
-/// Errors: `io_error`, `disk_full`; `inconsistent_topic_id` if the folder belongs to another topic;
+/// Blocks: on a worker. With `bulk`, the caller syncs the file system before this call, and again before it uses the
+/// log. Errors: `io_error`, `disk_full`; `inconsistent_topic_id` if the folder belongs to another topic;
 /// `kafka_storage_error` if what was synced can't be read back.
 [[nodiscard]] result<loaded_log> load_log(rt::file_system& files, const log_open_options& options,
-                                          const storage_options& storage, std::int64_t now_ms, const base::logger& log);
+                                          const storage_options& storage, std::int64_t now_ms, const base::logger& log,
+                                          const bulk_sync* bulk = nullptr);
 
 /// A partition's topic id from its folder; the summary stands in for a missing or damaged
 /// `partition.metadata`. Nothing if neither says. Blocks.

@@ -99,4 +99,14 @@ result<void> write_summary(rt::file_system& files, const std::string& directory,
   return files.write_file_atomically(path, as_bytes(text));
 }
 
+result<void> overwrite_summary(rt::file_system& files, const std::string& directory, const log_summary& summary) {
+  const std::string text = encode_summary(summary);
+  MOLDAU_TRY_ASSIGN(const auto file, files.open(rt::join_path(directory, names::summary), rt::open_mode::create));
+  std::string before(text.size() + 1, '\0');
+  MOLDAU_TRY_ASSIGN(const std::size_t size, file->read_at(0, std::as_writable_bytes(std::span(before))));
+  if (std::string_view(before).substr(0, size) == text) return {};
+  MOLDAU_TRY(file->write_at(0, as_bytes(text)));
+  return size > text.size() ? file->truncate(text.size()) : result<void>();
+}
+
 }  // namespace moldau::storage

@@ -60,5 +60,8 @@ struct log_summary {
 /// Durably replaces the summary, unless it is the same already. Blocks.
 [[nodiscard]] result<void> write_summary(rt::file_system& files, const std::string& directory,
                                          const log_summary& summary);
+/// The same without a sync or a new file. A power cut may leave a summary with a wrong checksum, which is ignored.
+[[nodiscard]] result<void> overwrite_summary(rt::file_system& files, const std::string& directory,
+                                             const log_summary& summary);
 
 }  // namespace moldau::storage

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "storage/bulk_sync.hpp"
 #include "storage/cold_read_limit.hpp"
 #include "storage/directory_checkpoints.hpp"
 #include "storage/log_copy.hpp"
@@ -35,6 +36,8 @@ struct log_manager::directory_state {
   /// How many of them are being created.
   std::size_t new_log_count = 0;
   meta_properties meta;
+  /// Opened at the start, so that it reports every failed write of this process. May be null.
+  std::unique_ptr<bulk_sync> bulk;
   bool clean = false;
   std::int64_t broker_epoch = -1;
   bool failed = false;

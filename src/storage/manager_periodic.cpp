@@ -210,7 +210,11 @@ rt::task<result<void>> log_manager::write_checkpoints_held(directory_state& in) 
 rt::task<result<void>> log_manager::checkpoint(bool flush) {
   constexpr unsigned flushes_at_once = 4;
   result<void> flushed;
-  if (flush) flushed = co_await for_each_log([](log& one) { return one.flush(); }, flushes_at_once);
+  // A full flush takes seven syncs and two new files, which is far more than a log's few small writes have cost.
+  constexpr std::size_t eagerly_flushed_logs_max = 100;
+  const std::int64_t idle_ms = known_.size() > eagerly_flushed_logs_max ? options_.storage.checkpoint_interval_ms : 0;
+  if (flush)
+    flushed = co_await for_each_log([idle_ms](log& one) { return one.flush_lazily(idle_ms); }, flushes_at_once);
   // One directory's failure doesn't keep the others from their checkpoints.
   const auto written = co_await write_checkpoints(stalled_disks::skipped);
   co_return flushed ? written : flushed;
@@ -298,13 +302,36 @@ rt::task<void> log_manager::end_background() {
   co_await background_.drained();
 }
 
+rt::task<void> log_manager::close_in_bulk(const directory_state& in) {
+  if (in.failed || in.bulk == nullptr) co_return;
+  // A failure makes `log::close` fail too.
+  [[maybe_unused]] const auto done = co_await unless_hung(in.index, [this, &in]() -> rt::task<result<void>> {
+    for (unsigned i = 0; i < cores_.size(); ++i) {
+      co_await world_.call_on(i, [&, i]() -> rt::task<void> {
+        std::vector<log*> logs;
+        for (const auto& [key, one] : cores_[i]->logs) {
+          if (in.holds_folder(one->directory())) logs.push_back(one.get());
+        }
+        // In an order that doesn't depend on where things lie in memory.
+        std::ranges::sort(logs, {}, &log::directory);
+        co_await log::close_together(std::move(logs), *in.bulk);
+      });
+    }
+    co_return result<void>{};
+  });
+}
+
 rt::task<result<void>> log_manager::stop(std::int64_t broker_epoch) {
   constexpr unsigned closes_at_once = 16;
   co_await end_background();
   for (const auto& directory : directories_) {
     if (directory->failed && can_spare(directory->index)) co_await close_failed(directory->index);
   }
-  auto closed = co_await for_each_log([](log& one) { return one.close(); }, closes_at_once);
+  rt::gate in_bulk;
+  for (const auto& directory : directories_) in_bulk.spawn(close_in_bulk(*directory));
+  co_await in_bulk.drained();
+  auto closed = co_await for_each_log([](log& one) { return one.close(); }, closes_at_once,
+                                      [](const log& one) { return !one.is_closed(); });
   // A lane that is being created would outlast the removal of the journal.
   for (const auto& directory : directories_) {
     [[maybe_unused]] const auto drained =

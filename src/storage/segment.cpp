@@ -83,6 +83,7 @@ result<void> write_indexes(rt::file_system& files, segment& of, const index_writ
     if (!as_left) MOLDAU_TRY(file->truncate(at));
     if (!bytes.empty()) MOLDAU_TRY(file->write_at(at, bytes));
     if (wanted != (as_left ? std::max(size, end) : end)) MOLDAU_TRY(file->truncate(wanted));
+    if (sync == index_sync::never) return {};
     // What was cut off may not come back between the new entries.
     return sync == index_sync::only_needed && as_left ? result<void>() : file->sync_data();
   };
@@ -97,7 +98,7 @@ result<void> write_indexes(rt::file_system& files, segment& of, const index_writ
   if (!there && what.aborted.empty()) return {};
   MOLDAU_TRY(write_one(file_slot(), names::txn_index, what.aborted_at, what.aborted, 0, others));
   // The snapshot that is written next may survive a power cut by itself.
-  return there ? result<void>() : files.sync_directory(of.directory());
+  return there || what.sync == index_sync::never ? result<void>() : files.sync_directory(of.directory());
 }
 
 }  // namespace moldau::storage

@@ -132,6 +132,8 @@ enum class index_sync : std::uint8_t {
   /// The offset index not at all: who finds it in part sees where it ends, and what it lacks is told by the batches
   /// behind. Of the others nobody would see that; they are synced if they have changed.
   only_needed,
+  /// The caller syncs the whole file system, and only then moves the recovery point.
+  never,
 };
 
 /// Writes what of the indexes isn't in the files yet, lets nothing but zeros follow, and syncs them as `sync` says.

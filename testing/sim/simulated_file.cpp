@@ -84,6 +84,35 @@ result<void> simulated_file::sync() {
   return sync_data();
 }
 
+bool simulated_file::is_file_system_sync_useful(std::size_t folder_count) {
+  return folder_count >= 64 || (folder_count >= 4 && storage_.random().chance(0.5));
+}
+
+bool simulated_file::shares_file_system(const std::string& path) {
+  return path.starts_with(rt::join_path(rt::parent_path(path_), "")) && storage_.image().find(path) != nullptr;
+}
+
+result<void> simulated_file::sync_file_system() {
+  if (sync_failure_) return std::unexpected(*sync_failure_);
+  const auto begun = storage_.begin(disk_op::sync, path_, who_);
+  if (!begun) {
+    sync_failure_ = begun.error();
+    return std::unexpected(begun.error());
+  }
+  const auto sync_tree = [&](const auto& self, const disk_image::node& at) -> void {
+    for (const auto& [name, child] : at->entries) self(self, child);
+    if (*begun && storage_.random().chance(0.5)) return;
+    if (at->directory) {
+      storage_.image().sync_directory(at);
+    } else {
+      at->sync();
+    }
+  };
+  if (const auto folder = storage_.image().parent(path_)) sync_tree(sync_tree, folder);
+  if (*begun) return storage_.crash();
+  return {};
+}
+
 result<void> simulated_file::truncate(std::uint64_t size) {
   MOLDAU_TRY(must_be_writable());
   if (size > file_size_max) return fail(errc::io_error, fmt::format("{}: file too large", path_));

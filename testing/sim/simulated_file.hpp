@@ -9,12 +9,13 @@
 
 #include "rt/cache_hints.hpp"
 #include "rt/file.hpp"
+#include "rt/file_system_sync.hpp"
 #include "testing/sim/disk.hpp"
 
 namespace moldau::testing::sim {
 
 /// An open file of one process.
-class simulated_file final : public rt::file, public rt::cache_hints {
+class simulated_file final : public rt::file, public rt::cache_hints, public rt::file_system_sync {
  public:
   simulated_file(disk& storage, actor& who, std::function<std::int64_t()> wall_ms, disk_image::node node,
                  std::string path, bool writable)
@@ -39,6 +40,11 @@ class simulated_file final : public rt::file, public rt::cache_hints {
   /// A power cut may keep any unsynced write already, so this changes nothing.
   void start_writeback(std::uint64_t /*position*/, std::uint64_t /*size*/) override {}
   void evict(std::uint64_t position, std::uint64_t size) override { evicted_.emplace_back(position, position + size); }
+  /// Always from 64 folders on, and by chance from 4 on, so that scenarios take both paths.
+  [[nodiscard]] bool is_file_system_sync_useful(std::size_t folder_count) override;
+  /// The file's folder stands for its file system.
+  [[nodiscard]] bool shares_file_system(const std::string& path) override;
+  [[nodiscard]] result<void> sync_file_system() override;
 
  private:
   [[nodiscard]] result<void> must_be_writable() const;

@@ -7,17 +7,12 @@
 #include <utility>
 
 #include "bytes/crc32c.hpp"
+#include "storage/bulk_sync.hpp"
 #include "storage/file_names.hpp"
 #include "storage/journal/format.hpp"
 
 namespace moldau::storage {
 namespace {
-
-struct marked_folder {
-  std::string path;
-  journal_marker marker;
-  std::optional<std::uint64_t> lane_id;
-};
 
 replayed_folder without_journal(const marked_folder& folder) {
   return {
@@ -34,7 +29,8 @@ result<bool> read_entry(rt::file& from, std::uint64_t position, const journal_en
 
 /// `entries` are those of the folder's marker, oldest first.
 result<replayed_folder> replay_folder(rt::file_system& files, const marked_folder& folder, rt::file& lane,
-                                      std::span<const journal_entry> entries, replay_mode mode) {
+                                      std::span<const journal_entry> entries, replay_mode mode,
+                                      const bulk_sync* deferred) {
   replayed_folder out{.path = folder.path, .marker = folder.marker};
   if (entries.empty()) return out;
   const bool restores = mode == replay_mode::restore;
@@ -67,12 +63,12 @@ result<replayed_folder> replay_folder(rt::file_system& files, const marked_folde
     if (restores) MOLDAU_TRY(segment->write_at(entry.segment_position, content));
     size = std::max(size, entry.segment_position + entry.size_bytes);
   }
-  if (restores) MOLDAU_TRY(segment->sync_data());
+  if (restores && (deferred == nullptr || !deferred->covers(path))) MOLDAU_TRY(segment->sync_data());
   return out;
 }
 
 result<void> replay_lane(rt::file_system& files, const std::string& path, std::span<const marked_folder> folders,
-                         replay_mode mode, std::vector<replayed_folder>& into) {
+                         replay_mode mode, const bulk_sync* deferred, std::vector<replayed_folder>& into) {
   auto opened = files.open(path, rt::open_mode::read);
   if (!opened && opened.error().code == errc::not_found) {
     for (const marked_folder& one : folders) into.push_back(without_journal(one));
@@ -89,7 +85,7 @@ result<void> replay_lane(rt::file_system& files, const std::string& path, std::s
       continue;
     }
     const auto entries = std::ranges::equal_range(contents.entries, one.marker.id, {}, &journal_entry::marker_id);
-    MOLDAU_TRY_ASSIGN(replayed_folder done, replay_folder(files, one, *lane, entries, mode));
+    MOLDAU_TRY_ASSIGN(replayed_folder done, replay_folder(files, one, *lane, entries, mode, deferred));
     const bool is_damaged = contents.lacks_records || (one.lane_id && contents.has_zeroed_blocks);
     if (is_damaged) done.integrity = std::max(done.integrity, log_integrity::unsynced);
     into.push_back(std::move(done));
@@ -99,26 +95,41 @@ result<void> replay_lane(rt::file_system& files, const std::string& path, std::s
 
 }  // namespace
 
-result<std::vector<replayed_folder>> replay_journal(rt::file_system& files, const std::string& directory,
-                                                    std::span<const std::string> folders, replay_mode mode) {
-  std::map<unsigned, std::vector<marked_folder>> by_lane;
-  for (const std::string& folder : folders) {
-    MOLDAU_TRY_ASSIGN(const auto entries, files.list(folder));
-    for (const rt::directory_entry& entry : entries) {
-      const auto marker = journal_marker::parse(entry.name);
-      if (!marker) continue;
-      const auto content = files.read_file(rt::join_path(folder, entry.name));
-      // `log verify` may meet a running broker, which removes markers.
-      if (!content && content.error().code == errc::not_found) continue;
-      if (!content) return std::unexpected<error>(content.error());
-      by_lane[marker->lane].push_back({folder, *marker, parse_marker_content(as_text(*content))});
-    }
-  }
-  std::vector<replayed_folder> out;
-  for (const auto& [lane, marked] : by_lane) {
-    MOLDAU_TRY(replay_lane(files, rt::join_path(directory, journal_file_name(lane)), marked, mode, out));
+result<std::vector<marked_folder>> find_markers(rt::file_system& files, const std::string& folder) {
+  std::vector<marked_folder> out;
+  MOLDAU_TRY_ASSIGN(const auto entries, files.list(folder));
+  for (const rt::directory_entry& entry : entries) {
+    const auto marker = journal_marker::parse(entry.name);
+    if (!marker) continue;
+    const auto content = files.read_file(rt::join_path(folder, entry.name));
+    // `log verify` may meet a running broker, which removes markers.
+    if (!content && content.error().code == errc::not_found) continue;
+    if (!content) return std::unexpected<error>(content.error());
+    out.push_back({folder, *marker, parse_marker_content(as_text(*content))});
   }
   return out;
+}
+
+result<std::vector<replayed_folder>> replay_marked(rt::file_system& files, const std::string& directory,
+                                                   std::span<const marked_folder> folders, replay_mode mode,
+                                                   const bulk_sync* deferred) {
+  std::map<unsigned, std::vector<marked_folder>> by_lane;
+  for (const marked_folder& one : folders) by_lane[one.marker.lane].push_back(one);
+  std::vector<replayed_folder> out;
+  for (const auto& [lane, marked] : by_lane) {
+    MOLDAU_TRY(replay_lane(files, rt::join_path(directory, journal_file_name(lane)), marked, mode, deferred, out));
+  }
+  return out;
+}
+
+result<std::vector<replayed_folder>> replay_journal(rt::file_system& files, const std::string& directory,
+                                                    std::span<const std::string> folders, replay_mode mode) {
+  std::vector<marked_folder> marked;
+  for (const std::string& folder : folders) {
+    MOLDAU_TRY_ASSIGN(const auto found, find_markers(files, folder));
+    marked.insert(marked.end(), found.begin(), found.end());
+  }
+  return replay_marked(files, directory, marked, mode);
 }
 
 result<void> remove_journal(rt::file_system& files, const std::string& directory) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -11,6 +12,15 @@
 #include "storage/log_integrity.hpp"
 
 namespace moldau::storage {
+
+class bulk_sync;
+
+/// A marker in a partition's folder.
+struct marked_folder {
+  std::string path;
+  journal_marker marker;
+  std::optional<std::uint64_t> lane_id;
+};
 
 /// The result of a replay for a partition's folder that has a journal marker.
 struct replayed_folder {
@@ -40,6 +50,13 @@ enum class replay_mode : std::uint8_t {
 [[nodiscard]] result<std::vector<replayed_folder>> replay_journal(rt::file_system& files, const std::string& directory,
                                                                   std::span<const std::string> folders,
                                                                   replay_mode mode);
+
+// The two steps of `replay_journal`.
+[[nodiscard]] result<std::vector<marked_folder>> find_markers(rt::file_system& files, const std::string& folder);
+/// With `deferred`, the segments that it covers aren't synced: the caller does that before it removes a marker.
+[[nodiscard]] result<std::vector<replayed_folder>> replay_marked(rt::file_system& files, const std::string& directory,
+                                                                 std::span<const marked_folder> folders,
+                                                                 replay_mode mode, const bulk_sync* deferred = nullptr);
 
 /// Durably removes all lanes. No open or loadable log may have a marker. Blocks.
 [[nodiscard]] result<void> remove_journal(rt::file_system& files, const std::string& directory);

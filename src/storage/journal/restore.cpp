@@ -5,10 +5,46 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/bulk_sync.hpp"
 #include "storage/file_names.hpp"
 #include "storage/journal/format.hpp"
+#include "storage/parallel_jobs.hpp"
 
 namespace moldau::storage {
+namespace {
+
+/// The outcome of a replay whose segments are synced, before any marker is removed.
+struct synced_replay {
+  restored_journal restored;
+  /// Their markers can go.
+  std::vector<replayed_folder> whole;
+};
+
+result<synced_replay> sort_replayed(rt::file_system& files, const std::string& directory,
+                                    result<std::vector<replayed_folder>> replayed) {
+  if (!replayed && replayed.error().code == errc::io_error) {
+    // A failed sync is reported only once, so the next recovery has to be told. The first error is the one to return.
+    [[maybe_unused]] const auto noted = files.write_file_atomically(rt::join_path(directory, names::distrusted), {});
+  }
+  if (!replayed) return std::unexpected<error>(std::move(replayed).error());
+  synced_replay out;
+  for (replayed_folder& one : *replayed) {
+    out.restored.restored_bytes += one.restored_bytes;
+    (one.integrity == log_integrity::intact ? out.whole : out.restored.unresolved).push_back(std::move(one));
+  }
+  return out;
+}
+
+/// Null if syncing these folders one by one is the better way.
+std::unique_ptr<bulk_sync> begin_bulk_replay(rt::world& world, const std::string& directory,
+                                             std::span<const marked_folder> marked) {
+  std::vector<std::string> folders;
+  for (const marked_folder& one : marked) folders.push_back(one.path);
+  auto bulk = bulk_sync::open(world.files(), directory);
+  return bulk != nullptr && bulk->try_first_sync(folders, world.log()) ? std::move(bulk) : nullptr;
+}
+
+}  // namespace
 
 result<std::vector<std::string>> list_partition_folders(rt::file_system& files, const std::string& directory) {
   MOLDAU_TRY_ASSIGN(const auto entries, files.list(directory));
@@ -23,26 +59,50 @@ result<std::vector<std::string>> list_partition_folders(rt::file_system& files, 
 
 result<restored_journal> restore_from_journal(rt::file_system& files, const std::string& directory,
                                               std::span<const std::string> folders) {
-  auto replayed = replay_journal(files, directory, folders, replay_mode::restore);
-  if (!replayed && replayed.error().code == errc::io_error) {
-    // A failed sync is reported only once, so the next recovery has to be told. The first error is the one to return.
-    [[maybe_unused]] const auto noted = files.write_file_atomically(rt::join_path(directory, names::distrusted), {});
-  }
-  if (!replayed) return std::unexpected<error>(std::move(replayed).error());
-  restored_journal out;
-  std::vector<std::string> changed;
-  for (replayed_folder& one : *replayed) {
-    out.restored_bytes += one.restored_bytes;
-    if (one.integrity != log_integrity::intact) {
-      out.unresolved.push_back(std::move(one));
-      continue;
-    }
+  MOLDAU_TRY_ASSIGN(synced_replay done,
+                    sort_replayed(files, directory, replay_journal(files, directory, folders, replay_mode::restore)));
+  for (const replayed_folder& one : done.whole)
     MOLDAU_TRY(files.remove(rt::join_path(one.path, one.marker.file_name())));
-    changed.push_back(std::move(one.path));
-  }
   // After all removals, so that the file system can commit them together.
-  for (const std::string& folder : changed) MOLDAU_TRY(files.sync_directory(folder));
-  return out;
+  for (const replayed_folder& one : done.whole) MOLDAU_TRY(files.sync_directory(one.path));
+  return std::move(done.restored);
+}
+
+rt::task<result<restored_journal>> restore_in_parallel(rt::world& world, std::string directory,
+                                                       std::vector<std::string> folders) {
+  rt::file_system& files = world.files();
+  std::vector<std::vector<marked_folder>> found(folders.size());
+  const auto find = [&](std::size_t i) -> result<void> {
+    MOLDAU_TRY_ASSIGN(found[i], find_markers(files, folders[i]));
+    return {};
+  };
+  MOLDAU_CO_TRY(co_await run_in_parallel(world, folders.size(), find));
+  std::vector<marked_folder> marked;
+  for (const auto& of_folder : found) marked.insert(marked.end(), of_folder.begin(), of_folder.end());
+  if (marked.empty()) co_return restored_journal{};
+
+  std::unique_ptr<bulk_sync> bulk;
+  const auto replay = [&]() -> result<std::vector<replayed_folder>> {
+    bulk = begin_bulk_replay(world, directory, marked);
+    MOLDAU_TRY_ASSIGN(auto replayed, replay_marked(files, directory, marked, replay_mode::restore, bulk.get()));
+    // Journal rule 4: the segments are synced before their markers are removed.
+    if (bulk != nullptr) MOLDAU_TRY(bulk->sync());
+    return replayed;
+  };
+  MOLDAU_CO_TRY_ASSIGN(synced_replay done,
+                       co_await world.offload([&] { return sort_replayed(files, directory, replay()); }));
+
+  const auto remove_marker = [&](std::size_t i) {
+    return files.remove(rt::join_path(done.whole[i].path, done.whole[i].marker.file_name()));
+  };
+  MOLDAU_CO_TRY(co_await run_in_parallel(world, done.whole.size(), remove_marker));
+  if (bulk != nullptr) {
+    MOLDAU_CO_TRY(co_await world.offload([&] { return bulk->sync(); }));
+  } else {
+    const auto sync_folder = [&](std::size_t i) { return files.sync_directory(done.whole[i].path); };
+    MOLDAU_CO_TRY(co_await run_in_parallel(world, done.whole.size(), sync_folder));
+  }
+  co_return std::move(done.restored);
 }
 
 std::string describe_journal_loss(const std::string& directory, std::span<const replayed_folder> folders) {

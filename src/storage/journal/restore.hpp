@@ -1,6 +1,7 @@
 #pragma once
 
-// The replay of a whole log directory, as a start and `moldau log replay` run it. All functions block.
+// The replay of a whole log directory, as a start and `moldau log replay` run it. Functions block unless they
+// return a task.
 
 #include <cstdint>
 #include <span>
@@ -9,6 +10,8 @@
 
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
+#include "rt/task.hpp"
+#include "rt/world.hpp"
 #include "storage/journal/replay.hpp"
 
 namespace moldau::storage {
@@ -29,6 +32,10 @@ struct restored_journal {
 /// Errors: `io_error`, `disk_full`, `would_block`.
 [[nodiscard]] result<restored_journal> restore_from_journal(rt::file_system& files, const std::string& directory,
                                                             std::span<const std::string> folders);
+
+/// The same on several workers, and with a `bulk_sync` if there are many markers.
+[[nodiscard]] rt::task<result<restored_journal>> restore_in_parallel(rt::world& world, std::string directory,
+                                                                     std::vector<std::string> folders);
 
 /// Says which folders may lack acknowledged records, why, and how to get them back. `folders` isn't empty.
 [[nodiscard]] std::string describe_journal_loss(const std::string& directory, std::span<const replayed_folder> folders);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "storage/batch_walk.hpp"
+#include "storage/bulk_sync.hpp"
 #include "storage/recovery/batch_pieces.hpp"
 #include "storage/recovery/steps.hpp"
 #include "wire/record_batch.hpp"
@@ -166,6 +167,8 @@ struct valid_part {
   std::uint64_t end = 0;
   /// The fault of the bytes behind `end`, if there are any.
   std::string fault;
+  /// Whether the check has written to the file.
+  bool has_written = false;
 };
 
 /// Checks and applies the batches from `start` on, up to the first invalid one.
@@ -173,6 +176,7 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
   segment& one = *state.out.segments[index];
   batch_walk walk(file, start, one.size);
   std::string why = "the last batch is cut short";
+  bool has_written = false;
   while (true) {
     auto next = walk.next_wherever_it_belongs();
     if (!next) {
@@ -205,10 +209,11 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
     }
     if (state.options.rewrite && is_header_only) MOLDAU_TRY(rewrite_batch(file, walk.position(), size));
     if (state.options.rewrite || !mended.empty()) MOLDAU_TRY(file.write_at(walk.position(), batch.bytes()));
+    has_written |= state.options.rewrite || !mended.empty();
     apply_batch(state, one, batch, walk.position(), size);
     start = walk.next_position();
   }
-  return valid_part{.end = start, .fault = std::move(why)};
+  return valid_part{.end = start, .fault = std::move(why), .has_written = has_written};
 }
 
 result<void> cut_tail(recovery_state& state, std::size_t index, rt::file& file, const valid_part& valid) {
@@ -253,7 +258,9 @@ result<void> recover_segment(recovery_state& state, std::size_t index, offset kn
   state.out.recovered_bytes += valid.end - start;
   if (valid.end < one.size) MOLDAU_TRY(cut_tail(state, index, *file, valid));
   // The previous process may have written or cut it in the page cache only.
-  MOLDAU_TRY(file->sync_data());
+  const bool is_durable =
+      state.bulk != nullptr && valid.end == one.size && !valid.has_written && state.bulk->covers(one.path(names::log));
+  if (!is_durable) MOLDAU_TRY(file->sync_data());
   one.size = one.written = one.synced = valid.end;
   return {};
 }

@@ -28,8 +28,12 @@ result<void> recover(recovery_state& state, offset recovery_point) {
   while (first + 1 < state.out.segments.size() && state.out.segments[first + 1]->base <= known) ++first;
   MOLDAU_TRY(load_finished_segments(state, first));
   const offset from = std::max(known, state.out.segments[first]->base);
-  MOLDAU_TRY_ASSIGN(const offset indexed, find_indexed_end(state, *state.out.segments[first]));
-  state.checked_from = std::min(from, indexed);
+  state.checked_from = from;
+  // A segment that is checked from its start gets new indexes anyway.
+  if (from > state.out.segments[first]->base) {
+    MOLDAU_TRY_ASSIGN(const offset indexed, find_indexed_end(state, *state.out.segments[first]));
+    state.checked_from = std::min(from, indexed);
+  }
   // After a failed sync, any part of the indexes may be missing on the disk. Without a snapshot they are rebuilt.
   MOLDAU_TRY(load_producers(state, state.options.rewrite ? state.out.segments[first]->base : *state.checked_from));
   MOLDAU_TRY(replay_producers(state, state.out.segments[first]->base));
@@ -53,7 +57,7 @@ result<void> recover(recovery_state& state, offset recovery_point) {
   // The last segment may be empty, and begin past the last batch.
   state.out.producers.set_map_end(state.out.log_end);
   // The previous process may have changed the folder's entries in the page cache only.
-  return state.files.sync_directory(state.out.directory);
+  return state.bulk != nullptr ? result<void>() : state.files.sync_directory(state.out.directory);
 }
 
 /// After a clean stop, only the last segment's end has to be found.
@@ -120,8 +124,9 @@ result<void> run_steps(recovery_state& state) {
 namespace moldau::storage {
 
 result<loaded_log> load_log(rt::file_system& files, const log_open_options& options, const storage_options& storage,
-                            std::int64_t now_ms, const base::logger& log) {
-  recovery::recovery_state state{.files = files, .options = options, .storage = storage, .now_ms = now_ms, .log = log};
+                            std::int64_t now_ms, const base::logger& log, const bulk_sync* bulk) {
+  recovery::recovery_state state{
+      .files = files, .options = options, .storage = storage, .now_ms = now_ms, .log = log, .bulk = bulk};
   loaded_log& out = state.out;
   out.directory = options.directory;
   out.partition = options.partition;

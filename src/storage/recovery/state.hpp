@@ -34,6 +34,8 @@ struct recovery_state {
   const storage_options& storage;
   const std::int64_t now_ms;
   const base::logger& log;
+  /// If not null, the previous process's changes are durable, and the folder will be synced after the load.
+  const bulk_sync* bulk = nullptr;
 
   /// The result so far.
   loaded_log out;

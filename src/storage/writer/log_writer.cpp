@@ -242,4 +242,15 @@ rt::task<result<void>> log_writer::leave_journal() {
   co_return result<void>{};
 }
 
+std::optional<std::string> log_writer::leave_journal_after_bulk_sync() {
+  MOLDAU_ASSERT(state_ == write_state::idle && synced_.reached() == queued_end_);
+  sync_job covered = plan_sync(false);
+  finish_sync(covered);
+  if (!marker_.exists()) return std::nullopt;
+  std::string path = rt::join_path(uses_.directory, marker_.marker().file_name());
+  marker_.begin_removal();
+  marker_.end_removal();
+  return path;
+}
+
 }  // namespace moldau::storage

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -101,6 +102,9 @@ class log_writer final : private sync_group::member {
   /// Waits until the log is idle, syncs its segments and durably removes its marker, which voids its journal entries.
   /// Nothing may be appended meanwhile. In a failed directory the marker stays. Errors: `kafka_storage_error`.
   [[nodiscard]] rt::task<result<void>> leave_journal();
+  /// As `leave_journal`, for a caller that has synced the whole file system since the last write. Returns the path of
+  /// the marker, if there is one. The caller removes it durably, or fails the directory.
+  [[nodiscard]] std::optional<std::string> leave_journal_after_bulk_sync();
   /// Stops syncing a segment that is about to be deleted.
   void forget(const std::shared_ptr<segment>& gone);
 

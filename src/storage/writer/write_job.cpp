@@ -26,14 +26,14 @@ void start_writeback(rt::file& file, std::uint64_t from, std::uint64_t to, bool 
 
 /// Returns false without disk space or a descriptor. The log then goes on syncing its own file.
 result<bool> create_marker(rt::file_system& files, const std::string& directory, const journal_marker& marker,
-                           std::uint64_t lane_id) {
+                           std::uint64_t lane_id, bool syncs_folder) {
   const std::string path = rt::join_path(directory, marker.file_name());
   const auto created = [&]() -> result<void> {
     MOLDAU_TRY_ASSIGN(const auto file, files.open(path, rt::open_mode::create));
     const std::string content = encode_marker_content(lane_id);
     MOLDAU_TRY(file->write_at(0, as_bytes(content)));
     MOLDAU_TRY(file->sync());
-    return files.sync_directory(directory);
+    return syncs_folder ? files.sync_directory(directory) : result<void>();
   }();
   if (created) return true;
   if (created.error().code != errc::disk_full && created.error().code != errc::would_block) {
@@ -76,11 +76,12 @@ result<void> reserve_ahead(rt::file& file, segment& in, std::uint64_t from, std:
 }  // namespace
 
 result<void> write_job::run(rt::file_system& files, const std::string& directory, const storage_options& storage) {
+  if (marker_to_create) {
+    MOLDAU_TRY_ASSIGN(is_marker_created, create_marker(files, directory, *marker_to_create, lane_id, !epochs));
+  }
+  // Its sync of the folder serves the marker too.
   if (epochs) {
     MOLDAU_TRY(files.write_file_atomically(rt::join_path(directory, names::leader_epochs), as_bytes(*epochs)));
-  }
-  if (marker_to_create) {
-    MOLDAU_TRY_ASSIGN(is_marker_created, create_marker(files, directory, *marker_to_create, lane_id));
   }
   std::vector<bytes_view> parts;
   for (std::size_t i = 0; i < writes.size();) {

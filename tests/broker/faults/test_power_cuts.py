@@ -102,6 +102,52 @@ class PowerCuts(WithDisks):
     def test_xfs_keeps_every_acknowledged_record(self):
         self.cut_under_load("xfs")
 
+    def cut_with_many_partitions(self, kind):
+        """With so many partitions, a start and a stop sync the whole file system."""
+        partitions = 130
+        disk = self.disk("disk", kind)
+        self.start_on([disk], {"moldau.cores": 1, "moldau.log.journal.bytes": 16 << 20})
+        self.tool(self.broker, "topic", "create", "wide", "-p", partitions)
+        written = []
+
+        def write_to_all():
+            with wire.Client(self.broker.port) as client:
+                for partition in range(partitions):
+                    written.append(f"value {len(written)}")
+                    batch = wire.batch(wire.record(written[-1].encode()))
+                    self.until("the record is acknowledged", lambda: client.produce("wide", partition, batch)[0] == wire.NONE)
+
+        def cut_power():
+            disk.cut_power(0, self.seed)
+            self.broker.kill()
+            disk.restore_power()
+
+        for _ in range(3):
+            write_to_all()
+        cut_power()
+        self.broker.start()
+        # The replay has removed its journal, so the segments must be durable.
+        cut_power()
+        self.broker.start()
+        for _ in range(3):
+            write_to_all()
+        self.assertEqual(self.broker.stop(), 0)
+        cut_power()
+        data = disk.path / "data"
+        self.assertTrue((data / ".kafka_cleanshutdown").exists())
+        self.assertEqual(list(data.rglob(".moldau-journal-*")), [])
+        self.assertEqual(sum(path.stat().st_size > 0 for path in data.glob(f"wide-*/{6:020}.snapshot")), partitions)
+        verified = run("log", "verify", data)
+        self.assertEqual(verified.code, 0, verified.out + verified.err)
+        self.broker.start()
+        self.assertCountEqual(self.tool(self.broker, "consume", "wide", "-o", "beginning", "-e").lines, written)
+
+    def test_ext4_keeps_the_work_of_a_start_and_a_stop_with_many_partitions(self):
+        self.cut_with_many_partitions("ext4")
+
+    def test_xfs_keeps_the_work_of_a_start_and_a_stop_with_many_partitions(self):
+        self.cut_with_many_partitions("xfs")
+
     def test_ext4_without_its_journal_gets_a_warning(self):
         self.start_on([self.disk("disk", "ext4", format_options=("-O", "^has_journal"))], {})
         self.assertIn("ext4 without a journal", self.broker.log_text())

@@ -1,0 +1,37 @@
+#pragma once
+
+#include <memory>
+#include <span>
+#include <string>
+
+#include "base/log.hpp"
+#include "moldau/core/result.hpp"
+#include "rt/file.hpp"
+#include "rt/file_system_sync.hpp"
+
+namespace moldau::storage {
+
+/// Syncs the file system of a log directory with one call, in place of several for each of its logs. Only starts and
+/// stops use it, because it also waits for other programs' files. All calls block, and any worker may make them.
+class bulk_sync {
+ public:
+  /// Open it before the writes that it is to sync. Null if the directory has no `meta.properties`, or can't be read.
+  [[nodiscard]] static std::unique_ptr<bulk_sync> open(rt::file_system& files, const std::string& directory);
+
+  /// Makes all changes so far durable, if that is the faster way for these partitions' folders. After false, the caller
+  /// syncs file by file. That includes an error, which may concern another program's file.
+  [[nodiscard]] bool try_first_sync(std::span<const std::string> folders, const base::logger& log) const;
+  /// Only after `try_first_sync` has succeeded. Errors: `io_error`, `disk_full`.
+  [[nodiscard]] result<void> sync() const { return calls_.sync_file_system(); }
+  /// False for a file that is a link to another file system, or is missing.
+  [[nodiscard]] bool covers(const std::string& path) const { return calls_.shares_file_system(path); }
+
+  bulk_sync(std::unique_ptr<rt::file> file, rt::file_system_sync& calls) : file_(std::move(file)), calls_(calls) {}
+
+ private:
+  std::unique_ptr<rt::file> file_;
+  /// Of `file_`.
+  rt::file_system_sync& calls_;
+};
+
+}  // namespace moldau::storage
