@@ -197,7 +197,7 @@ rt::task<http::response> admin_port::scrape(metrics_layout layout) {
     }
     counted += to_text(sample);
     if (!is_broker) return without_broker_series(counted);
-    if (has_groups) counted += group_series(groups, now_ms) + topic_series(sample);
+    if (has_groups) counted += group_series(groups, now_ms, sample.shows_partitions()) + topic_series(sample);
     return counted;
   });
   constexpr double seconds_between_readings = 10;

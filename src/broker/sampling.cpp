@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <map>
 #include <memory>
 #include <numeric>
 #include <optional>
@@ -128,7 +129,7 @@ void print_replication(const core_sample::partition& one, const base::labels& of
   }
 }
 
-void print_core(const core_sample& core, page& to) {
+void print_partitions(const core_sample& core, page& to) {
   for (const auto& one : core.partitions) {
     const base::labels of{{"topic", one.topic}, {"partition", std::to_string(one.id)}};
     to.gauge("kafka_log_log_size", "Bytes of a partition's segments", one.size_bytes, of);
@@ -139,6 +140,38 @@ void print_core(const core_sample& core, page& to) {
              of);
     print_replication(one, of, to);
   }
+}
+
+/// In place of `print_partitions`: the sums and maxima that dashboards take of its series.
+void print_topic_totals(const node_sample& sample, page& to) {
+  struct totals {
+    std::uint64_t size_bytes = 0;
+    std::uint64_t segments = 0;
+    std::map<broker_id, std::int64_t> follower_lags;
+  };
+  std::map<std::string_view, totals> topics;
+  for (const core_sample& core : sample.cores) {
+    for (const auto& one : core.partitions) {
+      totals& topic = topics[one.topic];
+      topic.size_bytes += one.size_bytes;
+      topic.segments += one.segments;
+      for (const auto& [follower, lag] : one.follower_lags) {
+        topic.follower_lags[follower] = std::max(topic.follower_lags[follower], lag);
+      }
+    }
+  }
+  for (const auto& [name, topic] : topics) {
+    const base::labels of{{"topic", std::string(name)}};
+    to.gauge("kafka_log_log_size", "Bytes of a topic's segments on this broker", topic.size_bytes, of);
+    to.gauge("kafka_log_log_numlogsegments", "Segments of a topic on this broker", topic.segments, of);
+    for (const auto& [follower, lag] : topic.follower_lags) {
+      to.gauge("moldau_partition_follower_lag", "The most offsets that a follower is behind in a topic's partitions",
+               lag, {of.front(), {"follower", std::to_string(follower.value())}});
+    }
+  }
+}
+
+void print_core(const core_sample& core, page& to) {
   for (const auto& [listener, count] : core.connections) {
     to.gauge("kafka_server_socket_server_metrics_connection_count", "Connections open", count,
              {{"listener", listener}});
@@ -351,6 +384,10 @@ void read_process(rt::file_system& files, node_sample& into) {
 
 }  // namespace
 
+bool node_sample::shows_partitions() const {
+  return config == nullptr || config->string("moldau.metrics.detail") == "partition";
+}
+
 rt::task<node_sample> take_sample(node& of, const node_state& state) {
   node_sample out;
   for (unsigned core = 0; core < of.core_count(); ++core) {
@@ -396,7 +433,11 @@ std::string to_text(const node_sample& sample) {
   page to;
   to.gauge("kafka_server_kafkaserver_brokerstate", "1 starting, 2 opening its logs, 3 serving, 7 stopping, 127 failed",
            static_cast<int>(sample.state));
-  for (const core_sample& core : sample.cores) print_core(core, to);
+  for (const core_sample& core : sample.cores) {
+    if (sample.shows_partitions()) print_partitions(core, to);
+    print_core(core, to);
+  }
+  if (!sample.shows_partitions()) print_topic_totals(sample, to);
   print_replica_manager(sample, to);
   print_request_times(sample.request_times, to);
   to.counter("moldau_connections_refused_total", "Connections refused because of max.connections.per.ip",

@@ -92,6 +92,8 @@ struct node_sample {
     std::uint64_t fenced_brokers = 0;
   };
   std::optional<metadata_counts> of_metadata;
+  /// By `moldau.metrics.detail`.
+  [[nodiscard]] bool shows_partitions() const;
   [[nodiscard]] bool has_current_image() const {
     return of_metadata && (state == node_state::serving || state == node_state::recovering);
   }

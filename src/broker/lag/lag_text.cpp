@@ -43,6 +43,7 @@ std::string group_label(std::string_view name) {
 }
 
 struct group_families {
+  bool shows_partitions = true;
   gauge_family records{"moldau_group_lag_records", "Records of a topic that wait for a group"};
   gauge_family seconds{"moldau_group_lag_seconds", "Age of the oldest record of a topic that waits for a group"};
   gauge_family position{"moldau_group_position", "Sum of a group's offsets in a topic"};
@@ -66,10 +67,11 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
   std::int64_t unknown = 0;
   std::optional<std::int64_t> age_ms;
   for (const group_lag::position& one : positions) {
-    const std::string labels =
-        fmt::format(R"({{consumergroup="{}",partition="{}",topic="{}"}})", group, one.id.partition.value(), topic);
+    const std::string labels = to.shows_partitions ? fmt::format(R"({{consumergroup="{}",partition="{}",topic="{}"}})",
+                                                                 group, one.id.partition.value(), topic)
+                                                   : "";
     if (one.at != no_offset) {
-      to.exporter_offset.add(labels, one.at.value());
+      if (to.shows_partitions) to.exporter_offset.add(labels, one.at.value());
       offsets += static_cast<double>(one.at.value());
       has_offset = true;
     }
@@ -79,7 +81,7 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
       continue;
     }
     const std::int64_t lag = std::max<std::int64_t>(one.waiting->records - one.finished, 0);
-    to.exporter_lag.add(labels, lag);
+    if (to.shows_partitions) to.exporter_lag.add(labels, lag);
     records += lag;
     if (lag > 0 && one.waiting->oldest_ms >= 0) age_ms = std::max(age_ms.value_or(0), now_ms - one.waiting->oldest_ms);
   }
@@ -106,8 +108,8 @@ std::string partition_labels(std::string_view topic, std::int32_t partition) {
 
 }  // namespace
 
-std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms) {
-  group_families all;
+std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms, bool shows_partitions) {
+  group_families all{.shows_partitions = shows_partitions};
   for (const group_lag& group : groups) {
     const std::string name = group_label(group.id);
     std::int64_t unknown = 0;
@@ -139,6 +141,7 @@ std::string topic_series(const node_sample& sample) {
   gauge_family in_sync("kafka_topic_partition_in_sync_replica", "A partition's in-sync replicas");
   gauge_family lacking("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync");
 
+  const bool shows_partitions = sample.shows_partitions();
   const auto& registered = *sample.image->brokers;
   const auto is_running = [](const auto& one) { return !one.second->fenced; };
   const auto first = std::ranges::find_if(registered, is_running);
@@ -146,6 +149,7 @@ std::string topic_series(const node_sample& sample) {
   if (is_first) brokers.add("", std::ranges::count_if(registered, is_running));
   sample.image->topics.for_each([&](const topic_id&, const std::shared_ptr<const metadata::topic>& topic) {
     if (is_first) partitions.add(fmt::format(R"({{topic="{}"}})", topic->name), std::ssize(topic->partitions));
+    if (!shows_partitions) return;
     for (const auto& one : topic->partitions) {
       if (one->leader == no_broker ? !is_first : one->leader != sample.self) continue;
       const std::string labels = partition_labels(topic->name, one->id.value());
@@ -158,7 +162,7 @@ std::string topic_series(const node_sample& sample) {
   });
   for (const core_sample& core : sample.cores) {
     for (const core_sample::partition& one : core.partitions) {
-      if (one.replicas == 0) continue;
+      if (one.replicas == 0 || !shows_partitions) continue;
       const std::string labels = partition_labels(one.topic, one.id);
       newest.add(labels, one.high_watermark);
       oldest.add(labels, one.log_start);

@@ -12,7 +12,7 @@ namespace moldau::broker {
 
 struct node_sample;
 
-[[nodiscard]] std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms);
+[[nodiscard]] std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms, bool shows_partitions);
 /// A partition's series come from its leader; without one, from the running broker with the lowest id.
 [[nodiscard]] std::string topic_series(const node_sample& sample);
 

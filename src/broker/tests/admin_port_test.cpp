@@ -16,6 +16,10 @@
 #include "wire/protocol/delete_topics_response.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
+#include "wire/protocol/find_coordinator_request.hpp"
+#include "wire/protocol/find_coordinator_response.hpp"
+#include "wire/protocol/offset_commit_request.hpp"
+#include "wire/protocol/offset_commit_response.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -23,6 +27,7 @@ namespace {
 using namespace std::chrono_literals;
 using testing::broker_fixture;
 using ::testing::HasSubstr;
+using ::testing::Not;
 using ::testing::StartsWith;
 using testing::test_client;
 namespace protocol = wire::protocol;
@@ -143,6 +148,30 @@ TEST_F(AdminPortTest, CountsRecordsAndBytes) {
   EXPECT_EQ(value_of("kafka_server_brokertopicmetrics_bytesout_total"), "0");
   fetch("orders", 0);
   EXPECT_EQ(value_of("kafka_server_brokertopicmetrics_bytesout_total{topic=\"orders\"}"), size);
+}
+
+TEST_F(AdminPortTest, TopicDetailSumsPartitionsAndKeepsEachGroupsLag) {
+  start(std::string(open_to_all) + "moldau.metrics.detail=topic\n");
+  ASSERT_EQ(create_topic("orders", 3), errc::none);
+  ASSERT_EQ(produce_values("orders", {"a", "b", "c"}).error, errc::none);
+  protocol::find_coordinator_request find;
+  find.key = "readers";
+  protocol::offset_commit_request commit;
+  commit.group_id = "readers";
+  commit.topics.emplace_back().name = "orders";
+  commit.topics[0].partitions.emplace_back().committed_offset = offset(1);
+  // The first request creates the coordinator's topic.
+  ask<protocol::find_coordinator_response>(find, 2);
+  world_.run_for(5s);
+  ASSERT_EQ(ask<protocol::offset_commit_response>(commit, 7).message.topics[0].partitions[0].error_code, errc::none);
+
+  for (const auto* path : {"/metrics", "/metrics/jmx"}) EXPECT_THAT(get(path), Not(HasSubstr("partition=")));
+  EXPECT_EQ(value_of(R"(moldau_group_lag_records{group="readers",topic="orders"})"), "2");
+  EXPECT_EQ(value_of(R"(moldau_group_position{group="readers",topic="orders"})"), "1");
+  EXPECT_EQ(value_of(R"(kafka_log_log_numlogsegments{topic="orders"})"), "3");
+  EXPECT_EQ(value_of(R"(kafka_log_log_size{topic="orders"})"),
+            value_of(R"(kafka_server_brokertopicmetrics_bytesin_total{topic="orders"})"));
+  EXPECT_EQ(value_of(R"(kafka_topic_partitions{topic="orders"})"), "3");
 }
 
 TEST_F(AdminPortTest, CountsErrorsByApi) {

@@ -79,6 +79,8 @@ constexpr definition moldau_table[] = {
      "service's limit, and without one 256 MiB, or 16 MiB for each core if that is more."},
     {"moldau.oauth.allowed.urls", list, "*", any, medium, read_only, built,
      "The only URLs that listeners may use for OAuth keys and tokens, also when changed at run time; * allows all."},
+    {"moldau.metrics.detail", string, "partition", one_of("partition,topic"), medium, cluster_wide, built,
+     "The finest level that /metrics reports; topic leaves out the series of single partitions."},
     {"moldau.rest.anonymous", string, "auto", one_of("auto,true,false"), medium, read_only, built,
      "Whether HTTP producers may omit their login, and act as User:ANONYMOUS; auto allows it if the node's Kafka "
      "listeners are as open."},

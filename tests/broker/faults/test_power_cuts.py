@@ -115,7 +115,8 @@ class PowerCuts(WithDisks):
                 for partition in range(partitions):
                     written.append(f"value {len(written)}")
                     batch = wire.batch(wire.record(written[-1].encode()))
-                    self.until("the record is acknowledged", lambda: client.produce("wide", partition, batch)[0] == wire.NONE)
+                    self.until("the record is acknowledged",
+                               lambda: client.produce("wide", partition, batch)[0] == wire.NONE)
 
         def cut_power():
             disk.cut_power(0, self.seed)
