@@ -47,6 +47,10 @@ struct request {
   std::vector<std::string> part_tags = {};
   /// A client or a replica waits for it, so it doesn't queue behind uploads.
   bool is_urgent = false;
+  /// For a `get` with a size: takes the range in pieces as they arrive, instead of `response::body`. The position
+  /// counts from the range's start, and a retry begins at 0 again. It runs on the client's thread, possibly after the
+  /// sender has stopped waiting, so it must own its state.
+  std::function<void(std::uint64_t position, bytes_view piece)> receive = {};
 };
 
 struct entry {

@@ -37,6 +37,12 @@ constexpr std::array<activity_text, 4> activity_texts = {{
 
 }  // namespace
 
+std::unexpected<error> damaged_range(std::string_view key, std::uint64_t position, std::uint64_t size_bytes) {
+  return fail(errc::corrupt_message,
+              fmt::format("the object {} is damaged: the checksum of its bytes {} to {} is wrong", key, position,
+                          position + size_bytes));
+}
+
 core_context::core_context(broker::shard& at, std::unique_ptr<async_store> store, std::shared_ptr<broker_limits> limits)
     : shard_(at), log_(at.world().log().named("tiering")), store_(std::move(store)), limits_(std::move(limits)) {
   base::metrics& registry = at.owner().registry();
@@ -81,9 +87,18 @@ rt::task<result<shared_bytes>> core_context::download(object_store::request what
   if (what.size_bytes == 0) co_return shared_bytes();
   MOLDAU_CO_TRY_ASSIGN(object_store::response got, co_await send(what));
   if (got.body.size() == what.size_bytes && bytes::crc32c(got.body) == crc) co_return std::move(got.body);
-  co_return fail(errc::corrupt_message,
-                 fmt::format("the object {} is damaged: the checksum of its bytes {} to {} is wrong", what.key,
-                             what.position, what.position + what.size_bytes));
+  co_return damaged_range(what.key, what.position, what.size_bytes);
+}
+
+rt::task<result<chunk_receiver>> core_context::download_chunks(object_store::request what,
+                                                               std::span<const chunk> wanted,
+                                                               chunk_receiver::mode how) {
+  const auto receiver = std::make_shared<chunk_receiver>(wanted, how);
+  what.position = wanted.front().position;
+  what.size_bytes = size_bytes_of(wanted);
+  what.receive = [receiver](std::uint64_t position, bytes_view piece) { receiver->receive(position, piece); };
+  MOLDAU_CO_TRY(co_await send(std::move(what)));
+  co_return std::move(*receiver);
 }
 
 rt::task<result<manifest>> core_context::download_manifest(std::string folder, metadata::remote_segment segment,

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,7 @@
 #include "rt/callback_list.hpp"
 #include "rt/spawn.hpp"
 #include "tiering/async_store.hpp"
+#include "tiering/chunk_receiver.hpp"
 #include "tiering/manifest.hpp"
 #include "tiering/rate_limit.hpp"
 
@@ -24,6 +26,10 @@ struct broker_limits {
   rate_limit uploads;
   rate_limit downloads;
 };
+
+/// The error for a range of an object whose checksum is wrong.
+[[nodiscard]] std::unexpected<error> damaged_range(std::string_view key, std::uint64_t position,
+                                                   std::uint64_t size_bytes);
 
 /// The things that all tasks of one core's tiered storage use.
 ///
@@ -46,6 +52,11 @@ class core_context {
   [[nodiscard]] rt::task<result<object_store::response>> send(object_store::request what);
   /// Downloads a range and compares its checksum. Errors: the store's; `corrupt_message`.
   [[nodiscard]] rt::task<result<shared_bytes>> download(object_store::request what, std::uint32_t crc);
+  /// Downloads adjacent chunks of the object `what.key` in one request. Errors: the store's. The result says which
+  /// chunks are intact.
+  [[nodiscard]] rt::task<result<chunk_receiver>> download_chunks(object_store::request what,
+                                                                 std::span<const chunk> wanted,
+                                                                 chunk_receiver::mode how);
   [[nodiscard]] rt::task<result<manifest>> download_manifest(std::string folder, metadata::remote_segment segment,
                                                              bool is_urgent);
   /// Wait for the broker's limits. Errors: `closed`.

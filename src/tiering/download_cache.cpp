@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "storage/file_names.hpp"
 #include "tiering/object_keys.hpp"
 
@@ -54,7 +55,9 @@ download_cache::entry& download_cache::find_or_start_manifest(const replica::par
   if (entry* found = find({partition.id(), segment.attempt, manifest_position})) return *found;
   // A reader that has its chunk must get the manifests too, so these small ones always find room.
   make_room(segment.manifest_bytes, capacity_bytes_);
-  return start(partition, segment, nullptr);
+  entry& added = add({partition.id(), segment.attempt, manifest_position}, segment.manifest_bytes);
+  core_.spawn(load_manifest(added, core_.folder_of(partition), segment));
+  return added;
 }
 
 result<shared_bytes> download_cache::find_chunk(const replica::partition& partition,
@@ -65,18 +68,36 @@ result<shared_bytes> download_cache::find_chunk(const replica::partition& partit
     return found->batches;
   }
   if (make_room(wanted.size_bytes, capacity_bytes_)) {
-    start(partition, segment, &wanted);
+    start_chunks(partition, segment, {&wanted, 1});
   } else {
     crowded_out_.insert(partition.id());
   }
   return fail(errc::would_block);
 }
 
+bool download_cache::touch(const replica::partition& partition, const metadata::remote_segment& segment,
+                           const chunk& wanted) {
+  return find({partition.id(), segment.attempt, wanted.position}) != nullptr;
+}
+
+std::uint64_t download_cache::prefetch_share_bytes(const topic_id_partition& id) const {
+  const rt::time_point now = core_.world().now();
+  std::uint64_t partitions = 1;
+  const topic_id_partition* counted = &id;
+  // A reader keeps its manifest, and the index is sorted by partition.
+  for (const auto& [place, one] : index_) {
+    const topic_id_partition& other = std::get<0>(place);
+    if (other == id || other == *counted || (!one->is_loading && one->kept_until <= now)) continue;
+    counted = &other;
+    ++partitions;
+  }
+  return prefetch_bytes_max() / partitions;
+}
+
 bool download_cache::prefetch(const replica::partition& partition, const metadata::remote_segment& segment,
-                              const chunk& wanted) {
-  if (find({partition.id(), segment.attempt, wanted.position}) != nullptr) return true;
-  if (!crowded_out_.empty() || !make_room(wanted.size_bytes, capacity_bytes_ / 4 * 3)) return false;
-  start(partition, segment, &wanted);
+                              std::span<const chunk> wanted) {
+  if (!crowded_out_.empty() || !make_room(size_bytes_of(wanted), prefetch_bytes_max())) return false;
+  start_chunks(partition, segment, wanted);
   return true;
 }
 
@@ -107,46 +128,76 @@ void download_cache::erase(std::list<entry>::iterator which) {
   entries_.erase(which);
 }
 
-download_cache::entry& download_cache::start(const replica::partition& partition,
-                                             const metadata::remote_segment& segment, const chunk* wanted) {
-  const key id{partition.id(), segment.attempt, wanted == nullptr ? manifest_position : wanted->position};
-  const std::uint64_t size = entry_overhead_bytes + (wanted == nullptr ? segment.manifest_bytes : wanted->size_bytes);
-  const auto place = entries_.insert(entries_.end(), {.id = id, .size_bytes = size});
-  index_.emplace(id, place);
-  size_bytes_ += size;
-  crowded_out_.erase(partition.id());
-  core_.spawn(
-      load(*place, core_.folder_of(partition), segment, wanted == nullptr ? std::nullopt : std::optional(*wanted)));
+download_cache::entry& download_cache::add(const key& id, std::uint64_t size_bytes) {
+  const auto place = entries_.insert(entries_.end(), {.id = id, .size_bytes = entry_overhead_bytes + size_bytes});
+  const bool is_new = index_.emplace(id, place).second;
+  MOLDAU_ASSERT(is_new);
+  size_bytes_ += place->size_bytes;
+  crowded_out_.erase(std::get<0>(id));
   return *place;
 }
 
-rt::task<void> download_cache::load(entry& into, std::string folder, metadata::remote_segment segment,
-                                    std::optional<chunk> wanted) {
-  const auto download = [&]() -> rt::task<result<void>> {
-    if (!wanted) {
-      MOLDAU_CO_TRY_ASSIGN(manifest described, co_await core_.download_manifest(folder, segment, true));
-      into.described = std::make_shared<const manifest>(std::move(described));
-      co_return result<void>();
-    }
-    MOLDAU_CO_TRY(co_await core_.pace_download(std::get<0>(into.id), wanted->size_bytes));
-    const object_store::request range{
-        .key = segment_folder(folder, segment) + storage::segment_file_name(segment.base, storage::names::log),
-        .position = wanted->position,
-        .size_bytes = wanted->size_bytes,
-        .is_urgent = true};
-    MOLDAU_CO_TRY_ASSIGN(into.batches, co_await core_.download(range, wanted->crc));
-    core_.downloaded_bytes().add(wanted->size_bytes);
-    co_return result<void>();
+void download_cache::start_chunks(const replica::partition& partition, const metadata::remote_segment& segment,
+                                  std::span<const chunk> wanted) {
+  std::vector<entry*> added;
+  for (const chunk& one : wanted)
+    added.push_back(&add({partition.id(), segment.attempt, one.position}, one.size_bytes));
+  core_.spawn(load_chunks(std::move(added), core_.folder_of(partition), segment, {wanted.begin(), wanted.end()}));
+}
+
+rt::task<void> download_cache::load_manifest(entry& into, std::string folder, metadata::remote_segment segment) {
+  auto got = co_await core_.download_manifest(folder, segment, true);
+  result<void> done;
+  if (got) {
+    into.described = std::make_shared<const manifest>(*std::move(got));
+  } else {
+    done = std::unexpected(got.error());
+  }
+  finish(into, done);
+  announce(std::get<0>(into.id), folder, segment, done);
+}
+
+rt::task<void> download_cache::load_chunks(std::vector<entry*> into, std::string folder,
+                                           metadata::remote_segment segment, std::vector<chunk> wanted) {
+  const topic_id_partition id = std::get<0>(into.front()->id);
+  const std::string object =
+      segment_folder(folder, segment) + storage::segment_file_name(segment.base, storage::names::log);
+  const auto download = [&]() -> rt::task<result<chunk_receiver>> {
+    MOLDAU_CO_TRY(co_await core_.pace_download(id, size_bytes_of(wanted)));
+    co_return co_await core_.download_chunks({.key = object, .is_urgent = true}, wanted, chunk_receiver::mode::keep);
   };
-  const result<void> done = co_await download();
-  into.is_loading = false;
-  into.kept_until = core_.world().now() + (done ? unread_chunk_time : failed_download_time);
-  const topic_id_partition id = std::get<0>(into.id);
+  result<chunk_receiver> got = co_await download();
+  result<void> all;
+  // A damaged chunk must not keep readers from the others.
+  for (std::size_t i = 0; i < wanted.size(); ++i) {
+    result<void> done;
+    if (!got) {
+      done = std::unexpected(got.error());
+    } else if (!got->is_intact(i)) {
+      done = damaged_range(object, wanted[i].position, wanted[i].size_bytes);
+    } else {
+      into[i]->batches = got->take(i);
+      core_.downloaded_bytes().add(wanted[i].size_bytes);
+    }
+    finish(*into[i], done);
+    if (all) all = std::move(done);
+  }
+  announce(id, folder, segment, all);
+}
+
+void download_cache::finish(entry& loaded, const result<void>& done) {
+  loaded.is_loading = false;
+  loaded.kept_until = core_.world().now() + (done ? unread_chunk_time : failed_download_time);
+  if (done) return;
+  loaded.error = done.error().message.empty() ? std::string(name(done.error().code)) : done.error().message;
+  size_bytes_ -= std::exchange(loaded.size_bytes, entry_overhead_bytes) - entry_overhead_bytes;
+}
+
+void download_cache::announce(topic_id_partition id, const std::string& folder, const metadata::remote_segment& segment,
+                              const result<void>& done) {
   if (done) {
     core_.note_success(core_context::activity::download);
   } else {
-    into.error = done.error().message.empty() ? std::string(name(done.error().code)) : done.error().message;
-    size_bytes_ -= std::exchange(into.size_bytes, entry_overhead_bytes) - entry_overhead_bytes;
     // Retention may have deleted the segment meanwhile.
     const replica::partition* partition = core_.shard().find_partition(id);
     if (partition != nullptr && partition->log_start() < segment.end) {

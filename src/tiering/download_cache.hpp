@@ -5,8 +5,10 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include "tiering/core_context.hpp"
 
@@ -26,8 +28,15 @@ class download_cache {
                                                                       const metadata::remote_segment& segment);
   [[nodiscard]] result<shared_bytes> find_chunk(const replica::partition& partition,
                                                 const metadata::remote_segment& segment, const chunk& wanted);
-  /// Starts a download for a reader that will get there soon. False if the cache has no room to spare.
-  bool prefetch(const replica::partition& partition, const metadata::remote_segment& segment, const chunk& wanted);
+  /// Whether the chunk is there, is being downloaded, or has just failed. Counts as a use.
+  [[nodiscard]] bool touch(const replica::partition& partition, const metadata::remote_segment& segment,
+                           const chunk& wanted);
+  /// The partition's share of the room for `prefetch`, which is divided among the partitions that are being read.
+  [[nodiscard]] std::uint64_t prefetch_share_bytes(const topic_id_partition& id) const;
+  /// Starts one download of adjacent chunks that `touch` hasn't found, for a reader that will get there soon. False if
+  /// the cache has no room to spare.
+  bool prefetch(const replica::partition& partition, const metadata::remote_segment& segment,
+                std::span<const chunk> wanted);
   void prefetch_manifest(const replica::partition& partition, const metadata::remote_segment& segment);
   /// A reader is done with the chunk, so it may be evicted.
   void release(const replica::partition& partition, const metadata::remote_segment& segment, const chunk& done);
@@ -57,8 +66,17 @@ class download_cache {
   bool make_room(std::uint64_t size_bytes, std::uint64_t kept_max);
   void erase(std::list<entry>::iterator which);
   entry& find_or_start_manifest(const replica::partition& partition, const metadata::remote_segment& segment);
-  entry& start(const replica::partition& partition, const metadata::remote_segment& segment, const chunk* wanted);
-  rt::task<void> load(entry& into, std::string folder, metadata::remote_segment segment, std::optional<chunk> wanted);
+  entry& add(const key& id, std::uint64_t size_bytes);
+  void start_chunks(const replica::partition& partition, const metadata::remote_segment& segment,
+                    std::span<const chunk> wanted);
+  rt::task<void> load_manifest(entry& into, std::string folder, metadata::remote_segment segment);
+  rt::task<void> load_chunks(std::vector<entry*> into, std::string folder, metadata::remote_segment segment,
+                             std::vector<chunk> wanted);
+  void finish(entry& loaded, const result<void>& done);
+  /// Reports a download's outcome, and wakes its readers.
+  void announce(topic_id_partition id, const std::string& folder, const metadata::remote_segment& segment,
+                const result<void>& done);
+  [[nodiscard]] std::uint64_t prefetch_bytes_max() const { return capacity_bytes_ / 4 * 3; }
   void wake(const topic_id_partition& id);
   void wake_crowded_out();
 

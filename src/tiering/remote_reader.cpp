@@ -13,7 +13,10 @@
 namespace moldau::tiering {
 namespace {
 
-constexpr int chunks_read_ahead = 12;
+/// Several requests must be in flight, because one connection to a store is slower than a consumer.
+constexpr std::size_t requests_ahead = 6;
+constexpr std::size_t chunks_read_ahead = requests_ahead * chunks_per_request;
+constexpr std::ptrdiff_t manifests_read_ahead = 12;
 constexpr std::int64_t any_timestamp = std::numeric_limits<std::int64_t>::min();
 /// Room in the cache and the retry of a failed download come with time alone, which wakes nobody.
 constexpr auto cache_poll_time = std::chrono::milliseconds(250);
@@ -68,22 +71,40 @@ result<std::optional<remote_reader::place>> remote_reader::locate(const replica:
   return std::nullopt;
 }
 
-void remote_reader::read_ahead(const replica::partition& partition, place from) {
-  for (int count = 0; count < chunks_read_ahead; ++count) {
-    if (from.in->end >= partition.log().log_start()) return;
-    if (++from.in == from.described->chunks.end()) {
-      if (++from.segment == partition.remote()->segments.end()) return;
-      const auto described = cache_.find_manifest(partition, *from.segment);
-      if (!described || (*described)->chunks.empty()) return;
-      from.described = *described;
-      from.in = from.described->chunks.begin();
-      // Small segments have one chunk each, and their manifests would arrive one after another.
-      const auto later = std::min<std::ptrdiff_t>(partition.remote()->segments.end() - from.segment, chunks_read_ahead);
-      for (std::ptrdiff_t i = 1; i < later && from.described->chunks.size() == 1; ++i) {
-        cache_.prefetch_manifest(partition, from.segment[i]);
+bool remote_reader::advance(const replica::partition& partition, place& at) {
+  if (at.in->end >= partition.log().log_start()) return false;
+  if (++at.in != at.described->chunks.end()) return true;
+  if (++at.segment == partition.remote()->segments.end()) return false;
+  const auto described = cache_.find_manifest(partition, *at.segment);
+  if (!described || (*described)->chunks.empty()) return false;
+  at.described = *described;
+  at.in = at.described->chunks.begin();
+  // Small segments have one chunk each, and their manifests would arrive one after another.
+  const auto later = std::min(partition.remote()->segments.end() - at.segment, manifests_read_ahead);
+  for (std::ptrdiff_t i = 1; i < later && at.described->chunks.size() == 1; ++i) {
+    cache_.prefetch_manifest(partition, at.segment[i]);
+  }
+  return true;
+}
+
+void remote_reader::read_ahead(const replica::partition& partition, place from, std::size_t chunks_max) {
+  const std::uint64_t share_bytes = cache_.prefetch_share_bytes(partition.id());
+  // A small share is still divided into several requests.
+  const std::size_t request_chunks = std::clamp<std::size_t>(share_bytes / chunk_bytes / 4, 1, chunks_per_request);
+  std::uint64_t ahead_bytes = 0;
+  for (std::size_t count = 0; count < chunks_max && ahead_bytes < share_bytes && advance(partition, from);) {
+    auto end = from.in + 1;
+    if (!cache_.touch(partition, *from.segment, *from.in)) {
+      while (end != from.described->chunks.end() && std::cmp_less(end - from.in, request_chunks) &&
+             (end - 1)->end < partition.log().log_start() && !cache_.touch(partition, *from.segment, *end)) {
+        ++end;
       }
+      if (!cache_.prefetch(partition, *from.segment, {from.in, end})) return;
     }
-    if (!cache_.prefetch(partition, *from.segment, *from.in)) return;
+    const std::span<const chunk> covered(from.in, end);
+    count += covered.size();
+    ahead_bytes += size_bytes_of(covered);
+    from.in = end - 1;
   }
 }
 
@@ -91,6 +112,8 @@ result<std::optional<storage::read_result>> remote_reader::try_read(const replic
                                                                     storage::read_options wanted) {
   storage::read_result out;
   std::optional<place> last;
+  // A reader that stays within one chunk may only want a few records.
+  std::size_t chunks_ahead = chunks_per_request;
   for (bool is_used_up = true; is_used_up;) {
     const auto found = locate(partition, wanted.from, any_timestamp);
     if (found && !*found && !last) return std::nullopt;
@@ -104,10 +127,13 @@ result<std::optional<storage::read_result>> remote_reader::try_read(const replic
     if (!batches) break;
     last = **found;
     MOLDAU_TRY_ASSIGN(is_used_up, take_batches(*batches, wanted, out));
-    if (is_used_up) cache_.release(partition, *last->segment, *last->in);
+    if (is_used_up) {
+      cache_.release(partition, *last->segment, *last->in);
+      chunks_ahead = chunks_read_ahead;
+    }
     wanted.from = last->in->end;
   }
-  if (out.size_bytes > 0) read_ahead(partition, *std::move(last));
+  if (out.size_bytes > 0) read_ahead(partition, *std::move(last), chunks_ahead);
   return out;
 }
 

@@ -31,7 +31,10 @@ class remote_reader {
   /// Nothing if the remote log has no batch from there on.
   result<std::optional<storage::read_result>> try_read(const replica::partition& partition,
                                                        storage::read_options wanted);
-  void read_ahead(const replica::partition& partition, place from);
+  /// Moves to the next chunk. False if there is none that is only remote, or if its manifest isn't there yet.
+  bool advance(const replica::partition& partition, place& at);
+  /// Downloads up to `chunks_max` of the chunks after `from`, several in each request.
+  void read_ahead(const replica::partition& partition, place from, std::size_t chunks_max);
   /// Errors: `why`, unless it is `would_block` and there is time left; `not_leader_or_follower`.
   rt::task<result<void>> wait(const replica::partition& partition, const error& why, rt::time_point deadline);
 

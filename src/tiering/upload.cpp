@@ -140,21 +140,16 @@ class segment_upload {
     co_return done;
   }
 
-  /// Reads a part's worth of chunks at a time.
   rt::task<result<void>> verify_batches(const std::string& key) {
     std::span<const chunk> rest = scanned_.chunks;
     while (!rest.empty()) {
-      const auto some = rest.first(std::min<std::size_t>(rest.size(), object_store::part_bytes / chunk_bytes));
+      const auto some = rest.first(std::min(rest.size(), chunks_per_request));
       rest = rest.subspan(some.size());
-      const std::uint32_t first = some.front().position;
-      const std::uint64_t size = some.back().position + some.back().size_bytes - first;
       MOLDAU_CO_TRY(check_leader());
-      MOLDAU_CO_TRY_ASSIGN(const auto got, co_await core_.send({.key = key, .position = first, .size_bytes = size}));
-      const auto is_intact = [&](const chunk& one) {
-        return bytes::crc32c(got.body.view().subspan(one.position - first, one.size_bytes)) == one.crc;
-      };
-      if (got.body.size() != size ||
-          !co_await core_.world().offload([&] { return std::ranges::all_of(some, is_intact); })) {
+      MOLDAU_CO_TRY_ASSIGN(const chunk_receiver got,
+                           co_await core_.download_chunks({.key = key}, some, chunk_receiver::mode::check_only));
+      for (std::size_t i = 0; i < some.size(); ++i) {
+        if (got.is_intact(i)) continue;
         co_return fail(errc::corrupt_message, fmt::format("the object {} differs from the uploaded bytes", key));
       }
     }

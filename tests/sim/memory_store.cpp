@@ -81,12 +81,14 @@ memory_store::outcome memory_store::apply(const object_store::request& what) {
       objects_[what.key] = damaged_if(fault::damaged_writes, what.body);
       break;
     case operation::get: {
+      if (what.is_urgent) urgent_reads_.push_back(what.size_bytes);
       const auto found = objects_.find(what.key);
       if (found == objects_.end()) return fail(errc::not_found, what.key + " doesn't exist");
       if (what.position + what.size_bytes > found->second.size())
         return fail(errc::io_error, what.key + " is too short");
       out.body = damaged_if(fault::damaged_reads,
                             what.size_bytes == 0 ? found->second : found->second.slice(what.position, what.size_bytes));
+      if (what.receive) what.receive(0, std::exchange(out.body, {}));
       break;
     }
     case operation::remove:

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "testing/sim/simulator.hpp"
 #include "tiering/async_store.hpp"
@@ -32,6 +33,8 @@ class memory_store {
   [[nodiscard]] std::map<std::string, shared_bytes>& objects() { return objects_; }
   [[nodiscard]] std::size_t open_uploads() const { return uploads_.size(); }
   [[nodiscard]] std::uint64_t writes() const { return writes_; }
+  /// The sizes of the ranges that were read for a waiting client or replica.
+  [[nodiscard]] const std::vector<std::uint64_t>& urgent_reads() const { return urgent_reads_; }
 
  private:
   class connection;
@@ -48,6 +51,7 @@ class memory_store {
   /// By key and id.
   std::map<std::pair<std::string, std::string>, std::string> uploads_;
   std::uint64_t writes_ = 0;
+  std::vector<std::uint64_t> urgent_reads_;
 };
 
 }  // namespace moldau::scenarios

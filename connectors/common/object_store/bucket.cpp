@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
+#include <cstring>
 #include <thread>
 #include <utility>
 
@@ -73,8 +74,12 @@ class bucket final : public client {
       MOLDAU_TRY_ASSIGN(const s3::small_object whole, s3_.get(key));
       return response{.body = shared_bytes::copy_of(as_bytes(whole.body))};
     }
-    response out{.body = shared_bytes::allocate(what.size_bytes)};
-    MOLDAU_TRY(s3_.read_range(key, what.position, out.body.writable()));
+    response out;
+    if (!what.receive) out.body = shared_bytes::allocate(what.size_bytes);
+    const auto copy = [&](std::uint64_t position, bytes_view piece) {
+      std::memcpy(out.body.writable().data() + position, piece.data(), piece.size());
+    };
+    MOLDAU_TRY(s3_.read_range(key, what.position, what.size_bytes, what.receive ? what.receive : copy));
     return out;
   }
 

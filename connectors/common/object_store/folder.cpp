@@ -21,6 +21,8 @@ constexpr mode_t object_file_mode = 0666;
 constexpr mode_t object_folder_mode = 0777;
 /// Another thread may remove an empty folder just before a file is created in it.
 constexpr int create_attempts = 5;
+/// Small enough to stay in the processor's cache.
+constexpr std::uint64_t read_piece_bytes = 256U << 10U;
 
 std::unexpected<error> file_error(const std::string& action, const fs::path& path, int number = errno) {
   return fail(number == ENOENT ? errc::not_found : errc::io_error,
@@ -141,16 +143,19 @@ class folder final : public client {
     const descriptor file(path, O_RDONLY);
     struct stat status{};
     if (file.get() < 0 || ::fstat(file.get(), &status) != 0) return file_error("open", path);
-    response out{.body = shared_bytes::allocate(what.size_bytes > 0 ? what.size_bytes
-                                                                    : static_cast<std::size_t>(status.st_size))};
-    for (std::size_t done = 0; done < out.body.size();) {
-      const ssize_t count = ::pread(file.get(), out.body.writable().data() + done, out.body.size() - done,
+    const std::uint64_t size = what.size_bytes > 0 ? what.size_bytes : static_cast<std::uint64_t>(status.st_size);
+    shared_bytes buffer = shared_bytes::allocate(what.receive ? std::min(size, read_piece_bytes) : size);
+    for (std::uint64_t done = 0; done < size;) {
+      const mutable_bytes room = buffer.writable().subspan(what.receive ? 0 : done);
+      const ssize_t count = ::pread(file.get(), room.data(), std::min<std::uint64_t>(room.size(), size - done),
                                     static_cast<off_t>(what.position + done));
-      if (count < 0 && errno != EINTR) return file_error("read", path);
+      if (count < 0 && errno == EINTR) continue;
+      if (count < 0) return file_error("read", path);
       if (count == 0) return fail(errc::io_error, path.string() + " is too short");
-      done += static_cast<std::size_t>(std::max<ssize_t>(count, 0));
+      if (what.receive) what.receive(done, room.first(static_cast<std::size_t>(count)));
+      done += static_cast<std::uint64_t>(count);
     }
-    return out;
+    return what.receive ? response{} : response{.body = std::move(buffer)};
   }
 
   [[nodiscard]] result<void> remove_object(const fs::path& path) const {

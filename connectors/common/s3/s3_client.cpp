@@ -161,19 +161,19 @@ result<http_response> s3_client::send_once(const call& what, bool corrects_clock
       .method = what.method, .target = path + url_query(what.query), .headers = what.headers, .body = {what.body}};
   sign_request(request, options_.http.urls.front(), signer, options_.region, std::time(nullptr) + clock_offset_s_);
   std::size_t received = 0;
-  if (!what.into.empty()) {
+  if (what.receive) {
     request.on_body = [&](const http_response&, std::string_view piece) -> result<bool> {
-      if (piece.size() > what.into.size() - received) return connect::fatal("The server ignores ranges of " + what.key);
-      std::ranges::copy(as_bytes(piece), what.into.subspan(received).begin());
+      if (piece.size() > what.range_bytes - received) return connect::fatal("The server ignores ranges of " + what.key);
+      what.receive(received, as_bytes(piece));
       received += piece.size();
       return true;
     };
   }
   const bool is_cleanup = std::string_view(what.action) == "AbortMultipartUpload";
   MOLDAU_TRY_ASSIGN(http_response response, (is_cleanup ? cleanup_http_ : http_)->send(request));
-  if (response.is_success() && received < what.into.size()) {
+  if (response.is_success() && received < what.range_bytes) {
     return connect::retriable("The server sent " + std::to_string(received) + " bytes of " + what.key + " where " +
-                              std::to_string(what.into.size()) + " were requested");
+                              std::to_string(what.range_bytes) + " were requested");
   }
   const bool is_object = std::string_view(what.action) == "GetObject";
   if (response.is_success() && (is_object || !has_failed_late(response.body))) {
@@ -293,10 +293,16 @@ result<void> s3_client::put(const std::string& key, std::string_view body) {
   return {};
 }
 
-result<void> s3_client::read_range(const std::string& key, std::uint64_t from, mutable_bytes into) {
-  MOLDAU_CONNECTOR_ASSERT(!into.empty());
-  call what{.action = "GetObject", .method = "GET", .key = key, .headers = options_.content_headers, .into = into};
-  what.headers.emplace_back("Range", "bytes=" + std::to_string(from) + "-" + std::to_string(from + into.size() - 1));
+result<void> s3_client::read_range(const std::string& key, std::uint64_t from, std::uint64_t size_bytes,
+                                   range_receiver receive) {
+  MOLDAU_CONNECTOR_ASSERT(size_bytes > 0);
+  call what{.action = "GetObject",
+            .method = "GET",
+            .key = key,
+            .headers = options_.content_headers,
+            .receive = std::move(receive),
+            .range_bytes = size_bytes};
+  what.headers.emplace_back("Range", "bytes=" + std::to_string(from) + "-" + std::to_string(from + size_bytes - 1));
   MOLDAU_TRY(send(what));
   return {};
 }

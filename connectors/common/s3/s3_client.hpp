@@ -54,8 +54,10 @@ class s3_client final : public object_store {
 
   /// Writes the object whether or not it exists.
   result<void> put(const std::string& key, std::string_view body);
-  /// Fills `into` from that position, without a copy in between.
-  result<void> read_range(const std::string& key, std::uint64_t from, mutable_bytes into);
+  /// Takes a piece of a range, and its position in the range. A retry begins at 0 again.
+  using range_receiver = std::function<void(std::uint64_t position, bytes_view piece)>;
+  /// Passes exactly `size_bytes` to `receive`, as they arrive.
+  result<void> read_range(const std::string& key, std::uint64_t from, std::uint64_t size_bytes, range_receiver receive);
   /// A missing object is no error.
   result<void> remove(const std::string& key);
 
@@ -71,8 +73,9 @@ class s3_client final : public object_store {
     std::vector<std::pair<std::string, std::string>> query = {};
     http_headers headers = {};
     std::string_view body = {};
-    /// Receives a successful response's body, which must fill it.
-    mutable_bytes into = {};
+    /// Receives a successful response's body, which must have `range_bytes`.
+    range_receiver receive = {};
+    std::uint64_t range_bytes = 0;
   };
 
   result<http_response> send(const call& what);

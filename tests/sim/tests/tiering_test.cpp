@@ -39,14 +39,14 @@ class Tiering : public ::testing::Test {
     return brokers_.live_until([&] { return history().log().log_start() == history().log().log_end(); }, 2min);
   }
 
-  /// The bytes that one fetch from offset 0 returns for each topic.
-  rt::task<std::vector<std::size_t>> fetch(std::vector<std::string> topics) {
+  /// The bytes that one fetch returns for each topic.
+  rt::task<std::vector<std::size_t>> fetch(std::vector<std::string> topics, offset from = offset(0)) {
     session broker("reader", operator_.host().core(), {"broker-1", 9092}, found_, 1min);
     wire::protocol::fetch_request request;
     request.max_wait_ms = 30'000;
     request.min_bytes = 1;
     for (const std::string& topic : topics)
-      request.topics.push_back({.topic = topic, .partitions = {{.partition_max_bytes = 1000}}});
+      request.topics.push_back({.topic = topic, .partitions = {{.fetch_offset = from, .partition_max_bytes = 1000}}});
     static_cast<void>(co_await broker.connect());
     const auto response = co_await broker.call<wire::protocol::fetch_response>(request, 12);
     std::vector<std::size_t> out;
@@ -109,6 +109,28 @@ TEST_F(Tiering, UploadsADamagedPartAgainAndForgetsADeletedTopic) {
   EXPECT_FALSE(brokers_.newest_image()->remote_topics->empty());
   world_.run_for(15min);
   EXPECT_TRUE(brokers_.newest_image()->remote_topics->empty());
+}
+
+TEST_F(Tiering, ReadsSeveralChunksInARequestAndServesAllButADamagedOne) {
+  // Three of these batches are a chunk.
+  constexpr std::size_t batch_bytes = 700'000;
+  constexpr int batches = 18;
+  store_.set_fault(memory_store::fault::down);
+  for (int i = 0; i < batches; ++i) write("history", batch_bytes);
+  store_.set_fault(memory_store::fault::none);
+  ASSERT_TRUE(await_only_remote());
+  ASSERT_EQ(history().remote()->segments.size(), 1U);
+  for (auto& [key, content] : store_.objects()) {
+    if (key.ends_with(".log")) content.writable()[7 * batch_bytes] ^= std::byte{1};
+  }
+  const auto is_served = [&](int at) { return world_.run(operator_.host(), fetch({"history"}, offset(at))).at(0) > 0; };
+  // The first read alone starts only one request ahead.
+  EXPECT_TRUE(is_served(0));
+  world_.run_for(100ms);
+  std::vector<std::uint64_t> chunks_read;
+  for (const std::uint64_t size : store_.urgent_reads()) chunks_read.push_back(size / (3 * batch_bytes));
+  EXPECT_EQ(chunks_read, (std::vector<std::uint64_t>{0, 1, 4})) << "the manifest, the wanted chunk, and those ahead";
+  for (int at = 1; at < batches; ++at) EXPECT_EQ(is_served(at), at / 3 != 2) << at;
 }
 
 TEST_F(Tiering, RecordsWithOldTimestampsDoNotGetASegmentEach) {
