@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -76,6 +77,8 @@ struct inexact_column {
 };
 
 using row = std::vector<connect::value>;
+/// Returns the row with that index, which is valid until the next call.
+using row_source = std::function<result<const row*>(std::size_t index)>;
 
 /// The rows of a query, read as they are asked for: memory holds a few of them. Belongs to the connection, which can do
 /// nothing else as long as it lives.
@@ -133,9 +136,10 @@ class database {
                                                         const std::vector<column>& /*columns*/) {
     return false;
   }
-  /// Inserts all rows in one statement of the open transaction. After an error, roll back.
+  /// Inserts `count` rows in one statement of the open transaction. It asks for each row while the server works on
+  /// the earlier ones, and passes on the source's error. After an error, roll back.
   virtual result<void> bulk_insert(const table_name& /*table*/, const std::vector<column>& /*columns*/,
-                                   std::span<const row* const> /*rows*/) {
+                                   std::size_t /*count*/, const row_source& /*rows*/) {
     return fail(not_possible, "This database has no bulk insert");
   }
   /// Starts a transaction.

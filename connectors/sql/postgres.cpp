@@ -96,11 +96,11 @@ class postgres_database final : public database {
     return in_transaction([&] { return run_pipeline(statement, rows); });
   }
   result<bool> allows_bulk_insert(const table_name& table, const std::vector<column>& columns) override;
-  result<void> bulk_insert(const table_name& table, const std::vector<column>& columns,
-                           std::span<const row* const> rows) override {
+  result<void> bulk_insert(const table_name& table, const std::vector<column>& columns, std::size_t count,
+                           const row_source& rows) override {
     std::vector<std::string> names;
     for (const column& one : columns) names.push_back(one.name);
-    return copy_rows(connection_, "COPY " + quoted(table) + " (" + listed(names) + ") FROM STDIN", columns, rows,
+    return copy_rows(connection_, "COPY " + quoted(table) + " (" + listed(names) + ") FROM STDIN", columns, count, rows,
                      zone_);
   }
   result<void> begin() override {
@@ -424,6 +424,7 @@ result<std::vector<std::vector<std::string>>> postgres_database::unique_keys(con
 
 // COPY ignores rules and GENERATED ALWAYS, refuses views and row security, runs triggers and the checks of foreign keys
 // after all rows, and reads an interval by the column's fields. It also needs bytea in a text form of its own.
+// Every batch asks this. With OFFSET 0 and without a join, the server needs half the time to plan it.
 result<bool> postgres_database::allows_bulk_insert(const table_name& table, const std::vector<column>& columns) {
   std::vector<value> names;
   std::vector<value> bytea_names;
@@ -434,18 +435,23 @@ result<bool> postgres_database::allows_bulk_insert(const table_name& table, cons
   MOLDAU_TRY_ASSIGN(const postgres_result got,
                     ask("SELECT c.relkind = 'r' AND NOT c.relhasrules AND NOT c.relrowsecurity "
                         "AND NOT EXISTS (SELECT 1 FROM pg_trigger t WHERE t.tgrelid = c.oid "
-                        "AND (NOT t.tgisinternal OR t.tgconstrrelid = c.oid)) "
-                        "AND NOT EXISTS (SELECT 1 FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attname = ANY($3) "
+                        "AND (NOT t.tgisinternal OR t.tgconstrrelid = c.oid) OFFSET 0) "
+                        "AND NOT EXISTS (SELECT 1 FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attname = ANY($2) "
                         "AND (a.attidentity = 'a' OR (a.atttypid IN ('interval'::regtype, 'interval[]'::regtype) AND "
                         "a.atttypmod >= 0) "
-                        "OR (a.atttypid = 'bytea'::regtype) <> (a.attname = ANY($4)))) "
-                        "FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE" +
-                            std::string(is_that_table),
-                        {value(table.name), value(table.schema), value::array(names), value::array(bytea_names)}));
+                        "OR (a.atttypid = 'bytea'::regtype) <> (a.attname = ANY($3))) OFFSET 0) "
+                        "FROM pg_class c WHERE c.oid = to_regclass($1)",
+                        {value(quoted(table)), value::array(names), value::array(bytea_names)}));
   return pq().ntuples(got.get()) == 1 && text(got, 0, 0) == "t";
 }
 
 result<std::int64_t> postgres_database::run_pipeline(const std::string& statement, std::span<const row> rows) {
+  if (rows.size() == 1) {
+    // Saves the round trip of preparing.
+    MOLDAU_TRY_ASSIGN(const postgres_result done, execute(statement, rows.front()));
+    if (pq().resultStatus(done.get()) != PGRES_COMMAND_OK) return 0;
+    return connect::detail::parse<std::int64_t>(pq().cmdTuples(done.get())).value_or(0);
+  }
   PGconn* const to = connection_.handle();
   // Parameters without a type take that of their column: text then becomes json or uuid by itself.
   if (pq().sendPrepare(to, "", statement.c_str(), 0, nullptr) == 0) return connection_.last_error();

@@ -12,8 +12,8 @@
 namespace moldau::connectors::sql {
 namespace {
 
-/// The server parses one piece while the next one is being formatted.
-constexpr std::size_t copy_piece_bytes = 16384;
+/// The server parses one piece while the next one is being formatted. libpq sends in multiples of this size.
+constexpr std::size_t copy_piece_bytes = 8192;
 
 /// Escapes the end of `text`, from the position `begin` on.
 result<void> escape_copy_field(std::string& text, std::size_t begin) {
@@ -51,34 +51,48 @@ result<void> append_copy_line(std::string& to, const row& values, const std::vec
   return {};
 }
 
-result<void> send_copy_lines(postgres_connection& to, const std::vector<column>& columns,
-                             std::span<const row* const> rows, const time_zone& zone) {
-  std::string piece;
-  for (std::size_t i = 0; i < rows.size(); ++i) {
-    MOLDAU_TRY(append_copy_line(piece, *rows[i], columns, zone));
-    if (piece.size() < copy_piece_bytes && i + 1 < rows.size()) continue;
-    if (!std::in_range<int>(piece.size())) return fail(not_possible, "A row is too large for COPY");
-    if (pq().putCopyData(to.handle(), piece.data(), static_cast<int>(piece.size())) != 1) return to.last_error();
+/// Formats rows in COPY's text format, one piece at a time.
+struct copy_text {
+  const std::vector<column>& columns;
+  std::size_t count;
+  const row_source& rows;
+  const time_zone& zone;
+  std::size_t next_row = 0;
+  /// Empty after the last row.
+  std::string piece = {};
+
+  result<void> format_next_piece() {
     piece.clear();
+    for (; next_row < count && piece.size() < copy_piece_bytes; ++next_row) {
+      MOLDAU_TRY_ASSIGN(const row* const values, rows(next_row));
+      MOLDAU_TRY(append_copy_line(piece, *values, columns, zone));
+    }
+    if (!std::in_range<int>(piece.size())) return fail(not_possible, "A row is too large for COPY");
+    return {};
   }
-  return {};
-}
+};
 
 }  // namespace
 
 result<void> copy_rows(postgres_connection& to, const std::string& statement, const std::vector<column>& columns,
-                       std::span<const row* const> rows, const time_zone& zone) {
+                       std::size_t count, const row_source& rows, const time_zone& zone) {
   if (pq().sendQuery(to.handle(), statement.c_str()) == 0) return to.last_error();
+  copy_text text{.columns = columns, .count = count, .rows = rows, .zone = zone};
+  // The server starts the COPY meanwhile.
+  result<void> sent = text.format_next_piece();
   if (const postgres_result begun = to.next_result(); pq().resultStatus(begun.get()) != PGRES_COPY_IN) {
     const std::unexpected<error> why = to.last_error(begun.get());
     static_cast<void>(to.finish_request());
     return why;
   }
-  const result<void> sent = send_copy_lines(to, columns, rows, zone);
+  while (sent && !text.piece.empty()) {
+    const bool is_queued = pq().putCopyData(to.handle(), text.piece.data(), static_cast<int>(text.piece.size())) == 1;
+    sent = is_queued ? text.format_next_piece() : to.last_error();
+  }
   if (pq().putCopyEnd(to.handle(), nullptr) != 1) return fail(connection_lost, to.last_error().error().message);
   MOLDAU_TRY_ASSIGN(const postgres_result done, to.finish_request());
   MOLDAU_TRY(sent);
-  if (connect::detail::parse<std::size_t>(pq().cmdTuples(done.get())) != rows.size()) {
+  if (connect::detail::parse<std::size_t>(pq().cmdTuples(done.get())) != count) {
     return fail(not_possible, "PostgreSQL: COPY didn't write all of its rows");
   }
   return {};

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <span>
+#include <cstddef>
 #include <string>
 #include <vector>
 
@@ -14,9 +14,9 @@ namespace moldau::connectors::sql {
 }
 
 /// Runs `statement`, a COPY FROM STDIN, and sends the rows in its text format while the server reads them.
-/// Errors: the server's; `row_refused` for a zero in a text; `not_possible` for bytes outside a bytea column. Some rows
-/// may be written then: roll back.
+/// Errors: the server's; those of `rows`; `row_refused` for a zero in a text; `not_possible` for bytes outside a bytea
+/// column. Some rows may be written then: roll back.
 result<void> copy_rows(postgres_connection& to, const std::string& statement, const std::vector<column>& columns,
-                       std::span<const row* const> rows, const time_zone& zone);
+                       std::size_t count, const row_source& rows, const time_zone& zone);
 
 }  // namespace moldau::connectors::sql

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/assert.hpp"
 #include "common/topic_lookup.hpp"
 
 namespace moldau::connectors::sql {
@@ -34,6 +35,8 @@ constexpr std::size_t bulk_rows_min = 100;
 /// How many other rows are tried to learn whether an unclassified error is one record's fault.
 constexpr int probe_rows_max = 20;
 constexpr std::size_t written_rows_max = 100;
+/// A refusal costs a streamed batch its work so far, so rows are only streamed after this many batches without one.
+constexpr int clean_batches_min = 4;
 
 }  // namespace
 
@@ -249,24 +252,40 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
   return known;
 }
 
-result<sql_sink_task::pending_row> sql_sink_task::make_row(const record& one, std::shared_ptr<const topic_plan>& how) {
-  if (!how || how->statement.text.empty() || !how->layout.fits(one, options_)) {
-    how = nullptr;
-    MOLDAU_TRY_ASSIGN(how, plan(one));
+result<sql_sink_task::pending_row> sql_sink_task::make_row(const record& one, conversion when, current_plan& how) {
+  if (!how.plan || how.plan->statement.text.empty() || !how.plan->layout.fits(one, options_)) {
+    how = {};
+    MOLDAU_TRY_ASSIGN(how.plan, plan(one));
+    const auto known = bulk_inserts_.find(how.plan->statement.text);
+    how.is_streamed = when == conversion::streamed && known != bulk_inserts_.end() && known->second;
   }
-  MOLDAU_TRY_ASSIGN(row values, how->statement.values(*database_, how->layout, one, options_));
-  return pending_row{.from = &one, .plan = how, .values = std::move(values)};
+  pending_row out{.from = &one, .plan = how.plan, .is_converted = !how.is_streamed};
+  if (out.is_converted) MOLDAU_TRY(convert(out, out.values));
+  return out;
 }
 
-/// Turns the records that aren't written yet into rows, and reports those that can't be one. Partitions whose records
-/// will come again go into `rewound`.
-result<void> sql_sink_task::collect_rows(std::span<const record> records, std::set<partition_name>& rewound,
-                                         std::vector<pending_row>& rows, positions& ends) {
+result<void> sql_sink_task::convert(const pending_row& one, row& out) const {
+  return one.plan->statement.convert(*database_, one.plan->layout, *one.from, options_, out);
+}
+
+bool sql_sink_task::convert_remaining(std::span<pending_row> rows) const {
+  for (pending_row& one : rows) {
+    if (!one.is_converted && !convert(one, one.values)) return false;
+    one.is_converted = true;
+  }
+  return true;
+}
+
+/// Turns the records that aren't written yet into rows, and reports those that can't be one. With `streamed`, it
+/// returns false instead of reporting. Partitions whose records will come again go into `rewound`.
+result<bool> sql_sink_task::collect_rows(std::span<const record> records, conversion when,
+                                         std::set<partition_name>& rewound, std::vector<pending_row>& rows,
+                                         positions& ends) {
   // Most records are like the one before: from the same partition, and written in the same way.
   const record* before = nullptr;
   owned_partition* of = nullptr;
   written_position* end = nullptr;
-  std::shared_ptr<const topic_plan> how;
+  current_plan how;
   bool is_rewound = false;
   bool has_fresh_tables = false;
   for (const record& one : records) {
@@ -283,7 +302,7 @@ result<void> sql_sink_task::collect_rows(std::span<const record> records, std::s
       is_rewound = rewound.contains(which);
       end = nullptr;
     }
-    if (before != nullptr && one.topic != before->topic) how = nullptr;
+    if (before != nullptr && one.topic != before->topic) how = {};
     before = &one;
     if (is_rewound || (one.original_offset >= of->written_from && one.original_offset < of->written_until)) continue;
     if (end == nullptr) {
@@ -292,35 +311,47 @@ result<void> sql_sink_task::collect_rows(std::span<const record> records, std::s
     }
     end->next = one.original_offset + 1;
     end->last_timestamp_ms = one.timestamp_ms;
-    auto made = make_row(one, how);
+    auto made = make_row(one, when, how);
+    if (!made && made.error().code == row_refused) {
+      clean_batches_ = 0;
+      if (when == conversion::streamed) return false;
+    }
     if (!made && made.error().code == row_refused && !std::exchange(has_fresh_tables, true)) {
       // The table may have been changed to take such records.
       forget_tables();
-      how = nullptr;
-      made = make_row(one, how);
+      how = {};
+      made = make_row(one, when, how);
     }
     if (!made) {
       if (made.error().code != row_refused) return std::unexpected(made.error());
       MOLDAU_TRY(context_->report(one, {row_refused, place_of(one) + ": " + made.error().message}));
-    } else if (!how->statement.text.empty()) {
+    } else if (!how.plan->statement.text.empty()) {
       rows.push_back(*std::move(made));
     }
   }
-  return {};
+  return true;
 }
 
 result<void> sql_sink_task::write(std::span<const record> records) {
   MOLDAU_TRY(connect());
   MOLDAU_TRY(database_->update_session_zone());
   if (std::chrono::steady_clock::now() - tables_since_ > table_cache_time) forget_tables();
+  conversion when = clean_batches_ >= clean_batches_min ? conversion::streamed : conversion::ahead;
+  clean_batches_ = std::min(clean_batches_ + 1, clean_batches_min);
   std::set<partition_name> rewound;
   for (int round = 0; round < most_rounds; ++round) {
     std::vector<pending_row> rows;
     rows.reserve(records.size());
     positions ends;
-    MOLDAU_TRY(collect_rows(records, rewound, rows, ends));
-    if (ends.empty()) return {};
-    auto done = commit(rows, ends, write_mode::bulk);
+    MOLDAU_TRY_ASSIGN(const bool is_complete, collect_rows(records, when, rewound, rows, ends));
+    if (is_complete && ends.empty()) return {};
+    result<bool> done = is_complete ? commit(rows, ends, write_mode::bulk) : false;
+    if (!is_complete || (!done && done.error().code != connection_lost && !convert_remaining(rows))) {
+      // Nothing is written or reported yet.
+      MOLDAU_CONNECTOR_ASSERT(when == conversion::streamed);
+      when = conversion::ahead;
+      continue;
+    }
     if (!done && !used_bulk_inserts_.empty() && done.error().code != row_refused &&
         done.error().code != connection_lost) {
       // Single statements may succeed where a bulk insert doesn't, for example within a statement timeout.
@@ -384,17 +415,17 @@ result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const posi
 result<void> sql_sink_task::write_together(std::span<const pending_row> rows, write_mode mode) {
   struct run_of_rows {
     const topic_plan* plan = nullptr;
-    std::vector<const row*> rows;
+    std::vector<const pending_row*> rows;
   };
   std::map<std::string_view, run_of_rows> runs;  // By table.
   const auto flush = [&](run_of_rows& one) -> result<void> {
-    const std::vector<const row*> all = std::exchange(one.rows, {});
+    const std::vector<const pending_row*> all = std::exchange(one.rows, {});
     const row_statement& statement = one.plan->statement;
     if (mode != write_mode::bulk || all.size() < bulk_rows_min) return write_each(*one.plan, all);
     MOLDAU_TRY_ASSIGN(const bool is_allowed, allows_bulk_insert(statement));
     if (!is_allowed) return write_each(*one.plan, all);
     used_bulk_inserts_.try_emplace(statement.text, &statement);
-    return database_->bulk_insert(statement.inserts_into.value(), statement.columns, all);
+    return write_bulk(statement, all);
   };
   run_of_rows* run = nullptr;
   for (const pending_row& one : rows) {
@@ -404,16 +435,29 @@ result<void> sql_sink_task::write_together(std::span<const pending_row> rows, wr
       run->plan = one.plan.get();
     }
     if (!run->rows.empty() && std::cmp_greater_equal(run->rows.size(), options_.batch_rows)) MOLDAU_TRY(flush(*run));
-    run->rows.push_back(&one.values);
+    run->rows.push_back(&one);
   }
   for (auto& [table, rest] : runs) MOLDAU_TRY(flush(rest));
   return {};
 }
 
-result<void> sql_sink_task::write_each(const topic_plan& how, std::span<const row* const> rows) {
+result<void> sql_sink_task::write_bulk(const row_statement& statement, std::span<const pending_row* const> rows) {
+  row values;
+  const auto row_at = [&](std::size_t index) -> result<const row*> {
+    if (rows[index]->is_converted) return &rows[index]->values;
+    MOLDAU_TRY(convert(*rows[index], values));
+    return &values;
+  };
+  return database_->bulk_insert(statement.inserts_into.value(), statement.columns, rows.size(), row_at);
+}
+
+result<void> sql_sink_task::write_each(const topic_plan& how, std::span<const pending_row* const> rows) {
   std::vector<row> copies;
   copies.reserve(rows.size());
-  for (const row* const one : rows) copies.push_back(*one);
+  for (const pending_row* const one : rows) {
+    copies.push_back(one->values);
+    if (!one->is_converted) MOLDAU_TRY(convert(*one, copies.back()));
+  }
   MOLDAU_TRY_ASSIGN(const std::int64_t found, database_->run_each(how.statement.text, copies));
   if (std::cmp_greater_equal(found, rows.size())) {
     if (written_rows_.size() >= written_rows_max) written_rows_.clear();

@@ -65,7 +65,16 @@ class sql_sink_task final : public connect::sink_task {
   struct pending_row {
     const connect::record* from = nullptr;
     std::shared_ptr<const topic_plan> plan;
-    row values;
+    /// Empty until `is_converted`.
+    row values = {};
+    bool is_converted = false;
+  };
+  enum class conversion : std::uint8_t {
+    /// Before the transaction. Refused records are reported and left out.
+    ahead,
+    /// Rows of a bulk insert are converted while the server works on the earlier ones. If a record is refused, the
+    /// batch is rolled back and repeated with `ahead`.
+    streamed,
   };
   enum class write_mode : std::uint8_t {
     /// Long runs of inserts by `database::bulk_insert` where the table allows it, and all else as `together`.
@@ -84,15 +93,24 @@ class sql_sink_task final : public connect::sink_task {
   /// Errors: fatal if the records from `of.restart_offset` on could undo those that a restore has lost.
   result<void> check_restart(const connect::record& first, const owned_partition& of) const;
   result<bool> verify_topic(const connect::record& first, owned_partition& of);
-  result<void> collect_rows(std::span<const connect::record> records, std::set<partition_name>& rewound,
-                            std::vector<pending_row>& rows, positions& ends);
-  result<pending_row> make_row(const connect::record& one, std::shared_ptr<const topic_plan>& how);
+  result<bool> collect_rows(std::span<const connect::record> records, conversion when,
+                            std::set<partition_name>& rewound, std::vector<pending_row>& rows, positions& ends);
+  /// The plan of the previous record.
+  struct current_plan {
+    std::shared_ptr<const topic_plan> plan = {};
+    bool is_streamed = false;
+  };
+  result<pending_row> make_row(const connect::record& one, conversion when, current_plan& how);
+  result<void> convert(const pending_row& one, row& out) const;
+  /// Converts the rows that were left to a bulk insert. False if one can't be.
+  bool convert_remaining(std::span<pending_row> rows) const;
   void forget_tables();
   result<void> write(std::span<const connect::record> records);
   result<std::shared_ptr<const topic_plan>> plan(const connect::record& one);
   result<bool> commit(std::span<const pending_row> rows, const positions& ends, write_mode mode);
   result<void> write_together(std::span<const pending_row> rows, write_mode mode);
-  result<void> write_each(const topic_plan& how, std::span<const row* const> rows);
+  result<void> write_each(const topic_plan& how, std::span<const pending_row* const> rows);
+  result<void> write_bulk(const row_statement& statement, std::span<const pending_row* const> rows);
   /// Whether the table allowed a bulk insert when it was last asked.
   result<bool> allows_bulk_insert(const row_statement& statement);
   result<void> write_one_by_one(std::span<const pending_row> rows);
@@ -121,6 +139,8 @@ class sql_sink_task final : public connect::sink_task {
   /// When `tables_` was last emptied.
   std::chrono::steady_clock::time_point tables_since_;
   std::int64_t failures_ = 0;
+  /// Batches since the last one with a record that couldn't be converted, up to `clean_batches_min`.
+  int clean_batches_ = 0;
 };
 
 }  // namespace moldau::connectors::sql

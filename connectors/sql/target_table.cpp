@@ -103,17 +103,17 @@ bool may_have_stand_in_default(const connect::schema& type) {
 
 }  // namespace
 
-result<row> row_statement::values(const database& to, const record_layout& layout, const record& one,
-                                  const sink_options& options) const {
+result<void> row_statement::convert(const database& to, const record_layout& layout, const record& one,
+                                    const sink_options& options, row& out) const {
   MOLDAU_CONNECTOR_ASSERT(columns.size() == parameters.size());
-  row out;
+  out.clear();
   out.reserve(parameters.size());
   for (std::size_t i = 0; i < parameters.size(); ++i) {
     MOLDAU_TRY_ASSIGN(value fitted, column_parameter(to, layout.value_of(one, options, parameters[i]),
                                                      layout.fields()[parameters[i]], columns[i], options));
     out.push_back(std::move(fitted));
   }
-  return out;
+  return {};
 }
 
 const column* target_table::find(std::string_view field) const {

@@ -20,9 +20,9 @@ struct row_statement {
   /// Set if the statement is a plain INSERT of `columns`, which `database::bulk_insert` may be able to replace.
   std::optional<table_name> inserts_into;
 
-  /// A record's parameters. Errors: `row_refused` if a column would change its value.
-  [[nodiscard]] result<row> values(const database& to, const record_layout& layout, const connect::record& one,
-                                   const sink_options& options) const;
+  /// Replaces `out` with a record's parameters. Errors: `row_refused` if a column would change its value.
+  [[nodiscard]] result<void> convert(const database& to, const record_layout& layout, const connect::record& one,
+                                     const sink_options& options, row& out) const;
 };
 
 /// A table that is written to: knows its columns, creates and extends it, and makes the statements.
