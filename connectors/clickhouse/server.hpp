@@ -35,6 +35,14 @@ struct server_options {
 /// An insert has failed with an unknown code while the server parsed its rows or evaluated an expression over them.
 inline constexpr errc suspected_rows = errc::invalid_request;
 
+/// An insert that owns its rows.
+struct insert_request {
+  std::string statement;
+  std::string header;
+  std::string rows;
+  query_settings settings;
+};
+
 /// ClickHouse's HTTP interface.
 ///
 /// Errors are retriable if they may pass; a statement may have taken effect then. `errc::invalid_record` means that the

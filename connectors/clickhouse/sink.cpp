@@ -4,6 +4,7 @@
 #include <random>
 #include <utility>
 
+#include "common/deferred_put.hpp"
 #include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
 
@@ -61,6 +62,7 @@ result<void> clickhouse_sink_task::start(const connect::settings& with, connect:
   }
   options_.server.http.is_cancelled = [&context] { return context.is_stopping(); };
   server_.emplace(options_.server);
+  background_.emplace(options_.server);
   if (options_.is_exactly_once) states_.emplace(*server_, options_);
   return {};
 }
@@ -93,7 +95,9 @@ bool clickhouse_sink_task::is_flush_due() {
 result<void> clickhouse_sink_task::put(std::span<const record> records) {
   is_in_put_ = true;
   enqueue(records);
-  result<void> done = is_flush_due() ? flush_all() : result<void>();
+  const bool is_deferred =
+      !records.empty() && options_.buffer_records == 0 && failures_ == 0 && deferred_put(*context_).request();
+  result<void> done = is_flush_due() ? flush_all(is_deferred) : result<void>();
   for (auto& [id, one] : streams_) {
     for (auto at = one.queue.rbegin(); at != one.queue.rend() && at->is_lent(); ++at) at->keep_copy();
   }
@@ -101,17 +105,70 @@ result<void> clickhouse_sink_task::put(std::span<const record> records) {
   return done;
 }
 
-result<void> clickhouse_sink_task::flush_all() {
-  for (auto& [id, one] : streams_) {
-    if (one.queue.empty()) continue;
-    if (auto done = flush(id, one, one.queue.back()->original_offset + 1); !done) {
-      context_->retry_after_ms(data::backoff_ms(100, failures_ - 1, 12'800));
-      return done;
-    }
+result<void> clickhouse_sink_task::flush_all(bool is_deferred) {
+  if (auto done = write_streams(is_deferred); !done) {
+    context_->retry_after_ms(data::backoff_ms(100, failures_ - 1, 12'800));
+    return done;
   }
   failures_ = 0;
   buffering_since_.reset();
   return {};
+}
+
+result<void> clickhouse_sink_task::write_streams(bool is_deferred) {
+  bool has_started_insert = false;
+  for (auto& [id, one] : streams_) {
+    if (one.queue.empty() || (in_flight_ == id && one.queue.back()->original_offset < one.state->end)) continue;
+    const std::int64_t complete_until = one.queue.back()->original_offset + 1;
+    MOLDAU_TRY_ASSIGN(const bool is_started, is_deferred ? start_insert(id, one) : false);
+    if (!is_started) MOLDAU_TRY(flush(id, one, complete_until));
+    has_started_insert = has_started_insert || is_started;
+  }
+  // An insert of the previous `put` must not outlast this one.
+  if (!has_started_insert) MOLDAU_TRY(finish_insert());
+  for (auto& [id, one] : streams_) {
+    if (one.state) MOLDAU_TRY(drop_written(id, one));
+  }
+  return {};
+}
+
+result<bool> clickhouse_sink_task::start_insert(const stream_id& id, stream& from) {
+  const auto writer = writers_.find(id.table);
+  if (writer == writers_.end() || !from.state) return false;
+  const std::size_t sent = count_before(from.queue, from.state->end);
+  const auto records = std::span(from.queue).subspan(sent);
+  if ((sent > 0 && in_flight_ != id) || records.empty() || records.size() > from.batch_rows) return false;
+  std::optional<insert_request> request = writer->second.prepare(records);
+  if (!request) return false;
+  const std::optional<stream_id> previous = in_flight_;
+  // The next state says that all earlier records are written, so it must wait for them too.
+  MOLDAU_TRY_ASSIGN(const bool has_succeeded, finish_insert());
+  if (!has_succeeded) return false;
+  const result<bool> is_ours = begin_batch(id, from, records);
+  if (!is_ours) ++failures_;
+  if (!is_ours || !*is_ours) return is_ours;
+  request->settings.emplace(token_setting, from.state->token);
+  background_->start(*std::move(request));
+  in_flight_ = id;
+  // Only now, so that the server doesn't wait while the records are freed.
+  if (previous) MOLDAU_TRY(drop_written(*previous, streams_.at(*previous)));
+  return true;
+}
+
+result<bool> clickhouse_sink_task::finish_insert() {
+  if (!in_flight_) return true;
+  const stream_id id = *std::exchange(in_flight_, std::nullopt);
+  stream& from = streams_.at(id);
+  const result<void> inserted = background_->wait(*context_);
+  if (inserted) {
+    from.state->begin = from.state->end;
+    from.has_unrecorded_success = true;
+    from.batch_rows = std::min(from.batch_rows * 2, batch_rows_max);
+  } else {
+    MOLDAU_TRY(flush(id, from, 0, inserted.error()));
+  }
+  deferred_put(*context_).confirm();
+  return inserted.has_value();
 }
 
 result<std::vector<topic_offset>> clickhouse_sink_task::pre_commit(std::vector<topic_offset> handed_over) {
@@ -138,14 +195,21 @@ result<std::vector<topic_offset>> clickhouse_sink_task::pre_commit(std::vector<t
 
 void clickhouse_sink_task::close(std::span<const topic_offset> partitions) {
   for (const topic_offset& one : partitions) {
+    if (in_flight_ && in_flight_->topic == one.topic && in_flight_->partition == one.partition) abandon_insert();
     std::erase_if(streams_, [&](const auto& entry) {
       return entry.first.topic == one.topic && entry.first.partition == one.partition;
     });
   }
 }
 
-result<void> clickhouse_sink_task::flush(const stream_id& id, stream& from, std::int64_t complete_until) {
-  auto done = write_queue(id, from, complete_until);
+void clickhouse_sink_task::abandon_insert() {
+  if (std::exchange(in_flight_, std::nullopt)) background_->cancel();
+}
+
+result<void> clickhouse_sink_task::flush(const stream_id& id, stream& from, std::int64_t complete_until,
+                                         std::optional<error> failure) {
+  MOLDAU_TRY(finish_insert());
+  auto done = write_queue(id, from, complete_until, std::move(failure));
   if (!done && done.error().code == errc::not_found && options_.drops_without_table) {
     context_->log(severity::warning, "Dropped " + std::to_string(from.queue.size()) +
                                          " records (suppressTableExistenceException). " + done.error().message);
@@ -170,7 +234,8 @@ result<table_writer*> clickhouse_sink_task::writer_for(const table_name& name) {
   return &writers_.try_emplace(name, *server_, options_, *context_, std::move(table)).first->second;
 }
 
-result<void> clickhouse_sink_task::write_queue(const stream_id& id, stream& from, std::int64_t complete_until) {
+result<void> clickhouse_sink_task::write_queue(const stream_id& id, stream& from, std::int64_t complete_until,
+                                               std::optional<error> failure) {
   MOLDAU_TRY_ASSIGN(table_writer* const writer, writer_for(id.table));
   if (!from.state) {
     MOLDAU_TRY_ASSIGN(batch_state stored, states_ ? states_->load(id) : batch_state());
@@ -183,13 +248,15 @@ result<void> clickhouse_sink_task::write_queue(const stream_id& id, stream& from
     const std::size_t count = count_before(from.queue, state.end);
     // Also after a restart behind the stored batch: offsets are only committed past a batch that was written.
     if (count == 0) {
-      MOLDAU_TRY(begin_batch(id, from, std::min(from.queue.size(), from.batch_rows)));
+      failure.reset();
+      MOLDAU_TRY(begin_batch(id, from, std::span(from.queue).first(std::min(from.queue.size(), from.batch_rows))));
       continue;
     }
     // A part of the batch would use up the token of the whole.
     if (std::max(complete_until, from.queue.back()->original_offset + 1) < state.end) return {};
 
-    const auto inserted = writer->insert(std::span(from.queue).first(count), state.token);
+    const auto inserted =
+        writer->insert(std::span(from.queue).first(count), state.token, std::exchange(failure, std::nullopt));
     if (inserted) {
       from.batch_rows = std::min(from.batch_rows * 2, batch_rows_max);
     } else if (inserted.error().code != errc::invalid_record) {
@@ -197,7 +264,7 @@ result<void> clickhouse_sink_task::write_queue(const stream_id& id, stream& from
     } else if (count > 1) {
       // The server has written nothing of this batch, so a shorter one may replace it.
       from.batch_rows = count / 2;
-      MOLDAU_TRY(begin_batch(id, from, from.batch_rows));
+      MOLDAU_TRY(begin_batch(id, from, std::span(from.queue).first(from.batch_rows)));
       continue;
     } else {
       const record& refused = *from.queue.front();
@@ -229,8 +296,8 @@ result<void> clickhouse_sink_task::drop_written(const stream_id& id, stream& fro
   return {};
 }
 
-result<void> clickhouse_sink_task::begin_batch(const stream_id& id, stream& from, std::size_t count) {
-  const auto records = std::span(from.queue).first(count);
+result<bool> clickhouse_sink_task::begin_batch(const stream_id& id, stream& from,
+                                               std::span<const queued_record> records) {
   batch_state next = from.state.value();
   ++next.step;
   next.begin = records.front()->original_offset;
@@ -241,7 +308,8 @@ result<void> clickhouse_sink_task::begin_batch(const stream_id& id, stream& from
   }
   for (const queued_record& one : records)
     next.timestamp_max_ms = std::max(next.timestamp_max_ms, one->timestamp_ms.value_or(-1));
-  return advance(id, from, next);
+  MOLDAU_TRY(advance(id, from, next));
+  return from.state->token == next.token;
 }
 
 result<void> clickhouse_sink_task::advance(const stream_id& id, stream& from, const batch_state& next) {

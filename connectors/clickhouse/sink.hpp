@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "background_insert.hpp"
 #include "sink_config.hpp"
 #include "state_table.hpp"
 #include "table_writer.hpp"
@@ -32,12 +33,16 @@ class clickhouse_sink final : public connect::identical_tasks {
 ///
 /// A retry sends the same batch with the same token. With `exactlyOnce` the batch is recorded in the state table, so
 /// that this also holds after a restart or a rebalance.
+///
+/// If the worker allows it, `put` returns while its last insert is in flight, and the next `put` encodes its records
+/// before it waits for that insert. The server has only one insert at a time, so the order is kept.
 class clickhouse_sink_task final : public connect::sink_task {
  public:
   result<void> start(const connect::settings& with, connect::sink_context& context) override;
   result<void> put(std::span<const connect::record> records) override;
   result<std::vector<connect::topic_offset>> pre_commit(std::vector<connect::topic_offset> handed_over) override;
   void close(std::span<const connect::topic_offset> partitions) override;
+  void stop() override { abandon_insert(); }
 
  private:
   struct stream {
@@ -53,14 +58,23 @@ class clickhouse_sink_task final : public connect::sink_task {
 
   void enqueue(std::span<const connect::record> records);
   [[nodiscard]] bool is_flush_due();
-  result<void> flush_all();
-  /// The worker has handed over every record before `complete_until`.
-  result<void> flush(const stream_id& id, stream& from, std::int64_t complete_until);
-  result<void> write_queue(const stream_id& id, stream& from, std::int64_t complete_until);
+  result<void> flush_all(bool is_deferred);
+  result<void> write_streams(bool is_deferred);
+  /// Sends the stream's new records as the next batch, without waiting for the response. False if they need `flush`.
+  result<bool> start_insert(const stream_id& id, stream& from);
+  /// Waits for the insert in flight, if there is one. False if it had failed, and its stream has been flushed instead.
+  /// Written records stay in the queue until `drop_written`.
+  result<bool> finish_insert();
+  /// Its outcome stays unknown, as after a timeout.
+  void abandon_insert();
+  /// The worker has handed over every record before `complete_until`. `failure` is that of the open batch's insert.
+  result<void> flush(const stream_id& id, stream& from, std::int64_t complete_until, std::optional<error> failure = {});
+  result<void> write_queue(const stream_id& id, stream& from, std::int64_t complete_until,
+                           std::optional<error> failure);
   result<table_writer*> writer_for(const table_name& name);
   result<void> drop_written(const stream_id& id, stream& from);
-  /// Proposes the first `count` records as the next batch. Another task's proposal may win.
-  result<void> begin_batch(const stream_id& id, stream& from, std::size_t count);
+  /// Proposes these records as the next batch. False if another task's proposal has won.
+  result<bool> begin_batch(const stream_id& id, stream& from, std::span<const queued_record> records);
   result<void> advance(const stream_id& id, stream& from, const batch_state& next);
   void adopt(const stream_id& id, stream& from, batch_state stored);
 
@@ -68,6 +82,9 @@ class clickhouse_sink_task final : public connect::sink_task {
   connect::sink_context* context_ = nullptr;
   std::optional<server> server_;
   std::optional<state_table> states_;
+  std::optional<background_insert> background_;
+  /// The stream whose open batch `background_` is sending. Its records stay in the queue.
+  std::optional<stream_id> in_flight_;
   std::map<table_name, table_writer> writers_;
   std::map<stream_id, stream> streams_;
   std::optional<std::chrono::steady_clock::time_point> buffering_since_;

@@ -28,17 +28,26 @@ result<bool> table_writer::refresh() {
   return has_changed;
 }
 
-result<void> table_writer::insert(std::span<queued_record> records, const std::string& token) {
+std::optional<insert_request> table_writer::prepare(std::span<queued_record> records) {
+  if (needs_refresh_) return std::nullopt;
+  encode(records);
+  if (needs_refresh_ || body_.empty()) return std::nullopt;
+  insert_request out = request_without_rows();
+  out.rows = body_;
+  return out;
+}
+
+result<void> table_writer::insert(std::span<queued_record> records, const std::string& token,
+                                  std::optional<error> failure) {
   while (true) {
     const encoded_batch batch = encode(records);
-    // Nothing is left out because of an outdated definition. Without a header, the server wouldn't notice a new type.
-    if (!batch.misfits.empty() || !batch.unknown_fields.empty() || !has_header()) {
+    if (needs_refresh_) {
       MOLDAU_TRY_ASSIGN(const bool has_changed, refresh());
       if (has_changed) continue;
     }
     MOLDAU_TRY(report(batch));
     if (body_.empty()) return {};
-    auto sent = send(body_, token);
+    auto sent = failure ? std::unexpected(*std::exchange(failure, std::nullopt)) : send(body_, token);
     if (!sent && sent.error().code == suspected_rows) sent = send_after_probe(token);
     if (sent || sent.error().retriable()) return sent;
     MOLDAU_TRY_ASSIGN(const bool has_changed, refresh());
@@ -55,6 +64,8 @@ table_writer::encoded_batch table_writer::encode(std::span<queued_record> record
       out.misfits.emplace_back(&one, std::move(done.error().message));
     }
   }
+  // Nothing is left out because of an outdated definition. Without a header, the server wouldn't notice a new type.
+  needs_refresh_ = !out.misfits.empty() || !out.unknown_fields.empty() || !has_header();
   return out;
 }
 
@@ -83,16 +94,23 @@ result<void> table_writer::send_after_probe(const std::string& token) {
   return sent || sent.error().code != suspected_rows ? sent : connect::bad_data(sent.error().message);
 }
 
-result<void> table_writer::send(std::string_view rows, const std::string& token) {
+insert_request table_writer::request_without_rows() const {
   std::string names;
   for (const std::string& name : rows_.column_names()) names += (names.empty() ? "" : ",") + quote_name(name);
   std::string format = has_header() ? "RowBinaryWithNamesAndTypes" : "RowBinaryWithDefaults";
   if (has_header() && rows_.has_defaults()) format += "AndDefaults";
-  query_settings settings = {{"insert_deduplication_token", token}};
-  if (rows_.has_json()) settings.emplace("input_format_binary_read_json_as_string", "1");
-  const std::string header = has_header() ? rows_.header() : "";
-  return server_.insert("INSERT INTO " + table_.name.sql() + " (" + names + ") FORMAT " + format, {header, rows},
-                        std::move(settings));
+  insert_request out{.statement = "INSERT INTO " + table_.name.sql() + " (" + names + ") FORMAT " + format,
+                     .header = has_header() ? rows_.header() : "",
+                     .rows = {},
+                     .settings = {}};
+  if (rows_.has_json()) out.settings.emplace("input_format_binary_read_json_as_string", "1");
+  return out;
+}
+
+result<void> table_writer::send(std::string_view rows, const std::string& token) {
+  insert_request request = request_without_rows();
+  request.settings.emplace(token_setting, token);
+  return server_.insert(request.statement, {request.header, rows}, std::move(request.settings));
 }
 
 }  // namespace moldau::connectors::clickhouse

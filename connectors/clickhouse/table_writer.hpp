@@ -16,6 +16,8 @@ namespace moldau::connectors::clickhouse {
 /// "orders-0 offset 7", for messages.
 [[nodiscard]] std::string position_text(const connect::record& one);
 
+inline constexpr const char* token_setting = "insert_deduplication_token";
+
 /// A record that waits for its insert. Most are written during their `put`, so they are copied only when that returns.
 class queued_record {
  public:
@@ -44,7 +46,11 @@ class table_writer {
 
   /// Reports and marks each record that doesn't fit, and inserts the others in one statement.
   /// Errors: those of `server`, and fatal ones if a record can't be reported.
-  result<void> insert(std::span<queued_record> records, const std::string& token);
+  /// With `failure`, the first attempt was a prepared request of these records, and has ended so.
+  result<void> insert(std::span<queued_record> records, const std::string& token, std::optional<error> failure = {});
+  /// Encodes a request without sending or reporting anything. Nothing if the records need `insert`: if one doesn't
+  /// fit, or if the table must be read again. The caller adds the token.
+  [[nodiscard]] std::optional<insert_request> prepare(std::span<queued_record> records);
 
  private:
   struct encoded_batch {
@@ -54,6 +60,7 @@ class table_writer {
 
   encoded_batch encode(std::span<queued_record> records);
   result<void> report(const encoded_batch& batch);
+  [[nodiscard]] insert_request request_without_rows() const;
   result<void> send(std::string_view rows, const std::string& token);
   /// The rows are at fault if the same statement succeeds without them, and fails again with them.
   result<void> send_after_probe(const std::string& token);
@@ -67,6 +74,8 @@ class table_writer {
   table_definition table_;
   row_writer rows_;
   std::string body_;
+  /// The last batch had to be checked against the table's current definition, so the next one probably has to be too.
+  bool needs_refresh_ = false;
   std::set<std::string> logged_fields_;
 };
 

@@ -12,6 +12,7 @@
 #include <set>
 #include <vector>
 
+#include "common/deferred_put.hpp"
 #include "common/tests/random_values.hpp"
 #include "common/tests/scripted_server.hpp"
 #include "common/topic_lookup.hpp"
@@ -416,7 +417,7 @@ TEST_F(AgainstClickHouse, ARefusedRowRepeatsNoOtherIfTheServerParsesSmallBlocks)
 // and responses get lost. The records go to two tables, and the server refuses some of them.
 TEST_F(AgainstClickHouse, EachRowArrivesOnceThroughKillsZombiesAndLostResponses) {
   constexpr std::int64_t total = 120;
-  for (const unsigned seed : {1U, 2U}) {
+  for (const unsigned seed : {1U, 2U, 3U, 4U}) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     SetUp();
     create("id Int64, CONSTRAINT lucky CHECK id % 50 != 13");
@@ -446,6 +447,8 @@ TEST_F(AgainstClickHouse, EachRowArrivesOnceThroughKillsZombiesAndLostResponses)
       ASSERT_LT(step, 2000);
       member& one = members[random() % 2];
       if (!one.sink || random() % 8 == 0) one = {std::make_unique<running_task>(with), committed};
+      // With the later seeds, most inserts are still in flight when `put` returns.
+      one.sink->worker.store(deferred_put::query("defer"), seed > 2 && random() % 4 != 0);
       if (one.retry_end == 0)
         one.retry_end = std::min(total, one.position + 1 + static_cast<std::int64_t>(random() % 25));
       std::vector<record> records = numbered(one.position, one.retry_end);

@@ -25,6 +25,8 @@ constexpr std::string_view sink_task_class = "org.apache.kafka.connect.sink.Sink
 constexpr std::size_t records_at_once = 4000;
 /// Converting a smaller poll takes hardly longer than starting a thread.
 constexpr std::size_t read_ahead_records_min = 250;
+/// A smaller poll suggests that no records are waiting, so there would be nothing to do during its write.
+constexpr std::size_t deferred_records_min = 250;
 
 std::vector<topic_offset> to_topic_offsets(const std::map<topic_partition, std::int64_t>& from) {
   std::vector<topic_offset> out;
@@ -34,6 +36,18 @@ std::vector<topic_offset> to_topic_offsets(const std::map<topic_partition, std::
 
 topic_partition to_partition(abi::text topic, std::int32_t partition) {
   return {std::string(detail::view(topic)), partition_id(partition)};
+}
+
+/// The newest batch counts: older ones may be left from a topic of the same name.
+const record_view* find_original(const std::vector<client::record_batch>& batches, const record& which) {
+  const record_view* out = nullptr;
+  for (const client::record_batch& batch : batches) {
+    if (batch.topic() != which.original_topic || batch.partition().value() != which.original_partition) continue;
+    const auto found =
+        std::ranges::lower_bound(batch.records(), offset(which.original_offset), {}, &record_view::offset);
+    if (found != batch.records().end() && found->offset.value() == which.original_offset) out = &*found;
+  }
+  return out;
 }
 
 }  // namespace
@@ -52,10 +66,8 @@ sink_runner::sink_runner(environment in) : env_(std::move(in)), status_(env_), e
            },
            .request_reconfiguration = [](void*) {},
            .fail = [](void*, std::int32_t, abi::text) {},
-           .stored_offset =
-               [](void* self, const abi::value* query) {
-                 return of(self).describe_partition(value::borrowed(*query)).share();
-               },
+           .stored_offset = [](void* self,
+                               const abi::value* query) { return of(self).respond(value::borrowed(*query)).share(); },
            .pause =
                [](void* self, abi::text topic, std::int32_t partition) {
                  of(self).paused_by_task_.insert(to_partition(topic, partition));
@@ -129,7 +141,12 @@ result<void> sink_runner::subscribe(std::vector<std::string> topics) {
       .on_assigned = [this](const std::vector<topic_partition>& partitions) { assigned(partitions); },
       .on_revoked = [this](const std::vector<topic_partition>& partitions) { revoked(partitions); },
       .on_lost = [this](const std::vector<topic_partition>& partitions) { revoked(partitions); },
-      .before_revoked = [this](const std::vector<topic_partition>&) { return before_revoked(); }};
+      .before_revoked =
+          [this](const std::vector<topic_partition>& partitions) {
+            // The poll may return before the revocation ends. Records written after this commit would come again.
+            for (const topic_partition& one : partitions) undo_read_ahead(one);
+            return before_revoked();
+          }};
   return loop_.wait(consumer_->subscribe(std::move(topics), std::move(listener)));
 }
 
@@ -167,13 +184,13 @@ result<void> sink_runner::go() {
 
 result<void> sink_runner::turn() {
   // A retry without records would keep all partitions paused for ever.
-  MOLDAU_ASSERT(!retry_at_ || !pending_offsets_.empty());
+  MOLDAU_ASSERT(!retry_at_ || needs_put());
   MOLDAU_TRY(refresh_subscription());
   apply_rewinds();
   if (env_.wishes->commit_is_due.exchange(false) || std::exchange(commit_requested_, false)) commit();
   MOLDAU_TRY(recover_from_flush_failure());
   auto timeout = ahead_.empty() ? poll_time : poll_time.zero();
-  if (!is_paused_ && !pending_offsets_.empty()) {
+  if (!is_paused_ && needs_put()) {
     // Polling during a retry keeps the membership.
     const auto left =
         retry_at_ ? std::chrono::ceil<std::chrono::milliseconds>(*retry_at_ - env_.now()) : timeout.zero();
@@ -183,7 +200,9 @@ result<void> sink_runner::turn() {
   // Both may come from a rebalance during the poll.
   if (failure_) return std::unexpected(*failure_);
   MOLDAU_TRY(recover_from_flush_failure());
-  if (is_paused_ || (retry_at_ && env_.now() < *retry_at_)) return {};
+  // A paused task still finishes the write that it has in flight.
+  if (is_paused_ && (retry_at_ || deferred_offsets_.empty())) return {};
+  if (retry_at_ && env_.now() < *retry_at_) return {};
   return deliver();
 }
 
@@ -238,6 +257,16 @@ result<std::vector<topic_partition>> sink_runner::restart_recreated() {
   revoked(recreated);
   MOLDAU_TRY(open_partitions(recreated, recreated));
   return recreated;
+}
+
+value sink_runner::respond(const value& query) {
+  if (query["query"].text() == "defer") {
+    is_put_deferred_ = !is_paused_ && !retry_at_ && pending_.all().size() >= deferred_records_min;
+    return is_put_deferred_;
+  }
+  if (query["query"].text() != "confirm") return describe_partition(query);
+  confirm_deferred();
+  return {};
 }
 
 value sink_runner::describe_partition(const value& query) {
@@ -336,13 +365,31 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
   return {};
 }
 
+result<void> sink_runner::call_put(std::span<const abi::record> records) {
+  is_put_deferred_ = false;
+  const result<void> taken = task_->put(records);
+  if (taken) confirm_deferred();
+  if (taken || taken.error().retriable()) return taken;
+  deferred_offsets_.clear();
+  return fatal(fmt::format("Exiting WorkerSinkTask due to unrecoverable exception: {}", taken.error().message));
+}
+
+void sink_runner::confirm_deferred() {
+  // One of these records may be neither written nor a dead letter.
+  if (failure_) return;
+  for (const auto& [partition, offset] : std::exchange(deferred_offsets_, {})) handed_over_[partition] = offset;
+  deferred_raw_.clear();
+}
+
 result<void> sink_runner::deliver() {
-  if (pending_offsets_.empty()) return {};
+  if (!needs_put()) return {};
   // A sink may store offsets with its data: once it has these records, the skipped ones between them never come again.
   MOLDAU_TRY(errors_.flush());
-  if (const auto taken = task_->put(pending_.all()); !taken) {
-    if (!taken.error().retriable()) {
-      return fatal(fmt::format("Exiting WorkerSinkTask due to unrecoverable exception: {}", taken.error().message));
+  if (const auto taken = call_put(pending_.all()); !taken) {
+    if (!taken.error().retriable()) return taken;
+    if (!needs_put()) {
+      clear_pending();
+      return {};
     }
     env_.counts->retries.fetch_add(1, std::memory_order_relaxed);
     env_.say(severity::warning, "will hand over the same again: " + taken.error().message);
@@ -355,7 +402,10 @@ result<void> sink_runner::deliver() {
   }
   if (failure_) return std::unexpected(*failure_);
   env_.counts->written.fetch_add(static_cast<std::int64_t>(pending_.all().size()), std::memory_order_relaxed);
-  for (const auto& [partition, offset] : pending_offsets_) handed_over_[partition] = offset;
+  MOLDAU_ASSERT(deferred_offsets_.empty());
+  deferred_offsets_.swap(pending_offsets_);
+  deferred_raw_.swap(pending_raw_);
+  if (!is_put_deferred_) confirm_deferred();
   clear_pending();
   // Before a stop can commit offsets that the task has just gone back from.
   apply_rewinds();
@@ -381,9 +431,10 @@ void sink_runner::undo_read_ahead(const topic_partition& partition) {
 void sink_runner::forget_pending(const topic_partition& partition) {
   ahead_.drop(partition);
   pending_offsets_.erase(partition);
+  deferred_offsets_.erase(partition);
   pending_.forget(partition.topic, partition.partition.value());
   std::erase_if(reported_, [&](const auto& one) { return one.first == partition; });
-  if (pending_offsets_.empty()) clear_pending();
+  if (!needs_put()) clear_pending();
 }
 
 void sink_runner::clear_pending() {
@@ -465,6 +516,7 @@ result<void> sink_runner::recover_from_flush_failure() {
   status_.stalled(stall::flush, reason);
   clear_pending();
   handed_over_.clear();
+  deferred_offsets_.clear();
   for (const topic_partition& one : assigned_) undo_read_ahead(one);
   for (const auto& [partition, from] : unsafe_from_) static_cast<void>(consumer_->seek(partition, offset(from)));
   return {};
@@ -479,6 +531,12 @@ void sink_runner::assigned(const std::vector<topic_partition>& partitions) {
 }
 
 async<void> sink_runner::before_revoked() {
+  // Otherwise the next owner would write these records again. It has to if this one attempt fails.
+  if (!deferred_offsets_.empty() && !retry_at_ && !failure_ && !flush_failure_) {
+    const result<void> done = call_put({});
+    if (!done && !done.error().retriable() && !failure_) failure_ = done.error();
+    apply_rewinds();
+  }
   auto safe = safe_offsets();
   if (safe.empty()) return result<void>();
   return consumer_->commit(std::move(safe));
@@ -510,14 +568,8 @@ result<void> sink_runner::report(const record& which, const error& why) {
   const std::pair place(topic_partition{which.original_topic, partition_id(which.original_partition)},
                         which.original_offset);
   if (reported_.contains(place)) return {};
-  const record_view* raw = nullptr;
-  // The newest batch counts: older ones may be left from a topic of the same name.
-  for (const client::record_batch& batch : pending_raw_) {
-    if (batch.topic() != which.original_topic || batch.partition().value() != which.original_partition) continue;
-    const auto found =
-        std::ranges::lower_bound(batch.records(), offset(which.original_offset), {}, &record_view::offset);
-    if (found != batch.records().end() && found->offset.value() == which.original_offset) raw = &*found;
-  }
+  const record_view* raw = find_original(pending_raw_, which);
+  if (raw == nullptr && deferred_offsets_.contains(place.first)) raw = find_original(deferred_raw_, which);
   result<void> done = raw == nullptr ? report_late(which, why)
                                      : errors_.give_up(stage::task_put, sink_task_class,
                                                        {which.original_topic, which.original_partition, raw}, why);

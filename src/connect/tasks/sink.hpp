@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,6 +53,10 @@ class sink_runner {
   void undo_read_ahead(const topic_partition& partition);
   /// Hands over what is pending; it stays so if the task wants to try again.
   [[nodiscard]] result<void> deliver();
+  /// Calls `put`. A success confirms the deferred records, and a fatal error abandons them.
+  [[nodiscard]] result<void> call_put(std::span<const abi::record> records);
+  [[nodiscard]] bool needs_put() const { return !pending_offsets_.empty() || !deferred_offsets_.empty(); }
+  void confirm_deferred();
   /// Asks the task which offsets are safe. If it can't tell, `flush_failure_` is set and there are none.
   [[nodiscard]] std::map<topic_partition, client::committed_offset> safe_offsets();
   /// Commits without waiting.
@@ -67,7 +72,9 @@ class sink_runner {
   [[nodiscard]] result<std::vector<topic_partition>> restart_recreated();
   /// Whether it is time for that before these records are used.
   [[nodiscard]] bool needs_topic_check(const std::vector<prepared_batch>& batches) const;
-  /// A sink's `abi::host::stored_offset`: the topic id, end offset or group offset of an assigned partition, or null.
+  /// A sink's `abi::host::stored_offset`. connectors/common/deferred_put.hpp describes "defer" and "confirm".
+  [[nodiscard]] value respond(const value& query);
+  /// The topic id, end offset or group offset of an assigned partition, or null.
   [[nodiscard]] value describe_partition(const value& query);
   /// `recreated`, some of `partitions`, start at offset 0.
   [[nodiscard]] result<void> open_partitions(const std::vector<topic_partition>& partitions,
@@ -116,6 +123,11 @@ class sink_runner {
   pending_records pending_;
   std::vector<client::record_batch> pending_raw_;
   offsets pending_offsets_;
+  /// The task was allowed to return from the current `put` before its records are written.
+  bool is_put_deferred_ = false;
+  /// The last `put`, if it was deferred. Its offsets can't be committed yet, and another `put` must follow at once.
+  offsets deferred_offsets_;
+  std::vector<client::record_batch> deferred_raw_;
   /// Pending records that have been reported: a retry must not send their dead letters again.
   std::set<std::pair<topic_partition, std::int64_t>> reported_;
   /// Set while the task wants the pending records again. All partitions are paused meanwhile.
