@@ -55,7 +55,6 @@ class deferring_sink final : public sink_task {
     } else {
       write(records);
     }
-    context_->request_commit();
     return {};
   }
   void close(std::span<const topic_offset>) override { in_flight_.clear(); }
