@@ -9,6 +9,7 @@
 #include "broker/node.hpp"
 #include "broker/topic_view.hpp"
 #include "config/memory_plan.hpp"
+#include "data/backoff.hpp"
 #include "storage/file_names.hpp"
 #include "tiering/forgotten_segments.hpp"
 #include "tiering/garbage.hpp"
@@ -22,8 +23,8 @@ namespace {
 
 using activity = core_context::activity;
 
-constexpr rt::duration first_retry_delay = std::chrono::milliseconds(200);
-constexpr rt::duration retry_delay_max = std::chrono::seconds(10);
+constexpr std::int64_t first_retry_delay_ms = 200;
+constexpr std::int64_t retry_delay_max_ms = 10'000;
 constexpr auto job_commit_timeout = std::chrono::seconds(30);
 /// A sweep lists all objects of the partition. It finds those that a former leader wrote late.
 constexpr int rounds_between_sweeps = 720;
@@ -92,7 +93,7 @@ void partition_jobs::start(job_index which) {
 rt::task<void> partition_jobs::run([[maybe_unused]] std::shared_ptr<partition_jobs> self, job& which) {
   // The caller may be in the middle of a change of the partition.
   co_await core_.world().sleep_for({});
-  rt::duration delay = first_retry_delay;
+  std::int64_t delay_ms = 0;
   while (std::exchange(which.is_due_again, false) && find() != nullptr) {
     const result<bool> done = co_await (this->*which.run)();
     const bool has_failed = !done && !is_overtaken(done.error().code);
@@ -104,8 +105,9 @@ rt::task<void> partition_jobs::run([[maybe_unused]] std::shared_ptr<partition_jo
     }
     update_gauges();
     which.is_due_again |= has_failed || done.value_or(false);
-    if (has_failed) static_cast<void>(co_await core_.sleep_until(core_.world().now() + delay));
-    delay = has_failed ? std::min(2 * delay, retry_delay_max) : first_retry_delay;
+    delay_ms = has_failed ? data::next_backoff_ms(delay_ms, first_retry_delay_ms, retry_delay_max_ms) : 0;
+    const rt::time_point retry_at = core_.world().now() + std::chrono::milliseconds(delay_ms);
+    if (has_failed) static_cast<void>(co_await core_.sleep_until(retry_at));
   }
   which.is_running = false;
 }
