@@ -17,6 +17,9 @@ class file_system_sync {
   /// Makes all earlier changes of bytes and names durable. It fails if any write to the file system has failed since
   /// this file was opened, and may fail for older ones. After a failure, every later call fails.
   [[nodiscard]] virtual result<void> sync_file_system() = 0;
+  /// Fails if a write of this file has failed in the background and no sync of the file has reported it. A sync of the
+  /// file system misses such an error if an earlier one, of any program, has seen it. It flushes nothing.
+  [[nodiscard]] virtual result<void> check_earlier_writes() = 0;
 
  protected:
   ~file_system_sync() = default;

@@ -3,6 +3,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <string_view>
 #include <vector>
@@ -19,8 +20,10 @@ class file_call_tracker {
   /// Lists a call for as long as it lives. `operation` is a static string, and `path` outlives the object.
   class call {
    public:
-    /// Does nothing without a tracker.
-    call(file_call_tracker* tracker, std::string_view operation, std::string_view path);
+    /// Does nothing without a tracker. A call that takes long on a healthy disk passes `progress`, which must not
+    /// block: whenever its value has changed, the call is listed as a new one.
+    call(file_call_tracker* tracker, std::string_view operation, std::string_view path,
+         std::function<std::uint64_t()> progress = {});
     call(const call&) = delete;
     call& operator=(const call&) = delete;
     ~call();
@@ -31,6 +34,8 @@ class file_call_tracker {
     std::uint64_t id_ = 0;
     std::string_view operation_;
     std::string_view path_;
+    std::function<std::uint64_t()> progress_;
+    std::uint64_t last_progress_ = 0;
   };
 
   [[nodiscard]] std::vector<rt::pending_file_call> pending();
@@ -41,7 +46,7 @@ class file_call_tracker {
 
   struct stripe {
     std::mutex mutex;
-    std::vector<const call*> calls;
+    std::vector<call*> calls;
     std::uint64_t started = 0;
   };
 

@@ -121,9 +121,9 @@ result<void> posix_file::write_at(std::uint64_t position, std::span<const bytes_
   }
 }
 
-result<void> posix_file::sync_by(int (*call)(int)) {
+result<void> posix_file::sync_by(int (*call)(int), std::function<std::uint64_t()> progress) {
   const std::lock_guard lock(sync_mutex_);
-  const file_call_tracker::call tracked(tracker_.get(), "sync", path_);
+  const file_call_tracker::call tracked(tracker_.get(), "sync", path_, std::move(progress));
   if (sync_errno_ == 0 && retry_interrupted([&] { return call(fd_.get()); }) != 0) sync_errno_ = errno;
   if (sync_errno_ != 0) return file_error("sync", path_, sync_errno_);
   return {};

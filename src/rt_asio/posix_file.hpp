@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -42,6 +43,7 @@ class posix_file final : public rt::file,
   bool is_file_system_sync_useful(std::size_t folder_count) override;
   bool shares_file_system(const std::string& path) override;
   result<void> sync_file_system() override;
+  result<void> check_earlier_writes() override;
 
   /// For sendfile, as long as this object lives.
   [[nodiscard]] int descriptor() const { return fd_.get(); }
@@ -52,7 +54,7 @@ class posix_file final : public rt::file,
   enum class nowait : unsigned char { supported, in_memory, unsupported };
 
   [[nodiscard]] nowait learn_nowait();
-  [[nodiscard]] result<void> sync_by(int (*call)(int));
+  [[nodiscard]] result<void> sync_by(int (*call)(int), std::function<std::uint64_t()> progress = {});
   /// Goes back to the page cache, for a disk that refuses direct writes. False if the file wasn't direct.
   [[nodiscard]] bool end_direct_writes();
 

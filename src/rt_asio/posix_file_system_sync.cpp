@@ -1,10 +1,13 @@
 // The calls of a `posix_file` that sync its whole file system.
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdint>
 #include <fstream>
 #include <limits>
@@ -20,7 +23,7 @@ namespace {
 
 /// Fewer folders are quickly synced one by one, which doesn't wait for other programs' files.
 constexpr std::size_t syncfs_folders_min = 128;
-/// With more unwritten data on the machine, the call could take long enough to pass for a hung disk.
+/// With more unwritten data on the machine, the call could take longer than syncing each file.
 constexpr std::uint64_t syncfs_dirty_kib_max = 512U << 10U;
 
 /// Before Linux 5.17, syncfs doesn't report every error.
@@ -43,6 +46,20 @@ std::uint64_t read_dirty_kib() {
   return std::numeric_limits<std::uint64_t>::max();
 }
 
+/// The reads and writes that the file's device has completed, or 0 if the system doesn't tell.
+std::uint64_t count_completed_requests(dev_t device) {
+  std::ifstream in("/sys/dev/block/" + std::to_string(major(device)) + ":" + std::to_string(minor(device)) + "/stat");
+  std::array<std::uint64_t, 5> fields{};
+  for (std::uint64_t& field : fields) in >> field;
+  return in ? fields.front() + fields.back() : 0;
+}
+
+/// 0 if it is unknown.
+dev_t find_device(int fd) {
+  struct stat about{};
+  return ::fstat(fd, &about) == 0 ? about.st_dev : 0;
+}
+
 }  // namespace
 
 bool posix_file::is_file_system_sync_useful(std::size_t folder_count) {
@@ -52,7 +69,9 @@ bool posix_file::is_file_system_sync_useful(std::size_t folder_count) {
   // On others, such as FUSE, syncfs may succeed without making anything durable.
   const bool is_known =
       ::fstatfs(fd_.get(), &about) == 0 && (about.f_type == EXT4_SUPER_MAGIC || about.f_type == XFS_SUPER_MAGIC);
-  return is_known && does_syncfs_report_errors() && read_dirty_kib() <= syncfs_dirty_kib_max;
+  // Without the device's count, a long call would pass for a hung disk.
+  return is_known && does_syncfs_report_errors() && read_dirty_kib() <= syncfs_dirty_kib_max &&
+         count_completed_requests(find_device(fd_.get())) > 0;
 }
 
 bool posix_file::shares_file_system(const std::string& path) {
@@ -63,9 +82,13 @@ bool posix_file::shares_file_system(const std::string& path) {
 }
 
 result<void> posix_file::sync_file_system() {
-  MOLDAU_TRY(sync_by(::syncfs));
+  MOLDAU_TRY(sync_by(::syncfs, [device = find_device(fd_.get())] { return count_completed_requests(device); }));
   // On ext4 without a journal, syncfs writes the last metadata after it has flushed the disk's cache.
   return sync();
+}
+
+result<void> posix_file::check_earlier_writes() {
+  return sync_by([](int fd) { return ::sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE); });
 }
 
 }  // namespace moldau::rt_asio

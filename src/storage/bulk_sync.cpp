@@ -22,4 +22,9 @@ bool bulk_sync::try_first_sync(std::span<const std::string> folders, const base:
   return synced.has_value();
 }
 
+result<void> bulk_sync::adopt(rt::file& segment, const std::string& path) const {
+  auto* const calls = dynamic_cast<rt::file_system_sync*>(&segment);
+  return calls != nullptr && covers(path) ? calls->check_earlier_writes() : segment.sync_data();
+}
+
 }  // namespace moldau::storage

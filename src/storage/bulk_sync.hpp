@@ -25,6 +25,9 @@ class bulk_sync {
   [[nodiscard]] result<void> sync() const { return calls_.sync_file_system(); }
   /// False for a file that is a link to another file system, or is missing.
   [[nodiscard]] bool covers(const std::string& path) const { return calls_.shares_file_system(path); }
+  /// Takes the place of syncing a segment that an earlier process wrote: it reports that process's failed writes, and
+  /// syncs only a file that `sync` doesn't cover. Errors: `io_error`, `disk_full`.
+  [[nodiscard]] result<void> adopt(rt::file& segment, const std::string& path) const;
 
   bulk_sync(std::unique_ptr<rt::file> file, rt::file_system_sync& calls) : file_(std::move(file)), calls_(calls) {}
 

@@ -434,10 +434,20 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     return {};
   };
   MOLDAU_CO_TRY(co_await run_in_parallel(world_, all.size(), load_one));
+  std::vector<result<void>> synced(bulk.size());
   for (std::size_t i = 0; i < bulk.size(); ++i) {
-    if (bulk[i] == nullptr) continue;
-    const auto synced = co_await world_.offload([&] { return bulk[i]->sync(); });
-    if (!synced) MOLDAU_CO_TRY(spare_directory(i, synced.error()));
+    if (bulk[i] != nullptr) synced[i] = co_await world_.offload([&] { return bulk[i]->sync(); });
+    const bool has_lost_writes = !synced[i] || std::ranges::any_of(all, [i](const opening& one) {
+      return one.directory == i && !*one.loaded && one.loaded->error().code == errc::io_error;
+    });
+    if (!has_lost_writes) continue;
+    // A failed write is reported only once, so the next start has to be told, also if this one ends here.
+    [[maybe_unused]] const auto noted = co_await world_.offload([&] {
+      return world_.files().write_file_atomically(rt::join_path(directories_[i]->path, names::distrusted), {});
+    });
+  }
+  for (std::size_t i = 0; i < synced.size(); ++i) {
+    if (!synced[i]) MOLDAU_CO_TRY(spare_directory(i, synced[i].error()));
   }
   std::uint64_t recovered = 0;
   bool ends_earlier = false;

@@ -45,6 +45,8 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   /// The file's folder stands for its file system.
   [[nodiscard]] bool shares_file_system(const std::string& path) override;
   [[nodiscard]] result<void> sync_file_system() override;
+  /// A simulated write fails only in a sync.
+  [[nodiscard]] result<void> check_earlier_writes() override { return {}; }
 
  private:
   [[nodiscard]] result<void> must_be_writable() const;

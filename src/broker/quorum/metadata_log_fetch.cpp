@@ -212,7 +212,9 @@ rt::task<result<void>> metadata_log::keep_contact(peer::connection& leader, raft
   message.max_bytes = metadata_fetch_bytes_min;
   const auto interval =
       std::chrono::milliseconds(std::max<std::int64_t>(options_.quorum.times.fetch_timeout_ms / 4, 1));
-  while (is_needed()) {
+  // After ten fetch timeouts the disk counts as hung, and this voter must no longer look alive.
+  constexpr int repeats_max = 40;
+  for (int repeats = 0; repeats < repeats_max && is_needed(); ++repeats) {
     const rt::time_point due = world_.now() + interval;
     // The end of a sync notifies it too.
     const auto timer = world_.post_at(due, [this] { carried_.notify_all(); });

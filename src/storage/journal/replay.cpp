@@ -63,7 +63,7 @@ result<replayed_folder> replay_folder(rt::file_system& files, const marked_folde
     if (restores) MOLDAU_TRY(segment->write_at(entry.segment_position, content));
     size = std::max(size, entry.segment_position + entry.size_bytes);
   }
-  if (restores && (deferred == nullptr || !deferred->covers(path))) MOLDAU_TRY(segment->sync_data());
+  if (restores) MOLDAU_TRY(deferred != nullptr ? deferred->adopt(*segment, path) : segment->sync_data());
   return out;
 }
 

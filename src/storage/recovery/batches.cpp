@@ -258,9 +258,8 @@ result<void> recover_segment(recovery_state& state, std::size_t index, offset kn
   state.out.recovered_bytes += valid.end - start;
   if (valid.end < one.size) MOLDAU_TRY(cut_tail(state, index, *file, valid));
   // The previous process may have written or cut it in the page cache only.
-  const bool is_durable =
-      state.bulk != nullptr && valid.end == one.size && !valid.has_written && state.bulk->covers(one.path(names::log));
-  if (!is_durable) MOLDAU_TRY(file->sync_data());
+  const bool is_unchanged = state.bulk != nullptr && valid.end == one.size && !valid.has_written;
+  MOLDAU_TRY(is_unchanged ? state.bulk->adopt(*file, one.path(names::log)) : file->sync_data());
   one.size = one.written = one.synced = valid.end;
   return {};
 }

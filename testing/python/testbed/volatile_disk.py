@@ -11,6 +11,7 @@ import select
 import struct
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 from testbed.mounts import mount, unmount
@@ -38,6 +39,8 @@ class Medium:
         self.file = os.open(image, os.O_RDWR)
         self.flushed_sectors: dict[int, bytes] = {}
         self.has_power = True
+        self.write_seconds = 0.0
+        self.refused_text = b""
 
     def write(self, position: int, data: bytes) -> None:
         assert position % SECTOR_BYTES == 0 and len(data) % SECTOR_BYTES == 0
@@ -76,6 +79,9 @@ class Medium:
         position, size = TRANSFER.unpack_from(body)
         if operation == READ:
             return os.pread(self.file, size, position)
+        if self.refused_text and self.refused_text in body:
+            return errno.EIO
+        time.sleep(self.write_seconds)
         self.write(position, body[TRANSFER.size:])
         return struct.pack("<I4x", size)
 
@@ -94,6 +100,10 @@ def serve(image: str, channel: int) -> None:
                 medium.cut_power(float(command[1]), random.Random(command[2]))
             elif command[0] == "on":
                 medium.has_power = True
+            elif command[0] == "slow":
+                medium.write_seconds = float(command[1])
+            elif command[0] == "refuse":
+                medium.refused_text = "".join(command[1:]).encode()
             print(flush=True)
             continue
         try:
@@ -139,6 +149,13 @@ class VolatileDisk:
 
     def resume(self) -> None:
         self._command("on")
+
+    def delay_writes(self, seconds: float) -> None:
+        self._command(f"slow {seconds}")
+
+    def fail_writes(self, word: str) -> None:
+        """Writes that contain the word fail. An empty one ends that."""
+        self._command(f"refuse {word}")
 
     def cut_power(self, kept_share: float, seed: int) -> None:
         """Each unflushed sector survives with the probability `kept_share`. All requests fail until `restore_power`."""

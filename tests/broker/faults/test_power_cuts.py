@@ -3,6 +3,7 @@
 MOLDAU_POWER_CUTS says how often each file system loses its power (6 without it).
 """
 
+import ctypes
 import os
 import time
 import unittest
@@ -11,6 +12,7 @@ import wire
 from testbed.cases import FaultTest
 from testbed.load import Load, check_records
 from testbed.mounts import enter_mount_namespace
+from testbed.node import BrokerFailed
 from testbed.ports import free_ports
 from testbed.tool import run
 from testbed.volatile_disk import VolatileDisk
@@ -148,6 +150,56 @@ class PowerCuts(WithDisks):
 
     def test_xfs_keeps_the_work_of_a_start_and_a_stop_with_many_partitions(self):
         self.cut_with_many_partitions("xfs")
+
+    def start_with_many_partitions(self, disk, properties):
+        self.start_on([disk], {"moldau.cores": 1, "moldau.log.journal.bytes": 16 << 20, **properties})
+        self.tool(self.broker, "topic", "create", "wide", "-p", 140)
+
+    def produce(self, topic, partition, batch):
+        with wire.Client(self.broker.port) as client:
+            self.until("the record is acknowledged", lambda: client.produce(topic, partition, batch)[0] == wire.NONE)
+
+    def write_to_many_partitions(self):
+        for _ in range(3):
+            for partition in range(140):
+                self.produce("wide", partition, wire.batch(wire.record(b"v")))
+
+    def test_a_write_that_failed_after_a_kill_is_repeated_before_it_is_acknowledged(self):
+        disk = self.disk("disk", "ext4")
+        self.start_with_many_partitions(disk, {})
+        self.tool(self.broker, "topic", "create", "orders")
+        with wire.Client(self.broker.port) as client:
+            producer = client.init_producer_id()
+        self.produce("orders", 0, wire.batch(wire.record(b"first"), producer=(*producer, 0)))
+        self.write_to_many_partitions()
+        self.broker.kill()
+        # The killed broker's last batch is in the page cache only, and its writeback fails.
+        value = b"BADBLOCK" * 4000 + b"x" * 9000
+        batch = wire.batch(wire.record(value), producer=(*producer, 1))
+        segment = disk.path / "data" / "orders-0" / f"{0:020}.log"
+        stored = (1).to_bytes(8, "big") + batch[8:12] + segment.read_bytes()[12:16] + batch[16:]
+        disk.fail_writes("BADBLOCK")
+        with segment.open("ab", buffering=0) as file:
+            file.write(stored)
+            # This takes the error from later syncs of the file system, as any other program may.
+            self.assertNotEqual(ctypes.CDLL(None).syncfs(file.fileno()), 0)
+        disk.fail_writes("")
+        with self.assertRaises(BrokerFailed):
+            self.broker.start()
+        self.broker.start()
+        self.produce("orders", 0, batch)
+        self.assertEqual(self.broker.stop(), 0)
+        disk.restore_power()
+        self.broker.start()
+        self.assertTrue(self.tool(self.broker, "consume", "orders", "-e").lines == ["first", value.decode()])
+
+    def test_a_long_sync_of_a_slow_disk_is_no_hang(self):
+        disk = self.disk("disk", "ext4")
+        self.start_with_many_partitions(disk, {"moldau.log.dir.hang.timeout.ms": 2000})
+        self.write_to_many_partitions()
+        disk.delay_writes(0.01)
+        self.assertEqual(self.broker.stop(), 0, self.broker.log_tail())
+        self.assertTrue((disk.path / "data" / ".kafka_cleanshutdown").exists())
 
     def test_ext4_without_its_journal_gets_a_warning(self):
         self.start_on([self.disk("disk", "ext4", format_options=("-O", "^has_journal"))], {})
