@@ -15,7 +15,6 @@ A picture directly above a table is that table's chart.
 import dataclasses
 import re
 import shlex
-from collections.abc import Mapping
 from typing import NamedTuple
 
 from bench import chart

@@ -81,7 +81,8 @@ class PageTest(unittest.TestCase):
     def test_repeats_the_warnings_about_its_own_rows(self):
         [table] = page.find_tables(PAGE)
         output = output_of(ROUNDS) + "NOT SUSTAINED rate: kafka fell behind\nNOT REACHED another: too fast\n" * 2
-        self.assertTrue(page.rewrite_table(table, output, "once").endswith("once. NOT SUSTAINED rate: kafka fell behind.\n"))
+        written = page.rewrite_table(table, output, "once")
+        self.assertTrue(written.endswith("once. NOT SUSTAINED rate: kafka fell behind.\n"))
 
     def test_draws_each_side_of_each_row(self):
         [table] = page.find_tables(PAGE)

@@ -197,7 +197,7 @@ class PowerCuts(WithDisks):
         disk = self.disk("disk", "ext4")
         self.start_with_many_partitions(disk, {"moldau.log.dir.hang.timeout.ms": 2000})
         self.write_to_many_partitions()
-        disk.delay_writes(0.01)
+        disk.delay_writes(0.03)
         self.assertEqual(self.broker.stop(), 0, self.broker.log_tail())
         self.assertTrue((disk.path / "data" / ".kafka_cleanshutdown").exists())
 
