@@ -161,6 +161,7 @@ class DeferredPut : public ::testing::Test {
                                         fmt::format("connect-deferred-{}", cluster_.bootstrap_servers().front());
   deferring_target target_;
   std::atomic<bool> is_released_ = false;
+  std::atomic<bool> is_finishing_ = false;
   std::optional<test_worker_process> worker_;
 };
 
@@ -244,10 +245,22 @@ TEST_F(DeferredPut, AStopDoesNotCommitABatchThatItCannotFinish) {
 }
 
 TEST_F(DeferredPut, APauseFinishesAndCommitsTheBatchInFlight) {
+  target_.on_finish = [this](std::vector<record>& in_flight, sink_context& context) -> result<void> {
+    if (!has_marked(in_flight)) return {};
+    is_finishing_ = true;
+    while (is_finishing_ && context.wait_ms(1)) {
+    }
+    return {};
+  };
   start_and_hold();
   steer("pause");
   worker_->wait_for("/connectors/s/status", [](const json& now) { return now["connector"]["state"] == "PAUSED"; });
   is_released_ = true;
+  await([&] { return is_finishing_.load(); });
+  const std::string status = "/connectors/s/tasks/0/status";
+  EXPECT_NE(worker_->wait_for(status, [](const json& now) { return now.contains("state"); })["state"], "PAUSED");
+  is_finishing_ = false;
+  worker_->wait_for(status, [](const json& now) { return now.value("state", "") == "PAUSED"; });
   await([&] { return committed() == target_.taken; });
   steer("resume");
   expect_all_written_once();

@@ -176,7 +176,8 @@ result<void> sink_runner::go() {
   while (!env_.wishes->is_stopping()) {
     const bool shall_pause = env_.wishes->wanted() == control::wish::pause;
     if (std::exchange(is_paused_, shall_pause) != shall_pause) apply_pauses();
-    status_.set_paused(shall_pause);
+    // PAUSED tells that the target no longer changes, so a write in flight ends first.
+    status_.set_paused(shall_pause && (deferred_offsets_.empty() || retry_at_));
     MOLDAU_TRY(turn());
   }
   return {};
@@ -190,7 +191,7 @@ result<void> sink_runner::turn() {
   if (env_.wishes->commit_is_due.exchange(false) || std::exchange(commit_requested_, false)) commit();
   MOLDAU_TRY(recover_from_flush_failure());
   auto timeout = ahead_.empty() ? poll_time : poll_time.zero();
-  if (!is_paused_ && needs_put()) {
+  if (is_paused_ ? !deferred_offsets_.empty() && !retry_at_ : needs_put()) {
     // Polling during a retry keeps the membership.
     const auto left =
         retry_at_ ? std::chrono::ceil<std::chrono::milliseconds>(*retry_at_ - env_.now()) : timeout.zero();
