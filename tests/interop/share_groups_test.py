@@ -67,8 +67,7 @@ class Queues:
 def work(worker, group, wanted, outcomes):
     expect(worker, f"open {group} batch_optimized")
     expect(worker, "poll", wanted)
-    expect(worker, f"acknowledge {outcomes}")
-    expect(worker, "close")
+    expect(worker, f"close {outcomes}")
 
 
 def renew_within_a_record_limit(queues, java):

@@ -16,10 +16,10 @@ for line in sys.stdin:
         while not (held := list(consumer.poll(0.2))):
             pass
         result = " ".join(f"{one.value().decode()}/{one.delivery_count()}" for one in held)
-    elif command == "acknowledge":
+    else:
         for record, name in zip(held, words, strict=False):
             consumer.acknowledge(record, AcknowledgeType[name])
         result = next((str(error) for error in consumer.commit_sync(30).values() if error), "ok")
-    else:
-        consumer.close()
+        if command == "close":
+            consumer.close()
     print("result", result, flush=True)

@@ -31,12 +31,18 @@ public final class ShareWorker {
     return held.stream().map(one -> one.value() + "/" + one.deliveryCount().orElseThrow()).collect(Collectors.joining(" "));
   }
 
-  private String acknowledge(String[] words) {
+  private void noteOutcomes(String[] words) {
     for (int i = 1; i < words.length; ++i) consumer.acknowledge(held.get(i - 1), AcknowledgeType.valueOf(words[i]));
+  }
+
+  private String acknowledge(String[] words) {
+    noteOutcomes(words);
     return consumer.commitSync().values().stream().flatMap(Optional::stream).map(Object::toString).findAny().orElse("ok");
   }
 
-  private String close() {
+  /** Sends the outcomes with the close. After a commit, the client's prefetch could take a released record again. */
+  private String close(String[] words) {
+    noteOutcomes(words);
     consumer.close();
     return "ok";
   }
@@ -50,7 +56,7 @@ public final class ShareWorker {
         case "open" -> worker.open(arguments[0], words[1], words[2]);
         case "poll" -> worker.poll();
         case "acknowledge" -> worker.acknowledge(words);
-        case "close" -> worker.close();
+        case "close" -> worker.close(words);
         default -> throw new IllegalArgumentException(line);
       });
     }
