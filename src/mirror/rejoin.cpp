@@ -45,9 +45,8 @@ class rejoin_run {
         sealed_(destination) {}
 
   rt::task<result<rejoin_plan>> run(std::function<bool(const rejoin_plan&)> confirm) {
-    MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(source_, chosen_));
+    MOLDAU_CO_TRY(co_await describe_source());
     MOLDAU_CO_TRY_ASSIGN(copies_, co_await describe_topics(site_, chosen_));
-    MOLDAU_CO_TRY(co_await source_log_.catch_up());
     MOLDAU_CO_TRY(co_await log_.catch_up());
     for (const auto& [name, copy] : copies_) {
       if (sources_.contains(name)) MOLDAU_CO_TRY(co_await plan_topic(name, sources_.at(name), copy));
@@ -76,6 +75,20 @@ class rejoin_run {
   }
 
  private:
+  /// A broker that lags still describes a promoted topic as a mirror, so such a description is asked for again.
+  rt::task<result<void>> describe_source() {
+    const auto is_outdated = [this](const auto& topic) {
+      const auto& marker = topic.second.marker;
+      return marker && marker->source_cluster == site_.id() && source_log_.state().is_promoted(topic.first, site_.id());
+    };
+    client::retry_timer timer(*source_.cluster(), source_.cluster()->options().api_timeout_ms);
+    do {
+      MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(source_, chosen_));
+      MOLDAU_CO_TRY(co_await source_log_.catch_up());
+    } while (std::ranges::any_of(sources_, is_outdated) && co_await timer.wait());
+    co_return result<void>();
+  }
+
   rt::task<result<void>> plan_topic(const std::string& name, const topic_facts& source, const topic_facts& copy) {
     for (const topic_facts* one : {&source, &copy}) {
       if (one->failure) co_return fail(one->failure->code, fmt::format("'{}': {}", name, one->failure->message));

@@ -66,9 +66,14 @@ rt::task<result<void>> state_log::read_to_end() {
     exists_ = std::ranges::count(topics, partition.topic, &client::listed_topic::name) > 0;
     if (!exists_) co_return result<void>();
   }
-  const auto ends =
-      co_await list_offsets(site_, {partition}, client::offset_spec::latest(), persistence::until_timeout);
-  MOLDAU_CO_TRY_ASSIGN(const offset end, ends.at(partition));
+  client::retry_timer timer(*site_.cluster(), site_.cluster()->options().api_timeout_ms);
+  auto found = co_await find_offset(site_, partition, client::offset_spec::latest());
+  // The broker that was asked may not know the new topic yet.
+  while (!found && found.error().code == errc::unknown_topic_or_partition && end_ == offset(0)) {
+    if (!co_await timer.wait()) break;
+    found = co_await find_offset(site_, partition, client::offset_spec::latest());
+  }
+  MOLDAU_CO_TRY_ASSIGN(const offset end, std::move(found));
   if (end == end_) co_return result<void>();
   // An end that has moved back comes from a former leader, or from a topic that was created again.
   const bool restarts = end < end_;

@@ -260,10 +260,11 @@ void nemesis::strike(fault what) {
   const auto struck_at = world_.now();
   wait_for_end(30s);
   const bool has_warned = std::ranges::any_of(world_.logs().lines(), [&](const sim::log_line& line) {
-    return line.at >= struck_at && line.message.contains("the disk is full: ");
+    return line.at >= struck_at &&
+           (line.message.contains("the disk is full: ") || line.message.contains("for its journal marker"));
   });
-  // A full disk only costs a log its list of segments or its summary, with a warning: retention must still be able to
-  // free space.
+  // A full disk only costs a log its list of segments, its summary or its journal marker, with a warning: retention
+  // must still be able to free space.
   const bool may_go_on = what == fault::disk_full || (is_write_without_space && has_warned);
   // The first directory holds the metadata, so the broker mustn't go on without it.
   const auto has_offline_directory = [&] {

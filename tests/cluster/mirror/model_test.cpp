@@ -258,7 +258,7 @@ class mirror_model {
     }
     const rejoin_plan plan = must(sites_.rejoin(sites_.west, sites_.east, true));
     EXPECT_EQ(plan.discarded.contains("orders"), has_tail);
-    EXPECT_EQ(plan.lost_records, lost_records);
+    EXPECT_EQ(plan.lost_records, lost_records) << ::testing::PrintToString(plan.discarded);
     go_back();
   }
 
