@@ -32,12 +32,26 @@ rt::task<result<log_match>> match_below(site& source, site& destination, const r
   co_return co_await match_logs(source, destination, range);
 }
 
+/// The records of a range that both logs have. A new copy brings them back.
+rt::task<result<std::int64_t>> count_common(site& source, site& destination, matched_range range) {
+  std::int64_t common = 0;
+  const auto count = [&](const record_digest* original, const record_digest* copy) {
+    if (original != nullptr && copy != nullptr && original->content == copy->content) ++common;
+  };
+  range.stops_at_difference = false;
+  const auto matched = co_await match_logs(source, destination, std::move(range), count);
+  // The records behind an open transaction aren't counted as lost either.
+  if (!matched && matched.error().code != errc::offset_not_available) co_return std::unexpected(matched.error());
+  co_return common;
+}
+
 rt::task<result<std::optional<divergence>>> count_losses(site& destination, const rejoined_partition& of, offset from,
-                                                         std::string_view reason) {
+                                                         std::string_view reason, std::int64_t common = 0) {
   divergence out;
   const auto count = [&](const record_view&) { ++out.records; };
   MOLDAU_CO_TRY_ASSIGN(const offset reached,
                        co_await scan_records(destination, of.name, std::max(from, of.now.start), count, of.now.end));
+  out.records = std::max<std::int64_t>(out.records - common, 0);
   out.description =
       fmt::format("{} has the offsets {} to {}, {}: {} {}{} would be lost", backup::name_of(of.name), from.value(),
                   of.now.end.value() - 1, reason, out.records, out.records == 1 ? "record" : "records",
@@ -58,7 +72,9 @@ rt::task<result<std::optional<divergence>>> find_divergence(site& source, site& 
     // Compaction may have removed the first records that differed.
     offset from = found.differs_at ? *found.differs_at : of.now.last->base;
     from = std::min(from, found.unconfirmed_from.value_or(from));
-    co_return co_await count_losses(destination, of, from, "where the source has another history");
+    matched_range rest{.of = of.name, .from = from, .end = end};
+    MOLDAU_CO_TRY_ASSIGN(const std::int64_t common, co_await count_common(source, destination, std::move(rest)));
+    co_return co_await count_losses(destination, of, from, "where the source has another history", common);
   }
   if (end < of.now.end) co_return co_await count_losses(destination, of, end, "which the source never got");
   if (!found.unconfirmed_from) co_return std::nullopt;

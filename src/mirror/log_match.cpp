@@ -89,8 +89,8 @@ rt::task<result<log_match>> match_logs(site& source, site& destination, matched_
     const std::optional<record_digest> copy = copies.take(at);
     const bool is_in_both = original && copy;
     if (is_in_both ? original->content != copy->content : !range.is_compacted) {
-      out.differs_at = at;
-      co_return out;
+      out.differs_at = out.differs_at.value_or(at);
+      if (range.stops_at_difference) co_return out;
     }
     if (is_in_both) {
       out.confirmed_end = at + 1;

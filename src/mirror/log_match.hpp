@@ -28,6 +28,8 @@ struct matched_range {
   offset end{0};
   /// A record may then be missing from either log.
   bool is_compacted = false;
+  /// Otherwise the visitor sees the whole range.
+  bool stops_at_difference = true;
 };
 
 struct log_match {

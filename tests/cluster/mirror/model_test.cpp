@@ -243,15 +243,22 @@ class mirror_model {
     prefix.erase(prefix.lower_bound(ends.at(model_input)), prefix.end());
     EXPECT_EQ(west_.read(model_input), prefix);
 
-    const bool has_tail =
-        east_.end_of(model_input) > ends.at(model_input) || east_.end_of(model_trimmed) > ends.at(model_trimmed);
+    // The crash may have undone a deletion that the mirror had seen, before it was acknowledged.
+    const record_map copied = west_.read(model_trimmed);
+    const std::int64_t copy_start = west_.start_of(model_trimmed);
+    const std::int64_t skipped = std::ranges::count_if(east_.read(model_trimmed), [&](const auto& one) {
+      return one.first >= copy_start && one.first < ends.at(model_trimmed) && !copied.contains(one.first);
+    });
+    EXPECT_TRUE(skipped == 0 || sites_.has_noted("before they were copied"));
+    const bool has_tail = skipped > 0 || east_.end_of(model_input) > ends.at(model_input) ||
+                          east_.end_of(model_trimmed) > ends.at(model_trimmed);
     if (!has_tail) kept_start_ = east_.start_of(model_trimmed);
     --ends.at(model_output);
     // The cleaner must not remove records between the two counts.
     const client::config_change keep_all{.name = "min.compaction.lag.ms", .value = "86400000"};
     east_.all(east_.admin().alter_configs({{{.name = "table"}, {keep_all}}}));
     sites_.time.sleep_ms(2000);
-    std::int64_t lost_records = 0;
+    std::int64_t lost_records = skipped;
     for (const topic_partition& one : partitions_) {
       const record_map records = east_.read(one);
       lost_records += std::distance(records.lower_bound(ends.at(one)), records.end());
