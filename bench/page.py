@@ -49,7 +49,7 @@ class Line:
 
     @property
     def result_name(self) -> str:
-        return f"{self.peer.strip('`')}.{self.row}" if self.peer.startswith("`") else self.row
+        return f"{self.peer.strip('`')}.{self.row}" if re.fullmatch(r"`\w+`", self.peer) else self.row
 
 
 @dataclasses.dataclass(frozen=True)

@@ -19,7 +19,7 @@ PAGE = """# Speed
 | row | moldau | Kafka | ratio (range) |
 |---|---|---|---|
 | `rate`: records a second * | 1 | 1 | 1 |
-| `tiny` | 1 | curl 8: 1 | 1 |
+| `tiny` | 1 | `COPY` in C: 1 | 1 |
 | `alone`: a start, ms | | | |
 
 To be measured by `./dev bench cluster --peers 'kafka'`.
@@ -57,7 +57,7 @@ class PageTest(unittest.TestCase):
         written = page.rewrite_table(table, output_of(ROUNDS, ["tiny"]), "in 3 rounds")
         self.assertEqual(written.splitlines()[2:], [
             "| `rate`: records a second | 1,230,000 | 600,000 | 2.06 (1.5 to 2.17) |",
-            "| `tiny` * | 0.00002 | curl 8: 2 | 0.00001 |",
+            "| `tiny` * | 0.00002 | `COPY` in C: 2 | 0.00001 |",
             "| `alone`: a start, ms | 25 (25 to 37) | | |",
             "",
             "Measured by `./dev bench cluster --peers 'kafka'` in 3 rounds."])
