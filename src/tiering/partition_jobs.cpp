@@ -223,7 +223,9 @@ rt::task<result<bool>> partition_jobs::confirm_uploads() {
   const auto listed = partition->remote()->find(next->base);
   if (listed == partition->remote()->segments.end() || *listed != *next) co_return true;
   if (!found && found.error().code == errc::not_found) {
-    co_return fail(errc::not_found, fmt::format("{}. All brokers need the same object store", found.error().message));
+    co_return fail(errc::not_found, fmt::format("{}. Check that all brokers have the same object store, and that its "
+                                                "folder is mounted",
+                                                found.error().message));
   }
   MOLDAU_CO_TRY(found);
   partition->log().set_uploaded_end(next->end);
