@@ -17,7 +17,7 @@ moldau_printed_file(zsh/vendor-completions/_moldau completion zsh)
 moldau_printed_file(fish/vendor_completions.d/moldau.fish completion fish)
 add_custom_target(manual ALL DEPENDS ${printed_files})
 add_dependencies(product manual)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/moldau COMPONENT program)
+install(CODE "set(source \"${PROJECT_SOURCE_DIR}\")" SCRIPT install_docs.cmake COMPONENT program)
 install(DIRECTORY monitoring DESTINATION share/moldau COMPONENT program)
 install(FILES container/compose.yaml DESTINATION share/moldau/container COMPONENT program)
 

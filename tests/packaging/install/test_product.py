@@ -3,6 +3,7 @@
 import itertools
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -75,6 +76,10 @@ class WithPrefix(unittest.TestCase):
             files = [path.relative_to(ROOT / source) for path in (ROOT / source).rglob("*") if path.is_file()]
             self.assertTrue(files, source)
             self.assertEqual([path for path in files if not (self.prefix / installed / path).is_file()], [], source)
+        pages = list((self.prefix / "share").rglob("*.md"))
+        links = {page.parent / link for page in pages for link in re.findall(r"\]\((\.\./[^)#]+)", page.read_text())}
+        self.assertGreater(len(links), 100)
+        self.assertEqual([link for link in links if not link.exists()], [])
 
 
 class Installed(WithPrefix):
