@@ -393,7 +393,7 @@ result<void> sink_runner::deliver() {
       return {};
     }
     env_.counts->retries.fetch_add(1, std::memory_order_relaxed);
-    env_.say(severity::warning, "will hand over the same again: " + taken.error().message);
+    env_.say(severity::warning, "will retry the same records: " + taken.error().message);
     status_.stalled(stall::plugin, taken.error().message);
     const std::int64_t wait_ms = retry_after_ms_ >= 0 ? std::exchange(retry_after_ms_, -1) : retry_default_ms;
     const bool is_first = !retry_at_;
