@@ -113,7 +113,8 @@ class InS3(IcebergTest):
             if part is not database:
                 database.run(f"UPDATE customers SET name = name || '{number}' WHERE id % 5 = 0;", "shop")
             if part in (self.catalog, self.minio):
-                self.until_there("the task reports the outage", lambda said=said: " again" in self.worker.log_text()[said:])
+                self.until_there("the task reports the outage", lambda said=said: any(
+                    words in self.worker.log_text()[said:] for words in ("will retry", " again")))
             if part is self.worker:
                 self.start(source, sink)
             else:

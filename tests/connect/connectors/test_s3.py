@@ -64,7 +64,8 @@ class S3(ExampleTest):
         log = self.worker.log
         before = log.stat().st_size
         self.minio.kill()
-        self.until_there("the task reports the outage", lambda: b" again: " in log.read_bytes()[before:])
+        self.until_there("the task reports the outage", lambda: any(
+            words in log.read_bytes()[before:] for words in (b"will retry", b"will poll again")))
         self.minio.start()
 
     def test_the_guides_examples_write_a_topic_read_it_back_and_read_an_export(self) -> None:
