@@ -11,7 +11,8 @@ from .tables import escape, in_units, kafka_properties, name_cell, notes, senten
 
 STRUCTS = {"client": "moldau::client::client_options", "security": "moldau::client::security_options",
            "producer": "moldau::client::producer_options", "consumer": "moldau::client::consumer_options",
-           "streams": "moldau::streams::application_options"}
+           "share consumer": "moldau::client::share_consumer_options", "streams": "moldau::streams::application_options"}
+KAFKA_SCOPES = {"client": ("consumer", "producer"), "security": ("consumer", "producer"), "share consumer": ("consumer",)}
 PROPERTY = re.compile(r"(?:^|(?<=\. ))(librdkafka's )?`([a-z]+(?:\.[a-z]+)*(?:\.\*)?)`( \(not in Kafka\))?$")
 DEFAULT = re.compile(r"(?:Default: (.*?)|No default)\.(?= |$)")
 
@@ -59,8 +60,10 @@ def name_list(names: set[str]) -> str:
 
 def client_blocks(headers: dict[str, list[Declaration]]) -> dict[str, str]:
     sections = {section: rows_of(section, headers) for section in STRUCTS}
+    sections["share consumer"] = {name: row for name, row in sections["share consumer"].items()
+                                  if name not in sections["consumer"]}
     for section, rows in sections.items():
-        note_other_defaults(rows, ("consumer", "producer") if section in ("client", "security") else (section,))
+        note_other_defaults(rows, KAFKA_SCOPES.get(section, (section,)))
     blocks = {section: table(["property", "meaning", "default", "field"],
                              ([name_cell(name), *row] for name, row in rows.items())) for section, rows in sections.items()}
     of_clients = {name for scope in ("producer", "consumer", "admin") for name in kafka_properties(scope)}

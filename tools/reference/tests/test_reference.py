@@ -152,6 +152,10 @@ class Code(PageTest):
                 self.check_client("client.md", heading, names, at_least)
                 self.assertEqual(rows(section("client.md", heading)).keys() - names, set(), "the client ignores these")
 
+    def test_the_share_consumers_own_properties_are_described(self):
+        names = in_code(r'\btake<bool>\("(share\.[a-z.]+)"', "src/client/share/share_options.cpp")
+        self.check_client("client.md", "## Share consumer", names, 2)
+
     def test_every_security_property_that_the_client_reads_is_described(self):
         names = in_code(r'"((?:ssl|sasl|https|enable)\.[a-z.]*[a-z])"', "src/security/sasl/client_settings.cpp",
                         "src/security/tls/settings.cpp")
