@@ -611,6 +611,7 @@ void node::reconfigure(const metadata::image& image) {
   view_.config = std::move(changed);
   acceptor_->limits_changed();
   // For a heartbeat: the controller has to know of cordoned directories before it places more partitions.
+  is_heartbeat_due_ = true;
   wake_.notify_all();
   // A look-up may take its time, and metadata doesn't wait for it. The start does it by itself.
   if (!logs_loaded_ || stopping_) return;

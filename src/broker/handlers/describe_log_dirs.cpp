@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <set>
@@ -10,6 +11,7 @@
 #include "broker/remote_storage.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
+#include "metadata/records.hpp"
 #include "replica/partition.hpp"
 #include "storage/log_manager.hpp"
 #include "wire/directory_status.hpp"
@@ -23,6 +25,8 @@ using wire::protocol::describe_log_dirs_request;
 using wire::protocol::describe_log_dirs_response;
 
 constexpr std::int16_t first_log_dirs_version_with_tags = 2;
+constexpr auto cordon_wait_max = std::chrono::seconds(1);
+constexpr auto cordon_check_interval = std::chrono::milliseconds(2);
 
 struct measured_log {
   std::uint64_t size_bytes = 0;
@@ -46,6 +50,20 @@ rt::task<sizes> measure(shard& at) {
   co_return out;
 }
 
+/// A change of `cordoned.log.dirs` takes effect only after a heartbeat has told the controller. Call on core 0.
+rt::task<void> await_cordons(node& owner) {
+  rt::world& world = owner.main_world();
+  const auto is_pending = [&](std::size_t i) {
+    return metadata::has_cordoned_directories(owner.view().image->metadata_version()) &&
+           owner.view().config->is_cordoned(owner.usable_directories()[i]) !=
+               owner.is_cordoned(owner.logs().directory_ids()[i]);
+  };
+  const rt::time_point until = world.now() + cordon_wait_max;
+  for (std::size_t i = 0; i < owner.usable_directories().size(); ++i) {
+    while (is_pending(i) && world.now() < until) co_await world.sleep_for(cordon_check_interval);
+  }
+}
+
 rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request& what,
                                                               const describe_log_dirs_request& message) {
   describe_log_dirs_response out;
@@ -60,6 +78,7 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
     }
   }
   co_await at.world().call_on(0, [&]() -> rt::task<void> {
+    co_await await_cordons(owner);
     for (const storage::directory_status& directory : co_await owner.logs().directories()) {
       auto& to = out.results.emplace_back();
       to.log_dir = what.arena.store(owner.full_path(directory.path));
