@@ -125,7 +125,7 @@ def main() -> int:
     run = Run(arguments, tests)
     if not arguments.again:
         run.results = {name: result for name, result in run.earlier_results().items()
-                       if name in chosen and not result.crashes and bool(result.failures) == (name in rows)}
+                       if name in chosen and not table.find_problems(rows, {*tests, *rows}, {name: result})}
     print(f"{len(chosen)} tests, of which {len(run.results)} have run before. Logs of failures: {run.folder}", flush=True)
     run.run_tests([name for name in chosen if name not in run.results])
     problems = [f"{name} has no result" for name in chosen if name not in run.results]

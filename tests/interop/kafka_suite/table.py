@@ -9,13 +9,16 @@ from tests.interop.kafka_suite.worker import Result
 TABLE = Path(__file__).with_name("known_failures.table")
 # These tests can't pass on any node that runs as a process of its own, or that is a release. They aren't counted.
 NOT_FROM_OUTSIDE = ("jvm", "unreleased")
-REASONS = (*NOT_FROM_OUTSIDE, "plug-in", "wording", "chosen", "feature")
+REASONS = (*NOT_FROM_OUTSIDE, "plug-in", "wording", "chosen", "feature", "chance")
 
 
 @dataclass(frozen=True)
 class Row:
     reason: str
     note: str
+
+    def allows(self, result: Result) -> bool:
+        return bool(result.failures) or self.reason == "chance"
 
 
 def parse(text: str) -> dict[str, Row]:
@@ -38,14 +41,15 @@ def find_problems(rows: Mapping[str, Row], tests: Collection[str], results: Mapp
             problems.append(f"{name} crashed a node: {result.crashes[0]}")
         elif result.failures and name not in rows:
             problems.append(f"{name} failed: {result.failures[0]}")
-        elif not result.failures and name in rows:
+        elif name in rows and not rows[name].allows(result):
             problems.append(f"{name} passes: remove it from the table")
     return problems
 
 
 def summarize(rows: Mapping[str, Row], results: Mapping[str, Result]) -> str:
-    failed = [rows[name].reason if name in rows else "unlisted"
-              for name, result in results.items() if result.failures or result.crashes]
+    """A test whose result depends on chance counts as failed, so that the count is the same in every run."""
+    failed = [rows[name].reason if name in rows else "unlisted" for name, result in results.items()
+              if result.failures or result.crashes or (name in rows and rows[name].reason == "chance")]
     from_outside = len(results) - sum(reason in NOT_FROM_OUTSIDE for reason in failed)
     counts = ", ".join(f"{failed.count(reason)} {reason}" for reason in (*REASONS, "unlisted") if reason in failed)
     return (f"{len(results) - len(failed)} of the {from_outside} tests that can run from outside pass. "

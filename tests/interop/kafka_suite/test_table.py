@@ -31,6 +31,13 @@ class TableTest(unittest.TestCase):
                          ["A.inside is in the table, but doesn't exist", "A.plain failed: expected 1",
                           "A.quota passes: remove it from the table"])
 
+    def test_a_result_that_depends_on_chance_is_no_problem_and_counts_as_failed(self):
+        rows = table.parse("A.plain chance a race")
+        for result in (PASSED, FAILED):
+            self.assertEqual(table.find_problems(rows, TESTS, {"A.plain": result}), [])
+            self.assertEqual(table.summarize(rows, {"A.plain": result}),
+                             "0 of the 1 tests that can run from outside pass. Failures: 1 chance.")
+
     def test_no_row_excuses_a_crash(self):
         crashed = Result(["timeout"], ["Node 1 ended with status 134"], 1)
         self.assertEqual(table.find_problems(ROWS, TESTS, {"A.quota": crashed}),
