@@ -131,6 +131,7 @@ rt::task<void> connection::run() {
 
 rt::task<void> connection::serve(std::unique_ptr<request> what, slot& place) {
   answer done = co_await (guard_ != nullptr ? guard_->handle(*what) : handler_.handle(*what));
+  if (what->is_abandoned) done = answer::close_connection();
   note_login();
   what->settle_order();
   const memory_budget::share held = what->memory;

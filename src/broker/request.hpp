@@ -75,6 +75,8 @@ struct request : bytes::pooled {
   const api_entry* api = nullptr;
   /// How many resources the client was denied in this request.
   std::uint32_t denials = 0;
+  /// The response is incomplete, so the connection is closed instead. A refusal would keep the client from retrying.
+  bool is_abandoned = false;
   rt::time_point received;
   /// Sums the time of a request that has a `request_percentage`; otherwise null.
   std::atomic<std::int64_t>* busy_ns = nullptr;

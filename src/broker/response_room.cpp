@@ -23,7 +23,8 @@ struct others_turn {
 }  // namespace
 
 rt::task<bool> response_room::take(std::size_t bytes) {
-  if (is_full_ || what_.peer->gone || bytes > at_.response_bytes_max() - taken_bytes_) {
+  if (what_.peer->gone && taken_bytes_ + bytes >= large_response_bytes) what_.is_abandoned = true;
+  if (is_full_ || what_.is_abandoned || bytes > at_.response_bytes_max() - taken_bytes_) {
     is_full_ = true;
     co_return false;
   }

@@ -24,8 +24,8 @@ class response_room {
 
   response_room(shard& at, request& what) : at_(at), what_(what) {}
 
-  /// Takes `bytes` more. False, from then on always, if the answer would become larger than one may be, or nobody waits
-  /// for it any more.
+  /// Takes `bytes` more. False, from then on always, if the answer would become larger than one may be. Also false for
+  /// a large one if the connection is ending; the request is then abandoned.
   [[nodiscard]] rt::task<bool> take(std::size_t bytes);
 
  private:

@@ -507,20 +507,50 @@ TEST_F(LimitsTest, MakeNoMoreOfAnAnswerForThoseWhoHaveLeft) {
   response_room room(at, what);
   EXPECT_TRUE(world_.run(broker_, room.take(1000), 0, patience));
   peer.gone = true;
-  EXPECT_FALSE(world_.run(broker_, room.take(1000), 0, patience));
-  EXPECT_EQ(what.answer_memory.bytes, 1000U);
+  EXPECT_TRUE(world_.run(broker_, room.take(1000), 0, patience)) << "a small response is still sent, as at a stop";
+  EXPECT_FALSE(world_.run(broker_, room.take(large_response_bytes), 0, patience));
+  EXPECT_EQ(what.answer_memory.bytes, 2000U);
   at.answers().give_back(what.answer_memory);
+}
+
+using taken_memory = std::vector<std::pair<memory_budget::share, memory_budget::share>>;
+
+/// Takes each core's memory for responses, and the amount that one request may borrow.
+taken_memory take_response_memory(node& from) {
+  taken_memory taken(from.core_count());
+  for (unsigned core = 0; core < taken.size(); ++core) {
+    memory_budget& of = from.shard_of(core).answers();
+    of.charge(static_cast<std::size_t>(of.limit_bytes()), taken[core].first);
+    EXPECT_TRUE(of.try_grow(1, taken[core].second));
+  }
+  return taken;
+}
+
+void give_back(node& to, const taken_memory& taken) {
+  for (unsigned core = 0; core < taken.size(); ++core) {
+    to.shard_of(core).world().post([&of = to.shard_of(core).answers(), held = taken[core]] {
+      of.give_back(held.first);
+      of.give_back(held.second);
+    });
+  }
+}
+
+TEST_F(LimitsTest, CloseAnEndingConnectionInsteadOfRefusingItsLargeResponse) {
+  start();
+  const taken_memory taken = take_response_memory(*node_);
+  test_client client = connect();
+  ASSERT_TRUE(on_client(client.send(test_client::frame_of(all_of_the_broker(20), 4, 1))));
+  // A negative length ends the reading, as a stop does.
+  ASSERT_TRUE(on_client(client.send(shared_bytes::copy_of(as_bytes("\xff\xff\xff\xff")))));
+  world_.run_for(1s);
+  give_back(*node_, taken);
+  const auto reply = on_client(client.receive<protocol::describe_configs_response>(4));
+  EXPECT_FALSE(reply) << name(reply->message.results.back().error_code);
 }
 
 TEST_F(LimitsTest, LetTopicsBeToldOnlyOnceThereIsMemoryForTheAnswer) {
   start();
-  // Everything, and what one request may borrow.
-  std::vector<std::pair<memory_budget::share, memory_budget::share>> taken(node_->core_count());
-  for (unsigned core = 0; core < taken.size(); ++core) {
-    memory_budget& of = node_->shard_of(core).answers();
-    of.charge(static_cast<std::size_t>(of.limit_bytes()), taken[core].first);
-    ASSERT_TRUE(of.try_grow(1, taken[core].second));
-  }
+  const taken_memory taken = take_response_memory(*node_);
   std::optional<errc> told;
   client_.spawn([](LimitsTest& test, std::optional<errc>& into) -> rt::task<void> {
     // Together they make a large answer.
@@ -536,12 +566,7 @@ TEST_F(LimitsTest, LetTopicsBeToldOnlyOnceThereIsMemoryForTheAnswer) {
   world_.run_for(1s);
   ASSERT_FALSE(told);
   ASSERT_EQ(create_topic("late"), errc::none);
-  for (unsigned core = 0; core < taken.size(); ++core) {
-    broker_.core(core).post([&of = node_->shard_of(core).answers(), held = taken[core]] {
-      of.give_back(held.first);
-      of.give_back(held.second);
-    });
-  }
+  give_back(*node_, taken);
   ASSERT_TRUE(world_.run_until([&] { return told.has_value(); }, 60s));
   EXPECT_EQ(told, errc::none) << "the answer isn't made before";
 }
