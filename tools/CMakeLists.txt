@@ -4,6 +4,8 @@ moldau_test(tools.layers KIND tools TEXT PYTHON layers/layers.py TIMEOUT 60)
 if(MOLDAU_SANITIZE)
   # Only the optimised build has the shared library that the first links, and checks the reference with the second.
   set(left_out --without tests/packaging/install/streams_metrics.cpp --without tools/reference/definitions.cpp)
+  # Python can't load a sanitized module.
+  list(APPEND left_out --without python/binding)
 endif()
 moldau_test(tools.tidy KIND tools TEXT PYTHON tidy/tidy.py --compile-commands ${CMAKE_BINARY_DIR}/compile_commands.json
             ${left_out} TIMEOUT 600)
