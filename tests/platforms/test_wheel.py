@@ -59,6 +59,8 @@ class PortableWheel(installed.InstalledWheel):
         self.assertIn("OK", output_of("wheel", "unpack", self.wheel, **self.options))
 
     def test_types_are_strict_and_reach_users(self):
-        output_of("mypy", "--strict", "-p", "moldau", **self.options)
+        # moldau.streams can't be imported before Python 3.11, so it is checked for that version.
+        output_of("mypy", "--strict", "--exclude", "/moldau/streams/", "-p", "moldau", **self.options)
+        output_of("mypy", "--strict", "--python-version", "3.11", "-p", "moldau", **self.options)
         (self.work / "user.py").write_text("import moldau\nport: str = moldau.Cluster().nodes[0].port\n")
         self.assertIn('expression has type "int"', output_of("mypy", "--strict", "user.py", status=1, **self.options))
