@@ -66,8 +66,8 @@ PLATFORMS_ABOUT = "cmake dev packaging python tests/platforms tools/compile tool
 PLATFORM_SECONDS = {"arm64": 1100, "debian13": 400, "image_runc": 900, "kubernetes": 300, "portable": 300, "wheel": 120}
 
 CI_SECONDS = 1600
-# `./dev test all PART`. A part is also about its own folders in cmake/tests.cmake.
-EVERY_PART_ABOUT = "CMakeLists.txt CMakePresets.json testing/python tests/fuzz"
+# `./dev test all PART`. A part is also about its own folders in cmake/tests.cmake, and its own fuzz targets.
+EVERY_PART_ABOUT = "CMakeLists.txt CMakePresets.json testing/python"
 PARTS = {
     "common": Goal(60, "include/moldau/core schemas"),
     "broker": Goal(1400),

@@ -21,12 +21,22 @@ MODES = {"--list": "only show the stage of every test, and the lines with their 
          "--unfreeze": "end the freeze"}
 
 
+def fuzz_files(part: str) -> list[str]:
+    """All of tests/fuzz, apart from the targets of other parts and their inputs."""
+    folder = ROOT / "tests" / "fuzz"
+    targets = re.findall(r"^moldau_fuzz\((\w+) PART (\w+) ", (folder / "CMakeLists.txt").read_text(), re.MULTILINE)
+    others = {file for name, owner in targets if owner != part for file in (f"{name}_fuzz.cpp", name, f"{name}.dict")}
+    names = (str(path.relative_to(ROOT)) for path in sorted([*folder.iterdir(), *folder.glob("corpus/*")])
+             if path.name not in {*others, "corpus"})
+    return [name for name in names if sources.is_in_checkout(ROOT, name)]
+
+
 def part_folders() -> dict[str, list[str]]:
-    """The folders of each part, by MOLDAU_FOLDER_PARTS in cmake/tests.cmake."""
+    """The folders and files of each part, by MOLDAU_FOLDER_PARTS in cmake/tests.cmake."""
     rows = re.findall(r'^ +"(.+)=(\w+)"\)?$', (ROOT / "cmake" / "tests.cmake").read_text(), re.MULTILINE)
     folders = [str(path.relative_to(ROOT)) for pattern in ("*/", "*/*/") for path in sorted(ROOT.glob(pattern))]
     return {part: [folder for folder in folders if re.fullmatch(pattern, folder)]
-            + f"{goals.PARTS[part].about} {goals.EVERY_PART_ABOUT}".split() for pattern, part in rows}
+            + f"{goals.PARTS[part].about} {goals.EVERY_PART_ABOUT}".split() + fuzz_files(part) for pattern, part in rows}
 
 
 def release_lines() -> list[Line]:

@@ -65,6 +65,11 @@ def digest_checkout(root: Path) -> dict[str, str]:
     return {name: hashlib.sha256((root / name).read_bytes()).hexdigest() for name in names}
 
 
+def is_in_checkout(root: Path, path: str) -> bool:
+    """False for an ignored file, and for a folder that has only such files."""
+    return any(name == path or name.startswith(f"{path}/") for name in digest_checkout(root))
+
+
 def digest_files(root: Path, paths: Iterable[str]) -> str:
     """Digests every file in these files or folders, also tests, scripts and pages. "." is the whole checkout."""
     total = hashlib.sha256()
