@@ -128,11 +128,12 @@ class echo final : public broker::request_handler {
                             .body = std::string(as_text(what.body))};
     seen.push_back(here);
     const std::int32_t id = here.correlation_id;
-    // Only produce requests and other brokers' transaction requests overlap.
+    // Only produce requests and other brokers' requests for transactions and share groups' state overlap.
     using wire::protocol::api_key;
     const auto key = static_cast<api_key>(here.api_key);
     const bool overlaps =
-        key == api_key::produce || key == api_key::write_txn_markers || key == api_key::add_partitions_to_txn;
+        key == api_key::produce || key == api_key::write_txn_markers || key == api_key::add_partitions_to_txn ||
+        (key >= api_key::initialize_share_group_state && key <= api_key::read_share_group_state_summary);
     MOLDAU_ASSERT(running == 0 || (overlaps && all_running_overlap));
     if (running++ == 0) all_running_overlap = true;
     all_running_overlap = all_running_overlap && overlaps;
