@@ -10,6 +10,7 @@
 #include "backup/workers.hpp"
 #include "client/concurrently.hpp"
 #include "mirror/acls.hpp"
+#include "mirror/current_metadata.hpp"
 #include "mirror/groups.hpp"
 #include "mirror/seal.hpp"
 #include "mirror/state_log.hpp"
@@ -197,15 +198,25 @@ class promotion_run {
     return {};
   }
 
+  [[nodiscard]] std::set<std::string> chosen_names() const {
+    std::set<std::string> out;
+    for (const auto& [name, topic] : chosen_) out.insert(name);
+    return out;
+  }
+
+  /// Rules out that the source's topics and ends come from a broker that is cut off from its cluster.
+  rt::task<result<void>> confirm_source() {
+    MOLDAU_CO_TRY(co_await confirm_topics(*source_, wanted_, sources_));
+    co_return co_await find_newest_leaders(*source_, chosen_names());
+  }
+
   /// The ends that both sites have, or the obstacle.
   rt::task<result<std::map<topic_partition, offset>>> find_common_ends() {
     MOLDAU_CO_TRY(co_await choose_topics());
-    MOLDAU_CO_TRY_ASSIGN(const topic_filter wanted,
-                         topic_filter::make(is_all() ? link().copied : scope{.topics = options_.topics}));
-    MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(*source_, wanted));
+    MOLDAU_CO_TRY_ASSIGN(wanted_, topic_filter::make(is_all() ? link().copied : scope{.topics = options_.topics}));
+    MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(*source_, wanted_));
     MOLDAU_CO_TRY(check_topics());
-    // A leader that is cut off from its cluster still responds, with an old end.
-    for (const auto& [name, topic] : chosen_) source_->cluster()->view().forget(name);
+    MOLDAU_CO_TRY(co_await confirm_source());
     const auto copies = co_await read_tails(site_, chosen_partitions(), persistence::until_timeout);
     MOLDAU_CO_TRY(client::first_failure(copies));
     const auto sources = co_await read_tails(*source_, chosen_partitions(), persistence::until_timeout);
@@ -220,9 +231,7 @@ class promotion_run {
   }
 
   rt::task<result<void>> copy_groups(const std::map<topic_partition, offset>& ends) {
-    std::set<std::string> topics;
-    for (const auto& [name, topic] : chosen_) topics.insert(name);
-    MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(*source_, std::move(topics), true));
+    MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(*source_, chosen_names(), true));
     if (!groups.failures.empty()) co_return obstacle(backup::join_some(groups.failures, "; "));
     std::map<topic_partition, missing_head> heads;
     for (const auto& [partition, tail] : tails_) heads[partition] = {source_starts_.at(partition), tail->start};
@@ -260,6 +269,7 @@ class promotion_run {
       return !tails_.contains(one.first) || one.second <= tails_.at(one.first)->start;
     });
     if (!starts.empty()) MOLDAU_CO_TRY(co_await site_.wait_for_all(site_.admin().delete_records(std::move(starts))));
+    MOLDAU_CO_TRY(co_await confirm_source());
     const auto latest =
         co_await list_offsets(*source_, chosen_partitions(), client::offset_spec::latest(), persistence::until_timeout);
     MOLDAU_CO_TRY(client::first_failure(latest));
@@ -299,6 +309,7 @@ class promotion_run {
   /// The mirrored topics to promote, and those whose promotion was recorded before an interruption.
   topic_table chosen_;
   topic_table recorded_;
+  topic_filter wanted_;
   topic_table sources_;
   std::map<topic_partition, offset> source_starts_;
   partition_outcomes<log_tail> tails_;

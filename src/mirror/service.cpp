@@ -12,6 +12,7 @@
 #include "http/server.hpp"
 #include "mirror/acls.hpp"
 #include "mirror/copier.hpp"
+#include "mirror/current_metadata.hpp"
 #include "mirror/groups.hpp"
 #include "mirror/key_check.hpp"
 #include "mirror/metrics.hpp"
@@ -165,7 +166,10 @@ class mirror_service {
     result<void> acls;
     if (options_.copied.has_acls) acls = co_await follow_acls();
     set_problem("ACLs", acls);
-    MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(acls.has_value()));
+    // A single run has no later round that would find the topics that a broker hides.
+    const auto describe = options_.runs_once && !knows_topics_ ? describe_confirmed_topics : describe_topics;
+    MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe(source_, follower_.chosen()));
+    MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(sources, acls.has_value()));
     for (const auto& [subject, problem] : std::map(link_.problems)) {
       if (subject.starts_with(topic_subject) && !followed.problems.contains(subject.substr(topic_subject.size())))
         set_problem(subject, {});
@@ -226,8 +230,9 @@ class mirror_service {
     const std::int64_t began_ms = source_.world().wall_ms();
     group_snapshot groups;
     if (options_.copied.has_groups) {
-      MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(source_, std::move(topics), false));
+      MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(source_, topics, false));
     }
+    set_problem("brokers", co_await find_newest_leaders(source_, std::move(topics)));
     const auto source_ends =
         co_await list_offsets(source_, names_of(copies), client::offset_spec::latest(), persistence::until_timeout);
     MOLDAU_CO_TRY(client::first_failure(source_ends));

@@ -11,10 +11,9 @@
 
 namespace moldau::mirror {
 
-rt::task<result<topic_follower::outcome>> topic_follower::follow(bool may_add_topics) {
+rt::task<result<topic_follower::outcome>> topic_follower::follow(const topic_table& sources, bool may_add_topics) {
   may_add_topics_ = may_add_topics;
   has_new_topics_ = false;
-  MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe_topics(source_, options_.chosen));
   MOLDAU_CO_TRY_ASSIGN(const topic_table copies, co_await describe_topics(destination_, options_.chosen));
   // After the topics: a promotion is recorded before its marker is removed.
   MOLDAU_CO_TRY(co_await log_.write([](const stored_state&, state_changes&) { return result<void>(); }));

@@ -36,8 +36,10 @@ class topic_follower {
         options_(std::move(chosen)),
         note_(std::move(note)) {}
 
-  /// One round. Errors: those of the log's guard, and a cluster that can't be described.
-  [[nodiscard]] rt::task<result<outcome>> follow(bool may_add_topics);
+  [[nodiscard]] const topic_filter& chosen() const { return options_.chosen; }
+  /// One round, for the source's chosen topics. Errors: those of the log's guard, and a cluster that can't be
+  /// described.
+  [[nodiscard]] rt::task<result<outcome>> follow(const topic_table& sources, bool may_add_topics);
 
  private:
   rt::task<result<void>> follow_topic(const std::string& name, const topic_facts& source, const topic_facts* copy);

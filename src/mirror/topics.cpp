@@ -72,15 +72,17 @@ std::string topic_facts::setting(const std::string& name) const {
   return found == settings.end() ? "" : found->second.value;
 }
 
+bool is_never_mirrored(std::string_view topic) {
+  return topic == config::mirror_state_topic || topic == "__remote_log_metadata";
+}
+
 rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen) {
   MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
   topic_table out;
   std::vector<client::config_resource> resources;
   for (const client::listed_topic& one : listed) {
     MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, chosen.includes(one.name));
-    // Kafka doesn't mark the topic of its tiered storage as internal.
-    if (!is_chosen || one.is_internal || one.name == config::mirror_state_topic || one.name == "__remote_log_metadata")
-      continue;
+    if (!is_chosen || one.is_internal || is_never_mirrored(one.name)) continue;
     out[one.name] = {.id = one.id, .partitions = one.partitions, .replicas = one.replication_factor};
     if (one.partitions == 0) out[one.name].failure = at.named({errc::leader_not_available, "it has no partitions yet"});
     resources.push_back({.name = one.name});

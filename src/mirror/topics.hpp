@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "config/mirror_marker.hpp"
@@ -47,6 +48,9 @@ struct topic_facts {
   [[nodiscard]] bool is_compacted() const { return setting("cleanup.policy").contains("compact"); }
 };
 using topic_table = std::map<std::string, topic_facts>;
+
+/// Whether a topic is internal although brokers don't mark it so: the mirror's state, and Kafka's for tiered storage.
+[[nodiscard]] bool is_never_mirrored(std::string_view topic);
 
 /// The chosen topics, without internal ones.
 [[nodiscard]] rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen);
