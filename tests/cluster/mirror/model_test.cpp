@@ -172,6 +172,9 @@ class mirror_model {
   }
 
   void expect_equal_sites() {
+    // A pause can outlast the promotion. The resumed broker serves its old log until it learns of its successor.
+    sites_.await("all brokers have the same metadata",
+                 [&] { return sites_.east.has_one_metadata_version() && sites_.west.has_one_metadata_version(); });
     for (const topic_partition& one : partitions_) {
       SCOPED_TRACE(backup::name_of(one));
       EXPECT_EQ(east_.end_of(one), west_.end_of(one));

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <stdexcept>
 
+#include "broker/node.hpp"
+#include "metadata/image.hpp"
 #include "mirror/blocking.hpp"
 
 namespace moldau::mirror {
@@ -64,6 +66,12 @@ std::map<std::string, std::string> last_values(const backup::record_map& records
     if (record.value) out[record.key] = *record.value;
   }
   return out;
+}
+
+bool simulated_site::has_one_metadata_version() const {
+  const auto version_of = [](const auto& broker) { return broker->node()->view().image->provenance.last_offset; };
+  return std::ranges::all_of(
+      brokers, [&](const auto& one) { return one->ready() && version_of(one) == version_of(brokers.front()); });
 }
 
 two_sites::two_sites(testing::sim::simulator& simulation, std::size_t brokers, const std::string& properties)

@@ -26,6 +26,9 @@ struct simulated_site {
   std::vector<std::unique_ptr<scenarios::broker_process>> brokers;
   std::vector<std::string> addresses;
   std::optional<backup::cluster_client> client;
+
+  /// Whether all brokers serve, and have applied the same metadata records.
+  [[nodiscard]] bool has_one_metadata_version() const;
 };
 
 /// A mirror on a host of its own.
