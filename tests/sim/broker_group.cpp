@@ -6,12 +6,14 @@
 #include <chrono>
 #include <functional>
 #include <limits>
+#include <map>
 #include <sstream>
 
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "broker/wiring/read_log.hpp"
+#include "metadata/reassignment.hpp"
 #include "replica/partition.hpp"
 #include "storage/log.hpp"
 #include "storage/log_manager.hpp"
@@ -56,6 +58,23 @@ moldau.log.journal.bytes={7}
       voters, more, broker_group::offsets_partitions,
       // Small enough to be created soon, to grow, to wrap and to fill up.
       65'536 << (number % 3));
+}
+
+/// Ends early if the log can't be read or is gone. `find_log` is called before each read, since a move may remove it.
+rt::task<std::string> read_batches(std::function<storage::log*()> find_log, offset begin, offset end) {
+  std::string all;
+  while (begin < end) {
+    storage::log* log = find_log();
+    if (log == nullptr) break;
+    const auto part = co_await broker::read_log(*log, {.from = begin, .upper_bound = end});
+    if (!part || part->empty()) break;
+    wire::batch_iterator batches(*part);
+    while (const auto batch = *batches.next()) {
+      all += as_text(batch->bytes());
+      begin = batch->next_offset();
+    }
+  }
+  co_return all;
 }
 
 }  // namespace
@@ -276,27 +295,13 @@ std::optional<broker_group::replica_end> broker_group::end_of(std::size_t broker
 }
 
 std::string broker_group::contents_of(std::size_t broker, storage::log& log, unsigned core, offset from, offset to) {
-  return world_.run(
-      brokers_[broker]->host(),
-      [](storage::log& of, offset begin, offset end) -> rt::task<std::string> {
-        std::string all;
-        while (begin < end) {
-          const auto part = co_await broker::read_log(of, {.from = begin, .upper_bound = end});
-          if (!part || part->empty()) break;
-          wire::batch_iterator batches(*part);
-          while (const auto batch = *batches.next()) {
-            all += as_text(batch->bytes());
-            begin = batch->next_offset();
-          }
-        }
-        co_return all;
-      }(log, from, to),
-      core);
+  return world_.run(brokers_[broker]->host(), read_batches([&log] { return &log; }, from, to), core);
 }
 
 void broker_group::check_replicas(const std::string& topic, std::int32_t partitions) {
-  for (std::int32_t i = 0; i < partitions; ++i) {
+  for (std::int32_t i = 0; i < partitions;) {
     const partition_id partition(i);
+    const auto assignment = [&] { return newest_image()->find_partition(topic, partition)->replicas; };
     std::vector<std::size_t> holders;
     const auto have_all = [&] {
       holders.clear();
@@ -304,6 +309,7 @@ void broker_group::check_replicas(const std::string& topic, std::int32_t partiti
       for (std::size_t broker = 0; broker < size(); ++broker) {
         const auto end = end_of(broker, topic, partition);
         if (!end) continue;
+        if (!metadata::has_replica(assignment(), brokers_[broker]->node()->id())) return false;
         if (end->high_watermark != end->log_end || (first && first->log_end != end->log_end)) return false;
         first = end;
         holders.push_back(broker);
@@ -323,18 +329,27 @@ void broker_group::check_replicas(const std::string& topic, std::int32_t partiti
       return;
     }
     const auto end = *end_of(holders.front(), topic, partition);
-    const auto contents = [&](std::size_t of) {
-      replica::partition& replica = *find_replica(of, topic, partition);
-      const topic_id_partition& id = replica.id();
-      const unsigned core = storage::core_of(id.topic, id.partition, brokers_[of]->node()->core_count());
-      return contents_of(of, replica.log(), core, end.log_start, end.high_watermark);
-    };
-    const std::string first = contents(holders.front());
-    for (const std::size_t other : holders) {
-      if (contents(other) == first) continue;
-      out_.fail(
-          fmt::format("{}-{}: brokers {} and {} hold different records", topic, i, holders.front() + 1, other + 1));
+    const topic_id id = find_replica(holders.front(), topic, partition)->id().topic;
+    const auto assigned = assignment();
+    std::map<std::size_t, std::string> contents;
+    for (const std::size_t holder : holders) {
+      const auto find_log = [&]() -> storage::log* {
+        replica::partition* replica = find_replica(holder, topic, partition);
+        return replica == nullptr ? nullptr : &replica->log();
+      };
+      const unsigned core = storage::core_of(id, partition, brokers_[holder]->node()->core_count());
+      contents[holder] =
+          world_.run(brokers_[holder]->host(), read_batches(find_log, end.log_start, end.high_watermark), core);
     }
+    // Reading takes time, and a reassignment whose request timed out can still begin or end. Then the check is
+    // repeated.
+    if (assignment() != assigned) continue;
+    for (const auto& [holder, content] : contents) {
+      if (content == contents.at(holders.front())) continue;
+      out_.fail(
+          fmt::format("{}-{}: brokers {} and {} hold different records", topic, i, holders.front() + 1, holder + 1));
+    }
+    ++i;
   }
 }
 
