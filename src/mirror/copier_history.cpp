@@ -198,6 +198,11 @@ rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
     note_no_records();
     co_return result<void>();
   }
+  const bool is_held_back = data.last_stable_offset == copy.next && data.high_watermark > copy.next;
+  if (is_held_back && copy.note_open_transaction(copy.next, source_.world().now())) {
+    note_(fmt::format("{} waits for a transaction at the source that is open at offset {}. {}",
+                      backup::name_of(copy.name), copy.next.value(), open_transaction_advice));
+  }
   if (position.next == copy.tail->end) {
     // A leader whose high watermark is below the copy's end proves nothing about the lag.
     if (data.high_watermark >= copy.next) copy.note_success(data.high_watermark, round.sent_ms);

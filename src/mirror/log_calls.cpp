@@ -99,11 +99,10 @@ std::vector<topic_partition> partitions_of(const std::string& topic, std::size_t
 }
 
 rt::task<partition_outcomes<offset>> list_offsets(site& at, std::vector<topic_partition> of, client::offset_spec which,
-                                                  persistence how) {
+                                                  persistence how, client::isolation level) {
   std::map<topic_partition, std::int64_t> times;
   for (const topic_partition& one : of) times[one] = which.timestamp_ms;
-  const auto listed =
-      co_await client::list_offsets(at.cluster(), std::move(times), client::isolation::read_uncommitted, {}, how);
+  const auto listed = co_await client::list_offsets(at.cluster(), std::move(times), level, {}, how);
   partition_outcomes<offset> out;
   for (const topic_partition& one : of) {
     if (listed && listed->at(one)) {

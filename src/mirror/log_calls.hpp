@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "backup/batches.hpp"
@@ -20,9 +21,13 @@ using partition_outcomes = client::outcomes<topic_partition, T>;
 
 [[nodiscard]] std::vector<topic_partition> partitions_of(const std::string& topic, std::size_t count);
 
-/// The start offsets or the high watermarks.
-[[nodiscard]] rt::task<partition_outcomes<offset>> list_offsets(site& at, std::vector<topic_partition> of,
-                                                                client::offset_spec which, persistence how);
+constexpr std::string_view open_transaction_advice =
+    "If it doesn't end, run 'moldau transaction list' and 'moldau transaction find-hanging' against the source";
+
+/// The start offsets or the high watermarks. With `read_committed`, the last stable offsets replace the latter.
+[[nodiscard]] rt::task<partition_outcomes<offset>> list_offsets(
+    site& at, std::vector<topic_partition> of, client::offset_spec which, persistence how,
+    client::isolation level = client::isolation::read_uncommitted);
 /// The same for one partition, with retries.
 [[nodiscard]] rt::task<result<offset>> find_offset(site& at, topic_partition of, client::offset_spec which);
 /// The ranges up to the high watermarks, with the last batches as `fingerprint::of_copy` sees them.

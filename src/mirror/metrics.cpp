@@ -57,7 +57,8 @@ std::string format_metrics(const copier& records, const link_record& link, std::
                &topic_lag::seconds);
   add_by_topic("moldau_mirror_stuck_partitions", "Partitions that are stopped or keep failing",
                &topic_lag::stuck_partitions);
-  add("moldau_mirror_problems", "Topics that aren't mirrored, and failures to copy groups or ACLs",
+  add("moldau_mirror_problems",
+      "Topics that aren't mirrored, source brokers that don't respond, and failures to copy groups or ACLs",
       link.problems.size());
   if (link.copied.has_groups) {
     add("moldau_mirror_offsets_age_seconds", "Age of the groups' offsets at the destination",

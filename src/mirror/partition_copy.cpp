@@ -9,6 +9,8 @@ namespace {
 
 /// Longer than an election.
 constexpr std::chrono::seconds tolerated_failure_time(15);
+/// The producers' default timeout.
+constexpr std::chrono::minutes tolerated_transaction_time(1);
 
 }  // namespace
 
@@ -65,6 +67,14 @@ bool partition_copy::note_failure(const std::string& message, rt::time_point now
   if (!failing_since_) failing_since_ = now;
   if (!is_active() || now - *failing_since_ < tolerated_failure_time) return false;
   return std::exchange(progress.problem, message).empty();
+}
+
+bool partition_copy::note_open_transaction(offset stable_end, rt::time_point now) {
+  if (std::exchange(open_transaction_, stable_end) != stable_end)
+    report_transaction_at_ = now + tolerated_transaction_time;
+  if (!report_transaction_at_ || now < *report_transaction_at_) return false;
+  report_transaction_at_.reset();
+  return true;
 }
 
 }  // namespace moldau::mirror

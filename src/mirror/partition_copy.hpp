@@ -77,6 +77,8 @@ struct partition_copy {
   void request_key_check();
   /// Returns true when failures have lasted long enough to become the partition's problem.
   bool note_failure(const std::string& message, rt::time_point now);
+  /// Returns true, once for each transaction, when the one at `stable_end` has held the copy back for a minute.
+  bool note_open_transaction(offset stable_end, rt::time_point now);
 
  private:
   [[nodiscard]] bool may_miss_tombstones(std::int64_t now_ms) const;
@@ -84,6 +86,9 @@ struct partition_copy {
   /// An end of the source that the copy hasn't reached, with its time.
   std::optional<std::pair<offset, std::int64_t>> goal_;
   std::optional<rt::time_point> failing_since_;
+  /// The start of the last transaction that held the copy back, and the time to report it.
+  offset open_transaction_ = no_offset;
+  std::optional<rt::time_point> report_transaction_at_;
   /// Since when an empty copy has been filled from one leader.
   std::int64_t filling_since_ms_ = -1;
   broker_id leader_ = no_broker;

@@ -173,7 +173,8 @@ class promotion_run {
     return {};
   }
 
-  result<void> check_partition(const topic_partition& of, const log_tail& source, const log_tail& copy) const {
+  result<void> check_partition(const topic_partition& of, const log_tail& source, const log_tail& copy,
+                               bool is_held) const {
     const topic_facts& topic = chosen_.at(of.topic);
     const topic_progress* reported = log_.state().find_progress(of.topic, topic.id);
     const auto index = static_cast<std::size_t>(of.partition.value());
@@ -182,10 +183,11 @@ class promotion_run {
     const std::string name = backup::name_of(of);
     if (progress.is_stopped) return obstacle(fmt::format("{} is stopped: {}", name, progress.problem));
     if (source.end != copy.end) {
-      return obstacle(
-          fmt::format("{} ends at offset {} at the source, and at {} at the destination. {}", name, source.end.value(),
-                      copy.end.value(),
-                      progress.problem.empty() ? "The mirror must run, and transactions must end" : progress.problem));
+      std::string cause = progress.problem.empty() ? "The mirror must run, and catch up" : progress.problem;
+      if (is_held)
+        cause = fmt::format("A transaction is open at offset {}. {}", copy.end.value(), open_transaction_advice);
+      return obstacle(fmt::format("{} ends at offset {} at the source, and at {} at the destination. {}", name,
+                                  source.end.value(), copy.end.value(), cause));
     }
     if (source.last && copy.last) {
       fingerprint original = *source.last;
@@ -210,6 +212,14 @@ class promotion_run {
     co_return co_await find_newest_leaders(*source_, chosen_names());
   }
 
+  /// Whether a transaction that is open at the source begins at the copy's end. False if the source doesn't tell.
+  rt::task<bool> is_held_back(topic_partition of, offset copy_end) {
+    std::vector<topic_partition> one{of};
+    const auto stable = co_await list_offsets(*source_, std::move(one), client::offset_spec::latest(),
+                                              persistence::once, client::isolation::read_committed);
+    co_return stable.at(of) == copy_end;
+  }
+
   /// The ends that both sites have, or the obstacle.
   rt::task<result<std::map<topic_partition, offset>>> find_common_ends() {
     MOLDAU_CO_TRY(co_await choose_topics());
@@ -223,7 +233,10 @@ class promotion_run {
     MOLDAU_CO_TRY(client::first_failure(sources));
     std::map<topic_partition, offset> ends;
     for (const auto& [partition, source] : sources) {
-      MOLDAU_CO_TRY(check_partition(partition, *source, *copies.at(partition)));
+      const log_tail& copy = *copies.at(partition);
+      bool is_held = false;
+      if (source->end > copy.end) is_held = co_await is_held_back(partition, copy.end);
+      MOLDAU_CO_TRY(check_partition(partition, *source, copy, is_held));
       ends[partition] = source->end;
       source_starts_[partition] = source->start;
     }

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 
 #include "mirror/log_calls.hpp"
@@ -338,7 +339,7 @@ TEST_F(MirrorCases, PromotesOneTopicWithoutLagWhileTheOthersGoOn) {
   must(mirror_once());
   east.write(orders, {{"a", "1"}});
   EXPECT_THAT(sites.promote(&sites.east, sites.west, {.topics = {"orders"}, .wait_ms = 2000}).error().message,
-              HasSubstr("orders-0 ends at offset 1 at the source, and at 0"));
+              HasSubstr("orders-0 ends at offset 1 at the source, and at 0 at the destination. The mirror must run"));
   EXPECT_FALSE(produce_to_west(orders));
   sites.start_mirror(sites.east, sites.west);
   must(sites.promote(&sites.east, sites.west, {.topics = {"orders"}}));
@@ -347,6 +348,33 @@ TEST_F(MirrorCases, PromotesOneTopicWithoutLagWhileTheOthersGoOn) {
   sites.time.sleep_ms(6000);
   EXPECT_EQ(west.read(table), written);
   EXPECT_FALSE(sites.status_of(sites.west).topics.contains("orders"));
+}
+
+TEST_F(MirrorCases, NamesTheOpenTransactionThatHoldsAPartitionBack) {
+  east.create("orders", 1);
+  east.write(orders, {{"a", "1"}});
+  client::producer producer = must(client::producer::make(
+      {.client = east.options(), .transactional_id = "slow", .transaction_timeout_ms = 600'000}));
+  must(must(sites.time.wait(producer.init_transactions().nested())));
+  client::transaction open = must(producer.begin_transaction());
+  must(sites.time.wait(open.send({.topic = "orders", .key = as_bytes("b"), .value = as_bytes("2")})));
+  sites.start_mirror(sites.east, sites.west);
+  const auto count_notes = [&] {
+    return std::ranges::count_if(sites.notes, [](const std::string& note) {
+      return note.contains("orders-0 waits for a transaction at the source that is open at offset 1");
+    });
+  };
+  sites.time.sleep_ms(30'000);
+  EXPECT_EQ(count_notes(), 0);
+  sites.time.sleep_ms(150'000);
+  EXPECT_EQ(count_notes(), 1);
+  EXPECT_THAT(sites.promote(&sites.east, sites.west, {.wait_ms = 2000}).error().message,
+              HasSubstr("and at 1 at the destination. A transaction is open at offset 1"));
+
+  must(must(sites.time.wait(open.commit().nested())));
+  must(sites.promote(&sites.east, sites.west));
+  EXPECT_EQ(west.read(orders), (backup::record_map{{0, {"a", "1"}}, {1, {"b", "2"}}}));
+  must(sites.time.wait(producer.close()));
 }
 
 TEST_F(MirrorCases, ARejoinDiscardsOnlyWithConsent) {
