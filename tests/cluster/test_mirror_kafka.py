@@ -2,6 +2,7 @@
 consumers and a Kafka Streams application then resume at moldau."""
 
 import collections
+import signal
 import subprocess
 import unittest
 from pathlib import Path
@@ -50,7 +51,11 @@ class Move(FaultTest):
         wanted = len(self.committed(broker, topic)) + more
         self.until(f"{topic} grows", lambda: len(self.committed(broker, topic)) >= wanted, SECONDS, interval=1)
 
-    def move_from(self, old):
+    def await_markers(self, broker):
+        """Waits until no transaction is between its producer's EndTxn request and its markers."""
+        self.until("the markers are written", lambda: "Prepare" not in self.tool(broker, "transaction", "list").out)
+
+    def move_from(self, old, *, loses_markers=False):
         install.ensure("python", "transactions")
         self.addCleanup(old.kill)
         old.start()
@@ -71,7 +76,11 @@ class Move(FaultTest):
             victim.start()
             self.until_more(new, "words")
         counts.kill()
+        if loses_markers:
+            load.send_signal(signal.SIGSTOP)
+            self.await_markers(old)
         old.kill()
+        load.send_signal(signal.SIGCONT)
         old.start()
         self.until_more(new, "words", 20)
         load.stdin.close()
@@ -136,7 +145,9 @@ class Move(FaultTest):
         self.assertEqual([row[0] for row in self.tool(new, "acl", "list").rows], ["User:shop"])
 
     def test_from_kafka_4_3(self):
-        self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS))
+        # After a kill in the state PrepareCommit, Kafka 4.3.1 sometimes completes the transaction without a marker in one of
+        # its partitions. That partition then hangs at Kafka for every read_committed consumer, also for the mirror.
+        self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS), loses_markers=True)
 
     def test_from_moldau(self):
         self.move_from(Node("moldau", self.folder / "old", {**CLEANER, "moldau.cores": 1}))
