@@ -145,8 +145,8 @@ class Move(FaultTest):
         self.assertEqual([row[0] for row in self.tool(new, "acl", "list").rows], ["User:shop"])
 
     def test_from_kafka_4_3(self):
-        # After a kill in the state PrepareCommit, Kafka 4.3.1 sometimes completes the transaction without a marker in one of
-        # its partitions. That partition then hangs at Kafka for every read_committed consumer, also for the mirror.
+        # After a kill in the state PrepareCommit, Kafka 4.3.1 sometimes completes the transaction without a marker in one
+        # of its partitions. That partition then hangs at Kafka for every read_committed consumer, also for the mirror.
         self.move_from(Node("kafka", self.folder / "old", CLEANER, ready_seconds=SECONDS), loses_markers=True)
 
     def test_from_moldau(self):
