@@ -108,21 +108,33 @@ struct batch_client::state {
     auto all = co_await client::ask_leaders<fetched_batches, batch_call>(cluster, {{of, call}}, send, std::move(token));
     co_return std::move(all.at(of));
   }
-  rt::task<result<std::map<std::string, broker_id>>> list_topics() {
-    std::map<std::string, broker_id> out;
-    if (!co_await cluster->refresh({})) co_return out;
+  /// Returns false if the broker doesn't respond.
+  rt::task<bool> add_topics_of(broker_id broker, topic_survey& to) {
+    const auto link = co_await cluster->broker(broker);
+    if (!link) co_return false;
+    wire::protocol::metadata_request request{.allow_auto_topic_creation = false};
+    request.topics.reset();
+    const auto response = co_await (*link)->call<wire::protocol::metadata_response>(request, {.version_min = 4});
+    if (!response) co_return false;
+    for (const auto& topic : (*response)->topics) {
+      if (!topic.name) continue;
+      topic_survey::description seen{.broker = broker, .id = topic.topic_id, .is_internal = topic.is_internal};
+      for (const auto& one : topic.partitions) seen.epochs[one.partition_index] = one.leader_epoch;
+      to.topics[std::string(*topic.name)].push_back(std::move(seen));
+    }
+    co_return true;
+  }
+  rt::task<result<topic_survey>> survey_topics() {
+    topic_survey out;
+    client::retry_timer timer(*cluster, options.api_timeout_ms);
+    while (true) {
+      const auto listed = co_await cluster->refresh({});
+      if (listed) break;
+      if (!client::may_retry(listed.error().code) || !co_await timer.wait()) co_return std::unexpected(listed.error());
+    }
     const auto nodes = cluster->view().nodes();
     co_await client::for_each_concurrently(nodes, [&](const auto& node) -> rt::task<void> {
-      const auto to = co_await cluster->broker(node.first);
-      if (!to) co_return;
-      wire::protocol::metadata_request request{.allow_auto_topic_creation = false};
-      request.topics.reset();
-      const auto response =
-          co_await (*to)->template call<wire::protocol::metadata_response>(request, {.version_min = 4});
-      if (!response) co_return;
-      for (const auto& topic : (*response)->topics) {
-        if (topic.name && !topic.is_internal) out.emplace(*topic.name, node.first);
-      }
+      if (!co_await add_topics_of(node.first, out)) out.silent.push_back(node.first);
     });
     co_return out;
   }
@@ -152,9 +164,8 @@ result<fetched_batches> batch_client::fetch(const topic_partition& from, offset 
   return state_->run(from, {.at = at, .max_bytes = max_bytes});
 }
 
-result<std::map<std::string, broker_id>> batch_client::list_topics_of_all_brokers() {
-  return state_->time.wait(
-      state_->home.start<std::map<std::string, broker_id>>([this] { return state_->list_topics(); }));
+result<topic_survey> batch_client::survey_topics() {
+  return state_->time.wait(state_->home.start<topic_survey>([this] { return state_->survey_topics(); }));
 }
 
 result<void> batch_client::append(const topic_partition& to, offset expected_end, bytes_view batches) {

@@ -1,11 +1,10 @@
 #pragma once
 
-#include <map>
 #include <memory>
-#include <string>
 
 #include "backup/batches.hpp"
 #include "backup/timing.hpp"
+#include "backup/topic_survey.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/topic_partition.hpp"
 
@@ -23,8 +22,8 @@ class batch_client {
   [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes);
   /// As wire/restored_batches.hpp says. Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
   [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
-  /// Asks every broker. Returns each topic that any of them knows, with such a broker. Silent ones are passed over.
-  [[nodiscard]] result<std::map<std::string, broker_id>> list_topics_of_all_brokers();
+  /// Requests the metadata from every broker.
+  [[nodiscard]] result<topic_survey> survey_topics();
 
  private:
   struct state;

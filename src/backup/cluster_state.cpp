@@ -28,7 +28,7 @@ class state_reader {
   result<cluster_state> run(const topic_choice& chosen) {
     MOLDAU_TRY_ASSIGN(const auto listed, list_all_topics(chosen));
     MOLDAU_TRY(describe_topics(listed, chosen));
-    MOLDAU_TRY_ASSIGN(const auto groups, list_all_groups(with_, listed, out_.notes));
+    MOLDAU_TRY_ASSIGN(const auto groups, list_all_groups(with_, listed, survey_, out_.notes));
     for (const client::listed_group& one : groups) MOLDAU_TRY(read_offsets(one));
     MOLDAU_TRY(add_assigned_topics(groups));
     out_.read_ms = with_.time.wall_ms();
@@ -44,22 +44,13 @@ class state_reader {
 
   /// A broker that is cut off from the controllers still responds, without the newer topics.
   result<std::vector<client::listed_topic>> list_all_topics(const topic_choice& chosen) {
-    std::map<std::string, broker_id> unlisted;
     MOLDAU_TRY(with_.run_each(1, [&](worker& by, std::size_t) -> result<void> {
-      MOLDAU_TRY_ASSIGN(unlisted, by.cluster.list_topics_of_all_brokers());
+      MOLDAU_TRY_ASSIGN(survey_, by.cluster.survey_topics());
       return {};
     }));
     MOLDAU_TRY_ASSIGN(auto listed, with_.time.wait(with_.admin.list_topics()));
-    for (const client::listed_topic& one : listed) unlisted.erase(one.name);
-    std::vector<std::string> disputed;
-    for (const auto& [name, broker] : unlisted) {
-      MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(name));
-      if (is_chosen) disputed.push_back(fmt::format("'{}' (known to broker {})", name, broker.value()));
-    }
-    if (disputed.empty()) return listed;
-    return fail(errc::unknown_topic_or_partition,
-                fmt::format("the brokers disagree about the topics {}; one of them has outdated metadata",
-                            join_some(disputed)));
+    MOLDAU_TRY(survey_.confirm_topics(listed, [&](const std::string& name) { return chosen.includes(name); }));
+    return listed;
   }
 
   result<void> describe_topics(const std::vector<client::listed_topic>& listed, const topic_choice& chosen) {
@@ -151,6 +142,7 @@ class state_reader {
     std::vector<topic_partition> unstable = partitions_of(out_.topics);
     MOLDAU_TRY_ASSIGN(const auto starts, list_offsets(with_, unstable, offset_spec::earliest()));
     MOLDAU_TRY_ASSIGN(const auto written, list_offsets(with_, unstable, offset_spec::latest()));
+    MOLDAU_TRY(survey_.confirm_ends(written));
     for (const auto& [at, end] : written) high_watermarks_[at] = end->offset;
     // An open transaction hides later records, which may be the results of input that a group has committed.
     for (int poll = 0; poll < transaction_polls_max && !unstable.empty(); ++poll) {
@@ -201,6 +193,8 @@ class state_reader {
   }
 
   const surroundings& with_;
+  /// A broker that is silent in it also fails the listing of the groups.
+  topic_survey survey_;
   cluster_state out_;
   std::map<topic_partition, offset> high_watermarks_;
 };

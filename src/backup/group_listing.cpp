@@ -38,23 +38,26 @@ result<void> probe_coordinators(const surroundings& with, std::size_t partitions
   return fail(errc::coordinator_not_available, fmt::format("no coordinator responds for {}", join_some(offline)));
 }
 
-result<std::vector<leader_epoch>> find_coordinator_epochs(const surroundings& with, std::size_t partitions) {
+result<std::vector<leader_epoch>> find_coordinator_epochs(const surroundings& with, const topic_survey& survey,
+                                                          std::size_t partitions) {
   std::vector<topic_partition> all;
   for (std::int32_t i = 0; std::cmp_less(i, partitions); ++i)
     all.push_back({std::string(offsets_topic), partition_id(i)});
   MOLDAU_TRY_ASSIGN(const auto ends, list_offsets(with, all, client::offset_spec::latest()));
+  MOLDAU_TRY(survey.confirm_ends(ends));
   std::vector<leader_epoch> out;
   for (const auto& [at, end] : ends) out.push_back(end->leader_epoch);
   return out;
 }
 
 result<std::vector<client::listed_group>> list_with_stable_coordinators(const surroundings& with,
+                                                                        const topic_survey& survey,
                                                                         std::size_t partitions) {
   for (int attempt = 0; attempt < listing_attempts_max; ++attempt) {
-    MOLDAU_TRY_ASSIGN(const auto before, find_coordinator_epochs(with, partitions));
+    MOLDAU_TRY_ASSIGN(const auto before, find_coordinator_epochs(with, survey, partitions));
     MOLDAU_TRY(probe_coordinators(with, partitions));
     MOLDAU_TRY_ASSIGN(auto groups, with.time.wait(with.admin.list_groups()));
-    MOLDAU_TRY_ASSIGN(const auto after, find_coordinator_epochs(with, partitions));
+    MOLDAU_TRY_ASSIGN(const auto after, find_coordinator_epochs(with, survey, partitions));
     if (after == before) return groups;
   }
   return fail(errc::coordinator_not_available, "the coordinators keep moving");
@@ -64,11 +67,11 @@ result<std::vector<client::listed_group>> list_with_stable_coordinators(const su
 
 result<std::vector<client::listed_group>> list_all_groups(const surroundings& with,
                                                           const std::vector<client::listed_topic>& topics,
-                                                          std::vector<std::string>& notes) {
+                                                          const topic_survey& survey, std::vector<std::string>& notes) {
   const auto found = std::ranges::find(topics, offsets_topic, &client::listed_topic::name);
   const bool is_visible = found != topics.end();
-  auto groups =
-      is_visible ? list_with_stable_coordinators(with, found->partitions) : with.time.wait(with.admin.list_groups());
+  auto groups = is_visible ? list_with_stable_coordinators(with, survey, found->partitions)
+                           : with.time.wait(with.admin.list_groups());
   if (!groups) return fail(groups.error().code, "the groups can't all be listed: " + groups.error().message);
   if (!is_visible && !groups->empty()) {
     notes.push_back(fmt::format(

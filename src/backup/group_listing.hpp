@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "backup/topic_survey.hpp"
 #include "backup/workers.hpp"
 
 namespace moldau::backup {
@@ -11,6 +12,7 @@ namespace moldau::backup {
 /// `topics` are the cluster's. If the user may not check the coordinators, a line in `notes` says so.
 [[nodiscard]] result<std::vector<client::listed_group>> list_all_groups(const surroundings& with,
                                                                         const std::vector<client::listed_topic>& topics,
+                                                                        const topic_survey& survey,
                                                                         std::vector<std::string>& notes);
 
 }  // namespace moldau::backup

@@ -12,6 +12,7 @@
 #include "backup/restore.hpp"
 #include "balance/plan.hpp"
 #include "cli/admin/loss_warnings.hpp"
+#include "cli/backup/real_timing.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
@@ -37,11 +38,6 @@ result<object_store::options> store_options_of(const backup_arguments& told, boo
   std::erase_if(given, [](const auto& one) { return one.first.starts_with("config.providers"); });
   return object_store::options{
       .url = told.url, .settings = {given.begin(), given.end()}, .creates_folder = creates_folder};
-}
-
-backup::timing real_timing() {
-  return {.wall_ms = io::wall_ms,
-          .sleep_ms = [](std::int64_t ms) { io::sleep_until_ns(io::steady_ns() + (ms * 1'000'000)); }};
 }
 
 void print_backup_note(const std::string& line) {

@@ -34,7 +34,8 @@ class copier {
 
   result<void> open(client::producer_options options) {
     MOLDAU_TRY(open_producer(std::move(options)));
-    MOLDAU_TRY_ASSIGN(const auto topics, chosen_.prepare(source_, destination_));
+    MOLDAU_TRY_ASSIGN(const auto topics, told_.once ? chosen_.prepare_confirmed(source_, destination_)
+                                                    : chosen_.prepare(source_, destination_));
     if (topics.empty() && told_.once) return fail(errc::invalid_argument, "no topic of the source matches");
     if (topics.empty()) io::note("no topic of the source matches yet");
     MOLDAU_TRY(take_up(topics));

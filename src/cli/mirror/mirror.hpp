@@ -71,8 +71,14 @@ class selection {
   /// What there is to copy now. Topics that aren't at the destination yet are made there, with the source's partitions
   /// and properties; those with fewer partitions grow.
   [[nodiscard]] result<std::vector<copied_topic>> prepare(side& source, side& destination) const;
+  /// `prepare`, repeated until no broker of the source knows newer topics or leaders, or the client's timeout has
+  /// passed.
+  [[nodiscard]] result<std::vector<copied_topic>> prepare_confirmed(side& source, side& destination) const;
 
  private:
+  [[nodiscard]] result<bool> includes(const std::string& topic) const;
+  /// Within one cluster a copy must not be copied again.
+  [[nodiscard]] bool is_own_copy(const std::string& topic, const side& source, const side& destination) const;
   [[nodiscard]] result<std::vector<std::string>> names(client::admin& source) const;
   [[nodiscard]] result<void> make_missing(side& source, side& destination, std::vector<copied_topic>& all,
                                           const std::map<std::string, std::size_t>& replicas) const;

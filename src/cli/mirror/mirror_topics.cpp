@@ -154,6 +154,18 @@ result<selection> selection::make(const mirror_arguments& told) {
   return out;
 }
 
+result<bool> selection::includes(const std::string& topic) const {
+  if (std::ranges::find(told_->topics, topic) != told_->topics.end()) return true;
+  MOLDAU_TRY_ASSIGN(const bool is_included, any_matches(patterns_, topic));
+  MOLDAU_TRY_ASSIGN(const bool is_excluded, any_matches(excluded_, topic));
+  return is_included && !is_excluded;
+}
+
+bool selection::is_own_copy(const std::string& topic, const side& source, const side& destination) const {
+  return source.cluster_id == destination.cluster_id && topic.starts_with(told_->prefix) &&
+         std::ranges::find(told_->topics, topic) == told_->topics.end();
+}
+
 result<std::vector<std::string>> selection::names(client::admin& source) const {
   MOLDAU_TRY_ASSIGN(const auto all, source.list_topics().get());
   std::set<std::string> out;
@@ -168,9 +180,8 @@ result<std::vector<std::string>> selection::names(client::admin& source) const {
       }
       continue;
     }
-    MOLDAU_TRY_ASSIGN(const bool is_included, any_matches(patterns_, topic.name));
-    MOLDAU_TRY_ASSIGN(const bool is_excluded, any_matches(excluded_, topic.name));
-    if (named || (is_included && !is_excluded)) out.insert(topic.name);
+    MOLDAU_TRY_ASSIGN(const bool is_included, includes(topic.name));
+    if (is_included) out.insert(topic.name);
   }
   for (const std::string& name : told_->topics) {
     if (out.contains(name)) continue;
@@ -242,11 +253,7 @@ result<std::vector<copied_topic>> selection::prepare(side& source, side& destina
     // A topic may have gone since it was listed.
     if (!about && about.error().code == errc::unknown_topic_or_partition) continue;
     if (!about) return std::unexpected(about.error());
-    // Within one cluster a copy must not be copied again.
-    if (source.cluster_id == destination.cluster_id && name.starts_with(told_->prefix) &&
-        std::ranges::find(told_->topics, name) == told_->topics.end()) {
-      continue;
-    }
+    if (is_own_copy(name, source, destination)) continue;
     replicas[name] = about->partitions.empty() ? 1 : about->partitions.front().replicas.size();
     out.push_back({.source = name,
                    .source_id = about->id,

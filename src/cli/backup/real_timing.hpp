@@ -1,0 +1,15 @@
+#pragma once
+
+#include <cstdint>
+
+#include "backup/timing.hpp"
+#include "cli/io/io_clock.hpp"
+
+namespace moldau::cli {
+
+[[nodiscard]] inline backup::timing real_timing() {
+  return {.wall_ms = io::wall_ms,
+          .sleep_ms = [](std::int64_t ms) { io::sleep_until_ns(io::steady_ns() + (ms * 1'000'000)); }};
+}
+
+}  // namespace moldau::cli
