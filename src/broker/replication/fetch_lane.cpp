@@ -303,6 +303,15 @@ bool fetch_lane::make_request(fetch_request& out, std::int16_t version) {
   out.min_bytes = chosen.min_bytes;
   const std::int32_t bytes_max = chosen.response_bytes_max;
   out.max_bytes = std::max(bytes_max >> fetch_halvings_, std::min(bytes_max, lane_fetch_bytes_min));
+  // A response is ignored if the partition's epoch has changed or it was added again. Within a session, the leader
+  // doesn't repeat that response's high watermark and log start.
+  const auto may_have_ignored_response = [&](const topic_id_partition& id) {
+    const auto known = partitions_.find(id);
+    if (known == partitions_.end()) return false;
+    const followed& one = known->second;
+    return (!one.sent || one.sent->epoch != one.partition->epoch()) && in_session_.contains(id);
+  };
+  if (std::ranges::any_of(due_, may_have_ignored_response)) make_all_due();
   out.session_id = session_id_;
   out.session_epoch = session_epoch_;
   request_budget budget{.now = now,

@@ -328,5 +328,24 @@ TEST_F(MovingCluster, TheControllerRedirectsAMoveWhoseTargetStaysDead) {
   expect_only_on({0, 1, 2});
 }
 
+TEST_F(MovingCluster, AFollowerLearnsAHighWatermarkThatCrossesTheEpochChange) {
+  start({3, 0, 1}, "replica.fetch.wait.max.ms=5000\n");
+  const auto host = [&](std::size_t node) -> testing::sim::host& { return brokers_->at(node).host(); };
+  const auto follower = [&] { return brokers_->find_replica(0, "t", partition_id(0)); };
+  // Node 1 holds back the commit until the responses to node 0 are delayed.
+  world_.net().block(host(3), host(1));
+  ASSERT_EQ(operator_->perform(operator_->write("t", "key", "last", 100)), errc::request_timed_out);
+  ASSERT_EQ(follower()->log().log_end(), offset(records + 1));
+  world_.net().block(host(3), host(0));
+  world_.net().heal(host(3), host(1));
+  brokers_->live(6s);
+  const leader_epoch before = follower()->epoch();
+  reassign(nodes{3, 0});
+  ASSERT_GT(follower()->epoch(), before);
+  ASSERT_EQ(follower()->high_watermark(), offset(records));
+  world_.net().heal_all();
+  EXPECT_TRUE(brokers_->live_until([&] { return follower()->high_watermark() == offset(records + 1); }, 1min));
+}
+
 }  // namespace
 }  // namespace moldau::scenarios
