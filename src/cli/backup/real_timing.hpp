@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "backup/timing.hpp"
+#include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
 
 namespace moldau::cli {
