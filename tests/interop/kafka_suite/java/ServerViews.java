@@ -1,5 +1,7 @@
 package moldau.suite;
 
+import static org.apache.kafka.test.TestUtils.DEFAULT_MAX_WAIT_MS;
+
 import java.io.File;
 import java.io.IOException;
 import java.util.Collection;
@@ -9,6 +11,7 @@ import java.util.Optional;
 import java.util.Properties;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -165,9 +168,24 @@ public final class ServerViews {
         return node.config.logDirs().stream().anyMatch(directory -> new File(directory, partition.toString()).exists());
     }
 
-    private static LogManager logManager(NodeProcess node) {
+    /**
+     * Kafka opens a log after its metadata lists the partition; moldau creates the folder first. While the two disagree, the node is
+     * applying a change, so wait for its end, with the timeout of Kafka's own waits. A folder that isn't deleted fails the test.
+     */
+    private boolean hasLog(NodeProcess node, TopicPartition partition) {
+        AtomicBoolean exists = new AtomicBoolean();
+        String description = "the folder of " + partition + " on broker " + node.id + " agrees with the metadata";
+        Waiting.until(description, DEFAULT_MAX_WAIT_MS, () -> {
+            exists.set(hasFolder(node, partition));
+            return !exists.get() || !node.runsBroker() || leaderAndIsr(node, partition).isPresent();
+        });
+        return exists.get();
+    }
+
+    private LogManager logManager(NodeProcess node) {
         return new View<>(LogManager.class)
-            .method("getLog", arguments -> Option.apply(hasFolder(node, arguments[0]) ? new View<>(UnifiedLog.class).build() : null))
+            .method("getLog", arguments ->
+                Option.apply(hasLog(node, (TopicPartition) arguments[0]) ? new View<>(UnifiedLog.class).build() : null))
             .getter("liveLogDirs", () -> CollectionConverters.asScala(node.config.logDirs().stream().map(File::new).toList()).toSeq())
             .build();
     }

@@ -11,9 +11,13 @@ public final class Waiting {
         boolean holds() throws IOException;
     }
 
-    /** A failed connection counts as "not yet". */
     public static void until(String description, Condition condition) {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
+        until(description, TimeUnit.SECONDS.toMillis(TIMEOUT_SECONDS), condition);
+    }
+
+    /** A failed connection counts as "not yet". */
+    public static void until(String description, long timeoutMs, Condition condition) {
+        long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
         IOException lastError = null;
         while (System.nanoTime() < deadline) {
             try {
