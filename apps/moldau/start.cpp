@@ -20,8 +20,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/listener_set.hpp"
 #include "broker/node.hpp"
+#include "broker/node_listeners.hpp"
 #include "cli/context.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_sources.hpp"
@@ -227,7 +227,7 @@ class run {
       co_return;
     }
     std::string told;
-    for (const auto& listener : node_->open_listeners().all()) told += fmt::format("moldau: {}\n", describe(listener));
+    for (const auto& listener : node_->ports().open().all()) told += fmt::format("moldau: {}\n", describe(listener));
     if (!registry_.address().empty()) told += fmt::format("moldau: schema registry on {}\n", registry_.address());
     if (!rest_.address().empty()) told += fmt::format("moldau: HTTP producers on {}\n", rest_.address());
     std::vector<std::string> directories;

@@ -10,8 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "broker/control_plane.hpp"
+#include "broker/directories/directory_health.hpp"
 #include "broker/lag/lag_text.hpp"
-#include "broker/node.hpp"
+#include "broker/lifecycle.hpp"
+#include "broker/membership/broker_membership.hpp"
 #include "broker/sampling.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "config/users_file.hpp"
@@ -82,7 +85,14 @@ result<http::server::options> admin_server_options(rt::world& world, const confi
 
 }  // namespace
 
-admin_port::admin_port(node& owner, const base::metrics& registry)
+node_state state_of(const lifecycle& life) {
+  if (life.failure()) return node_state::failed;
+  if (life.phase() == node_phase::recovering || life.phase() == node_phase::joining) return node_state::recovering;
+  if (life.is_starting()) return node_state::starting;
+  return life.phase() == node_phase::serving ? node_state::serving : node_state::stopping;
+}
+
+admin_port::admin_port(control_plane& owner, const base::metrics& registry)
     : node_(owner),
       registry_(registry),
       started_(owner.main_world().now()),
@@ -136,16 +146,9 @@ std::optional<rt::endpoint> admin_port::local() const {
   return server_ == nullptr ? std::nullopt : std::optional(server_->local());
 }
 
-void admin_port::set_state(node_state state, std::string sentence) {
-  // A failed node that is taken down is still a failed one.
-  if (state_ == node_state::failed) return;
-  state_ = state;
-  sentence_ = std::move(sentence);
-}
-
 rt::task<http::response> admin_port::healthz() const {
   constexpr int unavailable = 503;
-  switch (state_) {
+  switch (state_of(node_.life())) {
     case node_state::serving:
       co_return http::response{.body = "serving\n"};
     case node_state::starting:
@@ -157,16 +160,18 @@ rt::task<http::response> admin_port::healthz() const {
     case node_state::failed:
       break;
   }
-  co_return http::response{.status = unavailable, .body = fmt::format("The broker has failed: {}\n", sentence_)};
+  co_return http::response{.status = unavailable,
+                           .body = fmt::format("The broker has failed: {}\n", node_.life().failure()->message)};
 }
 
 rt::task<http::response> admin_port::readyz() const {
+  const node_state state = state_of(node_.life());
   const bool awaits_leader =
-      state_ == node_state::starting && is_quorum_started_ && !node_.metadata().quorum().has_live_leader();
-  if (state_ != node_state::serving && !awaits_leader) co_return co_await healthz();
-  std::string why = node_.describe_awaited_disk();
+      state == node_state::starting && is_quorum_started_ && !node_.metadata().quorum().has_live_leader();
+  if (state != node_state::serving && !awaits_leader) co_return co_await healthz();
+  std::string why = node_.directories().describe_awaited_disk();
   if (why.empty()) why = node_.metadata().replica().why_not_ready();
-  if (why.empty() && node_.view().config->is_broker() && !node_.is_unfenced()) {
+  if (why.empty() && node_.view().config->is_broker() && !node_.membership().is_unfenced()) {
     why = "the controller has fenced this broker, or doesn't know it";
   }
   if (why.empty()) co_return http::response{.body = "ready\n"};
@@ -177,11 +182,11 @@ rt::task<http::response> admin_port::readyz() const {
 rt::task<http::response> admin_port::scrape(metrics_layout layout) {
   rt::world& world = node_.main_world();
   const bool is_broker = node_.view().config == nullptr || node_.view().config->is_broker();
-  const bool has_groups = is_broker && state_ == node_state::serving;
+  const bool has_groups = is_broker && state_of(node_.life()) == node_state::serving;
   std::vector<group_lag> groups;
   if (has_groups) groups = co_await lag_->measure();
   const std::int64_t now_ms = world.wall_ms();
-  node_sample sample = co_await take_sample(node_, state_);
+  node_sample sample = co_await take_sample(node_, is_quorum_started_);
   sample.uptime_seconds = std::chrono::duration<double>(world.now() - started_).count();
   sample.start_seconds = static_cast<double>(started_wall_ms_) / 1000;
   sample.earlier = older_reading_;

@@ -14,11 +14,14 @@
 
 namespace moldau::broker {
 
+class control_plane;
 class lag_meter;
-class node;
+class lifecycle;
 
 /// How far a node has come, numbered as Kafka's BrokerState.
 enum class node_state : std::int8_t { starting = 1, recovering = 2, serving = 3, stopping = 7, failed = 127 };
+
+[[nodiscard]] node_state state_of(const lifecycle& life);
 
 /// `/metrics` keeps the released series. `/metrics/jmx` differs from it where dashboards that were written for
 /// Apache Kafka's JMX exporter would show a wrong number (docs/guide/metrics.md).
@@ -34,7 +37,7 @@ struct processor_reading {
 class admin_port {
  public:
   /// `registry` holds what the cores count; both outlive it.
-  admin_port(node& owner, const base::metrics& registry);
+  admin_port(control_plane& owner, const base::metrics& registry);
   ~admin_port();
 
   /// Opens the port, unless it is -1. A port that is in use stops the start only if somebody has chosen it: the default
@@ -44,24 +47,18 @@ class admin_port {
   /// Nothing if it isn't served.
   [[nodiscard]] std::optional<rt::endpoint> local() const;
 
-  /// What `/healthz` says from now on.
-  void set_state(node_state state, std::string sentence = {});
-  [[nodiscard]] node_state state() const { return state_; }
-  /// From now on `node::metadata` may be read, though the node may still wait for a majority.
+  /// From now on `control_plane::metadata` may be read, though the node may still wait for a majority.
   void note_quorum_started() { is_quorum_started_ = true; }
-  [[nodiscard]] bool is_quorum_started() const { return is_quorum_started_; }
 
  private:
   rt::task<http::response> scrape(metrics_layout layout);
   rt::task<http::response> healthz() const;
   rt::task<http::response> readyz() const;
 
-  node& node_;
+  control_plane& node_;
   const base::metrics& registry_;
   const rt::time_point started_;
   const std::int64_t started_wall_ms_;
-  node_state state_ = node_state::starting;
-  std::string sentence_;
   bool is_quorum_started_ = false;
   processor_reading older_reading_;
   processor_reading newer_reading_;

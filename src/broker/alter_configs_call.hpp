@@ -12,7 +12,7 @@
 #include "broker/authentication/security_changes.hpp"
 #include "broker/controller_call.hpp"
 #include "broker/forwarding.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "config/broker_config.hpp"
 #include "config/text.hpp"

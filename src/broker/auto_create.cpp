@@ -4,6 +4,7 @@
 
 #include "broker/controller_call.hpp"
 #include "broker/forwarding.hpp"
+#include "broker/replication/role_waits.hpp"
 #include "broker/shard.hpp"
 #include "config/topic_rules.hpp"
 #include "wire/protocol/create_topics_request.hpp"
@@ -88,6 +89,7 @@ rt::task<void> auto_create(shard& at, std::vector<std::string> names, const requ
   for (const std::string& name : names) message.topics.push_back(wanted_topic(name, *view.config, arena));
   if (on_behalf_of == nullptr) {
     log_failures(at, co_await ask_controller(at, message));
+    if (at.owner().has_pending_roles()) co_await await_replicas(at, names);
     co_return;
   }
   const auto done = co_await forward_message<wire::protocol::create_topics_response>(
@@ -110,6 +112,7 @@ rt::task<void> auto_create_dead_letter_topic(shard& at, std::string name) {
   message.topics.back().configs = {{.name = "errors.deadletterqueue.group.enable", .value = "true"},
                                    {.name = "cleanup.policy", .value = "delete"}};
   log_failures(at, co_await ask_controller(at, message));
+  if (at.owner().has_pending_roles()) co_await await_replicas(at, {name});
 }
 
 }  // namespace moldau::broker

@@ -4,6 +4,7 @@
 
 #include "config/broker_config.hpp"
 #include "metadata/image.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::broker {
 
@@ -19,5 +20,12 @@ struct cluster_view {
   /// The image's quotas; null if it has none.
   std::shared_ptr<const quota_table> quotas;
 };
+
+/// Null if the image has no such partition.
+[[nodiscard]] inline const metadata::partition* find_partition_in(const metadata::image& image,
+                                                                  const topic_id_partition& key) {
+  const metadata::topic* topic = image.find_topic(key.topic);
+  return topic == nullptr ? nullptr : topic->find(key.partition);
+}
 
 }  // namespace moldau::broker

@@ -5,7 +5,7 @@ namespace moldau::broker {
 rt::task<answer> run_on_controller(shard& at, request& what, std::unique_ptr<controller_request> steps, bool waits) {
   MOLDAU_ASSERT(what.peer->controller);
   auto done = co_await at.world().call_on(0, [&]() -> rt::task<result<void>> {
-    metadata_service& metadata = at.owner().metadata();
+    metadata_service& metadata = at.control().metadata();
     MOLDAU_CO_TRY(steps->act(metadata, what.api_version));
     if (waits) MOLDAU_CO_TRY(co_await metadata.await_own_records());
     co_return result<void>();

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/api_table.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/controller_channel.hpp"
@@ -24,7 +24,7 @@ using controller_response = decltype(act_on(std::declval<metadata::controller&>(
 /// forwarding.hpp instead, or they would have the node's permissions.
 template <typename Request>
 auto ask_controller(shard& at, const Request& request, ask_options options = {}) {
-  return at.world().task_on(0, [&owner = at.owner(), &request, options] {
+  return at.world().task_on(0, [&owner = at.control(), &request, options] {
     return owner.controllers().ask<controller_response<Request>>(request, options);
   });
 }

@@ -12,7 +12,7 @@
 #include "broker/auditing/events.hpp"
 #include "broker/forwarding.hpp"
 #include "broker/metrics.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/refusals.hpp"
 #include "broker/shard.hpp"
 

@@ -11,8 +11,8 @@
 
 #include "broker/access/client_address.hpp"
 #include "broker/auditing/events.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/dispatch.hpp"
-#include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "broker/wiring/controller_channel.hpp"
@@ -144,8 +144,8 @@ rt::task<result<forwarded_response>> forward_frame(shard& at, const request& wha
   const packed_request packed(*what.peer, frame);
   // Nothing if the controller is in this process.
   const auto send = [&]() -> rt::task<std::optional<result<forwarded_response>>> {
-    if (at.owner().metadata().leads()) co_return std::nullopt;
-    const auto got = co_await at.owner().controllers().ask_there<envelope_response>(
+    if (at.control().metadata().leads()) co_return std::nullopt;
+    const auto got = co_await at.control().controllers().ask_there<envelope_response>(
         packed.envelope(), {}, deadline, bytes::load_be<std::int16_t>(frame.data()));
     if (!got) co_return result<forwarded_response>(std::unexpected<error>(got.error()));
     co_return unpack_response(got->message, frame.view());
@@ -157,7 +157,7 @@ rt::task<result<forwarded_response>> forward_frame(shard& at, const request& wha
       audit_request_on_behalf(at, what, frame, got->has_value() ? (*got)->body : bytes_view());
       co_return *std::move(got);
     }
-    if (!co_await at.world().call_on(0, [&] { return at.owner().controllers().wait_to_ask_again(deadline); })) {
+    if (!co_await at.world().call_on(0, [&] { return at.control().controllers().wait_to_ask_again(deadline); })) {
       audit_request_on_behalf(at, what, frame, {});
       co_return fail(errc::timed_out, got->error().message);
     }
@@ -167,7 +167,7 @@ rt::task<result<forwarded_response>> forward_frame(shard& at, const request& wha
 rt::task<result<forwarded_response>> forward_to_quorum_leader(shard& at, const request& what, std::int64_t timeout_ms) {
   const packed_request packed(*what.peer, what.frame);
   co_return co_await at.world().call_on(0, [&]() -> rt::task<result<forwarded_response>> {
-    node& owner = at.owner();
+    control_plane& owner = at.control();
     const auto leader = owner.metadata().leader_endpoint();
     if (!leader) co_return fail(errc::not_controller, "The metadata quorum has no leader.");
     const auto connection = co_await owner.connections()->open(

@@ -10,6 +10,7 @@
 #include "broker/acceptor.hpp"
 #include "broker/authentication/node_security.hpp"
 #include "broker/connection.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -46,7 +47,8 @@ std::vector<config::endpoint> listeners_of_file(config::broker_config config) {
 
 }  // namespace
 
-listener_set::listener_set(node& owner, acceptor& sockets, std::string host_name, std::function<void()> on_change)
+listener_set::listener_set(control_plane& owner, acceptor& sockets, std::string host_name,
+                           std::function<void()> on_change)
     : node_(owner),
       acceptor_(sockets),
       host_name_(std::move(host_name)),

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/node.hpp"
+#include "broker/advertised_listener.hpp"
 #include "config/broker_config.hpp"
 #include "moldau/core/result.hpp"
 #include "rt/event.hpp"
@@ -16,6 +16,7 @@
 namespace moldau::broker {
 
 class acceptor;
+class control_plane;
 
 /// Keeps a node's open listeners in step with its dynamic `listeners`. Lives on core 0.
 ///
@@ -24,7 +25,7 @@ class acceptor;
 class listener_set {
  public:
   /// Begins with `owner.listeners()`, which `sockets` has bound. `on_change` is called when `all` has changed.
-  listener_set(node& owner, acceptor& sockets, std::string host_name, std::function<void()> on_change);
+  listener_set(control_plane& owner, acceptor& sockets, std::string host_name, std::function<void()> on_change);
 
   /// Applies the stored properties, and then starts to accept clients. A removed listener accepts none.
   rt::task<void> start();
@@ -44,7 +45,7 @@ class listener_set {
   rt::task<void> open_added();
   rt::task<result<void>> open(std::shared_ptr<const config::broker_config> config, config::endpoint at);
 
-  node& node_;
+  control_plane& node_;
   acceptor& acceptor_;
   std::string host_name_;
   std::function<void()> on_change_;

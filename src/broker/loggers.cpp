@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "metadata/resource_config.hpp"
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "base/topic_name.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -16,7 +16,7 @@ rt::task<answer> serve_voter(shard& at, request& what) {
   if (!message) co_return answer::close_connection();
   Response out;
   const bool answered = co_await at.world().call_on(0, [&]() -> rt::task<bool> {
-    metadata_log& replica = at.owner().metadata().replica();
+    metadata_log& replica = at.control().metadata().replica();
     if (!replica.is_same_cluster(message->cluster_id)) {
       out.error_code = errc::inconsistent_cluster_id;
       co_return true;

@@ -13,8 +13,10 @@
 
 #include "base/metrics.hpp"
 #include "broker/connection.hpp"
+#include "broker/control_plane.hpp"
+#include "broker/directories/directory_health.hpp"
 #include "broker/fetch_session.hpp"
-#include "broker/node.hpp"
+#include "broker/node_listeners.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "config/topic_config.hpp"
@@ -388,10 +390,11 @@ bool node_sample::shows_partitions() const {
   return config == nullptr || config->string("moldau.metrics.detail") == "partition";
 }
 
-rt::task<node_sample> take_sample(node& of, const node_state& state) {
+rt::task<node_sample> take_sample(control_plane& of, bool is_quorum_started) {
   node_sample out;
   for (unsigned core = 0; core < of.core_count(); ++core) {
     // The state is read anew each time: once a node stops, its cores are taken apart one by one.
+    const node_state state = state_of(of.life());
     if (state == node_state::stopping || state == node_state::failed) break;
     out.cores.push_back(co_await of.main_world().call_on(core, [&, core]() -> rt::task<core_sample> {
       shard& there = of.shard_of(core);
@@ -399,15 +402,15 @@ rt::task<node_sample> take_sample(node& of, const node_state& state) {
       co_return sample_core(there);
     }));
   }
-  out.state = state;
-  out.connections_refused = of.connections_refused();
+  out.state = state_of(of.life());
+  out.connections_refused = of.ports().connections_refused();
   out.self = of.id();
   out.core_count = of.core_count();
-  out.offline_directories = of.failed_directories();
+  out.offline_directories = of.directories().failed_count();
   out.image = of.view().image;
   out.config = of.view().config;
   // Also while the node waits for a majority: an alert on the sum of active controllers needs a series to fire.
-  if (of.admin().is_quorum_started() && state != node_state::failed) {
+  if (is_quorum_started && out.state != node_state::failed) {
     const raft::quorum& quorum = of.metadata().quorum();
     out.of_metadata = node_sample::metadata_counts{
         .active_controller = quorum.is_leader(),

@@ -111,7 +111,7 @@ struct node_sample {
 };
 
 /// Asks every core. On core 0.
-[[nodiscard]] rt::task<node_sample> take_sample(node& of, const node_state& state);
+[[nodiscard]] rt::task<node_sample> take_sample(control_plane& of, bool is_quorum_started);
 /// Fills in what can be had without the cores: it counts the image, and asks the system for this process. Blocks.
 void complete(rt::file_system& files, node_sample& sample);
 /// In the text exposition format.

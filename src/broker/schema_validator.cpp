@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/access/request_quota.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -38,7 +38,7 @@ std::unexpected<wire::produce_error> schemas_unavailable(std::string_view why) {
 
 }  // namespace
 
-schema_validator::schema_validator(rt::world& world, node& owner) : world_(world), node_(owner) {
+schema_validator::schema_validator(rt::world& world, control_plane& owner) : world_(world), node_(owner) {
   const auto count = [&](const char* reason) {
     return owner.registry().make_counter("moldau_schema_validation_failures_total",
                                          "Batches and HTTP requests that schema validation didn't pass",

@@ -16,7 +16,7 @@
 
 namespace moldau::broker {
 
-class node;
+class control_plane;
 class shard;
 
 /// Asks whether a schema is registered for the subject of a topic's keys or values.
@@ -34,7 +34,7 @@ struct schema_query {
 /// registration on any node. If the registry can't be read, it neither accepts nor refuses.
 class schema_validator {
  public:
-  schema_validator(rt::world& world, node& owner);
+  schema_validator(rt::world& world, control_plane& owner);
 
   /// The records that must be refused, in order, each once. Errors: the registry can't tell now.
   [[nodiscard]] rt::task<result<std::vector<wire::record_error>>> find_invalid(const std::string& topic,
@@ -51,7 +51,7 @@ class schema_validator {
   rt::task<result<std::vector<std::string>>> look_up(const std::vector<schema_query>& queries);
 
   rt::world& world_;
-  node& node_;
+  control_plane& node_;
   /// Until when each counts as registered.
   std::map<schema_query, rt::time_point> accepted_;
   std::unique_ptr<base::counter> invalid_;

@@ -8,10 +8,11 @@
 #include "broker/access/quota_meter.hpp"
 #include "broker/authentication/authenticator.hpp"
 #include "broker/connection.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/dispatch.hpp"
 #include "broker/fetch_session.hpp"
 #include "broker/metrics.hpp"
-#include "broker/node.hpp"
+#include "broker/node_listeners.hpp"
 #include "broker/refusals.hpp"
 #include "broker/remote_storage.hpp"
 #include "broker/replication/partition_roles.hpp"
@@ -47,9 +48,10 @@ rt::duration milliseconds(std::int64_t ms) {
 
 }  // namespace
 
-shard::shard(rt::world& world, node& owner, options options)
+shard::shard(rt::world& world, control_plane& owner, options options)
     : world_(world),
       node_(owner),
+      control_(owner),
       options_(options),
       log_(world.log().named("broker")),
       metrics_(std::make_unique<shard_metrics>(owner.registry())),
@@ -67,7 +69,7 @@ shard::shard(rt::world& world, node& owner, options options)
           .propose =
               [this](replica::isr_proposal what) {
                 node_.main_world().post(
-                    [this, proposal = std::move(what)]() mutable { node_.roles().propose(std::move(proposal)); });
+                    [this, proposal = std::move(what)]() mutable { control_.roles().propose(std::move(proposal)); });
               },
           .on_in_sync_changed = [this](const replica::partition& of,
                                        const std::vector<broker_id>& before) { monitor_->in_sync_changed(of, before); },
@@ -134,9 +136,7 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
   const replica::partition::use held(*partition);
   const bool led = partition->leads();
   if (led && role.leader != around_->self) {
-    groups_->close(*partition);
-    transactions_->close(*partition);
-    shares_->end_lead(*partition);
+    close_coordinators(*partition);
   } else if (led && role.epoch.value() - 1 == partition->epoch().value()) {
     // With a larger step, another broker may have led in between.
     shares_->continue_lead(*partition);
@@ -145,6 +145,8 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
   co_await partition->assume(std::move(role));
   // On a stalled disk, a later role may have come meanwhile. Its own call does the rest.
   if (partition->closed() || (!led && partition->leads() && partition->epoch() > epoch)) co_return;
+  // The role may have waited for its disk, and be older than the image by now.
+  if (!led && is_deposed(*partition)) partition->resign();
   // What an unregistered broker leads by the metadata is what it led before it was stopped: it is elected anew soon.
   if (!led && partition->leads() && node_.broker_epoch() >= 0) {
     groups_->open(*partition);
@@ -155,6 +157,35 @@ rt::task<void> shard::open_partition(storage::log& log, topic_id_partition id, r
   monitor_->update(*partition);
   if (remote_ != nullptr) remote_->update(*partition);
   if (laggards_timer_ == nullptr && partition->state().replicas.size() > 1) watch_followers();
+}
+
+bool shard::is_deposed(const replica::partition& partition) const {
+  const metadata::partition* known = find_partition_in(image(), partition.id());
+  return partition.leads() && (known == nullptr || known->leader != around_->self);
+}
+
+void shard::close_coordinators(replica::partition& partition) {
+  groups_->close(partition);
+  transactions_->close(partition);
+  shares_->end_lead(partition);
+}
+
+void shard::end_deposed_leads(const metadata::image_changes& changes) {
+  std::vector<replica::partition::use> deposed;
+  const auto check = [&](replica::partition* partition) {
+    if (partition != nullptr && is_deposed(*partition)) deposed.emplace_back(*partition);
+  };
+  if (changes.topics_deleted.empty()) {
+    for (const auto& [topic, changed] : changes.partitions) {
+      for (const partition_id id : changed) check(find_partition({topic, id}));
+    }
+  } else {
+    for (const auto& [id, partition] : partitions_) check(partition.get());
+  }
+  for (const auto& partition : deposed) {
+    close_coordinators(*partition);
+    partition->resign();
+  }
 }
 
 void shard::watch_followers() {
@@ -191,9 +222,7 @@ rt::task<void> shard::close_partition(topic_id_partition id) {
   auto gone = std::move(found->second);
   partitions_.erase(found);
   monitor_->forget(id);
-  groups_->close(*gone);
-  transactions_->close(*gone);
-  shares_->end_lead(*gone);
+  close_coordinators(*gone);
   co_await fetcher_->close(std::move(gone));
 }
 
@@ -217,6 +246,7 @@ void shard::publish(cluster_view view, const metadata::image_changes& changes) {
   for (const auto& resource : changes.configs) {
     if (resource.type == metadata::config_resource_type::topic) topics_.erase(resource.name);
   }
+  end_deposed_leads(changes);
   groups_->on_publish(changes.topics_deleted);
   transactions_->on_publish();
   shares_->on_publish();
@@ -237,7 +267,7 @@ void shard::evict_login(std::uint64_t ticket) {
 void shard::end_login(peer_info& peer) {
   const std::uint64_t ticket = std::exchange(peer.login_ticket, 0);
   pending_logins_.erase(ticket);
-  node_.login_ended(peer.listener, ticket);
+  control_.ports().login_ended(peer.listener, ticket);
 }
 
 rt::task<void> shard::run_connection(std::unique_ptr<rt::connection> socket, std::string listener,
@@ -261,8 +291,8 @@ rt::task<void> shard::run_connection(std::unique_ptr<rt::connection> socket, std
   shares_->connection_closed((*place)->peer());
   connections_.erase(place);
   metrics_->connection_closed();
-  node_.connection_closed(world_, host, listener);
-  if (pending_logins_.erase(login_ticket) > 0) node_.login_ended(listener, login_ticket);
+  control_.ports().connection_closed(world_, host, listener);
+  if (pending_logins_.erase(login_ticket) > 0) control_.ports().login_ended(listener, login_ticket);
 }
 
 rt::task<void> shard::watch_connections() {

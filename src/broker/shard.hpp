@@ -38,9 +38,10 @@ class log;
 namespace moldau::broker {
 
 class connection;
+class control_plane;
 class fetch_sessions;
 class group_service;
-class node;
+class node_services;
 class quota_meter;
 class remote_storage;
 class replica_fetcher;
@@ -75,12 +76,14 @@ class shard final : public request_handler {
     bool reads_in_own_rack = false;
   };
 
-  shard(rt::world& world, node& owner, options options);
+  shard(rt::world& world, control_plane& owner, options options);
   ~shard() override;
 
   [[nodiscard]] rt::world& world() { return world_; }
   [[nodiscard]] const base::logger& log() const { return log_; }
-  [[nodiscard]] node& owner() { return node_; }
+  [[nodiscard]] node_services& owner() { return node_; }
+  /// Use it only on core 0.
+  [[nodiscard]] control_plane& control() { return control_; }
   [[nodiscard]] shard& on_core(unsigned core);
   [[nodiscard]] wire::codec_context& codecs() { return codecs_; }
   /// Held by whoever decompresses what clients send: it may take a hundred times its bytes.
@@ -128,6 +131,7 @@ class shard final : public request_handler {
   rt::task<void> open_partition(storage::log& log, topic_id_partition id, replica::assignment role);
   /// Ends the partition's waits; returns when nobody uses it any more.
   rt::task<void> close_partition(topic_id_partition id);
+  /// Adopts the view, and ends the leaderships that it has taken away. Waits for no disk.
   void publish(cluster_view view, const metadata::image_changes& changes);
 
   /// The replica that a consumer in that rack had better read from, if that is another one (KIP-392).
@@ -166,6 +170,10 @@ class shard final : public request_handler {
 
  private:
   [[nodiscard]] std::optional<std::int64_t> epoch_if_active(broker_id id) const;
+  /// Whether the partition leads, though the image says otherwise.
+  [[nodiscard]] bool is_deposed(const replica::partition& partition) const;
+  void close_coordinators(replica::partition& partition);
+  void end_deposed_leads(const metadata::image_changes& changes);
   /// Looks for followers that lag behind, now and then, as long as there are any.
   void watch_followers();
   /// Nobody waits for other brokers any longer.
@@ -178,7 +186,8 @@ class shard final : public request_handler {
   void for_all_connections(const std::function<void(connection&)>& act);
 
   rt::world& world_;
-  node& node_;
+  node_services& node_;
+  control_plane& control_;
   options options_;
   base::logger log_;
   std::unique_ptr<shard_metrics> metrics_;

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/control_plane.hpp"
 #include "broker/forwarding.hpp"
-#include "broker/node.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -19,7 +19,7 @@ rt::task<Response> change_voters(shard& at, request& what, const Request& messag
                                  Change change) {
   // Nothing if the request is to be forwarded.
   const auto run_here = [&]() -> rt::task<std::optional<result<void>>> {
-    metadata_service& metadata = at.owner().metadata();
+    metadata_service& metadata = at.control().metadata();
     if (!metadata.replica().is_same_cluster(message.cluster_id)) {
       co_return result<void>(fail(errc::inconsistent_cluster_id, "The request names another cluster."));
     }

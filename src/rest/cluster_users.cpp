@@ -13,7 +13,7 @@
 #include "broker/access/client_address.hpp"
 #include "broker/authentication/node_security.hpp"
 #include "broker/authentication/secure_listener.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "metadata/scram.hpp"
 #include "moldau/connect/config.hpp"
 #include "security/basic_login.hpp"
@@ -52,7 +52,7 @@ security::stored_password scram_password(const metadata::image& image, std::stri
   return out;
 }
 
-rt::task<std::optional<http::login_refusal>> check_bearer_token(broker::node& node, http::request& head,
+rt::task<std::optional<http::login_refusal>> check_bearer_token(broker::control_plane& node, http::request& head,
                                                                 std::string token) {
   const auto config = node.view().config;
   http::login_refusal refusal{.message = "The bearer token is refused",
@@ -95,7 +95,7 @@ std::tuple<metadata::acl_operation, metadata::acl_resource, std::string> acl_for
 
 }  // namespace
 
-http::login_check cluster_login(broker::node& of, const security::basic_users& users, bool admits_anonymous) {
+http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users, bool admits_anonymous) {
   const auto store = [&of](std::string_view user) { return scram_password(*of.view().image, user); };
   return [&of, admits_anonymous, basic = security::basic_login_with(of.main_world(), users, store)](
              http::request& head, std::string address) {
@@ -109,7 +109,7 @@ http::login_check cluster_login(broker::node& of, const security::basic_users& u
   };
 }
 
-user_rights::user_rights(const broker::node& of, const http::request& request)
+user_rights::user_rights(const broker::control_plane& of, const http::request& request)
     : rules_(of.view().access),
       are_acls_loaded_(of.are_acls_loaded()),
       principal_(fmt::format("{}{}", user_prefix, request.user.empty() ? "ANONYMOUS" : request.user)),

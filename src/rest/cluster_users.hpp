@@ -11,7 +11,7 @@
 
 namespace moldau::broker {
 class authorizer;
-class node;
+class control_plane;
 }  // namespace moldau::broker
 
 /// The cluster's users and ACLs, for a node's HTTP ports. Call these functions on core 0.
@@ -19,13 +19,13 @@ namespace moldau::rest {
 
 /// Admits the cluster's SCRAM users and `users` by basic authentication, and the bearer tokens of the node's
 /// OAUTHBEARER listeners. With `admits_anonymous`, a request without credentials passes too. `of` outlives it.
-[[nodiscard]] http::login_check cluster_login(broker::node& of, const security::basic_users& users,
+[[nodiscard]] http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users,
                                               bool admits_anonymous);
 
 /// The rights of a request's user, by the ACLs at one moment. Any thread may ask.
 class user_rights {
  public:
-  user_rights(const broker::node& of, const http::request& request);
+  user_rights(const broker::control_plane& of, const http::request& request);
 
   [[nodiscard]] bool allows(metadata::acl_operation operation, metadata::acl_resource resource,
                             std::string_view name) const;

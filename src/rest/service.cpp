@@ -10,7 +10,7 @@
 #include "base/topic_name.hpp"
 #include "broker/access/client_quotas.hpp"
 #include "broker/access/quota_meter.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "bytes/varint.hpp"
@@ -39,11 +39,11 @@ std::optional<http::response> check_sender(const http::request& head) {
   return std::nullopt;
 }
 
-security::audit::http_events producer_audit_events(broker::node& node) {
+security::audit::http_events producer_audit_events(broker::control_plane& node) {
   return {.to = node.audit_log(), .home = &node.main_world(), .listener = "http"};
 }
 
-http::server::options produce_server_options(broker::node& node, const service::options& chosen) {
+http::server::options produce_server_options(broker::control_plane& node, const service::options& chosen) {
   http::server::options out{
       .max_body_bytes = chosen.request_bytes_max,
       .max_connections = 4096,
@@ -79,7 +79,7 @@ std::uint64_t batch_bytes(const record& of) {
 
 }  // namespace
 
-service::service(broker::node& of, options chosen)
+service::service(broker::control_plane& of, options chosen)
     : node_(of),
       options_(std::move(chosen)),
       writer_(of, options_.request_bytes_max, options_.timeout_ms),

@@ -35,7 +35,7 @@ class service {
   };
 
   /// `of` serves clients, and outlives it.
-  service(broker::node& of, options chosen);
+  service(broker::control_plane& of, options chosen);
 
   /// Errors: those of `rt::transport::listen`.
   [[nodiscard]] result<void> listen(const rt::endpoint& at) { return server_.listen(at); }
@@ -52,7 +52,7 @@ class service {
   /// Counts bytes against the user's quota. Returns how long the user has to pause.
   [[nodiscard]] rt::duration charge_quota(const user_rights& of, std::uint64_t bytes);
 
-  broker::node& node_;
+  broker::control_plane& node_;
   const options options_;
   writer writer_;
   storage::async_mutex large_schemas_;

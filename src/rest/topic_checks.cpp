@@ -35,7 +35,7 @@ result<void> collect_schema_ids(std::span<const record> records, broker::schema_
 
 }  // namespace
 
-rt::task<std::optional<refusal>> create_for_user(broker::node& of, const std::string& topic,
+rt::task<std::optional<refusal>> create_for_user(broker::control_plane& of, const std::string& topic,
                                                  const http::request& request, const user_rights& rights) {
   const broker::cluster_view& view = of.view();
   if (view.image->find_topic(topic) != nullptr) co_return std::nullopt;
@@ -56,7 +56,7 @@ rt::task<std::optional<refusal>> create_for_user(broker::node& of, const std::st
                     std::move(why.message)};
 }
 
-rt::task<void> validate_schema_ids(broker::node& of, const std::string& topic, std::span<record> records) {
+rt::task<void> validate_schema_ids(broker::control_plane& of, const std::string& topic, std::span<record> records) {
   broker::shard& at = of.shard_of(0);
   const broker::topic_view* known = at.find_topic(topic);
   if (known == nullptr || !known->validation.is_on()) co_return;

@@ -4,7 +4,7 @@
 #include <span>
 #include <string>
 
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "http/message.hpp"
 #include "rest/cluster_users.hpp"
 #include "rest/records.hpp"
@@ -15,10 +15,11 @@
 namespace moldau::rest {
 
 /// Creates a missing topic in the user's name, if the cluster has rules or quotas. Returns the refusal by one of those.
-[[nodiscard]] rt::task<std::optional<refusal>> create_for_user(broker::node& of, const std::string& topic,
+[[nodiscard]] rt::task<std::optional<refusal>> create_for_user(broker::control_plane& of, const std::string& topic,
                                                                const http::request& request, const user_rights& rights);
 
 /// Fails the records that don't pass the topic's schema validation.
-[[nodiscard]] rt::task<void> validate_schema_ids(broker::node& of, const std::string& topic, std::span<record> records);
+[[nodiscard]] rt::task<void> validate_schema_ids(broker::control_plane& of, const std::string& topic,
+                                                 std::span<record> records);
 
 }  // namespace moldau::rest

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/authentication/listener_loader.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "client/await_on.hpp"
 #include "security/tls/settings.hpp"
 
@@ -56,7 +56,7 @@ async<client::delivery> send_record(client::producer& with, const std::string& t
 
 }  // namespace
 
-writer::writer(broker::node& of, std::size_t request_bytes_max, std::int64_t timeout_ms)
+writer::writer(broker::control_plane& of, std::size_t request_bytes_max, std::int64_t timeout_ms)
     : node_(of), request_bytes_max_(request_bytes_max), timeout_ms_(timeout_ms) {}
 
 result<client::producer> writer::make_producer(const config::settings& credentials) const {

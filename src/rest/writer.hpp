@@ -12,7 +12,7 @@
 #include "rt/world.hpp"
 
 namespace moldau::broker {
-class node;
+class control_plane;
 }
 
 namespace moldau::rest {
@@ -24,7 +24,7 @@ inline constexpr std::string_view client_id = "moldau-rest";
 /// node. It checks no rights. Lives on core 0, and must be stopped before it is destroyed.
 class writer {
  public:
-  writer(broker::node& of, std::size_t request_bytes_max, std::int64_t timeout_ms);
+  writer(broker::control_plane& of, std::size_t request_bytes_max, std::int64_t timeout_ms);
 
   /// Returns when each record has its `delivered` or its `failure`.
   [[nodiscard]] rt::task<void> write(const std::string& topic, std::span<record> records);
@@ -37,7 +37,7 @@ class writer {
   [[nodiscard]] result<client::producer> make_producer(const config::settings& credentials) const;
   rt::task<void> retire(client::producer old);
 
-  broker::node& node_;
+  broker::control_plane& node_;
   const std::size_t request_bytes_max_;
   const std::int64_t timeout_ms_;
   std::optional<client::producer> producer_;

@@ -663,13 +663,20 @@ rt::task<result<void>> log_manager::remove(topic_id_partition partition) {
 rt::task<void> log_manager::close_failed(std::size_t index) {
   MOLDAU_ASSERT(has_failed(index));
   for (const future_log& future : futures()) {
-    if (future.directory == index || known_.at(future.key).directory == index) co_await cancel_move(future.key);
+    // Other logs may be moved or removed meanwhile.
+    const future_log* present = find_future(future.key);
+    if (present != nullptr && (present->directory == index || known_.at(future.key).directory == index)) {
+      co_await cancel_move(future.key);
+    }
   }
   std::map<topic_id_partition, known_log> offline;
   for (const auto& [key, one] : known_) {
     if (one.directory == index) offline.emplace(key, one);
   }
-  for (const auto& [key, one] : offline) co_await drop_log(one);
+  for (const auto& [key, one] : offline) {
+    const auto present = known_.find(key);
+    if (present != known_.end() && present->second.directory == index) co_await drop_log(one);
+  }
 }
 
 rt::task<void> log_manager::remove_later(std::string path, std::int64_t delay_ms) {

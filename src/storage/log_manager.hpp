@@ -195,8 +195,8 @@ class log_manager {
   /// hung.
   [[nodiscard]] rt::task<result<void>> run_on_disk(std::size_t directory, disk_job job);
 
-  // Moves between directories (manager_moves.cpp). Only `continue_move` may overlap with the others, or with `remove`
-  // and `close_failed`.
+  // Moves between directories (manager_moves.cpp). For one log, only `continue_move` may overlap with the others, or
+  // with `remove`. `close_failed` must not overlap with a `finish_move` from or to its directory.
   /// The copy that a move is making.
   struct future_log {
     topic_id_partition key;

@@ -79,8 +79,9 @@ rt::task<void> log_manager::cancel_move(topic_id_partition key) {
   if (found == moves_.end()) co_return;
   const std::shared_ptr<move_state> move = found->second;
   moves_.erase(found);
+  topic_partition name = known_.at(key).partition;
   const auto idle = co_await move->busy.lock();
-  co_await discard_copy(*move, known_.at(key).partition);
+  co_await discard_copy(*move, std::move(name));
 }
 
 rt::task<void> log_manager::discard_copy(move_state& move, topic_partition name) {

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "storage/file_names.hpp"
 #include "tiering/object_keys.hpp"
 #include "tiering/store_marker.hpp"

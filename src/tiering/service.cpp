@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "config/memory_plan.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/partition_jobs.hpp"

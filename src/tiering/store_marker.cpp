@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "tiering/object_keys.hpp"
 
 namespace moldau::tiering {

@@ -6,7 +6,7 @@
 #include <chrono>
 #include <utility>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/topic_view.hpp"
 #include "bytes/crc32c.hpp"
 #include "storage/file_names.hpp"

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "broker/directories/directory_health.hpp"
 #include "broker/node.hpp"
 #include "storage/log_manager.hpp"
 
@@ -268,7 +269,7 @@ void nemesis::strike(fault what) {
   const bool may_go_on = what == fault::disk_full || (is_write_without_space && has_warned);
   // The first directory holds the metadata, so the broker mustn't go on without it.
   const auto has_offline_directory = [&] {
-    return broker_.ready() && broker_.node()->failed_directories() > 0 && !broker_.node()->logs().has_failed(0);
+    return broker_.ready() && broker_.node()->directories().failed_count() > 0 && !broker_.node()->logs().has_failed(0);
   };
   // A broker that has begun to stop may still wait for a job from the time of a slow disk.
   const bool must_end = broker_.failure() || (disk.failures_to_come() == 0 && !may_go_on && !has_offline_directory());

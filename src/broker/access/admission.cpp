@@ -8,7 +8,7 @@
 #include "broker/access/client_quotas.hpp"
 #include "broker/access/quota_meter.hpp"
 #include "broker/authentication/node_security.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -28,7 +28,7 @@ std::size_t pending_logins_max(rt::world& world) {
 
 }  // namespace
 
-admission::admission(node& owner)
+admission::admission(control_plane& owner)
     : node_(owner),
       evicted_(owner.registry().make_counter("moldau_connections_evicted_total",
                                              "Connections closed before their login to make room for others")) {}

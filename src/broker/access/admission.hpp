@@ -17,7 +17,7 @@
 
 namespace moldau::broker {
 
-class node;
+class control_plane;
 
 /// Keeps some clients' new connections from shutting others out. Lives on core 0, and advises the acceptor.
 ///
@@ -25,7 +25,7 @@ class node;
 /// handshake and SASL login. Those lose their place after a grace period if a new connection is waiting for one.
 class admission {
  public:
-  explicit admission(node& owner);
+  explicit admission(control_plane& owner);
 
   /// Adds this object's advice to the limits from the properties.
   [[nodiscard]] accept_limits extend(accept_limits limits);
@@ -51,7 +51,7 @@ class admission {
   [[nodiscard]] rt::duration charge_connection(std::string_view listener, std::string_view host);
   [[nodiscard]] std::optional<rt::time_point> evict_overdue_login(std::string_view listener);
 
-  node& node_;
+  control_plane& node_;
   /// For each listener; 0 until the first login.
   std::size_t logins_max_ = 0;
   std::map<std::string, login_queue, std::less<>> logins_;

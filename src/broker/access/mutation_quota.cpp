@@ -5,7 +5,7 @@
 #include <chrono>
 
 #include "broker/access/throttle.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -21,7 +21,7 @@ mutation_quota::mutation_quota(shard& at, request& what, std::int16_t strict_sin
 metadata::mutation_charge mutation_quota::charge() {
   if (!quota_) return {};
   return [this](std::size_t partitions) -> result<void> {
-    node& owner = shard_.owner();
+    node_services& owner = shard_.owner();
     const rt::time_point now = owner.main_world().now();
     if (!is_strict_) {
       pause_ = owner.quota_usage().record(*quota_, partitions, now);

@@ -6,7 +6,7 @@
 
 #include "broker/access/throttle.hpp"
 #include "broker/access/throttle_field.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "bytes/endian.hpp"
 #include "rt/completion.hpp"

@@ -9,7 +9,7 @@
 
 #include "broker/access/authorizer.hpp"
 #include "broker/access/quota_meter.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "wire/protocol/api_keys.hpp"
 

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "broker/auditing/changes.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "security/audit/log.hpp"
 #include "wire/protocol/api_keys.hpp"

@@ -14,7 +14,7 @@
 #include "broker/authentication/node_security.hpp"
 #include "broker/authentication/secure_listener.hpp"
 #include "broker/connection.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "bytes/endian.hpp"

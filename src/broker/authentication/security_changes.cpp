@@ -11,8 +11,8 @@
 
 #include "broker/access/authorize.hpp"
 #include "broker/authentication/node_security.hpp"
-#include "broker/listener_set.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
+#include "broker/node_listeners.hpp"
 #include "broker/shard.hpp"
 #include "config/listener_override.hpp"
 #include "config/listener_security.hpp"
@@ -106,7 +106,7 @@ rt::task<result<void>> check_security_changes(shard& at, request& what, std::str
   if (!refusal.empty()) co_return fail(errc::invalid_request, std::move(refusal));
 
   auto outcome = co_await at.world().call_on(0, [&]() -> rt::task<result<void>> {
-    if (changes_listeners) MOLDAU_CO_TRY(at.owner().open_listeners().check(proposed));
+    if (changes_listeners) MOLDAU_CO_TRY(at.control().ports().open().check(proposed));
     co_return co_await at.owner().security().check(std::move(proposed));
   });
   if (!outcome) outcome.error().code = errc::invalid_request;

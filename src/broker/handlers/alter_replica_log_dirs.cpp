@@ -2,8 +2,8 @@
 #include <map>
 #include <string_view>
 
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/replication/directory_mover.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
@@ -31,7 +31,7 @@ rt::task<alter_replica_log_dirs_response> answer_alter_replica_log_dirs(shard& a
       auto& to = out.results.emplace_back();
       to.topic_name = topic;
       for (const auto& [partition, path] : partitions) {
-        const errc code = co_await at.owner().mover().request(topic, partition, path);
+        const errc code = co_await at.control().mover().request(topic, partition, path);
         to.partitions.push_back({.partition_index = partition, .error_code = code});
       }
     }

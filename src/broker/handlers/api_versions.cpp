@@ -3,7 +3,7 @@
 
 #include "broker/api_table.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "metadata/format.hpp"
@@ -29,7 +29,7 @@ bool is_software_text(std::string_view text) {
 }
 
 /// KIP-1242: a client may name the broker that it expects at this address. As in Kafka, controllers don't compare.
-errc check_expected_node(const node& self, const peer_info& client, const api_versions_request& message) {
+errc check_expected_node(const node_services& self, const peer_info& client, const api_versions_request& message) {
   if (message.cluster_id.has_value() != (message.node_id != no_broker)) return errc::invalid_request;
   if (!message.cluster_id || client.controller) return errc::none;
   const bool is_expected = *message.cluster_id == self.cluster_id() && message.node_id == self.id();

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -12,6 +13,7 @@
 #include "broker/access/mutation_quota.hpp"
 #include "broker/controller_call.hpp"
 #include "broker/handlers.hpp"
+#include "broker/replication/role_waits.hpp"
 #include "config/mirror_marker.hpp"
 #include "wire/protocol/create_partitions_request.hpp"
 #include "wire/protocol/create_partitions_response.hpp"
@@ -94,7 +96,12 @@ rt::task<answer> create_partitions(shard& at, request& what) {
   auto message = decode_request<create_partitions_request>(at, what);
   if (!message) co_return answer::close_connection();
   auto steps = std::make_unique<partition_creation>(at, what, *message);
-  co_return co_await run_on_controller(at, what, std::move(steps), !answered_at_once<create_partitions_request>);
+  answer done = co_await run_on_controller(at, what, std::move(steps), !answered_at_once<create_partitions_request>);
+  // The partitions are usable on this node when the response leaves.
+  std::vector<std::string> names;
+  for (const auto& topic : message->topics) names.emplace_back(topic.name);
+  if (at.owner().has_pending_roles()) co_await await_replicas(at, std::move(names));
+  co_return done;
 }
 
 }  // namespace moldau::broker

@@ -1,4 +1,5 @@
 #include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -6,6 +7,7 @@
 #include "broker/access/mutation_quota.hpp"
 #include "broker/controller_call.hpp"
 #include "broker/handlers.hpp"
+#include "broker/replication/role_waits.hpp"
 #include "wire/protocol/create_topics_request.hpp"
 #include "wire/protocol/create_topics_response.hpp"
 
@@ -42,7 +44,12 @@ rt::task<answer> create_topics(shard& at, request& what) {
       deny(topic, what, privileges::create_topic);
     }
   };
-  co_return co_await answer_by_controller(at, what, *message, complete, quota.charge());
+  answer done = co_await answer_by_controller(at, what, *message, complete, quota.charge());
+  // The topics are usable on this node when the response leaves.
+  std::vector<std::string> names;
+  for (const auto& topic : message->topics) names.emplace_back(topic.name);
+  if (at.owner().has_pending_roles()) co_await await_replicas(at, std::move(names));
+  co_return done;
 }
 
 }  // namespace moldau::broker

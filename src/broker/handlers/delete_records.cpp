@@ -2,8 +2,8 @@
 #include <chrono>
 
 #include "broker/access/authorize.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/partition_calls.hpp"
 #include "broker/remote_storage.hpp"
 #include "broker/serve.hpp"
@@ -69,7 +69,7 @@ rt::task<void> save_log_starts(shard& at, delete_records_response& out) {
     }
   }
   if (trimmed.empty()) co_return;
-  const auto saved = co_await at.world().call_on(0, [&] { return at.owner().logs().checkpoint_logs(trimmed); });
+  const auto saved = co_await at.world().call_on(0, [&] { return at.control().logs().checkpoint_logs(trimmed); });
   if (saved) co_return;
   for (auto& topic : out.topics) {
     for (auto& partition : topic.partitions) {

@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
 #include "broker/access/authorize.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -40,7 +40,7 @@ void list_brokers(const shard& at, const request& what, const describe_cluster_r
 /// A node that isn't formatted yet has no id of its cluster to tell.
 rt::task<void> list_controllers(shard& at, request& what, describe_cluster_response& out) {
   co_await at.world().call_on(0, [&]() -> rt::task<void> {
-    const metadata_log& replica = at.owner().metadata().replica();
+    const metadata_log& replica = at.control().metadata().replica();
     out.cluster_id = what.arena.store(std::string_view(replica.cluster_id()));
     out.controller_id = replica.quorum().leader();
     for (const raft::voter& voter : replica.quorum().voters()) {

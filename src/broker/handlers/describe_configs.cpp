@@ -8,7 +8,7 @@
 #include "broker/access/authorize.hpp"
 #include "broker/handlers.hpp"
 #include "broker/loggers.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"

@@ -6,8 +6,9 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/control_plane.hpp"
+#include "broker/directories/directory_health.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/remote_storage.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
@@ -51,15 +52,15 @@ rt::task<sizes> measure(shard& at) {
 }
 
 /// A change of `cordoned.log.dirs` takes effect only after a heartbeat has told the controller. Call on core 0.
-rt::task<void> await_cordons(node& owner) {
+rt::task<void> await_cordons(control_plane& owner) {
   rt::world& world = owner.main_world();
   const auto is_pending = [&](std::size_t i) {
     return metadata::has_cordoned_directories(owner.view().image->metadata_version()) &&
-           owner.view().config->is_cordoned(owner.usable_directories()[i]) !=
-               owner.is_cordoned(owner.logs().directory_ids()[i]);
+           owner.view().config->is_cordoned(owner.directories().usable()[i]) !=
+               owner.directories().is_cordoned(owner.logs().directory_ids()[i]);
   };
   const rt::time_point until = world.now() + cordon_wait_max;
-  for (std::size_t i = 0; i < owner.usable_directories().size(); ++i) {
+  for (std::size_t i = 0; i < owner.directories().usable().size(); ++i) {
     while (is_pending(i) && world.now() < until) co_await world.sleep_for(cordon_check_interval);
   }
 }
@@ -68,7 +69,7 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
                                                               const describe_log_dirs_request& message) {
   describe_log_dirs_response out;
   const sizes of = co_await measure(at);
-  node& owner = at.owner();
+  control_plane& owner = at.control();
   // By views: a copy of the name for each partition may take thousands of times what the request takes.
   std::optional<std::set<std::pair<std::string_view, partition_id>>> wanted;
   if (message.topics) {
@@ -81,9 +82,9 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
     co_await await_cordons(owner);
     for (const storage::directory_status& directory : co_await owner.logs().directories()) {
       auto& to = out.results.emplace_back();
-      to.log_dir = what.arena.store(owner.full_path(directory.path));
+      to.log_dir = what.arena.store(owner.directories().full_path(directory.path));
       if (what.api_version >= first_log_dirs_version_with_tags) {
-        const std::string status = owner.directory_status(out.results.size() - 1).encode();
+        const std::string status = owner.directories().status(out.results.size() - 1).encode();
         to.unknown_tags.push_back({.tag = wire::directory_status_tag, .data = what.arena.store(as_bytes(status))});
       }
       if (directory.has_failed) {
@@ -95,11 +96,11 @@ rt::task<describe_log_dirs_response> answer_describe_log_dirs(shard& at, request
         to.total_bytes = static_cast<std::int64_t>(directory.total_bytes);
         to.usable_bytes = static_cast<std::int64_t>(directory.usable_bytes);
       }
-      to.is_cordoned = owner.is_cordoned(directory.id);
+      to.is_cordoned = owner.directories().is_cordoned(directory.id);
     }
-    for (const std::string& path : owner.unusable_directories()) {
+    for (const std::string& path : owner.directories().unusable()) {
       out.results.push_back(
-          {.error_code = errc::kafka_storage_error, .log_dir = what.arena.store(owner.full_path(path))});
+          {.error_code = errc::kafka_storage_error, .log_dir = what.arena.store(owner.directories().full_path(path))});
     }
     std::map<std::pair<std::size_t, topic_partition>, describe_log_dirs_response::describe_log_dirs_partition> sorted;
     for (const auto& [id, known] : owner.logs().logs()) {

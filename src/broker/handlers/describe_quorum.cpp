@@ -1,7 +1,7 @@
 #include "broker/api_table.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/forwarding.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -19,7 +19,7 @@ constexpr std::int64_t leader_timeout_ms = 2'000;
 
 rt::task<describe_quorum_response> answer_describe_quorum(shard& at, request& what,
                                                           const describe_quorum_request& message) {
-  node& owner = at.owner();
+  control_plane& owner = at.control();
   auto out = co_await at.world().call_on(0, [&]() -> rt::task<describe_quorum_response> {
     const metadata_log& replica = owner.metadata().replica();
     co_return replica.quorum().describe(message, replica.now_ms(), owner.main_world().wall_ms(), what.arena);

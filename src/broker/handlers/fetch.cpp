@@ -14,10 +14,10 @@
 #include "broker/handlers.hpp"
 #include "broker/long_poll.hpp"
 #include "broker/metrics.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/pool_allocator.hpp"
 #include "broker/remote_storage.hpp"
-#include "broker/replication/partition_roles.hpp"
+#include "broker/replication/throttle.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -362,7 +362,7 @@ bool fetch_call::take_back() {
 }
 
 bool fetch_call::is_throttled(shard& there, const replica::partition& partition) const {
-  if (!is_from_follower() || !there.owner().roles().throttle().leader.is_limited()) return false;
+  if (!is_from_follower() || !there.owner().throttle().leader.is_limited()) return false;
   if (partition.followers().is_waited_for(from_follower_.follower, partition.log().log_end(), there.world().now())) {
     return false;
   }
@@ -414,8 +414,7 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   // An offset below the log's start must get its error, or the follower couldn't begin.
   one.is_throttled = is_throttled(there, *partition) && one.fetch_offset >= log.log_start();
   if (one.is_throttled) {
-    const std::int64_t allowed =
-        there.owner().roles().throttle().leader.allowance(there.world().now()) - throttled_bytes_;
+    const std::int64_t allowed = there.owner().throttle().leader.allowance(there.world().now()) - throttled_bytes_;
     if (allowed <= 0) co_return;
     max_bytes = std::min(max_bytes, static_cast<std::uint64_t>(allowed));
   }
@@ -629,7 +628,7 @@ result<response> fetch_call::encode() {
     partition.records = bytes_view{};
     if (one.records.size_bytes > 0) {
       if (!is_from_follower()) shard_.metrics().fetched(one.id.topic, one.records.size_bytes);
-      if (one.is_throttled) shard_.owner().roles().throttle().leader.charge(one.records.size_bytes);
+      if (one.is_throttled) shard_.owner().throttle().leader.charge(one.records.size_bytes);
       partition.records = wire::records_field::external(one.records.size_bytes, externals.size());
       externals.push_back(std::move(one.records.chunks));
       context_.session->rotate(one.target);

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/topic_name.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
 #include "broker/long_poll.hpp"
-#include "broker/node.hpp"
 #include "broker/quorum/metadata_reader.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
@@ -45,7 +45,7 @@ class metadata_fetch_call {
   rt::task<result<response>> run() {
     const auto on_core_0 = [this](auto act) { return shard_.world().call_on(0, std::move(act)); };
     const bool is_ours = co_await on_core_0([this]() -> rt::task<bool> {
-      co_return shard_.owner().metadata().replica().is_same_cluster(message_.cluster_id);
+      co_return shard_.control().metadata().replica().is_same_cluster(message_.cluster_id);
     });
     if (!is_ours) co_return refuse(errc::inconsistent_cluster_id);
     if (!names_the_metadata_log()) co_return refuse(errc::invalid_request);
@@ -59,7 +59,7 @@ class metadata_fetch_call {
       // Made and destroyed on core 0, where it is called.
       std::optional<rt::callback> hook;
       co_await on_core_0([&]() -> rt::task<void> {
-        metadata_service& metadata = shard_.owner().metadata();
+        metadata_service& metadata = shard_.control().metadata();
         if (high_watermark(metadata) != high_watermark_ || metadata.log().log_end() != log_end_ ||
             metadata.quorum().check_epoch(asked().current_leader_epoch) != errc::none) {
           poll->woken = true;
@@ -115,7 +115,7 @@ class metadata_fetch_call {
 };
 
 rt::task<void> metadata_fetch_call::read() {
-  metadata_service& metadata = shard_.owner().metadata();
+  metadata_service& metadata = shard_.control().metadata();
   response_ = {};
   auto& topic = response_.responses.emplace_back();
   topic.topic = base::metadata_topic;

@@ -1,8 +1,8 @@
 #include <algorithm>
 
 #include "base/topic_name.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/quorum/metadata_reader.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
@@ -43,7 +43,7 @@ result<piece> read_piece(rt::file_system& files, const std::string& path, std::i
 /// On core 0. `out` has the partition that was asked for.
 rt::task<void> read_snapshot(shard& at, request& what, const fetch_snapshot_request& message,
                              fetch_snapshot_response& out, piece& read) {
-  node& owner = at.owner();
+  control_plane& owner = at.control();
   metadata_service& metadata = owner.metadata();
   const auto& asked = message.topics.front().partitions.front();
   auto& to = out.topics.front().partitions.front();

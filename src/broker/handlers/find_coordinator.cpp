@@ -1,11 +1,14 @@
 #include <algorithm>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "broker/access/authorize.hpp"
 #include "broker/auto_create.hpp"
 #include "broker/group_call.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
+#include "broker/replication/role_waits.hpp"
 #include "broker/share/share_service.hpp"
 #include "broker/share/state_calls.hpp"
 #include "broker/transactions/transaction_calls.hpp"
@@ -32,6 +35,22 @@ find_coordinator_response::coordinator refused(std::string_view key, errc code, 
   return {.key = key, .node_id = no_broker, .host = "", .port = -1, .error_code = code, .error_message = why};
 }
 
+std::optional<topic_id_partition> place_of_coordinator(shard& at, std::string_view key, std::int8_t type) {
+  if (type == share_key) return place_of_share_state(at, key);
+  return type == group_key ? place_of_group(at, key) : place_of_transaction(at, key);
+}
+
+/// A client that was sent to a coordinator before its log exists would look for it again only after a backoff.
+rt::task<void> await_coordinators(shard& at, const find_coordinator_request& message) {
+  std::vector<topic_id_partition> places;
+  const auto add = [&](std::string_view key) {
+    if (const auto place = place_of_coordinator(at, key, message.key_type)) places.push_back(*place);
+  };
+  if (message.coordinator_keys.empty()) add(message.key);
+  for (const std::string_view key : message.coordinator_keys) add(key);
+  co_await await_leads(at, std::move(places));
+}
+
 find_coordinator_response::coordinator locate(shard& at, request& what, std::string_view key, std::int8_t type) {
   const auto deny_key = [&](privilege needed) {
     auto out = refused(key, errc::none, std::nullopt);
@@ -55,9 +74,7 @@ find_coordinator_response::coordinator locate(shard& at, request& what, std::str
   const auto missing = [&] {
     return refused(key, errc::coordinator_not_available, "The coordinator is not available.");
   };
-  const auto place = is_share            ? place_of_share_state(at, key)
-                     : type == group_key ? place_of_group(at, key)
-                                         : place_of_transaction(at, key);
+  const auto place = place_of_coordinator(at, key, type);
   const metadata::topic* topic = place ? at.image().find_topic(place->topic) : nullptr;
   const metadata::partition* partition = topic == nullptr ? nullptr : topic->find(place->partition);
   const auto* broker = partition == nullptr ? nullptr : at.image().find_broker(partition->leader);
@@ -88,6 +105,7 @@ rt::task<find_coordinator_response> answer_find_coordinator(shard& at, request& 
                                          : is_allowed(message.key))) {
     co_await auto_create(at, {std::string(topic)});
   }
+  if (at.owner().has_pending_roles()) co_await await_coordinators(at, message);
   find_coordinator_response out;
   if (what.api_version >= batched_since) {
     std::size_t bytes = 0;

@@ -1,6 +1,6 @@
 #include "broker/access/authorize.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
@@ -44,7 +44,7 @@ rt::task<init_producer_id_response> answer_init_producer_id(shard& at, request& 
     deny(out, what, privileges::idempotent_write);
     co_return out;
   }
-  node& owner = at.owner();
+  control_plane& owner = at.control();
   auto id = co_await at.world().call_on(0, [&] { return owner.ids().next(); });
   if (id) {
     out.producer_id = *id;

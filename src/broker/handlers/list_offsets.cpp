@@ -8,7 +8,9 @@
 #include "broker/access/authorize.hpp"
 #include "broker/handlers.hpp"
 #include "broker/lag/backlog_calls.hpp"
+#include "broker/node_services.hpp"
 #include "broker/remote_storage.hpp"
+#include "broker/replication/role_waits.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -169,6 +171,13 @@ rt::task<list_offsets_response> answer_list_offsets(shard& at, request& what, co
         if (tag != wanted.unknown_tags.end()) of_core[at.core_of(id)].back().backlogs_asked = tag->data;
       }
     }
+  }
+  if (at.owner().has_pending_roles()) {
+    std::vector<topic_id_partition> keys;
+    for (const auto& lookups : of_core) {
+      for (const lookup& one : lookups) keys.push_back(one.id);
+    }
+    co_await await_leads(at, std::move(keys));
   }
   constexpr std::int16_t first_with_not_available = 5;
   const offsets_reader reader{.level = static_cast<replica::isolation>(message.isolation_level),

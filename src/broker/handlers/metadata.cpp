@@ -10,7 +10,7 @@
 #include "broker/access/authorize.hpp"
 #include "broker/auto_create.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
@@ -117,7 +117,7 @@ void tell_topic_operations(shard& at, const request& what, metadata_response& ou
 /// For a cluster whose brokers are all fenced. librdkafka drops every broker that a response omits, and may never
 /// connect again after a response without any.
 void add_this_broker(shard& at, request& what, metadata_response& out) {
-  const node& self = at.owner();
+  const node_services& self = at.owner();
   const auto add = [&](std::string_view host, std::uint16_t port) {
     out.brokers.push_back({.node_id = self.id(), .host = what.arena.store(host), .port = port});
   };

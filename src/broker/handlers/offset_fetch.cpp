@@ -7,8 +7,6 @@
 #include "broker/access/authorize.hpp"
 #include "broker/group_call.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
-#include "broker/wiring/metadata_service.hpp"
 #include "wire/protocol/offset_fetch_request.hpp"
 #include "wire/protocol/offset_fetch_response.hpp"
 
@@ -141,18 +139,7 @@ std::size_t size_of(const coord::fetch_result& group) {
   return out;
 }
 
-/// A hung disk can delay the metadata for many seconds. Meanwhile a former coordinator still has its groups, and a read
-/// needs no other replica that would expose it.
-rt::task<void> await_received_metadata(shard& at) {
-  co_await at.world().call_on(0, [&]() -> rt::task<void> {
-    metadata_service& metadata = at.owner().metadata();
-    // It fails only when the node stops, which also ends its coordinators.
-    static_cast<void>(co_await metadata.await_applied(metadata.log().high_watermark()));
-  });
-}
-
 rt::task<offset_fetch_response> answer_offset_fetch(shard& at, request& what, const offset_fetch_request& message) {
-  co_await await_received_metadata(at);
   offset_fetch_response out;
   if (what.api_version < groups_since) {
     co_await fetch_one(at, what, message, out);

@@ -13,8 +13,9 @@
 #include "broker/flush_rule.hpp"
 #include "broker/handlers.hpp"
 #include "broker/metrics.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/pool_allocator.hpp"
+#include "broker/replication/role_waits.hpp"
 #include "broker/schema_validator.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
@@ -119,6 +120,11 @@ class produce_call {
     for (const validated_entry& one : validated_) co_await check_schemas(one);
     for (const auto& [e, how] : rebuilds_) {
       if (e->failure.code == errc::none) co_await rebuild(*e, how);
+    }
+    if (shard_.owner().has_pending_roles()) {
+      std::vector<topic_id_partition> keys;
+      for (const entry& e : entries_) keys.push_back(e.id);
+      co_await await_leads(shard_, std::move(keys));
     }
     append_on_every_core();
     note_queued();

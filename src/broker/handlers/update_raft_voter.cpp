@@ -1,5 +1,5 @@
+#include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
-#include "broker/node.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -26,7 +26,7 @@ raft::voter voter_of(const update_raft_voter_request& message) {
 rt::task<update_raft_voter_response> answer_update_raft_voter(shard& at, request& what,
                                                               const update_raft_voter_request& message) {
   co_return co_await at.world().call_on(0, [&]() -> rt::task<update_raft_voter_response> {
-    metadata_service& metadata = at.owner().metadata();
+    metadata_service& metadata = at.control().metadata();
     update_raft_voter_response out;
     if (!metadata.replica().is_same_cluster(message.cluster_id)) {
       out.error_code = errc::inconsistent_cluster_id;

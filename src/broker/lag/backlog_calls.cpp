@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/partition_calls.hpp"
 #include "broker/wiring/broker_link.hpp"
 #include "broker/wiring/group_service.hpp"

@@ -8,8 +8,8 @@
 #include <set>
 #include <utility>
 
+#include "broker/control_plane.hpp"
 #include "broker/lag/backlog_calls.hpp"
-#include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "broker/share/leader_backlogs.hpp"
 #include "broker/share/state_calls.hpp"
@@ -115,7 +115,7 @@ struct lag_meter::measurement {
   rt::event done;
 };
 
-lag_meter::lag_meter(node& owner) : node_(owner) {}
+lag_meter::lag_meter(control_plane& owner) : node_(owner) {}
 lag_meter::~lag_meter() = default;
 
 rt::task<std::vector<group_lag>> lag_meter::measure() {

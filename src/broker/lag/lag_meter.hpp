@@ -14,7 +14,7 @@
 namespace moldau::broker {
 
 class broker_link;
-class node;
+class control_plane;
 
 /// The progress of a consumer group or a share group.
 struct group_lag {
@@ -37,7 +37,7 @@ struct group_lag {
 /// Measures the lag of the groups that this broker coordinates, when asked. Lives on core 0.
 class lag_meter {
  public:
-  explicit lag_meter(node& owner);
+  explicit lag_meter(control_plane& owner);
   ~lag_meter();
 
   /// Returns within three seconds, with the results so far. Overlapping calls share one measurement.
@@ -51,7 +51,7 @@ class lag_meter {
   rt::task<void> run(std::shared_ptr<measurement> into);
   rt::task<void> measure_share_groups(std::vector<group_lag>& groups);
 
-  node& node_;
+  control_plane& node_;
   std::unique_ptr<broker_link> link_;
   std::shared_ptr<measurement> current_;
   rt::gate running_;

@@ -31,7 +31,7 @@ inline constexpr std::string_view lost_metadata_advice =
 
 /// Records in each log directory the last change of the metadata that the broker has acted on.
 ///
-/// The record is durable before the change takes effect, so logs never depend on later metadata. A metadata log that
+/// The record is durable before a log acts on the change, so logs never depend on later metadata. A metadata log that
 /// lacks the recorded batch is therefore older than the logs. The file has two slots that are overwritten in turn: a
 /// torn write spoils only one, and a full disk needs no new block. Lives on core 0.
 class applied_metadata {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "balance/throttles.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/replication/replica_monitor.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "metadata/reassignment.hpp"
@@ -104,7 +104,7 @@ bool is_balancing(const metadata::image& image) {
 
 }  // namespace
 
-auto_balancer::auto_balancer(node& owner)
+auto_balancer::auto_balancer(control_plane& owner)
     : node_(owner),
       world_(owner.main_world()),
       log_(world_.log().named("balancer")),

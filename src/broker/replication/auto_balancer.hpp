@@ -17,7 +17,7 @@
 
 namespace moldau::broker {
 
-class node;
+class control_plane;
 
 /// `moldau.balance.enable`: while this node is the active controller, it fills brokers that have too few replicas, and
 /// replaces the replicas of brokers that stay down.
@@ -27,7 +27,7 @@ class node;
 /// core 0.
 class auto_balancer {
  public:
-  explicit auto_balancer(node& owner);
+  explicit auto_balancer(control_plane& owner);
 
   /// Begins the next round if that is due. Call it at least once a second.
   void poll();
@@ -83,7 +83,7 @@ class auto_balancer {
   /// Logs each text once in a row.
   void warn(std::string text);
 
-  node& node_;
+  control_plane& node_;
   rt::world& world_;
   base::logger log_;
   broker_link link_;

@@ -8,6 +8,7 @@
 
 #include "base/assert.hpp"
 #include "bytes/endian.hpp"
+#include "rt/spawn.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -58,32 +59,43 @@ rt::task<result<void>> created_logs::load(std::vector<std::string> directories, 
 }
 
 rt::task<result<void>> created_logs::save() {
+  MOLDAU_ASSERT(!is_saved_);
   is_saved_ = true;
-  for (std::size_t index = 0; index < lists_.size(); ++index) {
-    list& one = lists_[index];
-    if (logs_.has_failed(index)) continue;
-    one.logs.clear();
-    for (const auto& [key, known] : logs_.logs()) {
-      if (known.directory == index) one.logs.insert(key);
-    }
-    std::vector<std::byte> content;
-    for (const topic_id_partition& log : one.logs) {
-      const auto entry = encode_created_log(log);
-      content.insert(content.end(), entry.begin(), entry.end());
-    }
-    one.exists = true;
-    one.size_bytes = content.size();
-    auto written = co_await logs_.run_on_disk(index, [&files = world_.files(), path = one.path, content] {
-      return files.write_file_atomically(path, content);
-    });
-    MOLDAU_CO_TRY(co_await check_write(one, std::move(written)));
+  result<void> out;
+  rt::gate replacing;
+  for (list& one : lists_) replacing.spawn(replace(one, out));
+  co_await replacing.drained();
+  co_return out;
+}
+
+rt::task<void> created_logs::replace(list& which, result<void>& failure) {
+  if (logs_.has_failed(which.directory)) co_return;
+  which.is_being_replaced = true;
+  while (which.appends > 0) co_await write_ended_.wait();
+  which.logs.clear();
+  for (const auto& [key, known] : logs_.logs()) {
+    if (known.directory == which.directory) which.logs.insert(key);
   }
-  co_return result<void>{};
+  std::vector<std::byte> content;
+  for (const topic_id_partition& log : which.logs) {
+    const auto entry = encode_created_log(log);
+    content.insert(content.end(), entry.begin(), entry.end());
+  }
+  which.exists = true;
+  which.size_bytes = content.size();
+  auto written = co_await logs_.run_on_disk(which.directory, [&files = world_.files(), path = which.path, content] {
+    return files.write_file_atomically(path, content);
+  });
+  if (auto checked = co_await check_write(which, std::move(written)); !checked) failure = std::move(checked);
+  which.is_being_replaced = false;
+  write_ended_.notify_all();
 }
 
 rt::task<result<void>> created_logs::add(topic_id_partition log) {
   list& to = lists_.at(logs_.logs().at(log).directory);
+  while (to.is_being_replaced) co_await write_ended_.wait();
   if (!to.exists || !to.logs.insert(log).second) co_return result<void>{};
+  ++to.appends;
   const std::uint64_t position = std::exchange(to.size_bytes, to.size_bytes + created_entry_bytes);
   auto written = co_await logs_.run_on_disk(
       to.directory, [&files = world_.files(), path = to.path, log, position]() -> result<void> {
@@ -92,7 +104,9 @@ rt::task<result<void>> created_logs::add(topic_id_partition log) {
         MOLDAU_TRY(file->write_at(position, bytes_view(entry)));
         return file->sync_data();
       });
-  co_return co_await check_write(to, std::move(written));
+  auto checked = co_await check_write(to, std::move(written));
+  if (--to.appends == 0) write_ended_.notify_all();
+  co_return checked;
 }
 
 rt::task<result<void>> created_logs::check_write(list& of, result<void> written) {

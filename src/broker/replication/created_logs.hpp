@@ -8,6 +8,7 @@
 #include "moldau/core/ids.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/topic_partition.hpp"
+#include "rt/event.hpp"
 #include "rt/task.hpp"
 #include "rt/world.hpp"
 #include "storage/log_manager.hpp"
@@ -27,8 +28,7 @@ class created_logs {
 
   /// `directories`: the paths, in the order of `logs.directory_ids()`. The lists of a stale copy are discarded.
   [[nodiscard]] rt::task<result<void>> load(std::vector<std::string> directories, bool is_stale_copy);
-  /// Replaces the lists with the logs that exist. Call it once every replica of this broker has a log again, and not
-  /// during an `add`.
+  /// Replaces the lists with the logs that exist. Call it once, when every replica that has lost its log has a new one.
   [[nodiscard]] rt::task<result<void>> save();
   [[nodiscard]] bool is_saved() const { return is_saved_; }
   /// Call it after the log was made and before its replica confirms anything.
@@ -43,8 +43,12 @@ class created_logs {
     bool exists = false;
     std::uint64_t size_bytes = 0;
     std::set<topic_id_partition> logs;
+    /// Entries are appended side by side, but not while the file is replaced.
+    unsigned appends = 0;
+    bool is_being_replaced = false;
   };
 
+  rt::task<void> replace(list& which, result<void>& failure);
   /// Removes the list if `written` says that the disk is full.
   [[nodiscard]] rt::task<result<void>> check_write(list& of, result<void> written);
   [[nodiscard]] rt::task<result<void>> discard(list& which);
@@ -54,6 +58,7 @@ class created_logs {
   storage::log_manager& logs_;
   std::vector<list> lists_;
   bool is_saved_ = false;
+  rt::event write_ended_;
 };
 
 }  // namespace moldau::broker

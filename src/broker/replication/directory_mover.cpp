@@ -7,8 +7,11 @@
 #include <optional>
 
 #include "balance/plan.hpp"
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
+#include "broker/directories/directory_health.hpp"
+#include "broker/directories/directory_reporter.hpp"
 #include "broker/replication/partition_roles.hpp"
+#include "broker/replication/throttle.hpp"
 #include "metadata/changes.hpp"
 #include "storage/log_manager.hpp"
 
@@ -27,24 +30,25 @@ std::string_view without_trailing_slashes(std::string_view path) {
 
 }  // namespace
 
-directory_mover::directory_mover(node& owner) : node_(owner), world_(owner.main_world()) {
+directory_mover::directory_mover(control_plane& owner, directory_reporter& reporter)
+    : node_(owner), reporter_(reporter), world_(owner.main_world()) {
   for (const auto& future : node_.logs().futures()) enqueue(future.key);
 }
 
 rt::task<errc> directory_mover::request(std::string_view topic, partition_id partition, std::string_view path) {
   const auto is_asked_for = [&](const std::string& own) {
-    return without_trailing_slashes(node_.full_path(own)) == without_trailing_slashes(path);
+    return without_trailing_slashes(node_.directories().full_path(own)) == without_trailing_slashes(path);
   };
-  if (std::ranges::any_of(node_.unusable_directories(), is_asked_for)) co_return errc::kafka_storage_error;
-  const std::vector<std::string>& paths = node_.usable_directories();
+  if (std::ranges::any_of(node_.directories().unusable(), is_asked_for)) co_return errc::kafka_storage_error;
+  const std::vector<std::string>& paths = node_.directories().usable();
   const auto directory = static_cast<std::size_t>(std::ranges::find_if(paths, is_asked_for) - paths.begin());
   if (directory == paths.size()) co_return errc::log_dir_not_found;
   const metadata::topic* known = node_.view().image->find_topic(topic);
   if (known == nullptr || known->find(partition) == nullptr) co_return errc::unknown_topic_or_partition;
   if (stopping_) co_return errc::replica_not_available;
   const topic_id_partition key{known->id, partition};
-  const errc begun =
-      co_await node_.roles().begin_move(key, directory, node_.view().config->is_cordoned(paths[directory]));
+  const errc begun = co_await node_.roles().begin_move(key, {known->name, partition}, directory,
+                                                       node_.view().config->is_cordoned(paths[directory]));
   if (node_.logs().find_future(key) != nullptr) enqueue(key);
   co_return begun;
 }
@@ -54,7 +58,7 @@ void directory_mover::enqueue(const topic_id_partition& key) {
   queue_.push_back(key);
   constexpr std::string_view property = "num.replica.alter.log.dirs.threads";
   const config::broker_config& config = *node_.view().config;
-  const std::size_t at_once = config.is_null(property) ? node_.usable_directories().size()
+  const std::size_t at_once = config.is_null(property) ? node_.directories().usable().size()
                                                        : static_cast<std::size_t>(std::max(config.int32(property), 1));
   if (running_.running() < at_once) running_.spawn(run_steps());
 }
@@ -92,7 +96,7 @@ rt::task<void> directory_mover::run_steps() {
 }
 
 rt::task<result<void>> directory_mover::check_space(std::size_t directory) {
-  const std::string path = node_.usable_directories()[directory];
+  const std::string path = node_.directories().usable()[directory];
   const auto space = std::make_shared<rt::file_system::space>();
   const auto read =
       co_await node_.logs().run_on_disk(directory, [&files = world_.files(), path, space]() -> result<void> {
@@ -109,7 +113,7 @@ rt::task<result<void>> directory_mover::check_space(std::size_t directory) {
 
 rt::task<result<void>> directory_mover::run_step(topic_id_partition key) {
   storage::log_manager& logs = node_.logs();
-  byte_rate_limit& limit = node_.roles().throttle().between_directories;
+  byte_rate_limit& limit = node_.throttle().between_directories;
   if (logs.find_future(key) == nullptr) co_return result<void>{};
   const std::int64_t allowed = std::min(limit.allowance(world_.now()), directory_move_step_bytes);
   if (allowed <= 0) {
@@ -128,7 +132,7 @@ rt::task<result<void>> directory_mover::run_step(topic_id_partition key) {
     co_return result<void>{};
   }
   const std::string name = balance::format_partition(logs.logs().at(key).partition);
-  const std::string path = node_.usable_directories()[future->directory];
+  const std::string path = node_.directories().usable()[future->directory];
   const auto rest = co_await node_.roles().finish_move(key);
   if (!rest && logs.find_future(key) == nullptr && rest.error().code != errc::closed) {
     node_.log().error("the move of {} to {} is cancelled: {}", name, path, rest.error().message);
@@ -138,7 +142,7 @@ rt::task<result<void>> directory_mover::run_step(topic_id_partition key) {
   node_.log().info("{} has moved to {}", name, path);
   metadata::image_changes moved;
   moved.partitions[key.topic].insert(key.partition);
-  node_.tell_directories(&moved);
+  reporter_.report(&moved);
   co_return result<void>{};
 }
 

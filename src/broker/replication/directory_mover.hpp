@@ -16,14 +16,15 @@
 
 namespace moldau::broker {
 
-class node;
+class control_plane;
+class directory_reporter;
 
 /// Moves replicas between this broker's log directories (KIP-113). The moves take turns in steps of a few megabytes,
 /// within `replica.alter.log.dirs.io.max.bytes.per.second`. Lives on core 0.
 class directory_mover {
  public:
   /// Resumes the moves that the last process has left unfinished.
-  explicit directory_mover(node& owner);
+  directory_mover(control_plane& owner, directory_reporter& reporter);
 
   /// One partition of an AlterReplicaLogDirs request. Returns once the move would survive a crash. A move to the
   /// replica's own directory cancels the move in progress.
@@ -40,7 +41,8 @@ class directory_mover {
   /// Returns early at a stop.
   rt::task<void> pause(rt::duration time);
 
-  node& node_;
+  control_plane& node_;
+  directory_reporter& reporter_;
   rt::world& world_;
   /// The moves that are queued or in a step, with the number of their failures in a row.
   std::map<topic_id_partition, int> moves_;

@@ -9,9 +9,9 @@
 #include "balance/plan.hpp"
 #include "base/assert.hpp"
 #include "broker/flush_rule.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/remote_storage.hpp"
-#include "broker/replication/partition_roles.hpp"
+#include "broker/replication/throttle.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/wiring/broker_link.hpp"
@@ -264,7 +264,7 @@ bool fetch_lane::add_to_request(fetch_request& out, const topic_id_partition& id
   if (shard_.owner().watchdog().is_stalled(log.directory())) one.rests_until = now + stalled_disk_rest;
   std::int32_t max_bytes = budget.partition_bytes_max;
   if (one.rests_until <= now && is_throttled(one)) {
-    if (!budget.allowance) budget.allowance = shard_.owner().roles().throttle().follower.allowance(now);
+    if (!budget.allowance) budget.allowance = shard_.owner().throttle().follower.allowance(now);
     if (*budget.allowance <= 0) one.rests_until = now + throttled_rest;
     // Those beyond the allowance still fetch, for no bytes: one that lacks nothing gets in sync by that.
     max_bytes = static_cast<std::int32_t>(std::clamp<std::int64_t>(*budget.allowance - budget.allotted, 0, max_bytes));
@@ -336,7 +336,7 @@ bool fetch_lane::make_request(fetch_request& out, std::int16_t version) {
 }
 
 bool fetch_lane::is_throttled(const followed& one) const {
-  if (!shard_.owner().roles().throttle().follower.is_limited()) return false;
+  if (!shard_.owner().throttle().follower.is_limited()) return false;
   if (one.partition->state().is_in_sync(shard_.owner().id())) return false;
   // The leader's high watermark waits for a follower that has caught up, before the metadata calls it in sync.
   const auto lag_max = std::chrono::milliseconds(shard_.config().wait_ms("replica.lag.time.max.ms"));
@@ -418,7 +418,7 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
   if (error == errc::none) {
     const bool is_new = !got.batches.empty();
     followed& one = partitions_.at(id);
-    if (is_new && is_throttled(one)) shard_.owner().roles().throttle().follower.charge(got.batches.size());
+    if (is_new && is_throttled(one)) shard_.owner().throttle().follower.charge(got.batches.size());
     if (is_new && partition->state().is_being_copied(shard_.owner().id())) {
       done = co_await check_space(*partition, got.batches.size());
     }

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {

@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "metadata/image.hpp"
 

@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "broker/auto_create.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "broker/share/batch_reads.hpp"
 #include "broker/share/share_service.hpp"

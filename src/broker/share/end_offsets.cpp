@@ -1,6 +1,6 @@
 #include "broker/share/end_offsets.hpp"
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/partition_calls.hpp"
 #include "broker/share/share_service.hpp"
 #include "broker/wiring/broker_link.hpp"

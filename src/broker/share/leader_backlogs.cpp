@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/lag/backlog_calls.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "broker/share/share_partition.hpp"
 #include "broker/share/share_service.hpp"

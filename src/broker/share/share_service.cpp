@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "broker/share/share_partition.hpp"
 #include "broker/wiring/broker_link.hpp"

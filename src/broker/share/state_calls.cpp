@@ -6,7 +6,7 @@
 #include "broker/access/authorize.hpp"
 #include "broker/auto_create.hpp"
 #include "broker/group_call.hpp"
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/share/share_service.hpp"
 #include "broker/transactions/transaction_calls.hpp"
 #include "broker/wiring/broker_link.hpp"

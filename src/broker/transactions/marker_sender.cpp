@@ -9,7 +9,7 @@
 #include <iterator>
 #include <tuple>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
 #include "bytes/endian.hpp"

@@ -1,6 +1,6 @@
 #include "broker/transactions/transaction_service.hpp"
 
-#include "broker/node.hpp"
+#include "broker/control_plane.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
 #include "broker/wiring/producer_ids.hpp"
@@ -93,7 +93,7 @@ rt::task<void> transaction_service::reserve_in_background() {
 
 rt::task<result<void>> transaction_service::reserve_producer_id() {
   if (!spare_ids_.empty()) co_return result<void>{};
-  node& owner = shard_.owner();
+  control_plane& owner = shard_.control();
   MOLDAU_CO_TRY_ASSIGN(const producer_id id, co_await world_.call_on(0, [&owner] { return owner.ids().next(); }));
   spare_ids_.push_back(id);
   co_return result<void>{};

@@ -7,7 +7,7 @@
 #include <map>
 #include <numeric>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
 #include "metadata/image.hpp"

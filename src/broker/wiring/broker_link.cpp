@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "broker/node.hpp"
+#include "broker/node_services.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/wiring/disk_monitor.hpp"

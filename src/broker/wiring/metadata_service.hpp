@@ -30,7 +30,7 @@ namespace moldau::broker {
 /// the metadata half of a node.
 ///
 /// Lives on core 0. Requests are answered once their records are committed and the image that holds them has been
-/// handed to `on_update` and that has returned, so that a topic can be used when its creation is answered.
+/// handed to `on_update` and that has returned, so that this node knows a topic when its creation is answered.
 class metadata_service final {
  public:
   struct options {

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 
+#include "broker/directories/directory_health.hpp"
 #include "broker/node.hpp"
 #include "storage/log_manager.hpp"
 #include "tests/sim/broker_group.hpp"
@@ -71,7 +72,8 @@ TEST_F(Cordon, IsSentAtOnceEvenIfAHeartbeatIsUnderWay) {
     wanted = !wanted;
     ASSERT_EQ(operator_.perform(set_cordon(wanted)), errc::none);
     brokers_.live(50ms);
-    ASSERT_EQ(node().is_cordoned(brokers_.at(3).node()->logs().directory_ids().at(0)), wanted) << pause.count();
+    ASSERT_EQ(node().directories().is_cordoned(brokers_.at(3).node()->logs().directory_ids().at(0)), wanted)
+        << pause.count();
     brokers_.live(pause);
   }
 }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/directories/directory_health.hpp"
 #include "broker/node.hpp"
 #include "metadata/reassignment.hpp"
 #include "replica/partition.hpp"
@@ -124,10 +125,10 @@ TEST_F(ThreeNodes, TheOnlyControllerWaitsForItsHungDisk) {
   disk(0).set_hung_directory("/data");
   brokers_->live(2min);
   ASSERT_TRUE(brokers_->at(0).ready());
-  EXPECT_THAT(brokers_->at(0).node()->describe_awaited_disk(), HasSubstr("the disk of /data hangs"));
+  EXPECT_THAT(brokers_->at(0).node()->directories().describe_awaited_disk(), HasSubstr("the disk of /data hangs"));
   disk(0).set_hung_directory("");
   brokers_->live(15s);
-  EXPECT_EQ(brokers_->at(0).node()->describe_awaited_disk(), "");
+  EXPECT_EQ(brokers_->at(0).node()->directories().describe_awaited_disk(), "");
   EXPECT_EQ(write(), errc::none);
   disk(0).set_hung_directory("/data");
   brokers_->at(0).stop();
@@ -146,13 +147,13 @@ TEST_F(ThreeNodes, NewReplicasAndProducersWaitForInodes) {
   brokers_->live(5s);
   EXPECT_EQ(brokers_->find_replica(0, "new", partition_id(0)), nullptr);
   EXPECT_THAT(
-      brokers_->at(0).node()->directory_status(0).problems,
+      brokers_->at(0).node()->directories().status(0).problems,
       ::testing::ElementsAre(HasSubstr("free inodes, so producers are refused"), HasSubstr("1 new replica(s) wait")));
   disk(0).faults().inodes = 100'000;
   brokers_->live(3s);
   EXPECT_EQ(write(), errc::none);
   EXPECT_EQ(write("new"), errc::none);
-  EXPECT_THAT(brokers_->at(0).node()->directory_status(0).problems, ::testing::IsEmpty());
+  EXPECT_THAT(brokers_->at(0).node()->directories().status(0).problems, ::testing::IsEmpty());
 }
 
 /// The first node leads "t" on /disk-a and "other" on /disk-b. Each has 100 kB.
@@ -206,7 +207,7 @@ TEST_F(SeveralDisks, AFailedDiskLosesItsLeadersWhileTheNodeServesTheOthers) {
   EXPECT_EQ(state("other").leader, broker_id(1));
   EXPECT_EQ(write("other"), errc::none);
   EXPECT_EQ(folder(), "");
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 1U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 1U);
   EXPECT_EQ(move("/disk-b"), errc::kafka_storage_error);
   EXPECT_EQ(move("/disk-a", "other"), errc::kafka_storage_error);
   disk(0).set_dead_directory("");
@@ -226,7 +227,7 @@ TEST_F(SeveralDisks, AHungDiskLosesItsLeadersWhileTheNodeServesTheOthers) {
   EXPECT_EQ(state().leader, broker_id(2));
   brokers_->live(1s);
   EXPECT_EQ(write(), errc::none);
-  EXPECT_THAT(brokers_->at(0).node()->directory_status(1).problems,
+  EXPECT_THAT(brokers_->at(0).node()->directories().status(1).problems,
               ::testing::ElementsAre(HasSubstr("the disk of /disk-a hangs")));
   // Work that all directories share goes on: the metadata, new and deleted logs, and checkpoints.
   create("new", {0});
@@ -264,7 +265,7 @@ TEST_F(SeveralDisks, AFollowersHungDiskDoesNotHoldUpItsOtherDisks) {
   for (int i = 1; i < topics; i += 2) {
     EXPECT_EQ(operator_->perform(operator_->write(topic(i), "key", "value", 1000)), errc::none) << i;
   }
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 0U);
 }
 
 TEST_F(SeveralDisks, AHangThatHasJustBegunHoldsUpOtherWorkOnlyUntilItIsNoticed) {
@@ -283,7 +284,7 @@ TEST_F(SeveralDisks, AHangThatHasJustBegunHoldsUpOtherWorkOnlyUntilItIsNoticed) 
   EXPECT_EQ(write("other"), errc::none);
   brokers_->live(7s);
   EXPECT_NE(disk(0).content_of("/disk-b/replication-offset-checkpoint"), checkpoint);
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 0U);
   disk(0).set_hung_directory("");
   expect_all_in_sync();
 }
@@ -302,7 +303,7 @@ TEST_F(SeveralDisks, ARemovalWaitsForItsStalledDiskWithoutHoldingUpTheMetadata) 
   disk(0).set_hung_directory("");
   brokers_->live(5s);
   EXPECT_EQ(disk(0).image().find("/disk-a/t-0"), nullptr);
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 0U);
 }
 
 TEST_F(SeveralDisks, AShortHangFailsNothing) {
@@ -316,7 +317,7 @@ TEST_F(SeveralDisks, AShortHangFailsNothing) {
   disk(0).set_hung_directory("");
   brokers_->live(1min);
   EXPECT_EQ(write("new"), errc::none);
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 0U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 0U);
   EXPECT_EQ(state().leader, broker_id(1));
   EXPECT_EQ(write(), errc::none);
 }
@@ -329,7 +330,7 @@ TEST_F(SeveralDisks, ADiskThatRespondsAfterItsFailureStaysOfflineAndLetsTheNodeS
   brokers_->live(40s);
   disk(0).set_hung_directory("");
   brokers_->live(5s);
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 1U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 1U);
   EXPECT_EQ(state().leader, broker_id(2));
   for (int i = 0; i < 3; ++i) EXPECT_EQ(write(fmt::format("new-{}", i)), errc::none) << i;
   brokers_->at(0).stop();
@@ -351,7 +352,7 @@ TEST_F(SeveralDisks, AStartWithAFailedDiskLeavesItsReplicasOfflineAndANewDiskIsF
   EXPECT_TRUE(brokers_->live_until([&] { return state("other").isr.size() == 3; }, 10s));
   brokers_->live(10s);
   EXPECT_EQ(folder(), "") << "it could fill the other disks";
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 1U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 1U);
   create("new");
   brokers_->live(200ms);
   EXPECT_EQ(write("new"), errc::none);
@@ -386,7 +387,7 @@ TEST_F(SeveralDisks, ANewLogGoesToAnotherDiskWhenAnIdleOneHasDied) {
   create("new", {0});
   brokers_->live(200ms);
   EXPECT_EQ(write("new"), errc::none);
-  EXPECT_EQ(brokers_->at(0).node()->failed_directories(), 1U);
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 1U);
 }
 
 TEST_F(SeveralDisks, TheMetadataDiskStopsTheNode) {

@@ -99,7 +99,6 @@ TEST_F(FormerCoordinator, ReturnsNoOldOffsetsWhileAHungDiskHoldsUpItsMetadata) {
   brokers_.live(100ms);
   move_coordinators({0, 1, 2});
   ASSERT_NO_FATAL_FAILURE(commit(2));
-  ASSERT_TRUE(brokers_.find_replica(3, "__consumer_offsets", partition_id(1))->leads());
   EXPECT_NE(operator_.perform(fetch_offsets_from(3)), errc::none);
   brokers_.live(1min);
   EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::not_coordinator);

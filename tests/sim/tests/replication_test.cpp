@@ -101,8 +101,7 @@ class ReplicatedCluster : public ::testing::Test {
   }
   std::string metrics_of(std::size_t index) {
     broker::node& of = *brokers_->at(index).node();
-    const broker::node_state state = broker::node_state::serving;
-    broker::node_sample sample = world_.run(brokers_->at(index).host(), broker::take_sample(of, state));
+    broker::node_sample sample = world_.run(brokers_->at(index).host(), broker::take_sample(of, true));
     broker::complete(operator_->host().core().files(), sample);
     return of.registry().text() + broker::to_text(sample);
   }
