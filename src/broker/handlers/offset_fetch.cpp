@@ -32,6 +32,15 @@ Partition to_response(const coord::fetched_offset& from) {
           .error_code = from.error};
 }
 
+/// A coordinator that is cut off doesn't learn of its successor, whose offsets may be newer.
+rt::task<bool> confirm_coordinator(shard& at, const request& what, std::string_view group) {
+  const auto place = place_of_group(at, group);
+  if (!place) co_return false;
+  const unsigned core = at.core_of(*place);
+  co_return co_await at.world().call_on(
+      core, [&] { return at.on_core(core).groups().leads().confirm(place->partition, what.received); });
+}
+
 /// The offsets that the client may see. Topics that it named and may not describe come last, with an error.
 rt::task<coord::fetch_result> ask(shard& at, request& what, coord::fetch_request wanted) {
   if (!authorize(at, what, privileges::describe_group, wanted.group)) {
@@ -48,6 +57,9 @@ rt::task<coord::fetch_result> ask(shard& at, request& what, coord::fetch_request
       }
       return true;
     });
+  }
+  if (!co_await confirm_coordinator(at, what, wanted.group)) {
+    co_return coord::fetch_result{.error = errc::not_coordinator, .topics = {}};
   }
   auto done = co_await ask_group<coord::fetch_result>(
       at, wanted.group, [&](auto& coordinator, coord::instant now, coord::reply<coord::fetch_result> reply) {

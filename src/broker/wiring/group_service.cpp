@@ -23,7 +23,8 @@ coord::group_options options_of(const config::broker_config& config, rt::world& 
 }  // namespace
 
 group_service::group_service(shard& at)
-    : host_of(at, {.topic = offsets_topic, .log_name = "groups", .load_buffer_property = "offsets.load.buffer.size"}) {}
+    : host_of(at, {.topic = offsets_topic, .log_name = "groups", .load_buffer_property = "offsets.load.buffer.size"}),
+      leads_(at, offsets_topic) {}
 
 std::unique_ptr<coord::coordinator> group_service::make_coordinator(partition_id, coord::runtime::appender appender) {
   auto made = std::make_unique<coord::group_coordinator>(options_of(shard_.config(), world_), std::move(appender),

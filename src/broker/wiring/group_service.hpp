@@ -7,6 +7,7 @@
 
 #include "broker/lag/backlog.hpp"
 #include "broker/wiring/coordinator_host.hpp"
+#include "broker/wiring/lead_confirmation.hpp"
 #include "coord/group_coordinator.hpp"
 
 namespace moldau::broker {
@@ -22,6 +23,7 @@ class group_service final : public host_of<coord::group_coordinator> {
   void on_publish(const std::map<topic_id, std::string>& topics_deleted);
   /// For the lag of any broker's groups in this core's partitions.
   [[nodiscard]] backlog_finder& backlogs() { return backlogs_; }
+  [[nodiscard]] lead_confirmation& leads() { return leads_; }
 
  private:
   std::unique_ptr<coord::coordinator> make_coordinator(partition_id partition,
@@ -31,6 +33,7 @@ class group_service final : public host_of<coord::group_coordinator> {
   void warn_if_brokers_are_missing();
 
   backlog_finder backlogs_;
+  lead_confirmation leads_;
   bool looked_for_brokers_ = false;
 };
 

@@ -1,8 +1,9 @@
-// A group's coordinator whose node has received the news of its successor, but hasn't applied it yet.
+// A group's coordinator that may have a successor, while its disk hangs or its network fails.
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <cstddef>
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -72,6 +73,20 @@ class FormerCoordinator : public ::testing::Test {
     const auto got = co_await connection.call<wire::protocol::offset_fetch_response>(request, 7);
     co_return got ? got->message.error_code : got.error().code;
   }
+  void cut_off_coordinator(std::initializer_list<std::size_t> from) {
+    for (const std::size_t node : from) world_.net().partition(brokers_.at(3).host(), brokers_.at(node).host());
+  }
+  bool await_successor() {
+    return brokers_.live_until(
+        [&] {
+          return brokers_.newest_image()->find_partition("__consumer_offsets", partition_id(1))->leader != broker_id(4);
+        },
+        20s);
+  }
+  /// A follower of the offsets topic that isn't the active controller.
+  std::size_t follower_without_quorum_lead() const {
+    return brokers_.active_controller()->id() == broker_id(1) ? 1 : 0;
+  }
 
   const topic_partition partition_{"t", partition_id(0)};
   testing::sim::simulator world_{5, testing::sim::calm()};
@@ -82,8 +97,8 @@ class FormerCoordinator : public ::testing::Test {
   std::vector<client::admin> admins_;
 };
 
-TEST_F(FormerCoordinator, ReturnsNoOldOffsetsWhileAHungDiskHoldsUpItsMetadata) {
-  // A move to a disk that has just begun to hang delays the metadata until that disk is given up.
+TEST_F(FormerCoordinator, ReturnsNoOldOffsetsWhileADiskHangs) {
+  // A move to a disk that has just begun to hang waits until that disk is given up.
   std::optional<std::string> unused;
   for (const std::string_view directory : several_directories) {
     const auto is_in_it = [&](const std::string& topic, int partition) {
@@ -99,10 +114,54 @@ TEST_F(FormerCoordinator, ReturnsNoOldOffsetsWhileAHungDiskHoldsUpItsMetadata) {
   brokers_.live(100ms);
   move_coordinators({0, 1, 2});
   ASSERT_NO_FATAL_FAILURE(commit(2));
-  EXPECT_NE(operator_.perform(fetch_offsets_from(3)), errc::none);
+  const rt::duration begun = world_.now();
+  EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::not_coordinator);
+  EXPECT_LT(world_.now() - begun, 500ms);
   brokers_.live(1min);
   EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::not_coordinator);
   EXPECT_EQ(wait(connect(3).group_offsets("g")).value().at(partition_).offset, offset(2));
+}
+
+TEST_F(FormerCoordinator, ReturnsNoOldOffsetsWhileItIsCutOff) {
+  ASSERT_EQ(operator_.perform(fetch_offsets_from(3)), errc::none);
+  cut_off_coordinator({0, 1, 2});
+  ASSERT_TRUE(await_successor());
+  ASSERT_NO_FATAL_FAILURE(commit(2));
+  ASSERT_TRUE(brokers_.find_replica(3, "__consumer_offsets", partition_id(1))->leads());
+  EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::not_coordinator);
+  EXPECT_TRUE(world_.logs().contains("broker-4", "another broker may have newer records"));
+}
+
+TEST_F(FormerCoordinator, ReturnsNoOldOffsetsIfOnlyTheControllerIsOutOfReach) {
+  // The followers are the two standby controllers, so they can tell of the successor.
+  const auto active = static_cast<std::size_t>(brokers_.active_controller()->id().value() - 1);
+  const std::vector<std::size_t> standbys{(active + 1) % 3, (active + 2) % 3};
+  move_coordinators({3, standbys[0], standbys[1]});
+  cut_off_coordinator({active});
+  ASSERT_TRUE(await_successor());
+  ASSERT_NO_FATAL_FAILURE(commit(2));
+  ASSERT_TRUE(brokers_.find_replica(3, "__consumer_offsets", partition_id(1))->leads());
+  const rt::duration begun = world_.now();
+  EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::not_coordinator);
+  EXPECT_LT(world_.now() - begun, 500ms);
+}
+
+TEST_F(FormerCoordinator, RespondsAtOnceWithoutAnActiveControllerIfItsFollowersRespond) {
+  for (std::size_t node = 0; node < 3; ++node) {
+    world_.net().partition(brokers_.at(node).host(), brokers_.at((node + 1) % 3).host());
+  }
+  brokers_.live(5s);
+  ASSERT_EQ(brokers_.active_controller(), nullptr);
+  const rt::duration begun = world_.now();
+  EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::none);
+  EXPECT_LT(world_.now() - begun, 500ms);
+}
+
+TEST_F(FormerCoordinator, RespondsWithoutAFollowerIfItsMetadataIsCurrent) {
+  cut_off_coordinator({follower_without_quorum_lead()});
+  const rt::duration begun = world_.now();
+  EXPECT_EQ(operator_.perform(fetch_offsets_from(3)), errc::none);
+  EXPECT_LT(world_.now() - begun, 3s);
 }
 
 }  // namespace
