@@ -17,6 +17,8 @@
 namespace moldau::broker {
 namespace {
 
+constexpr std::size_t api_key_bytes = sizeof(std::int16_t);
+
 /// The transaction requests of other brokers wait for replication, and carry the work of many producers.
 bool may_overlap(const request& what) {
   using wire::protocol::api_key;
@@ -29,7 +31,7 @@ bool may_overlap(const request& what) {
 /// verification of a transaction.
 bool may_complete_produces(bytes_view begun) {
   using wire::protocol::api_key;
-  if (begun.size() < sizeof(std::int16_t)) return false;
+  if (begun.size() < api_key_bytes) return false;
   const auto key = static_cast<api_key>(bytes::load_be<std::int16_t>(begun.data()));
   return key == api_key::fetch || key == api_key::list_offsets || key == api_key::offset_for_leader_epoch ||
          key == api_key::api_versions || key == api_key::add_partitions_to_txn;
@@ -47,6 +49,7 @@ constexpr std::size_t first_bytes = 4 * 1024;
 constexpr auto stalled_after = std::chrono::seconds(2);
 constexpr double least_bytes_per_second = 16.0 * 1024;
 constexpr double request_seconds_max = 30;
+constexpr auto silence_after_memory_wait = std::chrono::milliseconds(100);
 
 constexpr std::size_t frame_length_bytes = 4;
 
@@ -215,18 +218,23 @@ void connection::pop_answered() {
   if (held.bytes > 0) answers_.give_back(held);
 }
 
-rt::task<std::optional<shared_bytes>> connection::next_frame(memory_budget::share& held) {
-  while (ahead_to_ - ahead_from_ < 4) {
+rt::task<bool> connection::read_ahead(std::size_t bytes) {
+  while (ahead_to_ - ahead_from_ < bytes) {
     if (ahead_from_ > 0) {
       std::memmove(ahead_, ahead_ + ahead_from_, ahead_to_ - ahead_from_);
       ahead_to_ -= ahead_from_;
       ahead_from_ = 0;
     }
     auto got = co_await socket_->read_some(mutable_bytes(ahead_ + ahead_to_, sizeof ahead_ - ahead_to_));
-    if (!got || *got == 0) co_return std::nullopt;
+    if (!got || *got == 0) co_return false;
     ahead_to_ += *got;
     last_active_ = world_.now();
   }
+  co_return true;
+}
+
+rt::task<std::optional<shared_bytes>> connection::next_frame(memory_budget::share& held) {
+  if (ahead_to_ - ahead_from_ < frame_length_bytes && !co_await read_ahead(frame_length_bytes)) co_return std::nullopt;
   const auto claimed = bytes::load_be<std::int32_t>(ahead_ + ahead_from_);
   if (claimed < 0 || static_cast<std::size_t>(claimed) > limits_.request_max_bytes) {
     handler_.refused(explain_frame_length(peer_, claimed, limits_.request_max_bytes));
@@ -244,22 +252,29 @@ rt::task<std::optional<shared_bytes>> connection::next_frame(memory_budget::shar
   if (closed_) co_return std::nullopt;
   if (guard_ != nullptr && guard_->is_anonymous()) co_return co_await read_anonymous_frame(size);
   const std::size_t believed = std::min(size, trusted_length_bytes);
-  const bytes_view begun(ahead_ + ahead_from_, ahead_to_ - ahead_from_);
-  if (size <= memory_budget::small_request_bytes && (peer_.controller || may_complete_produces(begun))) {
-    // Produces hold their memory until they are replicated, so waiting for it here could deadlock.
-    budget_.charge(size, held);
+  // The API decides where the memory comes from.
+  const std::size_t key_bytes = std::min(size, api_key_bytes);
+  if (ahead_to_ - ahead_from_ < key_bytes && !co_await read_ahead(key_bytes)) co_return std::nullopt;
+  // Produces hold their memory until they are replicated, so these requests would deadlock if they waited for it.
+  const bool is_urgent = peer_.controller || may_complete_produces({ahead_ + ahead_from_, key_bytes});
+  const bool is_small = size <= memory_budget::small_request_bytes;
+  memory_budget& budget = is_urgent && !is_small ? budget_.reserve() : budget_;
+  const rt::time_point asked_at = world_.now();
+  if (is_urgent && is_small) {
+    budget.charge(size, held);
   } else {
-    co_await budget_.take(size, budget_.is_ample() ? believed : std::min(size, first_bytes), held);
+    co_await budget.take(size, budget.is_ample() ? believed : std::min(size, first_bytes), held);
   }
 
   std::size_t have = std::min(ahead_to_ - ahead_from_, size);
-  // The last read also asks for the next request's length. If that doesn't come, the socket is known to be empty.
-  const std::size_t spare = have < size && believed == size ? frame_length_bytes : 0;
+  // The last read also asks for the next request's length and API. If they don't come, the socket is empty.
+  const std::size_t spare = have < size && believed == size ? frame_length_bytes + api_key_bytes : 0;
   shared_bytes frame = shared_bytes::allocate(believed + spare);
   std::memcpy(frame.writable().data(), ahead_ + ahead_from_, have);
   ahead_from_ += have;
   receiving_.done_bytes = have;
   receiving_.begin(world_.now());
+  memory_wait_ = receiving_.looked_at - asked_at;
   while (have < size) {
     if (have == frame.size()) {
       shared_bytes larger = shared_bytes::allocate(std::min(size, frame.size() * 2));
@@ -268,9 +283,11 @@ rt::task<std::optional<shared_bytes>> connection::next_frame(memory_budget::shar
     }
     if (have >= held.bytes) {
       const std::size_t more = std::min(size, have * 2) - held.bytes;
-      if (!budget_.try_grow(more, held)) {
+      if (!budget.try_grow(more, held)) {
         receiving_.under_way = false;
-        co_await budget_.grow(more, held);
+        const rt::time_point waiting_since = world_.now();
+        co_await budget.grow(more, held);
+        memory_wait_ += world_.now() - waiting_since;
         receiving_.begin(world_.now());
       }
     }
@@ -341,8 +358,18 @@ connection::stall connection::look_for_stall() {
       least_out = std::max(least_out, static_cast<double>(one.memory.bytes) / request_seconds_max);
     }
   }
-  return {.in = receiving_.is_stalled(now, std::max(least_bytes_per_second, so_much)),
+  // The rate since the last look would hide a silence that began after a burst.
+  const bool is_silent = is_silent_for(stalled_after);
+  return {.in = receiving_.is_stalled(now, std::max(least_bytes_per_second, so_much)) || is_silent,
           .out = sending_.is_stalled(now, least_out)};
+}
+
+bool connection::is_silent_for(rt::duration time) const {
+  return receiving_.under_way && world_.now() - std::max(last_active_, receiving_.looked_at) >= time;
+}
+
+bool connection::is_silent_after_memory_wait() const {
+  return memory_wait_ >= stalled_after && is_silent_for(silence_after_memory_wait);
 }
 
 void connection::stop_reading() {

@@ -46,6 +46,9 @@ class connection : public std::enable_shared_from_this<connection> {
     bool out = false;
   };
   [[nodiscard]] stall look_for_stall();
+  /// A quicker sign of a stall, for when many clients stall: the request has waited seconds for memory, so its bytes
+  /// should be ready, and yet none have come for a moment.
+  [[nodiscard]] bool is_silent_after_memory_wait() const;
   [[nodiscard]] const peer_info& peer() const { return peer_; }
 
  private:
@@ -58,7 +61,11 @@ class connection : public std::enable_shared_from_this<connection> {
   };
 
   rt::task<std::optional<shared_bytes>> next_frame(memory_budget::share& held);
+  /// Reads until `ahead_` has that many bytes. False if the connection has ended.
+  rt::task<bool> read_ahead(std::size_t bytes);
   rt::task<std::optional<shared_bytes>> read_anonymous_frame(std::size_t size);
+  /// Whether no byte of the present request has come for that long, while this broker was ready to read.
+  [[nodiscard]] bool is_silent_for(rt::duration time) const;
   void pop_answered();
   void note_login();
   rt::task<void> serve(std::unique_ptr<request> what, slot& place);
@@ -91,6 +98,8 @@ class connection : public std::enable_shared_from_this<connection> {
   };
   progress receiving_;
   progress sending_;
+  /// How long the request that comes in has waited for memory.
+  rt::duration memory_wait_{};
 
   std::deque<slot, pool_allocator<slot>> slots_;
   std::size_t in_flight_bytes_ = 0;

@@ -1,7 +1,10 @@
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <memory>
 #include <utility>
 
 #include "rt/completion.hpp"
@@ -17,6 +20,9 @@ namespace moldau::broker {
 /// is also how one larger than the whole budget gets through. A part is set aside for small requests: a few large ones
 /// that come in slowly mustn't keep a heartbeat out. At the rest small and large ones take turns, or else a few
 /// producers with many small requests on their way would keep every large one out.
+///
+/// Produces hold their memory until they are replicated. So the large requests of replication have a `reserve`, which
+/// works in the same way, and which no produce can take.
 class memory_budget {
  public:
   /// What one request holds.
@@ -25,17 +31,35 @@ class memory_budget {
     /// Of these, what came from the part for small requests.
     std::size_t set_aside_bytes = 0;
     bool borrows = false;
+    /// The budget that `take` has served it from, and that all later calls go to.
+    memory_budget* source = nullptr;
+    /// Higher for a request that began later.
+    std::uint64_t number = 0;
   };
   static constexpr std::size_t small_request_bytes = std::size_t{64} * 1024;
 
   explicit memory_budget(std::size_t limit_bytes)
       : limit_(static_cast<std::ptrdiff_t>(limit_bytes)), left_(limit_), set_aside_(limit_bytes / 8) {}
 
+  /// A quarter on top of the limit.
+  [[nodiscard]] memory_budget& reserve() {
+    if (reserve_ == nullptr) reserve_ = std::make_unique<memory_budget>(static_cast<std::size_t>(limit_ / 4) + 1);
+    return *reserve_;
+  }
+  /// While it is on, the large request that began last goes first. So a healthy client doesn't wait behind a line of
+  /// stalled ones, each of which has to be read before its stall shows.
+  void serve_newest_first(bool is_on) {
+    serves_newest_first_ = is_on;
+    if (reserve_ != nullptr) reserve_->serve_newest_first(is_on);
+  }
+
   /// For a request of `request_bytes` that begins: waits until something is left, small and large ones in a line each;
   /// then takes `bytes`, all of a small one.
   rt::task<void> take(std::size_t request_bytes, std::size_t bytes, share& of) {
     const bool is_small = request_bytes <= small_request_bytes;
     if (is_small) bytes = request_bytes;
+    of.source = this;
+    of.number = ++requests_;
     if (left_ > 0 && beginning_.empty() && small_.empty()) {
       charge(bytes, of);
     } else if (is_small && small_.empty() && bytes <= set_aside_) {
@@ -57,17 +81,20 @@ class memory_budget {
   rt::task<void> grow(std::size_t bytes, share& of) { co_await wait_in(growing_, bytes, of); }
   /// Takes without waiting.
   void charge(std::size_t bytes, share& of) {
+    if (of.source != nullptr && of.source != this) return of.source->charge(bytes, of);
     of.bytes += bytes;
     left_ -= static_cast<std::ptrdiff_t>(bytes);
   }
   /// Gives back all. Those whose turn it is run inside this call.
   void give_back(share of) {
+    if (of.source != nullptr && of.source != this) return of.source->give_back(of);
     left_ += static_cast<std::ptrdiff_t>(of.bytes - of.set_aside_bytes);
     set_aside_ += of.set_aside_bytes;
     if (of.borrows) is_borrowed_ = false;
     // They may give back in their turn: that is left to the outermost call, as there may be thousands of them.
     if (std::exchange(waking_, true)) return;
     while (true) {
+      if (serves_newest_first_ && wake_newest()) continue;
       if (!growing_.empty() && (left_ > 0 || !is_borrowed_)) {
         if (left_ <= 0) is_borrowed_ = growing_.front()->of.borrows = true;
         wake(growing_);
@@ -88,9 +115,13 @@ class memory_budget {
   /// Whether more than half is left.
   [[nodiscard]] bool is_ample() const { return left_ > limit_ / 2; }
   /// Whether somebody waits.
-  [[nodiscard]] bool is_short() const { return !small_.empty() || !beginning_.empty() || !growing_.empty(); }
-  /// Below 0 while a request borrows, or more was charged.
-  [[nodiscard]] std::ptrdiff_t left_bytes() const { return left_; }
+  [[nodiscard]] bool is_short() const {
+    return !small_.empty() || !beginning_.empty() || !growing_.empty() || (reserve_ != nullptr && reserve_->is_short());
+  }
+  /// Below 0 while a request borrows, the reserve is used too, or more was charged.
+  [[nodiscard]] std::ptrdiff_t left_bytes() const {
+    return left_ - (reserve_ == nullptr ? 0 : reserve_->limit_ - reserve_->left_);
+  }
   [[nodiscard]] std::ptrdiff_t limit_bytes() const { return limit_; }
 
  private:
@@ -116,6 +147,25 @@ class memory_budget {
     set_aside ? charge_set_aside(next.bytes, next.of) : charge(next.bytes, next.of);
     next.turn.set(true);
   }
+  /// Returns false if no large request can go on.
+  bool wake_newest() {
+    if (is_borrowed_ && left_ <= 0) return false;
+    std::deque<waiter*>* line = nullptr;
+    std::deque<waiter*>::iterator newest;
+    for (std::deque<waiter*>* candidates : {&growing_, &beginning_}) {
+      for (auto one = candidates->begin(); one != candidates->end(); ++one) {
+        if (line != nullptr && (*newest)->of.number > (*one)->of.number) continue;
+        line = candidates;
+        newest = one;
+      }
+    }
+    if (line == nullptr) return false;
+    std::rotate(line->begin(), newest, std::next(newest));
+    // Otherwise an older request would take the right to borrow, and this one would wait for its stall.
+    if (!is_borrowed_) is_borrowed_ = line->front()->of.borrows = true;
+    wake(*line);
+    return true;
+  }
 
   std::ptrdiff_t limit_;
   std::ptrdiff_t left_;
@@ -128,6 +178,9 @@ class memory_budget {
   bool is_large_next_ = false;
   bool is_borrowed_ = false;
   bool waking_ = false;
+  bool serves_newest_first_ = false;
+  std::uint64_t requests_ = 0;
+  std::unique_ptr<memory_budget> reserve_;
 };
 
 }  // namespace moldau::broker

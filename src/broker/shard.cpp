@@ -35,6 +35,9 @@ namespace {
 
 /// How often idle and stalled connections are looked for, at least.
 constexpr std::int64_t watch_interval_ms = 2'000;
+/// After a client has stalled in a request, more such clients are expected for this long, and looked for this often.
+constexpr auto stall_alert_time = std::chrono::seconds(5);
+constexpr std::int64_t stall_alert_interval_ms = 50;
 /// KIP-227: a session must have lived this long before a larger one may push it out.
 constexpr auto session_eviction_age = std::chrono::minutes(2);
 
@@ -299,8 +302,12 @@ rt::task<void> shard::watch_connections() {
   const bool closes_idle = options_.idle_max_ms >= 0;
   const std::int64_t every_ms =
       closes_idle ? std::clamp<std::int64_t>(options_.idle_max_ms / 4, 1, watch_interval_ms) : watch_interval_ms;
+  rt::time_point alert_until = rt::time_point::min();
   while (!stopping_) {
-    watch_timer_ = world_.post_at(world_.now() + milliseconds(every_ms), [this] { watch_tick_.notify_all(); });
+    const bool is_alert = world_.now() < alert_until;
+    budget_.serve_newest_first(is_alert);
+    const std::int64_t wait_ms = is_alert ? std::min(every_ms, stall_alert_interval_ms) : every_ms;
+    watch_timer_ = world_.post_at(world_.now() + milliseconds(wait_ms), [this] { watch_tick_.notify_all(); });
     co_await watch_tick_.wait();
     const rt::time_point now = world_.now();
     const std::int64_t idle_max_ms = options_.idle_max_ms;
@@ -308,7 +315,12 @@ rt::task<void> shard::watch_connections() {
       // Requests that don't come to an end hold memory that others wait for: a few such clients would stop all.
       const connection::stall stalled = one.look_for_stall();
       const bool idle = closes_idle && one.last_active() < now - milliseconds(idle_max_ms);
-      const bool blocks_requests = stalled.in && budget_.is_short();
+      const bool blocks_requests =
+          (stalled.in || (is_alert && one.is_silent_after_memory_wait())) && budget_.is_short();
+      if (blocks_requests) {
+        alert_until = now + stall_alert_time;
+        budget_.serve_newest_first(true);
+      }
       const bool blocks_others = blocks_requests || (stalled.out && answers_.is_short());
       if (blocks_others) {
         refused(fmt::format("a client at {}: it stalled while {}, and others wait for the memory that it holds",

@@ -347,6 +347,40 @@ TEST_F(ConnectionTest, ReadsAFetchWhileProducesHoldAllMemory) {
   EXPECT_EQ(budget_->left_bytes(), 0);
 }
 
+TEST_F(ConnectionTest, ReadsLargeFetchesWhileProducesHoldAllMemory) {
+  open();
+  memory_budget::share produces;
+  budget_->charge(static_cast<std::size_t>(budget_->limit_bytes()), produces);
+  ASSERT_TRUE(budget_->try_grow(1, produces) && produces.borrows);
+  protocol::fetch_request request;
+  // The second is larger than the whole budget.
+  for (const std::int32_t partitions : {3'000, 60'000}) {
+    request.topics.assign(1, {.topic = "t"});
+    request.topics.front().partitions.resize(static_cast<std::size_t>(partitions));
+    const shared_bytes frame = test_client::frame_of(request, 12, partitions);
+    ASSERT_GT(frame.size(), memory_budget::small_request_bytes);
+    send(frame);
+    settle();
+    ASSERT_TRUE(!handler_->started.empty() && handler_->started.back() == partitions);
+    EXPECT_LT(budget_->left_bytes(), -1) << "its memory is counted";
+    release(partitions);
+    EXPECT_EQ(receive_id(), partitions);
+    EXPECT_EQ(budget_->left_bytes(), -1);
+  }
+}
+
+TEST_F(ConnectionTest, ReadsAFetchWhoseLengthComesAloneWhileProducesHoldAllMemory) {
+  open({}, 8, 10);
+  memory_budget::share produces;
+  budget_->charge(10, produces);
+  const shared_bytes frame = test_client::frame_of(protocol::fetch_request{}, 12, 1);
+  send(frame.slice(0, 4));
+  settle();
+  send(frame.slice(4, frame.size() - 4));
+  settle();
+  EXPECT_EQ(handler_->started, ids{1});
+}
+
 TEST_F(ConnectionTest, TakesNoMemoryForARequestBehindOneThatMayWaitForLong) {
   open();
   send_other(1);
