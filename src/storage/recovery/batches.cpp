@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "storage/batch_walk.hpp"
 #include "storage/bulk_sync.hpp"
 #include "storage/recovery/batch_pieces.hpp"
@@ -218,6 +219,7 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
 
 result<void> cut_tail(recovery_state& state, std::size_t index, rt::file& file, const valid_part& valid) {
   const segment& one = *state.out.segments[index];
+  MOLDAU_ASSERT(valid.end < one.size && !valid.fault.empty());
   if (state.out.log_end < state.options.must_reach) {
     return fail(
         errc::corrupt_message,
@@ -230,6 +232,7 @@ result<void> cut_tail(recovery_state& state, std::size_t index, rt::file& file, 
   MOLDAU_TRY(note_cut(state, index, file, valid.end));
   // The later segments go first, or a power cut would leave a log with a gap.
   MOLDAU_TRY(drop_segments(state, index + 1));
+  MOLDAU_ASSERT(&one == state.out.segments.back().get());
   MOLDAU_TRY(file.truncate(valid.end));
   state.out.truncated_bytes += one.size - valid.end;
   return {};
@@ -255,6 +258,7 @@ result<void> recover_segment(recovery_state& state, std::size_t index, offset kn
   MOLDAU_TRY_ASSIGN(const auto file, state.open_log(one));
   MOLDAU_TRY_ASSIGN(const std::uint64_t start, find_first_unchecked(state, one, *file, known));
   MOLDAU_TRY_ASSIGN(const valid_part valid, check_batches(state, index, *file, start));
+  MOLDAU_ASSERT(start <= valid.end && valid.end <= one.size);
   state.out.recovered_bytes += valid.end - start;
   if (valid.end < one.size) MOLDAU_TRY(cut_tail(state, index, *file, valid));
   // The previous process may have written or cut it in the page cache only.

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "storage/checkpoint_file.hpp"
 #include "storage/recovery/steps.hpp"
 
@@ -115,6 +116,7 @@ result<void> note_loss(recovery_state& state, log_integrity found) {
 }
 
 result<void> start_empty(recovery_state& state, offset at) {
+  MOLDAU_ASSERT(state.out.segments.empty());
   auto one = std::make_shared<segment>(state.options.directory, at);
   one->indexes = std::make_unique<active_indexes>(at);
   one->modified_ms = state.now_ms;

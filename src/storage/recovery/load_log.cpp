@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "storage/recovery/steps.hpp"
 
 namespace moldau::storage::recovery {
@@ -23,6 +24,7 @@ result<void> check_end(const recovery_state& state, offset end) {
 /// Checks every batch from the recovery point on. Those below are whole and on the disk, but the indexes and the
 /// producers' snapshot may lack the last of them, so their headers are read.
 result<void> recover(recovery_state& state, offset recovery_point) {
+  MOLDAU_ASSERT(!state.out.segments.empty());
   const offset known = std::max(recovery_point, state.out.log_start);
   std::size_t first = 0;
   while (first + 1 < state.out.segments.size() && state.out.segments[first + 1]->base <= known) ++first;
@@ -105,11 +107,22 @@ result<void> load_segments(recovery_state& state) {
   return {};
 }
 
+/// These hold whatever the files contained: recovery repairs the log, or returns an error.
+void assert_segments_are_usable(const loaded_log& log) {
+  MOLDAU_ASSERT(!log.segments.empty());
+  const auto is_out_of_order = [](const auto& one, const auto& next) { return one->base >= next->base; };
+  MOLDAU_ASSERT(std::ranges::adjacent_find(log.segments, is_out_of_order) == log.segments.end());
+  MOLDAU_ASSERT(log.segments.back()->indexes != nullptr);
+  MOLDAU_ASSERT(log.segments.back()->base <= log.log_end);
+  MOLDAU_ASSERT(log.log_start <= log.log_end);
+}
+
 result<void> run_steps(recovery_state& state) {
   MOLDAU_TRY(open_folder(state));
   MOLDAU_TRY(read_epochs(state));
   list_segments(state);
   MOLDAU_TRY(load_segments(state));
+  assert_segments_are_usable(state.out);
   MOLDAU_TRY(prepare_active_indexes(state));
   if (state.options.checks_segments) MOLDAU_TRY(check_inventory(state));
   MOLDAU_TRY(check_epochs(state));
