@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/node.hpp"
 #include "http_listener.hpp"
+#include "http_producer.hpp"
 #include "registry/service.hpp"
 #include "rest/service.hpp"
 
@@ -66,6 +68,8 @@ result<void> rest_port::start(broker::node& node, registry_port& registry) {
   if (registry::service* const schemas = registry.service_for_producers()) {
     state_->options.registry = std::bind_front(&registry::service::serve_for, schemas);
   }
+  state_->options.writer =
+      std::make_unique<http_producer>(node, state_->options.request_bytes_max, state_->options.timeout_ms);
   auto made = std::make_unique<rest::service>(node, std::move(state_->options));
   const rt::endpoint& at = state_->listener.url.server;
   if (const auto opened = made->listen(at); !opened) {

@@ -10,7 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "moldau/client/producer.hpp"
+#include "moldau/core/ids.hpp"
+#include "moldau/core/result.hpp"
 #include "moldau/schema/definition.hpp"
 
 /// The records of one HTTP request, from their parsing to their acknowledgement.
@@ -82,6 +83,14 @@ struct record_field {
   std::optional<used_schema> used = {};
 };
 
+/// The place of an acknowledged record.
+struct delivery {
+  std::string topic;
+  partition_id partition = {};
+  moldau::offset offset = no_offset;
+  std::int64_t timestamp_ms = -1;
+};
+
 struct record {
   std::optional<std::int32_t> partition = {};
   record_field key = {};
@@ -93,7 +102,7 @@ struct record {
 
   /// Later steps pass over a record that has failed.
   std::optional<refusal> failure = {};
-  client::delivery delivered = {};
+  delivery delivered = {};
 };
 
 /// Decides the form of the response.

@@ -13,6 +13,7 @@
 #include "broker/control_plane.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
+#include "bytes/murmur2.hpp"
 #include "bytes/varint.hpp"
 #include "data/json.hpp"
 #include "http/response_metrics.hpp"
@@ -82,7 +83,6 @@ std::uint64_t batch_bytes(const record& of) {
 service::service(broker::control_plane& of, options chosen)
     : node_(of),
       options_(std::move(chosen)),
-      writer_(of, options_.request_bytes_max, options_.timeout_ms),
       large_schemas_(of.main_world()),
       server_(of.main_world(), produce_server_options(of, options_)) {
   const auto add = [this](const std::string& pattern, request_parser parse, http::body_rules body = {}) {
@@ -105,7 +105,7 @@ service::service(broker::control_plane& of, options chosen)
 rt::task<void> service::stop() {
   rt::gate closing;
   closing.spawn(server_.stop());
-  co_await writer_.stop();
+  co_await options_.writer->stop();
   co_await closing.drained();
 }
 
@@ -143,7 +143,8 @@ void service::place_records(const std::string& topic, std::span<record> records)
       one.failure = {error_code::invalid_payload, fmt::format("The topic {} is compacted, and needs a key.", topic)};
     } else if (known != nullptr && one.key.data && !one.partition) {
       // The producer would notice new partitions minutes later.
-      one.partition = client::partition_of_key(client::partitioner::java, as_bytes(*one.key.data), partitions)->value();
+      // As Java's producer does.
+      one.partition = (bytes::murmur2(as_bytes(*one.key.data)) & INT32_MAX) % partitions;
     }
   }
 }
@@ -186,7 +187,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
   if (const auto refused = co_await create_for_user(node_, topic, request, rights)) co_return error_response(*refused);
   static_cast<void>(charge_quota(rights, bytes));
   const bool is_new_topic = node_.view().image->find_topic(topic) == nullptr;
-  co_await writer_.write(topic, parsed->records);
+  co_await options_.writer->write(topic, parsed->records);
   // The node's own producer has created it, so the Kafka listener's event doesn't name this client.
   if (is_new_topic && node_.view().image->find_topic(topic) != nullptr) {
     producer_audit_events(node_).change(request, 200, [&](security::audit::json_line& line) {

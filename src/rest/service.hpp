@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,10 @@
 #include "rest/writer.hpp"
 #include "security/basic_auth.hpp"
 #include "storage/async_mutex.hpp"
+
+namespace moldau::broker {
+class control_plane;
+}
 
 namespace moldau::rest {
 
@@ -30,6 +35,7 @@ class service {
     bool admits_anonymous = false;
     std::size_t request_bytes_max = 0;
     std::int64_t timeout_ms = 0;
+    std::unique_ptr<rest::writer> writer = {};
     /// Asks the node's schema registry with the credentials of `sender`. Empty if there is none.
     std::function<rt::task<http::response>(const http::request& sender, http::outgoing_request)> registry = {};
   };
@@ -54,7 +60,6 @@ class service {
 
   broker::control_plane& node_;
   const options options_;
-  writer writer_;
   storage::async_mutex large_schemas_;
   http::server server_;
 };

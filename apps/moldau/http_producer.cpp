@@ -1,4 +1,4 @@
-#include "rest/writer.hpp"
+#include "http_producer.hpp"
 
 #include <fmt/format.h>
 
@@ -12,29 +12,29 @@
 #include "client/await_on.hpp"
 #include "security/tls/settings.hpp"
 
-namespace moldau::rest {
+namespace moldau::app {
 namespace {
 
 constexpr std::chrono::seconds credentials_check_interval{10};
 constexpr std::int64_t stop_timeout_ms = 4'000;
 
-refusal delivery_failure(const error& why) {
+rest::refusal delivery_failure(const error& why) {
   const std::string message = why.message.empty() ? std::string(name(why.code)) : why.message;
   switch (why.code) {
     case errc::message_too_large:
     case errc::record_list_too_large:
-      return {error_code::too_large, message};
+      return {rest::error_code::too_large, message};
     case errc::invalid_record:
     case errc::invalid_timestamp:
     case errc::invalid_argument:
-      return {error_code::invalid_payload, message};
+      return {rest::error_code::invalid_payload, message};
     case errc::cancelled:
     case errc::closed:
     case errc::out_of_memory:
     case errc::timed_out:
-      return {error_code::retriable, message};
+      return {rest::error_code::retriable, message};
     default:
-      return {why.retriable() ? error_code::retriable : error_code::failed, message};
+      return {why.retriable() ? rest::error_code::retriable : rest::error_code::failed, message};
   }
 }
 
@@ -42,7 +42,7 @@ std::optional<bytes_view> optional_bytes(const std::optional<std::string>& text)
   return text ? std::optional(as_bytes(*text)) : std::nullopt;
 }
 
-async<client::delivery> send_record(client::producer& with, const std::string& topic, const record& one) {
+async<client::delivery> send_record(client::producer& with, const std::string& topic, const rest::record& one) {
   std::vector<header_view> headers;
   headers.reserve(one.headers.size());
   for (const auto& [name, value] : one.headers) headers.push_back({name, optional_bytes(value)});
@@ -56,10 +56,10 @@ async<client::delivery> send_record(client::producer& with, const std::string& t
 
 }  // namespace
 
-writer::writer(broker::control_plane& of, std::size_t request_bytes_max, std::int64_t timeout_ms)
+http_producer::http_producer(broker::control_plane& of, std::size_t request_bytes_max, std::int64_t timeout_ms)
     : node_(of), request_bytes_max_(request_bytes_max), timeout_ms_(timeout_ms) {}
 
-result<client::producer> writer::make_producer(const config::settings& credentials) const {
+result<client::producer> http_producer::make_producer(const config::settings& credentials) const {
   const auto& listeners = node_.listeners();
   const auto own =
       std::ranges::find(listeners, node_.view().config->inter_broker_listener(), &broker::advertised_listener::name);
@@ -68,7 +68,7 @@ result<client::producer> writer::make_producer(const config::settings& credentia
   std::erase_if(
       given, [](const auto& one) { return one.first.starts_with("ssl.") && !security::tls::is_property(one.first); });
   given["bootstrap.servers"] = rt::endpoint{own->host, own->port}.to_string();
-  given["client.id"] = client_id;
+  given["client.id"] = rest::client_id;
   client::producer_options options;
   MOLDAU_TRY_ASSIGN(options.client, client::client_options::from_properties(given));
   options.client.request_timeout_ms = timeout_ms_ / 2;
@@ -82,7 +82,7 @@ result<client::producer> writer::make_producer(const config::settings& credentia
   return client::producer::make(std::move(options));
 }
 
-rt::task<result<void>> writer::update_producer() {
+rt::task<result<void>> http_producer::update_producer() {
   rt::world& world = node_.main_world();
   if (is_stopped_) co_return fail(errc::closed, "The node is stopping.");
   if (producer_ && world.now() < next_check_) co_return result<void>();
@@ -103,32 +103,32 @@ rt::task<result<void>> writer::update_producer() {
   co_return result<void>();
 }
 
-rt::task<void> writer::retire(client::producer old) {
+rt::task<void> http_producer::retire(client::producer old) {
   // The requests report the records that this gives up.
   static_cast<void>(co_await client::await_on(node_.main_world(), old.close(stop_timeout_ms)));
 }
 
-rt::task<void> writer::write(const std::string& topic, std::span<record> records) {
+rt::task<void> http_producer::write(const std::string& topic, std::span<rest::record> records) {
   const auto ready = co_await update_producer();
-  std::vector<std::pair<record*, async<client::delivery>>> pending;
-  for (record& one : records) {
+  std::vector<std::pair<rest::record*, async<client::delivery>>> pending;
+  for (rest::record& one : records) {
     if (one.failure) continue;
     pending.emplace_back(&one, ready ? send_record(*producer_, topic, one) : std::unexpected(ready.error()));
   }
   for (auto& [one, sent] : pending) {
     auto delivered = co_await client::await_on(node_.main_world(), std::move(sent));
     if (delivered) {
-      one->delivered = *std::move(delivered);
+      one->delivered = {std::move(delivered->topic), delivered->partition, delivered->offset, delivered->timestamp_ms};
     } else {
       one->failure = delivery_failure(delivered.error());
     }
   }
 }
 
-rt::task<void> writer::stop() {
+rt::task<void> http_producer::stop() {
   is_stopped_ = true;
   if (auto last = std::exchange(producer_, std::nullopt)) retiring_.spawn(retire(*std::move(last)));
   co_await retiring_.drained();
 }
 
-}  // namespace moldau::rest
+}  // namespace moldau::app

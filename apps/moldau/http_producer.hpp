@@ -1,0 +1,46 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "config/broker_config.hpp"
+#include "moldau/client/producer.hpp"
+#include "rest/writer.hpp"
+#include "rt/spawn.hpp"
+#include "rt/world.hpp"
+
+namespace moldau::broker {
+class control_plane;
+}
+
+namespace moldau::app {
+
+/// Writes the HTTP listener's records through one idempotent producer, which logs in to the inter-broker listener as
+/// this node.
+class http_producer final : public rest::writer {
+ public:
+  http_producer(broker::control_plane& of, std::size_t request_bytes_max, std::int64_t timeout_ms);
+
+  [[nodiscard]] rt::task<void> write(const std::string& topic, std::span<rest::record> records) override;
+  rt::task<void> stop() override;
+
+ private:
+  /// Makes the producer, and a new one when the node's credentials have changed.
+  rt::task<result<void>> update_producer();
+  [[nodiscard]] result<client::producer> make_producer(const config::settings& credentials) const;
+  rt::task<void> retire(client::producer old);
+
+  broker::control_plane& node_;
+  const std::size_t request_bytes_max_;
+  const std::int64_t timeout_ms_;
+  std::optional<client::producer> producer_;
+  config::settings credentials_;
+  rt::time_point next_check_ = {};
+  rt::gate retiring_;
+  bool is_stopped_ = false;
+};
+
+}  // namespace moldau::app
