@@ -94,6 +94,20 @@ TEST_F(HungDataDisk, GivesUpALeadOnThatDiskAtOnce) {
   EXPECT_TRUE(is_prompt(operator_.write("hung", "key", "value")));
 }
 
+TEST_F(HungDataDisk, AProduceWaitsForALeadThatTheDiskDelays) {
+  disk().set_hung_directory("");
+  place("followed", {other(1), own_, other(2)}, "/disk-a");
+  disk().set_hung_directory("/disk-a");
+  EXPECT_TRUE(is_prompt(operator_.reassign({"followed", partition_id(0)}, std::vector{own_, other(2)})));
+  brokers_.live(200ms);
+  ASSERT_FALSE(leads("followed"));
+  const rt::duration responds_at = world_.now() + 1s;
+  brokers_.set_watcher([this, responds_at] {
+    if (world_.now() >= responds_at) disk().set_hung_directory("");
+  });
+  EXPECT_EQ(operator_.perform(operator_.write("followed", "key", "value")), errc::none);
+}
+
 TEST_F(HungDataDisk, ADeletedTopicLeavesTheMetadataBeforeItsLogIsRemoved) {
   EXPECT_TRUE(is_prompt(operator_.delete_topic("hung")));
   EXPECT_TRUE(brokers_.live_until([&] { return cores_that_know("hung") == 0; }, 500ms));
