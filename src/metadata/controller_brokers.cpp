@@ -7,6 +7,7 @@
 
 #include "metadata/controller.hpp"
 #include "metadata/records.hpp"
+#include "metadata/replica_report.hpp"
 #include "wire/arena.hpp"
 #include "wire/metadata/broker_registration_change_record.hpp"
 #include "wire/metadata/fence_broker_record.hpp"
@@ -341,6 +342,14 @@ outcome<wire::protocol::broker_heartbeat_response> controller::heartbeat(
   const broker_registration* broker = latest_.find_broker(request.broker_id);
   if (broker == nullptr || broker->epoch != request.broker_epoch) {
     response.error_code = errc::stale_broker_epoch;
+    return finish(std::move(response), std::move(out), now_ms);
+  }
+  // A moldau broker asks for fencing only until its logs are open. So this heartbeat was delayed on a connection that
+  // the broker has given up, and a later one has overtaken it.
+  if (request.want_fence && !broker->fenced &&
+      std::ranges::count(request.unknown_tags, replica_reports_tag, &wire::unknown_tag::tag) > 0) {
+    response.is_caught_up = true;
+    response.is_fenced = false;
     return finish(std::move(response), std::move(out), now_ms);
   }
   // Each step sees the records of the step before: several may change the same partition.

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "cluster.hpp"
+#include "metadata/replica_report.hpp"
 #include "record_ids.hpp"
 #include "wire/protocol/allocate_producer_ids_request.hpp"
 #include "wire/protocol/allocate_producer_ids_response.hpp"
@@ -284,6 +285,20 @@ TEST_F(ControllerBrokers, KeepsTheIdOfAFencedBrokerThatStillSendsHeartbeats) {
   EXPECT_TRUE(append(controller_->heartbeat(r, now_ms_)).response.is_fenced);
   EXPECT_EQ(controller_->register_broker(registration(2, 9), now_ms_).response.error_code,
             errc::duplicate_broker_registration);
+}
+
+TEST_F(ControllerBrokers, IgnoresAnOvertakenRequestForFencingOnlyFromAMoldauBroker) {
+  add_broker(2);
+  wire::protocol::broker_heartbeat_request r;
+  r.broker_id = broker_id(2);
+  r.broker_epoch = controller_->latest().find_broker(broker_id(2))->epoch;
+  r.want_fence = true;
+  const std::vector<std::byte> no_reports = encode_replica_reports({});
+  r.unknown_tags.push_back({.tag = replica_reports_tag, .data = no_reports});
+  EXPECT_FALSE(append(controller_->heartbeat(r, now_ms_)).response.is_fenced);
+  EXPECT_FALSE(controller_->latest().find_broker(broker_id(2))->fenced);
+  r.unknown_tags.clear();
+  EXPECT_TRUE(append(controller_->heartbeat(r, now_ms_)).response.is_fenced);
 }
 
 TEST_F(ControllerBrokers, LetsAProcessWithTheSameDirectoriesFollowOneWhoseConnectionEnded) {
