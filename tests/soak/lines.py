@@ -8,7 +8,7 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -52,6 +52,10 @@ THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include
 class Failed(Exception):
     """A check failed; the text says how to see it again."""
 
+    def __init__(self, text: str, seeds: Iterable[int] = ()) -> None:
+        super().__init__(text)
+        self.seeds = list(seeds)
+
 
 class Line(NamedTuple):
     name: str
@@ -68,6 +72,8 @@ class Line(NamedTuple):
     # The preset and the targets to build first. A line without them uses `./dev test`, and runs alone.
     preset: str = ""
     targets: tuple[str, ...] = ()
+    # Whether `run_slice` runs the seeds that follow its first argument.
+    has_seeds: bool = False
 
 
 def binary(preset: str, name: str) -> str:
@@ -134,8 +140,13 @@ def tsan_lines() -> list[Line]:
 
 def run_seeds(command: list[str], done: int, most: int) -> float:
     count = min(SEEDS_SLICE, most)
-    run_or_fail(command, f"above is the seed: MOLDAU_SIM_SEED=<seed> {' '.join(command)}",
-                MOLDAU_SIM_FIRST=str(done + 1), MOLDAU_SIM_SEEDS=str(count))
+    try:
+        run_or_fail(command, f"above is the seed: MOLDAU_SIM_SEED=<seed> {' '.join(command)}",
+                    MOLDAU_SIM_FIRST=str(done + 1), MOLDAU_SIM_SEEDS=str(count))
+    except Failed as failure:
+        # A crash names no seed, so any of the slice may be the cause.
+        named = sorted({int(seed) for seed in re.findall(r"MOLDAU_SIM_SEED=(\d+)", str(failure))})
+        raise Failed(str(failure), named or range(done + 1, done + count + 1)) from None
     return count
 
 
@@ -144,7 +155,7 @@ def seed_line(name: str, code: str, harness: str, command: list[str], target: st
         raise SystemExit(f"the scenario {name} needs a goal in tests/soak/goals.py")
     goal = goals.SEEDS[name]
     return Line(f"seeds.{name}", goal.count, "seeds", code, sources.digest(ROOT, [], [*goal.about.split(), harness]),
-                goal.count * goal.seconds, functools.partial(run_seeds, command), "check", (target,))
+                goal.count * goal.seconds, functools.partial(run_seeds, command), "check", (target,), has_seeds=True)
 
 
 def seed_lines() -> list[Line]:

@@ -12,7 +12,7 @@ import threading
 
 from tests.soak import goals, soak, sources
 from tests.soak.lines import ROOT, Line, all_lines, run_dev
-from tests.soak.tally import Tally
+from tests.soak.tally import EVIDENCE, Tally
 from tests.upgrade.releases import RELEASES
 from tools.checks.folders import locked
 
@@ -98,7 +98,9 @@ def main() -> int:
         print("\nEstimated minutes on two cores:", ", ".join(f"{part} {time / 60:.0f}" for part, time in seconds.items()),
               f"- {sum(seconds.values()) / 3600:.1f} hours in all")
     freeze = f"frozen at {tally.frozen_at()}" if tally.frozen_at() else "there is no freeze"
-    print(f"{current} of {len(lines)} lines are current; {freeze}")
+    evidence = [tally.evidence_of(line) for line in lines if tally.state_of(line) == "current"]
+    counts = ", ".join(f"{evidence.count(kind)} {kind}" for kind in EVIDENCE)
+    print(f"{current} of {len(lines)} lines are current ({counts}); {freeze}")
     return int(current != len(lines) and not (options.freeze or options.unfreeze or options.list))
 
 

@@ -9,6 +9,7 @@ import argparse
 import contextlib
 import itertools
 import os
+import random
 import shutil
 import signal
 import subprocess
@@ -19,7 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.soak.lines import ROOT, Failed, Line, all_lines
-from tests.soak.tally import Tally
+from tests.soak.tally import Entry, Tally
 from tools.checks.folders import locked
 from tools.checks.processes import descendants
 
@@ -27,6 +28,8 @@ TALLY = ROOT / "tests" / "soak" / "tally.json"
 LOCK = ROOT / "build" / ".soak.lock"
 # Without it, librdkafka's test of transactions skips itself.
 RAPIDJSON = Path("/usr/include/rapidjson")
+# A recheck draws its new seeds below this.
+RECHECK_SEED_MAX = 1_000_000_000
 # These would leave cases out, or replace the product under test.
 REFUSED_VARIABLES = ("GTEST_FILTER", "MOLDAU_ARCHIVE", "MOLDAU_FAULT_SEED", "MOLDAU_IMAGE", "MOLDAU_SIM_FIRST",
                      "MOLDAU_SIM_SEED", "SUITE_QUICK")
@@ -53,17 +56,28 @@ class Soak:
         entry = self.tally.progress(line)
         return 0 if "failure" in entry else max(min(entry["of"], self.up_to or entry["of"]) - entry["done"], 0)
 
+    def run_slice(self, line: Line, entry: Entry, left: int) -> float:
+        """A recheck begins with the seeds that have ever failed, and draws the others beyond those of the full run."""
+        if not (line.has_seeds and entry.get("recheck")):
+            return line.run_slice(entry["done"], left)
+        failed = self.tally.failed_seeds(line)
+        if entry["done"] < len(failed):
+            return line.run_slice(failed[entry["done"]] - 1, 1)
+        return line.run_slice(random.randrange(line.goal, RECHECK_SEED_MAX), left)
+
     def run_line(self, line: Line, at: str) -> None:
         while (left := self.left(line)) and not self.stop.is_set():
             entry = self.tally.progress(line)
             entry["commits"] = list(dict.fromkeys([*entry["commits"], at]))
             try:
-                entry["done"] = min(entry["of"], int(entry["done"] + line.run_slice(entry["done"], left)))
+                entry["done"] = min(entry["of"], int(entry["done"] + self.run_slice(line, entry, left)))
             except Failed as failure:
                 # Ctrl-C also ends the slice's process, which is no failure of the product.
                 if self.stop.wait(0.2):
                     return
                 entry["failure"] = f"on {at}; {str(failure).splitlines()[-1].replace(f'{ROOT}/', '')}"
+                if failure.seeds:
+                    self.tally.add_failed_seeds(line, failure.seeds)
                 print(f"{line.name}: {failure}", flush=True)
             # A line without a preset builds its own programs, perhaps from changed sources.
             if not line.preset and "failure" not in entry:
@@ -165,7 +179,7 @@ def show(lines: list[Line]) -> list[str]:
     tally = Tally(TALLY)
     for line in lines:
         entry = tally.progress(line)
-        print(f"{line.name:<26}{entry['done']:>6} of {entry['of']:>5} {line.unit:<19}{tally.state_of(line)}")
+        print(f"{line.name:<26}{entry['done']:>6} of {entry['of']:>5} {line.unit:<19}{tally.describe(line)}")
     if failed := [line.name for line in lines if "failure" in tally.progress(line)]:
         print(f"After the fix, start the failed lines again with: --again {' '.join(failed)}")
     return [tally.state_of(line) for line in lines]

@@ -10,14 +10,16 @@ from typing import Any
 from tests.soak.lines import Line
 
 FREEZE = "freeze"
+FAILED_SEEDS = "failed_seeds"
 # During a freeze, a line that has passed in full repeats this share of its goal after a change to its subject.
 RECHECK_SHARE = 0.1
+IN_FULL, RECHECKED, EARLIER_CODE = EVIDENCE = ("passed in full", "rechecked", "passed on earlier code")
 
 Entry = dict[str, Any]
 
 
 class Tally:
-    """A JSON file with an entry for each line, and one for the freeze.
+    """A JSON file with an entry for each line, one for the freeze, and one for the seeds that have ever failed.
 
     Outside a freeze, a result counts only for the code that produced it. During a freeze, a line that has passed in full
     stays current until its subject changes, and is then checked again in short form.
@@ -41,6 +43,16 @@ class Tally:
         with self.lock:
             self.write({key: value for key, value in {**self.read(), name: entry}.items() if value is not None})
 
+    def failed_seeds(self, line: Line) -> list[int]:
+        return self.read().get(FAILED_SEEDS, {}).get(line.name, [])
+
+    def add_failed_seeds(self, line: Line, seeds: list[int]) -> None:
+        with self.lock:
+            entries = self.read()
+            known = self.failed_seeds(line)
+            entries.setdefault(FAILED_SEEDS, {})[line.name] = list(dict.fromkeys([*known, *seeds]))
+            self.write(entries)
+
     def frozen_at(self) -> str | None:
         return self.read().get(FREEZE, {}).get("commit")
 
@@ -48,7 +60,8 @@ class Tally:
         """Begins a freeze at `commit`, or ends it. Only failures and full-length results of the present code remain."""
         codes = {line.name: line.code for line in lines}
         kept = {name: entry for name, entry in self.read().items()
-                if name in codes and ("failure" in entry or (entry["code"] == codes[name] and not entry.get("recheck")))}
+                if name == FAILED_SEEDS
+                or (name in codes and ("failure" in entry or (entry["code"] == codes[name] and not entry.get("recheck"))))}
         self.write(kept | ({FREEZE: {"commit": commit}} if commit else {}))
 
     def progress(self, line: Line) -> Entry:
@@ -63,6 +76,8 @@ class Tally:
         elif entry.get("subject") != line.subject:
             entry = fresh | {"recheck": True}
         goal = math.ceil(line.goal * RECHECK_SHARE) if entry.get("recheck") else line.goal
+        if entry.get("recheck") and line.has_seeds:
+            goal += len(self.failed_seeds(line))
         return entry | {"of": goal, "unit": line.unit}
 
     def state_of(self, line: Line) -> str:
@@ -74,3 +89,18 @@ class Tally:
         if entry.get("recheck"):
             return "changed since its full pass"
         return "incomplete" if entry["done"] else "expired" if line.name in self.read() else "never run"
+
+    def evidence_of(self, line: Line) -> str:
+        """How much of a current line has run on the present code: one of EVIDENCE."""
+        entry = self.progress(line)
+        if entry["code"] != line.code:
+            return EARLIER_CODE
+        # A check without a count, such as a run of tests, is repeated whole.
+        return RECHECKED if entry.get("recheck") and entry["done"] < line.goal else IN_FULL
+
+    def describe(self, line: Line) -> str:
+        state = self.state_of(line)
+        if state != "current":
+            return state
+        evidence = self.evidence_of(line)
+        return f"{evidence}, {self.progress(line)['done']} of {line.goal}" if evidence == RECHECKED else evidence

@@ -151,6 +151,57 @@ class Freeze(WithLines):
         self.assertEqual(["freeze"], list(json.loads(self.tally.read_text())))
 
 
+class Rechecks(WithLines):
+    goal = 50
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.failing = {44}
+        self.release("--freeze")
+
+    def lines(self) -> list[lines.Line]:
+        return [line._replace(has_seeds=True) for line in super().lines()]
+
+    def run_slice(self, done: int, most: int) -> int:
+        seeds = range(done + 1, done + min(most, 4) + 1)
+        if failed := self.failing.intersection(seeds):
+            raise lines.Failed("it broke", failed)
+        self.runs += seeds
+        return len(seeds)
+
+    def status(self) -> str:
+        with mock.patch.object(sys, "argv", ["release", "--status"]), contextlib.redirect_stdout(io.StringIO()) as out:
+            release.main()
+        return out.getvalue()
+
+    def test_begin_with_the_seeds_that_have_ever_failed_and_draw_the_others_anew(self) -> None:
+        self.assertEqual(1, self.release())
+        self.failing = set()
+        self.release("--unfreeze")
+        self.release("--freeze")
+        self.assertEqual(0, self.release("--again", "some"))
+        drawn = []
+        for change in ("second", "third"):
+            self.code, self.subject, self.runs = change, change, []
+            self.assertEqual(0, self.release())
+            self.assertEqual((44, 6), (self.runs[0], len(self.runs)))
+            self.assertGreater(min(self.runs[1:]), self.goal)
+            drawn.append(self.runs[1:])
+        self.assertNotEqual(*drawn)
+
+    def test_the_status_says_how_much_has_run_on_the_present_code(self) -> None:
+        self.failing = set()
+        self.release()
+        self.assertIn("(1 passed in full, 0 rechecked, 0 passed on earlier code)", self.status())
+        self.code = "second"
+        self.assertIn("(0 passed in full, 0 rechecked, 1 passed on earlier code)", self.status())
+        self.subject = "second"
+        self.release()
+        self.assertIn("rechecked, 5 of 50", self.status())
+        self.code = "third"
+        self.assertIn("(0 passed in full, 0 rechecked, 1 passed on earlier code)", self.status())
+
+
 class Lines(unittest.TestCase):
     def test_the_release_has_a_line_for_every_part_and_a_test_for_every_released_commit(self) -> None:
         parts = re.search(r"set\(MOLDAU_TEST_PARTS ([^)]*)", (lines.ROOT / "cmake/tests.cmake").read_text())[1].split()
@@ -200,6 +251,12 @@ class Lines(unittest.TestCase):
     def test_a_slice_starts_after_the_seeds_that_are_done_and_shows_a_failure(self) -> None:
         with self.assertRaisesRegex(lines.Failed, "from 26 for 7"):
             lines.run_seeds(["sh", "-c", "echo from $MOLDAU_SIM_FIRST for $MOLDAU_SIM_SEEDS; false"], 25, 7)
+
+    def test_a_failed_slice_names_its_seed_or_all_of_its_seeds(self) -> None:
+        for printed, seeds in (("MOLDAU_SIM_SEED=27 runs it again", [27]), ("crashed", [26, 27, 28])):
+            with self.assertRaises(lines.Failed) as caught:
+                lines.run_seeds(["sh", "-c", 'echo "$0"; false', printed], 25, 3)
+            self.assertEqual(seeds, caught.exception.seeds)
 
     def test_a_slice_without_cases_fails(self) -> None:
         with self.assertRaisesRegex(lines.Failed, "ran none"):
