@@ -4,7 +4,7 @@
 #include <set>
 
 #include "moldau/connect/config.hpp"
-#include "registry/requests.hpp"
+#include "registry/offers.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/variants.hpp"
 
@@ -23,11 +23,12 @@ api_reply page_reply(const http::request& request, std::span<const value> all) {
   return json_reply(value::array(all.first(std::min(number("limit", all.size()), all.size()))));
 }
 
-/// Earlier releases stored Protobuf in an order that some clients misread. Texts of other registries stay as they are.
+/// Release 0.3 stored Protobuf with enums first, which some clients misread. Other texts stay as they are.
 void update_former_text(const store& state, schema::definition& protobuf) {
-  if (!protobuf.text.contains("\nenum ") && !protobuf.text.contains("map_entry")) return;
+  if (!protobuf.text.contains("\nenum ")) return;
   const auto parsed = state.parse(protobuf);
-  if (parsed && schema::former_protobuf_text(**parsed, false) == protobuf.text) protobuf.text = (*parsed)->text(false);
+  if (!parsed || schema::former_protobuf_text(**parsed, false) != protobuf.text) return;
+  protobuf.text = schema::printed_protobuf_text(**parsed, {});
 }
 
 /// The version with its text in the `format` that the request asks for.
@@ -128,10 +129,36 @@ api_result<api_reply> look_up_schema(const store& state, const http::request& re
   const bool with_deleted = query_flag(request, "deleted");
   if (state.versions(subject, with_deleted).empty()) return subject_not_found(subject);
   MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject));
-  const stored_version* found = find_offer(state, subject, offer, false);
-  if (found == nullptr && with_deleted) found = find_offer(state, subject, offer, true);
-  if (found == nullptr) return refuse(api_code::schema_not_found, "Schema not found");
-  return version_reply(state, request, *found);
+  const stored_version* found = find_offer(state, subject, offer, offer_use::lookup);
+  if (found == nullptr && with_deleted) found = find_offer(state, subject, offer, offer_use::lookup_with_deleted);
+  if (found != nullptr) return version_reply(state, request, *found);
+  if (!has_other_positions(state, subject, offer)) return refuse(api_code::schema_not_found, "Schema not found");
+  return refuse(api_code::schema_not_found,
+                "Schema not found. The subject has it with its maps written differently, so readers would mistake one "
+                "nested message for another. Register it as the serializer sends it");
+}
+
+/// The newest version that has the property of each parameter `key`, with the corresponding `value`.
+api_result<api_reply> find_by_metadata(const store& state, const http::request& request) {
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  std::vector<std::string_view> keys;
+  std::vector<std::string_view> values;
+  for (const auto& [name, text] : request.query) {
+    if (name == "key") keys.emplace_back(text);
+    if (name == "value") values.emplace_back(text);
+  }
+  if (keys.size() != values.size()) return refuse(api_code::bad_request, "Each key needs a value");
+  const store::version_list all = state.versions(subject, query_flag(request, "deleted"));
+  if (all.empty()) return subject_not_found(subject);
+  for (auto each = all.rbegin(); each != all.rend(); ++each) {
+    const auto has_property = [&](std::string_view key, std::string_view text) {
+      return (*each)->metadata["properties"][key] == value(text);
+    };
+    if (!(*each)->metadata.is_null() && std::equal(keys.begin(), keys.end(), values.begin(), has_property)) {
+      return version_reply(state, request, **each);
+    }
+  }
+  return refuse(api_code::schema_not_found, "Schema not found");
 }
 
 /// The versions that have the id or guid in the path; at least one.
@@ -142,13 +169,29 @@ api_result<store::version_list> uses_of_id(const store& state, const http::reque
   return refuse(api_code::schema_not_found, id ? fmt::format("Schema {} not found", *id) : "Schema not found");
 }
 
-api_result<api_reply> get_schema(const store& state, const http::request& request) {
+/// The newest of the versions in the subject that the query names, preferably one that isn't deleted; or null.
+const stored_version* use_in_subject(const store::version_list& uses, const http::request& request) {
+  std::string_view subject = request.query_value("subject").value_or("");
+  if (subject.starts_with(":.:")) subject.remove_prefix(3);
+  const stored_version* out = nullptr;
+  for (const stored_version* each : uses) {
+    if (each->subject == subject && (out == nullptr || out->is_deleted || !each->is_deleted)) out = each;
+  }
+  return out;
+}
+
+api_result<api_reply> get_schema(const store& state, const http::request& request, const subject_rights& rights) {
   MOLDAU_API_ASSIGN(const store::version_list uses, uses_of_id(state, request));
   MOLDAU_API_ASSIGN(const stored_version shown, as_requested(state, request, *uses.front()));
   auto members = version_members(shown);
   std::erase_if(members, [](const value::entry& each) {
     return each.first.text() == "subject" || each.first.text() == "version" || each.first.text() == "id";
   });
+  if (const stored_version* const use = use_in_subject(uses, request);
+      use != nullptr && rights.allows(subject_right::read, use->subject)) {
+    members.emplace_back("subject", use->subject);
+    members.emplace_back("version", use->version);
+  }
   if (query_flag(request, "fetchMaxId")) members.emplace_back("maxId", state.highest_id());
   return json_reply(value::map(members));
 }
@@ -172,6 +215,15 @@ api_result<api_reply> list_uses(const store& state, const http::request& request
   return page_reply(request, out);
 }
 
+api_result<api_reply> list_ids(const store& state, const http::request& request) {
+  MOLDAU_API_ASSIGN(const store::version_list uses, uses_of_id(state, request));
+  std::set<std::int32_t> ids;
+  for (const stored_version* each : uses) ids.insert(each->id);
+  std::vector<value> out;
+  for (const std::int32_t id : ids) out.push_back(value::map({{"context", "."}, {"id", id}}));
+  return json_reply(value::array(out));
+}
+
 api_result<api_reply> test_compatibility(const store& state, const http::request& request) {
   MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
   const stored_version* only = nullptr;
@@ -184,8 +236,8 @@ api_result<api_reply> test_compatibility(const store& state, const http::request
   }
   MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject));
   std::vector<std::string> reasons;
-  if (only != nullptr || find_offer(state, subject, offer, false) == nullptr) {
-    MOLDAU_API_TRY(check_no_contract(offer));
+  if (only != nullptr || find_offer(state, subject, offer, offer_use::lookup) == nullptr) {
+    MOLDAU_API_TRY(check_no_rules(offer));
     reasons = check_compatibility(state, subject, offer, only);
     if (const auto valid = offer.parsed->check_new(); !valid) reasons.push_back(valid.error().message);
   }
@@ -198,6 +250,23 @@ api_result<api_reply> test_compatibility(const store& state, const http::request
 
 api_result<api_reply> get_root(const store&, const http::request&) {
   return json_reply(value::map({}));
+}
+
+/// As Connect's REST API does, this names the release whose API it follows.
+api_result<api_reply> get_server_version(const store&, const http::request&) {
+  return json_reply(value::map({{"version", "8.3.1"}, {"commitId", "moldau"}}));
+}
+
+/// Confluent's server names its kind of licence here.
+api_result<api_reply> get_deployment(const store&, const http::request&) {
+  return json_reply(value::map({{"attributes", value::array(std::vector<value>())}}));
+}
+
+api_result<api_reply> get_cluster_id(const store& state, const http::request&) {
+  const value clusters =
+      value::map({{"kafka-cluster", state.cluster_id()}, {"schema-registry-cluster", "schema-registry"}});
+  return json_reply(
+      value::map({{"scope", value::map({{"path", value::array(std::vector<value>())}, {"clusters", clusters}})}}));
 }
 
 api_result<api_reply> list_types(const store&, const http::request&) {
@@ -216,8 +285,12 @@ std::span<const api_route> read_routes() {
   static constexpr api_route routes[] = {
       {method::get, "/", read, get_root},
       {method::get, "/contexts", read, list_contexts},
+      {method::get, "/v1/metadata/id", read, get_cluster_id},
+      {method::get, "/v1/metadata/version", read, get_server_version},
+      {method::get, "/v1/metadata/deployment", read, get_deployment},
       {method::get, "/subjects", read, list_subjects},
       {method::post, "/subjects/{subject}", read, look_up_schema},
+      {method::get, "/subjects/{subject}/metadata", read, find_by_metadata},
       {method::get, "/subjects/{subject}/versions", read, list_versions},
       {method::get, "/subjects/{subject}/versions/{version}", read, get_version},
       {method::get, "/subjects/{subject}/versions/{version}/schema", read, get_version_text},
@@ -225,6 +298,7 @@ std::span<const api_route> read_routes() {
       {method::get, "/schemas", read, list_schemas},
       {method::get, "/schemas/types", read, list_types},
       {method::get, "/schemas/guids/{guid}", read_by_id, get_schema},
+      {method::get, "/schemas/guids/{guid}/ids", read, list_ids},
       {method::get, "/schemas/ids/{id}", read_by_id, get_schema},
       {method::get, "/schemas/ids/{id}/schema", read_by_id, get_schema_text},
       {method::get, "/schemas/ids/{id}/subjects", read, list_uses},

@@ -73,6 +73,12 @@ api_result<api_reply> put_config(const store& state, const http::request& reques
     } else if (name == "normalize" && given.kind() == connect::value_kind::boolean) {
       config = with_member(config, name, given);
       accepted.emplace_back(name, given);
+    } else if ((name == "defaultMetadata" || name == "overrideMetadata") && !given.is_null()) {
+      const auto metadata = read_metadata(given);
+      if (!metadata)
+        return refuse(api_code::invalid_compatibility, fmt::format("{}: {}", name, metadata.error().message));
+      config = with_member(config, name, *metadata);
+      accepted.emplace_back(name, *metadata);
     } else if (schema::has_content(given) && given != value(false)) {
       return refuse(api_code::invalid_compatibility, fmt::format("The setting \"{}\" isn't supported", name));
     }

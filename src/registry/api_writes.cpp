@@ -2,8 +2,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
-#include "registry/requests.hpp"
+#include "registry/offers.hpp"
 #include "schema/definitions.hpp"
 
 namespace moldau::registry {
@@ -19,30 +21,37 @@ void share_id(const stored_version& from, stored_version& to) {
   to.guid = from.guid;
   to.metadata = from.metadata;
   to.rule_set = from.rule_set;
+  to.other_guids = from.other_guids;
+}
+
+/// Confluent's hash doesn't separate its parts, so different schemas can have the same.
+std::string unused_guid(const store& state, const stored_version& of) {
+  std::string guid = guid_of(of.schema, of.metadata, of.rule_set);
+  while (!state.versions_with_guid(guid).empty()) guid = guid_of({.text = guid});
+  return guid;
 }
 
 /// A schema that another subject has with the same contract keeps its id.
 api_result<void> assign_id(const store& state, const offered_schema& offer, const contract& terms, stored_version& to) {
-  const std::string contract_guid = guid_of(offer.canonical, terms);
-  for (const std::string& guid : {offer.guid, guid_of(offer.former), contract_guid}) {
-    for (const stored_version* each : state.versions_with_guid(guid)) {
-      if ((each->schema != offer.canonical && each->schema != offer.former) || contract::of(*each) != terms) continue;
-      share_id(*each, to);
-      return {};
-    }
+  if (const stored_version* const known = find_in_any_subject(state, offer, terms)) {
+    share_id(*known, to);
+    return {};
   }
   if (state.highest_id() == INT32_MAX) return refuse(api_code::not_permitted, "All schema ids are used up");
   to.id = state.highest_id() + 1;
   to.metadata = terms.metadata;
   to.rule_set = terms.rule_set;
-  // Clients also fetch schemas by guid, and must get the right rules.
-  if (!terms.is_empty() || !state.versions_with_guid(to.guid).empty()) to.guid = contract_guid;
+  to.guid = unused_guid(state, to);
   return {};
 }
 
-contract inherited_contract(const store& state, const std::string& subject, std::int32_t version) {
-  const stored_version* const latest = state.find(subject, -1, false);
-  return with_version(with_configured(state, subject, latest != nullptr ? contract::of(*latest) : contract()), version);
+/// The request's metadata, or else the latest version's, with that version's rules.
+contract new_contract(const store& state, const offered_schema& offer, const stored_version& made, bool names_version) {
+  const stored_version* const latest = state.find(made.subject, -1, false);
+  contract own = latest != nullptr ? contract::of(*latest) : contract();
+  if (offer.has_metadata()) own.metadata = offer.terms.metadata;
+  own = with_configured(state, made.subject, own);
+  return names_version || !version_property(own.metadata).is_null() ? with_version(own, made.version) : own;
 }
 
 api_result<std::int32_t> next_version(const store& state, const std::string& subject) {
@@ -57,12 +66,62 @@ api_reply registered_reply(const stored_version& version, bool is_new) {
   return out;
 }
 
+/// Takes the text and the GUID as the other registry had them, because records depend on both.
+api_result<void> read_imported(const store& state, const offered_schema& offer, stored_version& to) {
+  if (!offer.is_descriptor()) to.schema = offer.given;
+  to.metadata = offer.terms.metadata;
+  const value& given = offer.body["guid"];
+  const auto guid =
+      given.is_null() ? std::optional(guid_of(to.schema, offer.body["metadata"])) : parse_guid(given.text());
+  if (!guid) return refuse(api_code::invalid_schema, "Invalid schema: \"guid\" must be a UUID");
+  to.guid = *guid;
+  for (const stored_version* each : state.versions_with_guid(to.guid)) {
+    if (each->guid != to.guid || each->id == to.id) continue;
+    if (contract::of(*each) == offer.terms && (each->schema == to.schema || is_same_schema(state, *each, offer)))
+      continue;
+    return refuse(api_code::not_permitted,
+                  fmt::format("The guid {} belongs to the schema with id {}", to.guid, each->id));
+  }
+  return {};
+}
+
+/// Releases up to 0.5 printed an imported schema anew, which changed its GUID and folded its maps.
+bool was_reprinted(const stored_version& stored, const offered_schema& offer, const stored_version& imported) {
+  return stored.subject == imported.subject && stored.version == imported.version && stored.guid != imported.guid &&
+         contract::of(stored) == offer.terms && stored.schema.references == imported.schema.references &&
+         stored.schema.text == offer.parsed->text(false);
+}
+
+/// Gives all versions of an id the imported text and GUID. Their old GUID keeps working.
+api_reply restore_imported(const store::version_list& uses, const stored_version& imported) {
+  api_reply out = registered_reply(imported, false);
+  for (const stored_version* each : uses) {
+    stored_version restored = *each;
+    restored.schema = imported.schema;
+    restored.other_guids.insert(std::exchange(restored.guid, imported.guid));
+    if (each->subject == imported.subject && each->version == imported.version) restored.is_deleted = false;
+    out.records.push_back(version_record(restored));
+  }
+  return out;
+}
+
 /// In IMPORT mode the request chooses id and version, and compatibility isn't checked.
 api_result<api_reply> import_version(const store& state, const offered_schema& offer, stored_version made) {
-  MOLDAU_API_TRY(check_no_contract(offer));
-  for (const stored_version* each : state.versions_with_id(made.id)) {
-    if (!is_same_schema(state, *each, offer)) {
+  MOLDAU_API_TRY(check_no_rules(offer));
+  MOLDAU_API_TRY(read_imported(state, offer, made));
+  const store::version_list uses = state.versions_with_id(made.id);
+  if (std::ranges::any_of(uses, [&](const stored_version* each) { return was_reprinted(*each, offer, made); })) {
+    return restore_imported(uses, made);
+  }
+  const stored_version imported = made;
+  for (const stored_version* each : uses) {
+    const bool has_text = each->schema == imported.schema || is_same_schema(state, *each, offer);
+    const bool has_metadata = !offer.has_metadata() || contract::of(*each).metadata == offer.terms.metadata;
+    if (!has_text || !has_metadata) {
       return refuse(api_code::not_permitted, fmt::format("Overwrite new schema with id {} is not permitted.", made.id));
+    }
+    if (!offer.body["guid"].is_null() && each->guid != imported.guid && !each->other_guids.contains(imported.guid)) {
+      return refuse(api_code::not_permitted, fmt::format("The schema with id {} has the guid {}", made.id, each->guid));
     }
     if (each->subject == made.subject && !each->is_deleted && (made.version == 0 || made.version == each->version)) {
       return registered_reply(*each, false);
@@ -78,24 +137,35 @@ api_result<api_reply> import_version(const store& state, const offered_schema& o
   return registered_reply(made, true);
 }
 
+/// A request that names the next version asks for a new one, and so does -1 unless the latest has this schema.
+const stored_version* find_registered(const store& state, const std::string& subject, const offered_schema& offer) {
+  const stored_version* const known = find_offer(state, subject, offer, offer_use::registration);
+  const std::int64_t wanted = offer.body["version"].integer();
+  if (known == nullptr || wanted == 0) return known;
+  if (wanted != -1) return wanted == next_version(state, subject).value_or(0) ? nullptr : known;
+  const stored_version* const latest = state.find(subject, -1, false);
+  const bool is_latest =
+      latest == known || (is_same_schema(state, *latest, offer) && !version_property(latest->metadata).is_null() &&
+                          new_contract(state, offer, *latest, true) == contract::of(*latest));
+  return is_latest ? latest : nullptr;
+}
+
 api_result<api_reply> register_version(const store& state, const http::request& request) {
   MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
-  MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject));
+  MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject, state.find(subject, -1, false)));
   const auto wanted_id = schema::read_count(offer.body["id"]);
   const std::int32_t wanted_version = schema::read_count(offer.body["version"]).value_or(0);
-  stored_version made{.subject = subject, .version = wanted_version, .schema = offer.canonical, .guid = offer.guid};
+  stored_version made{.subject = subject, .version = wanted_version, .schema = offer.canonical};
   const bool is_importing = effective_mode(state, subject) == "IMPORT";
   if (is_importing && wanted_id) {
     made.id = *wanted_id;
     return import_version(state, offer, std::move(made));
   }
-  // A version that lacks a configured rule must not take new records.
-  if (const stored_version* const known = find_offer(state, subject, offer, false);
-      known != nullptr && with_configured(state, subject, contract::of(*known)) == contract::of(*known)) {
+  if (const stored_version* const known = find_registered(state, subject, offer)) {
     if (wanted_id.value_or(known->id) == known->id) return registered_reply(*known, false);
     return refuse(api_code::id_mismatch, fmt::format("The schema is registered with the id {}", known->id));
   }
-  MOLDAU_API_TRY(check_no_contract(offer));
+  MOLDAU_API_TRY(check_no_rules(offer));
   MOLDAU_API_TRY(check_writable(state, subject));
   if (is_importing || wanted_id) {
     return refuse(api_code::not_permitted,
@@ -118,7 +188,7 @@ api_result<api_reply> register_version(const store& state, const http::request& 
   if (wanted_version != 0 && wanted_version != made.version) {
     return refuse(api_code::invalid_schema, "Version is not one more than previous version");
   }
-  MOLDAU_API_TRY(assign_id(state, offer, inherited_contract(state, subject, made.version), made));
+  MOLDAU_API_TRY(assign_id(state, offer, new_contract(state, offer, made, offer.body["version"].integer() != 0), made));
   return registered_reply(made, true);
 }
 

@@ -1,10 +1,11 @@
 #include "registry/contracts.hpp"
 
 #include <algorithm>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
-#include "data/json.hpp"
 #include "schema/definitions.hpp"
 
 namespace moldau::registry {
@@ -13,6 +14,36 @@ using connect::value;
 using connect::value_kind;
 
 namespace {
+
+constexpr std::string_view version_property_name = "confluent:version";
+/// Merging takes quadratic time.
+constexpr std::size_t metadata_entries_max = 1000;
+
+std::optional<value> read_metadata_text(const value& json) {
+  if (json.kind() != value_kind::string) return std::nullopt;
+  return json;
+}
+
+std::optional<value> read_metadata_set(const value& json) {
+  if (json.kind() != value_kind::array || json.items().size() > metadata_entries_max) return std::nullopt;
+  std::set<std::string_view> names;
+  for (const value& each : json.items()) {
+    if (each.kind() != value_kind::string) return std::nullopt;
+    names.insert(each.text());
+  }
+  return value::array(std::vector<value>(names.begin(), names.end()));
+}
+
+std::optional<value> read_metadata_object(const value& json, std::optional<value> (*read_member)(const value&)) {
+  if (json.kind() != value_kind::map || json.map_size() > metadata_entries_max) return std::nullopt;
+  schema::json_members out;
+  for (std::size_t i = 0; i < json.map_size(); ++i) {
+    const auto member = read_member(json.map_value(i));
+    if (!member) return std::nullopt;
+    out.emplace_back(json.map_key(i), *member);
+  }
+  return value::map(out);
+}
 
 value without_empty_members(const value& json) {
   if (!schema::has_content(json)) return {};
@@ -67,16 +98,37 @@ contract merged(const contract& lower, const contract& upper) {
           .rule_set = merged_json(lower.rule_set, upper.rule_set, 2)};
 }
 
-contract with_version(contract of, std::int32_t version) {
-  constexpr std::string_view name = "confluent:version";
-  if (of.metadata["properties"][name].is_null()) return of;
-  return merged(of, {.metadata = value::map({{"properties", value::map({{name, std::to_string(version)}})}})});
+result<value> read_metadata(const value& json) {
+  if (json.is_null()) return json;
+  const auto invalid = [] {
+    return fail(errc::invalid_argument,
+                "metadata may have \"properties\" (an object of strings), \"tags\" (an object of lists of strings) and "
+                "\"sensitive\" (a list of strings), each with up to " +
+                    std::to_string(metadata_entries_max) + " entries");
+  };
+  if (json.kind() != value_kind::map) return invalid();
+  schema::json_members out;
+  for (std::size_t i = 0; i < json.map_size(); ++i) {
+    const std::string_view name = json.map_key(i).text();
+    const value& given = json.map_value(i);
+    if (given.is_null()) continue;
+    const auto read = name == "properties"  ? read_metadata_object(given, read_metadata_text)
+                      : name == "tags"      ? read_metadata_object(given, read_metadata_set)
+                      : name == "sensitive" ? read_metadata_set(given)
+                                            : std::nullopt;
+    if (!read) return invalid();
+    out.emplace_back(name, *read);
+  }
+  return schema::with_sorted_members(value::map(out));
 }
 
-std::string guid_of(const schema::definition& schema, const contract& terms) {
-  schema::definition both = schema;
-  both.text += data::to_json(schema::with_sorted_members(value::array({terms.metadata, terms.rule_set})));
-  return guid_of(both);
+value version_property(const value& metadata) {
+  return metadata["properties"][version_property_name];
+}
+
+contract with_version(const contract& of, std::int32_t version) {
+  const value properties = value::map({{version_property_name, std::to_string(version)}});
+  return merged(of, {.metadata = value::map({{"properties", properties}})});
 }
 
 }  // namespace moldau::registry

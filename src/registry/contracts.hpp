@@ -2,10 +2,11 @@
 
 #include <cstdint>
 
+#include "moldau/core/result.hpp"
 #include "registry/records.hpp"
 
 /// Confluent's data contracts: the metadata and the rules of a version. Clients run the rules, such as one that
-/// encrypts a field. This registry takes none from requests, but passes on those that Confluent's server stored.
+/// encrypts a field. This registry takes no rules from requests, but passes on those that Confluent's server stored.
 namespace moldau::registry {
 
 /// Neither member holds empty objects or arrays, so equal contracts compare equal.
@@ -23,10 +24,12 @@ struct contract {
 /// Both together. Rules, tags and properties of `upper` replace those of `lower` that have the same name.
 [[nodiscard]] contract merged(const contract& lower, const contract& upper);
 
-/// Updates the property `confluent:version`, if the metadata has it.
-[[nodiscard]] contract with_version(contract of, std::int32_t version);
+/// Checks the metadata of a request, and sorts it. Errors: `invalid_argument`.
+[[nodiscard]] result<connect::value> read_metadata(const connect::value& json);
 
-/// A guid that differs from that of the bare schema, and from those with other contracts.
-[[nodiscard]] std::string guid_of(const schema::definition& schema, const contract& terms);
+/// The property `confluent:version` of metadata, or null.
+[[nodiscard]] connect::value version_property(const connect::value& metadata);
+/// Sets that property.
+[[nodiscard]] contract with_version(const contract& of, std::int32_t version);
 
 }  // namespace moldau::registry

@@ -1,11 +1,7 @@
 #include "registry/records.hpp"
 
 #include <fmt/format.h>
-#include <openssl/evp.h>
 
-#include <array>
-
-#include "base/assert.hpp"
 #include "data/json.hpp"
 #include "schema/definitions.hpp"
 
@@ -20,21 +16,6 @@ std::string scope_key(std::string_view key_type, const scope& of) {
 }
 
 }  // namespace
-
-std::string guid_of(const schema::definition& schema) {
-  std::string all = schema.text;
-  for (const schema::reference& each : schema.references) {
-    all += each.name + each.subject;
-    for (int shift = 24; shift >= 0; shift -= 8) all.push_back(static_cast<char>(each.version >> shift));
-  }
-  std::array<unsigned char, 16> digest{};
-  MOLDAU_ASSERT(EVP_Digest(all.data(), all.size(), digest.data(), nullptr, EVP_md5(), nullptr) == 1);
-  std::string out;
-  for (std::size_t i = 0; i < digest.size(); ++i) {
-    out += fmt::format("{}{:02x}", i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", digest[i]);
-  }
-  return out;
-}
 
 std::vector<value::entry> version_members(const stored_version& of) {
   schema::json_members out = {{"subject", of.subject}, {"version", of.version}, {"id", of.id}, {"guid", of.guid}};
@@ -52,6 +33,9 @@ log_record version_tombstone(const stored_version& of) {
 log_record version_record(const stored_version& of) {
   auto members = version_members(of);
   members.emplace_back("deleted", of.is_deleted);
+  if (!of.other_guids.empty()) {
+    members.emplace_back("otherGuids", value::array(std::vector<value>(of.other_guids.begin(), of.other_guids.end())));
+  }
   return {.key = version_tombstone(of).key, .value = data::to_json(value::map(members))};
 }
 

@@ -2,8 +2,10 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "moldau/connect/value.hpp"
 #include "moldau/schema/definition.hpp"
@@ -28,13 +30,12 @@ struct stored_version {
   schema::definition schema = {};
   std::string guid = {};
   bool is_deleted = false;
-  /// Confluent's `metadata` and `ruleSet`, if its server wrote them; they are passed on to clients.
+  /// Both are passed on to clients. Only Confluent's server stores new rules.
   connect::value metadata = {};
   connect::value rule_set = {};
+  /// Records may name it by these too, because an earlier release or another registry gave them out.
+  std::set<std::string> other_guids = {};
 };
-
-/// The MD5 of text and references, written as a UUID.
-[[nodiscard]] std::string guid_of(const schema::definition& schema);
 
 /// The members that a version has in both its record and the REST API.
 [[nodiscard]] std::vector<connect::value::entry> version_members(const stored_version& of);

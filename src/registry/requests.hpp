@@ -48,32 +48,4 @@ namespace moldau::registry {
 /// The contract with the subject's configured defaults below it and its overrides above.
 [[nodiscard]] contract with_configured(const store& state, const std::string& subject, const contract& own);
 
-/// The schema in a request's body.
-struct offered_schema {
-  connect::value body;
-  std::unique_ptr<schema::parsed_schema> parsed;
-  schema::definition canonical;
-  /// As earlier releases stored it.
-  schema::definition former;
-  /// Only for finding a stored version.
-  contract terms;
-  std::string guid;
-  bool is_normalized = false;
-};
-[[nodiscard]] api_result<offered_schema> read_offer(const store& state, const http::request& request,
-                                                    const std::string& subject);
-/// Refuses a schema that would be stored without the metadata or rules that came with it.
-[[nodiscard]] api_result<void> check_no_contract(const offered_schema& offer);
-[[nodiscard]] bool is_same_schema(const store& state, const stored_version& stored, const offered_schema& offer);
-/// The newest of the subject's versions that has this schema, or null. An Avro schema may have its references
-/// written out, as generated classes have. Contracts count only if the request has one.
-[[nodiscard]] const stored_version* find_offer(const store& state, const std::string& subject,
-                                               const offered_schema& offer, bool with_deleted);
-
-/// The reasons why the subject's compatibility level refuses the schema. It is compared with `only`, or else with the
-/// versions that the level names.
-[[nodiscard]] std::vector<std::string> check_compatibility(const store& state, const std::string& subject,
-                                                           const offered_schema& offer,
-                                                           const stored_version* only = nullptr);
-
 }  // namespace moldau::registry

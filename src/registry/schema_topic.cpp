@@ -143,6 +143,7 @@ rt::task<result<schema_topic::leader>> schema_topic::locate(peer::connection& br
   request.topics.emplace().push_back({.name = options_.name});
   MOLDAU_CO_TRY_ASSIGN(const auto response, co_await broker.call<protocol::metadata_response>(request));
   if (response->topics.empty()) co_return incomplete_response();
+  cluster_id_ = response->cluster_id.value_or("");
   const auto& topic = response->topics.front();
   if (topic.error_code == errc::unknown_topic_or_partition) MOLDAU_CO_TRY(co_await create(broker));
   if (topic.error_code != errc::none) co_return broker_error(topic.error_code, "find");

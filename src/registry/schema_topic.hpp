@@ -67,6 +67,8 @@ class schema_topic {
   [[nodiscard]] rt::task<result<void>> append_barrier();
   /// Fails the calls in flight and all later ones.
   void close();
+  /// Empty before the first read.
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
 
  private:
   /// A leader in one epoch. Writes have their own connection, so that reads don't wait for a commit.
@@ -96,6 +98,7 @@ class schema_topic {
   std::vector<std::weak_ptr<peer::connection>> opened_;
   std::optional<topic_id> topic_read_;
   offset position_{0};
+  std::string cluster_id_;
   bool is_restart_ = false;
   bool is_closed_ = false;
 };

@@ -196,6 +196,7 @@ rt::task<api_result<api_reply>> service::serve_write(const api_route& route, con
 rt::task<api_result<api_reply>> service::evaluate(const api_route& route, const http::request& request,
                                                   bool is_writer) {
   const auto held = co_await state_lock_.lock();
+  state_.set_cluster_id(topic_.cluster_id());
   const subject_rights rights = rights_of_ ? rights_of_(request) : subject_rights();
   auto reply = co_await world_.offload([&]() -> api_result<api_reply> {
     if (rights_of_) MOLDAU_API_TRY(check_rights(route, state_, request, rights));

@@ -3,21 +3,49 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "data/json.hpp"
 #include "schema/definitions.hpp"
+#include "schema/formats/protobuf_forms.hpp"
 
 namespace moldau::registry {
 
 using connect::value;
 using connect::value_kind;
 
-schema::definition canonical_definition(const schema::parsed_schema& parsed, std::vector<schema::reference> references,
-                                        bool normalize) {
-  // The order of Avro's references is the order in which they are parsed.
-  if (normalize && parsed.type() != schema::format::avro) std::ranges::sort(references);
-  return {.type = parsed.type(), .text = parsed.text(normalize), .references = std::move(references)};
+namespace {
+
+void read_guids(const value& json, stored_version& to) {
+  const std::string derived =
+      guid_from_base64(json["md5"].text()).value_or(guid_of(to.schema, to.metadata, to.rule_set));
+  for (const value& each : json["otherGuids"].items()) to.other_guids.emplace(each.text());
+  if (json["guid"].text().empty()) {
+    to.guid = derived;
+    // Releases up to 0.5 left the metadata and the rules out of the GUIDs of Confluent's records.
+    to.other_guids.insert(guid_of(to.schema));
+  } else {
+    to.guid = json["guid"].text();
+    // They also stored such a GUID when they deleted the version.
+    if (!to.metadata.is_null() || !to.rule_set.is_null()) to.other_guids.insert(derived);
+  }
+  to.other_guids.erase(to.guid);
+}
+
+}  // namespace
+
+schema::definition comparable_definition(const schema::parsed_schema& parsed, std::vector<schema::reference> references,
+                                         bool normalize) {
+  if (normalize) {
+    std::ranges::sort(references, {},
+                      [](const schema::reference& each) { return std::tie(each.subject, each.version, each.name); });
+    references.erase(std::ranges::unique(references).begin(), references.end());
+  }
+  const bool is_protobuf = parsed.type() == schema::format::protobuf;
+  return {.type = parsed.type(),
+          .text = is_protobuf ? schema::comparable_protobuf_text(parsed, normalize) : parsed.text(normalize),
+          .references = std::move(references)};
 }
 
 result<void> store::apply(const log_record& record) {
@@ -67,14 +95,14 @@ result<void> store::apply_version(const version_key& key, const value& json) {
                       .version = key.second,
                       .id = *id,
                       .schema = *std::move(schema),
-                      .guid = std::string(json["guid"].text()),
                       .is_deleted = json["deleted"].boolean(),
                       .metadata = json["metadata"],
                       .rule_set = json["ruleSet"]};
-  if (made.guid.empty()) made.guid = guid_of(made.schema);
+  read_guids(json, made);
   erase(key);
   by_id_[made.id].insert(key);
   by_guid_[made.guid].insert(key);
+  for (const std::string& each : made.other_guids) by_other_guid_[each].insert(key);
   versions_.emplace(key, std::move(made));
   return {};
 }
@@ -88,7 +116,8 @@ void store::erase(const version_key& key) {
   };
   unlist(by_id_, node.mapped().id);
   unlist(by_guid_, node.mapped().guid);
-  for (const bool normalize : {false, true}) canonical_guids_.erase({node.mapped().guid, normalize});
+  for (const std::string& each : node.mapped().other_guids) unlist(by_other_guid_, each);
+  for (const bool normalize : {false, true}) fingerprints_.erase({node.mapped().id, normalize});
 }
 
 void store::soft_delete(std::string_view subject, std::int32_t last_version) {
@@ -140,8 +169,17 @@ store::version_list store::versions_with_id(std::int32_t id) const {
 }
 
 store::version_list store::versions_with_guid(const std::string& guid) const {
-  const auto found = by_guid_.find(guid);
-  return found == by_guid_.end() ? version_list() : listed(found->second);
+  for (const auto* index : {&by_guid_, &by_other_guid_}) {
+    if (const auto found = index->find(guid); found != index->end()) return listed(found->second);
+  }
+  return {};
+}
+
+store::version_list store::distinct_schemas() const {
+  version_list out;
+  out.reserve(by_id_.size());
+  for (const auto& [id, keys] : by_id_) out.push_back(&versions_.at(*keys.begin()));
+  return out;
 }
 
 store::version_list store::referrers(const stored_version& of) const {
@@ -174,11 +212,11 @@ result<std::unique_ptr<schema::parsed_schema>> store::parse(const schema::defini
   return schema::parse_schema(schema, dependencies);
 }
 
-const std::string& store::canonical_guid(const stored_version& of, bool normalize) const {
-  const auto [entry, is_new] = canonical_guids_.try_emplace({of.guid, normalize}, of.guid);
+const std::string& store::fingerprint(const stored_version& of, bool normalize) const {
+  const auto [entry, is_new] = fingerprints_.try_emplace({of.id, normalize});
   if (!is_new) return entry->second;
   if (const auto parsed = parse(of.schema)) {
-    entry->second = guid_of(canonical_definition(**parsed, of.schema.references, normalize));
+    entry->second = guid_of(comparable_definition(**parsed, of.schema.references, normalize));
   }
   return entry->second;
 }

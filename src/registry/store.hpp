@@ -6,9 +6,11 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "moldau/core/result.hpp"
+#include "registry/guids.hpp"
 #include "registry/records.hpp"
 #include "schema/formats/parsed_schema.hpp"
 
@@ -32,10 +34,17 @@ class store {
   [[nodiscard]] const stored_version* find(std::string_view subject, std::int32_t version, bool with_deleted) const;
   /// Soft-deleted ones too.
   [[nodiscard]] version_list versions_with_id(std::int32_t id) const;
+  /// A version's own GUID takes precedence over the `other_guids` of another.
   [[nodiscard]] version_list versions_with_guid(const std::string& guid) const;
+  /// One version for each id.
+  [[nodiscard]] version_list distinct_schemas() const;
   /// Versions that refer to this one directly, soft-deleted ones too.
   [[nodiscard]] version_list referrers(const stored_version& of) const;
   [[nodiscard]] std::int32_t highest_id() const { return highest_id_; }
+
+  /// Of the Kafka cluster that has the topic.
+  [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
+  void set_cluster_id(std::string id) { cluster_id_ = std::move(id); }
 
   /// The scope's own configuration as a JSON object, or null.
   [[nodiscard]] connect::value config(const scope& of) const;
@@ -43,8 +52,8 @@ class store {
 
   /// Parses a schema with the stored ones that it refers to. Errors: those of `schema::parse_schema`.
   [[nodiscard]] result<std::unique_ptr<schema::parsed_schema>> parse(const schema::definition& schema) const;
-  /// The guid that the version would have if this registry had printed it: another registry's text may differ.
-  [[nodiscard]] const std::string& canonical_guid(const stored_version& of, bool normalize) const;
+  /// A cached hash of the version's `comparable_definition`; empty if it can't be parsed.
+  [[nodiscard]] const std::string& fingerprint(const stored_version& of, bool normalize) const;
 
  private:
   using version_key = std::pair<std::string, std::int32_t>;
@@ -57,16 +66,18 @@ class store {
   std::map<version_key, stored_version> versions_;
   std::map<std::int32_t, std::set<version_key>> by_id_;
   std::map<std::string, std::set<version_key>> by_guid_;
+  std::map<std::string, std::set<version_key>> by_other_guid_;
   std::map<scope, connect::value> configs_;
   std::map<scope, std::string> modes_;
   std::int32_t highest_id_ = 0;
-  /// By guid and `normalize`.
-  mutable std::map<std::pair<std::string, bool>, std::string> canonical_guids_;
+  std::string cluster_id_;
+  /// By id and `normalize`.
+  mutable std::map<std::pair<std::int32_t, bool>, std::string> fingerprints_;
 };
 
-/// The definition that the registry stores for a parsed schema.
-[[nodiscard]] schema::definition canonical_definition(const schema::parsed_schema& parsed,
-                                                      std::vector<schema::reference> references, bool normalize);
+/// Equal for schemas with the same meaning. `normalize` orders the references by subject and version.
+[[nodiscard]] schema::definition comparable_definition(const schema::parsed_schema& parsed,
+                                                       std::vector<schema::reference> references, bool normalize);
 
 /// Whether a subject names one of Confluent's contexts, which have ids of their own.
 [[nodiscard]] inline bool names_context(std::string_view subject) {

@@ -279,10 +279,248 @@ message Order {
   const schema::definition source{.type = format::protobuf, .text = R"(syntax = "proto3";
       message Order { map<string, int32> counts = 1; message Line {} } enum State { OPEN = 0; })"};
   const std::string shown = call(get, "/schemas/ids/5/schema");
-  EXPECT_EQ(shown, parsed(format::protobuf, source.text)->text(false));
+  EXPECT_THAT(shown, ::testing::ContainsRegex("message Order.*message CountsEntry.*message Line.*enum State"));
   EXPECT_THAT(call(post, "/subjects/a?normalize=true", schema::definition_json(source)), HasSubstr(R"("id":5)"));
   EXPECT_EQ(add("a", source), "5");
   EXPECT_EQ(add("b", {.type = format::protobuf, .text = shown}), "5");
+}
+
+/// One schema in several forms. Its records name `Cart.Added` by a position that depends on the form.
+class ProtobufRegistry : public RegistryApi {
+ protected:
+  static schema::definition cart(std::string_view body) {
+    return {.type = format::protobuf,
+            .text = fmt::format("syntax = \"proto3\";\npackage shop;\n\nmessage Cart {{\n{}}}\n", body)};
+  }
+
+  /// The declarations inside Cart, which Java's client counts.
+  std::string declared(int id) {
+    const std::string text = call(get, fmt::format("/schemas/ids/{}/schema", id));
+    std::string out;
+    for (std::size_t at = 0; (at = text.find(" message ", at)) != std::string::npos;) {
+      at += std::string_view(" message ").size();
+      out += text.substr(at, text.find(' ', at) + 1 - at);
+    }
+    return out;
+  }
+
+  /// The message that other clients find at this position inside Cart.
+  std::string compiled(int id, int position) {
+    const std::string path = {'\4', '\0', static_cast<char>(2 * position)};
+    return parsed(format::protobuf, call(get, fmt::format("/schemas/ids/{}/schema?format=serialized", id)))
+        ->message_name(as_bytes(path));
+  }
+
+  /// The id, or the error code.
+  std::string look_up(const schema::definition& schema, std::string_view query = "") {
+    const std::string body = call(post, "/subjects/a" + std::string(query), schema::definition_json(schema));
+    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
+  }
+
+  const std::string events_ = "  message Added { string item = 1; }\n  message Removed { string item = 1; }\n";
+  const schema::definition file_ = cart("  // A comment.\n  map<string, string> tags = 1;\n" + events_);
+  const schema::definition from_java_ = cart(
+      "  repeated .shop.Cart.TagsEntry tags = 1;\n"
+      "  message TagsEntry { option map_entry = true; string key = 1; string value = 2; }\n" +
+      events_);
+  const schema::definition descriptor_{.type = format::protobuf,
+                                       .text = parsed(format::protobuf, file_.text)->serialized()};
+  /// As release 0.5 stored all three.
+  const schema::definition folded_{.type = format::protobuf, .text = parsed(format::protobuf, file_.text)->text(false)};
+};
+
+TEST_F(ProtobufRegistry, ServesAndHashesATextAsItWasRegistered) {
+  for (const schema::definition& each : {from_java_, file_}) {
+    const std::string target = "/schemas/ids/" + add("a", each);
+    restart();
+    EXPECT_EQ(call(get, target + "/schema"), each.text);
+    EXPECT_EQ(member_of(target, "guid"), '"' + registry::guid_of(each) + '"');
+  }
+  EXPECT_EQ(add("b", folded_), "2");
+}
+
+TEST_F(ProtobufRegistry, ADescriptorsMessagesHaveOnePositionForAllClients) {
+  for (const std::string_view query : {"", "?normalize=true"}) {
+    EXPECT_EQ(add("a", descriptor_, query), "1");
+    EXPECT_EQ(declared(1), "TagsEntry Added Removed ");
+    EXPECT_EQ(compiled(1, 1), "shop.Cart.Added");
+  }
+  EXPECT_EQ(add("b", from_java_), "1");
+}
+
+TEST_F(ProtobufRegistry, EntriesDoNotCountForASerializerThatNormalizes) {
+  EXPECT_EQ(add("a", from_java_, "?normalize=true"), "1");
+  EXPECT_EQ(declared(1), "Added Removed ");
+  EXPECT_EQ(compiled(1, 0), "shop.Cart.Added");
+  EXPECT_EQ(look_up(file_, "?normalize=true"), "1");
+  EXPECT_EQ(look_up(descriptor_, "?normalize=true"), "40403");
+  // The serializer doesn't know of this setting.
+  call(put, "/config/b", R"({"normalize":true})");
+  EXPECT_EQ(add("b", from_java_), "2");
+  EXPECT_EQ(declared(2), "TagsEntry Added Removed ");
+}
+
+TEST_F(ProtobufRegistry, AFoldedSchemaKeepsItsIdUntilARegistrationReplacesIt) {
+  store_version("a", 1, folded_, R"("guid":"old",)");
+  EXPECT_EQ(add("a", file_), "1");
+  EXPECT_EQ(look_up(descriptor_), "1");
+  EXPECT_EQ(look_up(from_java_, "?normalize=true"), "1");
+  EXPECT_EQ(look_up(from_java_), "40403");
+  call(put, "/mode", R"({"mode":"READONLY"})");
+  EXPECT_EQ(add("a", descriptor_), "1");
+  call(del, "/mode");
+  EXPECT_EQ(add("a", descriptor_), "2");
+  EXPECT_EQ(look_up(descriptor_), "2");
+  EXPECT_EQ(look_up(from_java_), "2");
+  EXPECT_EQ(call(get, "/schemas/ids/1/schema"), folded_.text);
+  EXPECT_EQ(call(get, "/schemas/guids/old"), call(get, "/schemas/ids/1"));
+}
+
+TEST_F(ProtobufRegistry, MapsStayMapsWhereNoPositionDependsOnThem) {
+  const auto map_last = parsed(format::protobuf, cart(events_ + "map<string, string> tags = 1;").text);
+  add("a", {.type = format::protobuf, .text = map_last->serialized()});
+  EXPECT_EQ(declared(1), "Added Removed ");
+  // KafkaJS takes the first definition for the message.
+  add("b", {.type = format::protobuf, .text = "enum E { X = 0; } message M { map<int32, E> m = 1; message N {} }"});
+  EXPECT_THAT(call(get, "/schemas/ids/2/schema"), ::testing::ContainsRegex("message M.*map<.*message N.*enum E"));
+}
+
+TEST_F(ProtobufRegistry, KeepsTheEntryOfAMapWhoseNameDiffersFromAnotherOnlyInCase) {
+  const auto given = parsed(format::protobuf, cart("int32 id = 1; map<string, int32> ID = 2;\n" + events_).text);
+  EXPECT_EQ(add("a", {.type = format::protobuf, .text = given->serialized()}), "1");
+  EXPECT_EQ(declared(1), "IDEntry Added Removed ");
+}
+
+TEST_F(ProtobufRegistry, FindsASchemaInTheOrderThatAClientPrintsIt) {
+  const auto file = [](std::string_view imports, std::string_view body) {
+    return schema::definition{.type = format::protobuf,
+                              .text = fmt::format(R"(syntax = "proto3"; {} message M {{ {} }})", imports, body)};
+  };
+  const std::string any = R"(import public "google/protobuf/any.proto";)";
+  const std::string empty = R"(import "google/protobuf/empty.proto";)";
+  add("a", file(any + empty,
+                "enum E { X = 0; Z = 2; Y = 1; } message N {} oneof o { N n = 1; } map<string, E> m = 3; "
+                "optional int32 i = 2; reserved 9, 7;"));
+  const auto reprinted = file(empty + any,
+                              "reserved 7; reserved 9; map<string, .M.E> m = 3; optional int32 i = 2; "
+                              "oneof o { M.N n = 1; } message N {} enum E { X = 0; Z = 2; Y = 1; }");
+  EXPECT_EQ(look_up(reprinted), "1");
+  EXPECT_EQ(add("b", reprinted), "1");
+  const auto sorted = file(empty + any,
+                           "reserved 7, 9; optional int32 i = 2; map<string, E> m = 3; "
+                           "oneof o { N n = 1; } message N {} enum E { X = 0; Y = 1; Z = 2; }");
+  EXPECT_EQ(look_up(sorted), "40403");
+  EXPECT_EQ(look_up(sorted, "?normalize=true"), "1");
+  add("c", cart("message A {} message B {}"));
+  EXPECT_EQ(add("c", cart("message B {} message A {}"), "?normalize=true"), "3");
+}
+
+TEST_F(ProtobufRegistry, ImportingAgainRestoresAFoldedTextAndItsGuid) {
+  for (const char* subject : {"a", "b"}) store_version(subject, 7, folded_);
+  call(put, "/mode?force=true", R"({"mode":"IMPORT"})");
+  call(post, "/subjects/a/versions", R"({"id":7,"version":1,)" + schema::definition_json(from_java_).substr(1));
+  restart();
+  EXPECT_EQ(call(get, "/subjects/b/versions/1/schema"), from_java_.text);
+  for (const schema::definition& each : {from_java_, folded_}) {
+    EXPECT_EQ(call(get, "/schemas/guids/" + registry::guid_of(each) + "/ids"), R"([{"context":".","id":7}])");
+  }
+}
+
+TEST_F(RegistryApi, AnImportedSchemaKeepsItsTextAndItsGuid) {
+  call(put, "/mode", R"({"mode":"IMPORT"})");
+  const auto import = [&](int id, const schema::definition& schema, std::string_view more = "") {
+    return call(post, fmt::format("/subjects/s{}/versions", id),
+                fmt::format(R"({{"id":{},{}{})", id, more, schema::definition_json(schema).substr(1)));
+  };
+  int id = 0;
+  for (const schema::definition& each :
+       std::vector<schema::definition>{{.text = R"({"type": "int"})"},
+                                       {.type = format::json, .text = R"({"minimum":1.0E3})"},
+                                       {.type = format::protobuf, .text = "message M {}"}}) {
+    import(++id, each);
+    EXPECT_EQ(member_of("/schemas/guids/" + registry::guid_of(each), "schema"),
+              data::to_json(connect::value(each.text)));
+  }
+  const std::string_view guid = R"("guid":"0123ABCD-0000-0000-0000-000000000000",)";
+  import(4, first_, guid);
+  restart();
+  EXPECT_EQ(call(get, "/schemas/guids/0123abcd-0000-0000-0000-000000000000"), call(get, "/schemas/ids/4"));
+  EXPECT_EQ(import(5, second_, guid), "42205");
+  EXPECT_EQ(import(1, {.text = R"("int")"}, R"("guid":"ffffffff-0000-0000-0000-000000000000",)"), "42205");
+  EXPECT_EQ(import(5, second_, R"("guid":"1",)"), "42201");
+}
+
+TEST_F(RegistryApi, AnAdoptedSchemaHasConfluentsGuidAndThatOfEarlierReleases) {
+  const schema::definition text{.text = R"("int")"};
+  store_version(
+      "a", 1, text,
+      R"("metadata":{"properties":{"b":"2","a":"1"},"tags":{"f":["PII"]}},)"
+      R"("ruleSet":{"domainRules":[{"type":"CEL","name":"r","kind":"CONDITION","mode":"WRITE","disabled":true}]},)");
+  store_version("b", 2, first_, R"("md5":"AAECAwQFBgcICQoLDA0ODw==",)");
+  EXPECT_EQ(member_of("/schemas/ids/2", "guid"), R"("00010203-0405-0607-0809-0a0b0c0d0e0f")");
+  const std::string guid = registry::guid_of({.text = "\"int\"\1fPIIa1b2\1rCONDITIONWRITECEL\1"});
+  EXPECT_EQ(member_of("/schemas/ids/1", "guid"), '"' + guid + '"');
+  EXPECT_EQ(add("plain", text), "3");
+  call(del, "/subjects/a/versions/1");
+  restart();
+  for (const std::string& each : {guid, registry::guid_of(text)}) {
+    EXPECT_EQ(call(get, "/schemas/guids/" + each), call(get, "/schemas/ids/1"));
+  }
+}
+
+TEST_F(RegistryApi, StoresMetadataAndFindsVersionsByIt) {
+  const auto post_with = [&](std::string_view target, std::string_view more) {
+    const std::string body =
+        call(post, target, fmt::format("{{{},{}", more, schema::definition_json(first_).substr(1)));
+    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
+  };
+  const std::string owned = R"("metadata":{"properties":{"owner":"ab"},"sensitive":["b","a"]})";
+  add("a", first_);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(post_with("/subjects/a/versions", owned), "2");
+  EXPECT_EQ(add("a", first_), "1");
+  EXPECT_EQ(add("a", second_), "3");
+  restart();
+  EXPECT_EQ(member_of("/schemas/ids/3", "metadata"), R"({"properties":{"owner":"ab"},"sensitive":["a","b"]})");
+  EXPECT_EQ(post_with("/subjects/b/versions", owned), "2");
+  // This has the same MD5.
+  EXPECT_EQ(post_with("/subjects/b/versions", R"("metadata":{"properties":{"ownera":"b"},"sensitive":["a","b"]})"),
+            "4");
+  EXPECT_NE(member_of("/schemas/ids/4", "guid"), member_of("/schemas/ids/2", "guid"));
+  EXPECT_THAT(call(post, "/subjects/a/versions", R"({"metadata":{"properties":{"owner":"c"}}})"),
+              HasSubstr(R"("id":5)"));
+  EXPECT_EQ(call(get, "/schemas/ids/5/schema"), second_.text);
+  EXPECT_EQ(member_of("/subjects/a/metadata?key=owner&value=ab", "version"), "3");
+  EXPECT_EQ(call(get, "/subjects/a/metadata?key=owner&value=d"), "40403");
+  EXPECT_EQ(post_with("/subjects/a", R"("metadata":{"properties":{"owner":"c"}})"), "40403");
+  EXPECT_EQ(post_with("/subjects/a/versions", R"("metadata":{"properties":{"owner":1}})"), "42201");
+  EXPECT_EQ(post_with("/subjects/b/versions", R"("version":3,"metadata":{})"), "6");
+  EXPECT_EQ(member_of("/schemas/ids/6", "metadata"), R"({"properties":{"confluent:version":"3"}})");
+  EXPECT_EQ(post_with("/subjects/b/versions", R"("version":-1)"), "6");
+  call(put, "/config/c", R"({"defaultMetadata":{"properties":{"team":"t"}}})");
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(post_with("/subjects/c/versions", owned), "7");
+  EXPECT_EQ(member_of("/subjects/c/metadata?key=team&value=t&key=owner&value=ab", "id"), "7");
+}
+
+TEST_F(RegistryApi, ASchemaByIdNamesItsVersionInTheSubjectOfTheQuery) {
+  add("a", second_);
+  add("b", first_);
+  add("b", second_);
+  EXPECT_EQ(member_of("/schemas/ids/1?subject=b", "subject"), R"("b")");
+  EXPECT_EQ(member_of("/schemas/ids/1?subject=b", "version"), "2");
+  EXPECT_EQ(call(get, "/schemas/ids/2?subject=a"), call(get, "/schemas/ids/2"));
+  EXPECT_EQ(member_of("/schemas/ids/2", "subject"), "null");
+}
+
+TEST_F(RegistryApi, NormalizingOrdersReferencesBySubject) {
+  add("y", first_);
+  add("x", {.text = R"({"type":"fixed","name":"S","size":1})"});
+  schema::definition user{
+      .text = R"(["R","S"])",
+      .references = {{.name = "R", .subject = "y", .version = 1}, {.name = "S", .subject = "x", .version = 1}}};
+  EXPECT_EQ(add("user", user, "?normalize=true"), "3");
+  std::swap(user.references[0], user.references[1]);
+  EXPECT_EQ(must(schema::read_definition(must(data::parse_json(call(get, "/schemas/ids/3"))))), user);
+  EXPECT_EQ(add("user", user, "?normalize=true"), "3");
 }
 
 TEST_F(RegistryApi, NormalizingIgnoresTheOrderOfProperties) {

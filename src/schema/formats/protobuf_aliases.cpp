@@ -2,6 +2,7 @@
 #include <google/protobuf/type.pb.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 
@@ -19,6 +20,15 @@ std::string folded_name(std::string_view name) {
     if (letter != '_') out.push_back(letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter);
   }
   return out;
+}
+
+/// The option of an entry that a text declares is interpreted only when the file is built.
+bool is_parsed_entry(const pb::DescriptorProto& message) {
+  return message.options().map_entry() ||
+         std::ranges::any_of(message.options().uninterpreted_option(), [](const pb::UninterpretedOption& option) {
+           return option.name_size() == 1 && option.name(0).name_part() == "map_entry" &&
+                  option.identifier_value() == "true";
+         });
 }
 
 class real_name_resolver final : public pb::util::TypeResolver {
@@ -55,7 +65,7 @@ void add_aliases(pb::DescriptorProto& message) {
   std::map<std::string, pb::DescriptorProto*> entries;
   for (pb::DescriptorProto& nested : *message.mutable_nested_type()) {
     add_aliases(nested);
-    if (nested.options().map_entry() && nested.name().ends_with(entry_suffix)) entries[nested.name()] = &nested;
+    if (is_parsed_entry(nested) && nested.name().ends_with(entry_suffix)) entries[nested.name()] = &nested;
   }
   std::set<std::string> names;
   std::set<std::string> folded_names;

@@ -15,7 +15,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <utility>
 
 #include "data/base64.hpp"
@@ -107,13 +106,40 @@ bool qualify_meta_options(pb::FileDescriptorProto& proto) {
   return is_used;
 }
 
-result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::string& path, parse_budget& budget) {
+/// The parser records locations in the order of the text.
+bool hides_first_message(const pb::FileDescriptorProto& parsed) {
+  using proto = pb::FileDescriptorProto;
+  for (const pb::SourceCodeInfo::Location& each : parsed.source_code_info().location()) {
+    const int kind = each.path_size() == 2 ? each.path(0) : 0;
+    if (kind == proto::kMessageTypeFieldNumber) return false;
+    if (kind == proto::kEnumTypeFieldNumber || kind == proto::kServiceFieldNumber ||
+        kind == proto::kExtensionFieldNumber) {
+      return parsed.message_type_size() > 0;
+    }
+  }
+  return false;
+}
+
+/// The messages that the groups in a message define.
+std::set<const pb::Descriptor*> group_types_of(const pb::Descriptor& message) {
+  std::set<const pb::Descriptor*> out;
+  const auto add = [&](const pb::FieldDescriptor& field) {
+    if (field.type() == pb::FieldDescriptor::TYPE_GROUP) out.insert(field.message_type());
+  };
+  for (int i = 0; i < message.field_count(); ++i) add(*message.field(i));
+  for (int i = 0; i < message.extension_count(); ++i) add(*message.extension(i));
+  return out;
+}
+
+result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::string& path, parse_budget& budget,
+                                           protobuf_source* source = nullptr) {
   MOLDAU_TRY(check_schema_size(text));
   pb::FileDescriptorProto out;
   if (const auto bytes = data::from_base64(text)) {
     if (!out.ParseFromString(*bytes) || has_uninterpreted_options(out)) {
       return invalid_schema("the schema is neither .proto text nor a FileDescriptorProto in base64");
     }
+    if (source != nullptr) source->is_descriptor = true;
   } else {
     MOLDAU_TRY(budget.spend_on_text(text));
     pb::io::ArrayInputStream stream(text.data(), static_cast<int>(text.size()));
@@ -122,6 +148,7 @@ result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::str
     pb::compiler::Parser parser;
     parser.RecordErrorsTo(&errors);
     if (!parser.Parse(&tokens, &out) || !errors.text.empty()) return invalid_schema(errors.text);
+    if (source != nullptr) source->hides_first_message = hides_first_message(out);
   }
   out.clear_source_code_info();
   MOLDAU_TRY(budget.spend_on_descriptor(out));
@@ -147,51 +174,6 @@ const pb::FileDescriptor* well_known_file(const std::string& path) {
     if (each->file()->name() == path) return each->file();
   }
   return nullptr;
-}
-
-/// A oneof's fields stay together, at the place of its lowest number.
-void sort_fields(pb::DescriptorProto& message) {
-  std::map<int, int> lowest;
-  for (const pb::FieldDescriptorProto& each : message.field()) {
-    if (!each.has_oneof_index()) continue;
-    int& known = lowest.try_emplace(each.oneof_index(), each.number()).first->second;
-    known = std::min(known, each.number());
-  }
-  const auto rank = [&](const pb::FieldDescriptorProto* of) {
-    return std::pair(of->has_oneof_index() ? lowest[of->oneof_index()] : of->number(), of->number());
-  };
-  auto& fields = *message.mutable_field();
-  std::sort(fields.pointer_begin(), fields.pointer_end(),
-            [&](const auto* a, const auto* b) { return rank(a) < rank(b); });
-}
-
-void sort_all_fields(pb::DescriptorProto& message) {
-  sort_fields(message);
-  for (pb::DescriptorProto& nested : *message.mutable_nested_type()) sort_all_fields(nested);
-}
-
-/// In the former text, an entry of a map that precedes a real message keeps its position by being printed as a message,
-/// with this option as a placeholder.
-constexpr std::string_view entry_placeholder = "option no_standard_descriptor_accessor = true;";
-
-/// Returns whether anything may have changed.
-bool prepare_printing(pb::DescriptorProto& message, bool normalize) {
-  if (normalize) sort_fields(message);
-  bool is_changed = normalize || message.options().no_standard_descriptor_accessor();
-  if (message.has_options()) message.mutable_options()->clear_no_standard_descriptor_accessor();
-  bool precedes_message = false;
-  for (int i = message.nested_type_size(); i-- > 0;) {
-    pb::DescriptorProto& nested = *message.mutable_nested_type(i);
-    if (!nested.options().map_entry()) {
-      precedes_message = true;
-      is_changed |= prepare_printing(nested, normalize);
-    } else if (precedes_message) {
-      nested.mutable_options()->clear_map_entry();
-      nested.mutable_options()->set_no_standard_descriptor_accessor(true);
-      is_changed = true;
-    }
-  }
-  return is_changed;
 }
 
 }  // namespace
@@ -242,45 +224,31 @@ result<std::unique_ptr<file>> file::parse(std::string_view text, std::span<const
     if (!built) return invalid_schema(fmt::format("the reference '{}': {}", each.name, built.error().message));
     out->imports_.push_back(*built);
   }
-  MOLDAU_TRY_ASSIGN(const pb::FileDescriptorProto proto, read_proto(text, "default", budget));
+  MOLDAU_TRY_ASSIGN(const pb::FileDescriptorProto proto, read_proto(text, "default", budget, &out->source_));
   MOLDAU_TRY_ASSIGN(out->root_, out->build(proto));
+  for (int i = 0; i < proto.message_type_size(); ++i)
+    out->note_positions(proto.message_type(i), *out->root_->message_type(i));
+  out->source_.declares_entries = !out->declared_entries_.empty();
   return out;
 }
 
-const pb::FileDescriptor& file::rebuild(const pb::FileDescriptorProto& changed, pb::DescriptorPool& into) const {
-  for (const pb::FileDescriptor* each : imports_) {
-    pb::FileDescriptorProto imported;
-    each->CopyTo(&imported);
-    into.BuildFile(imported);
+void file::note_positions(const pb::DescriptorProto& parsed, const pb::Descriptor& built) {
+  const std::set<const pb::Descriptor*> groups = group_types_of(built);
+  int declared = 0;
+  for (int i = 0; i < built.nested_type_count(); ++i) {
+    const pb::Descriptor& nested = *built.nested_type(i);
+    // Only the parser's own entries, for `map<>`, have the option before the file is built.
+    const bool is_implied =
+        groups.contains(&nested) || (!source_.is_descriptor && parsed.nested_type(i).options().map_entry());
+    if (nested.options().map_entry()) {
+      if (!is_implied) declared_entries_.insert(&nested);
+    } else if (!is_implied) {
+      source_.declared_positions.push_back(declared);
+      source_.compiled_positions.push_back(i);
+      note_positions(parsed.nested_type(i), nested);
+    }
+    if (!is_implied) ++declared;
   }
-  const pb::FileDescriptor* const built = into.BuildFile(changed);
-  return built != nullptr ? *built : *root_;
-}
-
-std::string file::print(bool normalize) const {
-  pb::DescriptorPool other;
-  pb::FileDescriptorProto sorted;
-  if (normalize) root_->CopyTo(&sorted);
-  for (pb::DescriptorProto& each : *sorted.mutable_message_type()) sort_all_fields(each);
-  const auto text = print_in_order(normalize ? rebuild(sorted, other) : *root_);
-  return text ? without_aliases(*text) : print_former(normalize);
-}
-
-std::string file::print_former(bool normalize) const {
-  pb::FileDescriptorProto proto;
-  root_->CopyTo(&proto);
-  bool is_changed = false;
-  for (pb::DescriptorProto& each : *proto.mutable_message_type()) is_changed |= prepare_printing(each, normalize);
-  pb::DescriptorPool other;
-  const std::string text = (is_changed ? rebuild(proto, other) : *root_).DebugString();
-  // No line of a string literal ends like this: the library escapes line ends.
-  const std::string line_end = std::string(entry_placeholder) + "\n";
-  std::string out;
-  std::size_t from = 0;
-  for (std::size_t at = 0; (at = text.find(line_end, from)) != std::string::npos; from = at + line_end.size()) {
-    out.append(text, from, at - from).append("option map_entry = true;\n");
-  }
-  return without_aliases(out.append(text, from));
 }
 
 bool has_entries(const pb::FieldDescriptor& field) {

@@ -7,12 +7,14 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "schema/formats/parsed_schema.hpp"
+#include "schema/formats/protobuf_forms.hpp"
 
 /// For protobuf_*.cpp only: nothing else includes libprotobuf.
 namespace moldau::schema::protobuf {
@@ -27,8 +29,12 @@ class file {
                                                            std::span<const dependency> dependencies);
 
   [[nodiscard]] const pb::FileDescriptor& descriptor() const { return *root_; }
-  /// `normalize` orders fields by their numbers.
+  [[nodiscard]] const protobuf_source& source() const { return source_; }
+  /// With `map<>` for every map. `normalize` orders fields by their numbers.
   [[nodiscard]] std::string print(bool normalize) const;
+  /// See `printed_protobuf_text` and `comparable_protobuf_text`.
+  [[nodiscard]] std::string print_as_declared(protobuf_print_options options) const;
+  [[nodiscard]] std::string print_comparable(bool normalize) const;
   /// The text of earlier releases, which has enums first, and maps before a nested message as messages.
   [[nodiscard]] std::string print_former(bool normalize) const;
 
@@ -37,7 +43,11 @@ class file {
   /// In the order in which they were built.
   std::vector<const pb::FileDescriptor*> imports_;
   const pb::FileDescriptor* root_ = nullptr;
+  protobuf_source source_;
+  std::set<const pb::Descriptor*> declared_entries_;
 
+  /// `parsed` is the message before it was built.
+  void note_positions(const pb::DescriptorProto& parsed, const pb::Descriptor& built);
   result<const pb::FileDescriptor*> build(pb::FileDescriptorProto proto);
   result<void> import_builtin(const std::string& path);
   /// Builds a changed copy of the file in another pool. Returns the file itself if that fails.
@@ -46,8 +56,9 @@ class file {
 
 /// The text with messages before enums, as clients such as KafkaJS's expect, and with `map<>`. Records name a nested
 /// message by its position, in which the hidden entries of maps count, so each message keeps that position. Nothing if
-/// that isn't possible.
-[[nodiscard]] std::optional<std::string> print_in_order(const pb::FileDescriptor& of);
+/// that isn't possible. The messages with the full names `entries` get the option `map_entry`.
+[[nodiscard]] std::optional<std::string> print_in_order(const pb::FileDescriptor& of,
+                                                        const std::set<std::string>& entries = {});
 
 /// libprotobuf 3.21 refuses a proto3 message with names that differ only in case and underscores, such as _id and id.
 /// Later versions and Confluent's registry accept them. Inside the pool such a field has an alias that contains this

@@ -14,7 +14,6 @@
 #include "schema/formats/formats.hpp"
 #include "schema/formats/protobuf_file.hpp"
 #include "schema/formats/protobuf_limits.hpp"
-#include "schema/formats/variants.hpp"
 #include "schema/limits.hpp"
 
 namespace moldau::schema {
@@ -177,6 +176,18 @@ class protobuf_schema final : public parsed_schema {
 };
 
 }  // namespace
+
+const protobuf_source& source_of(const parsed_schema& protobuf) {
+  return dynamic_cast<const protobuf_schema&>(protobuf).file().source();
+}
+
+std::string printed_protobuf_text(const parsed_schema& protobuf, protobuf_print_options options) {
+  return dynamic_cast<const protobuf_schema&>(protobuf).file().print_as_declared(options);
+}
+
+std::string comparable_protobuf_text(const parsed_schema& protobuf, bool normalize) {
+  return dynamic_cast<const protobuf_schema&>(protobuf).file().print_comparable(normalize);
+}
 
 std::string former_protobuf_text(const parsed_schema& protobuf, bool normalize) {
   return dynamic_cast<const protobuf_schema&>(protobuf).file().print_former(normalize);

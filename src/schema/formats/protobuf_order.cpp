@@ -41,11 +41,13 @@ bool defines_hidden_message(std::string_view statement) {
 }
 
 /// Puts as many maps before each nested message as its position requires. Returns false if there are too few.
-bool append_message(std::string& to, std::string_view text, const pb::Descriptor* type, std::size_t indent) {
+bool append_message(std::string& to, std::string_view text, const pb::Descriptor* type, std::size_t indent,
+                    const std::set<std::string>& entries) {
   if (type == nullptr) return false;
   const std::size_t body_start = text.find('\n') + 1;
   const std::size_t body_end = text.rfind('\n', text.rfind('}')) + 1;
   to += text.substr(0, body_start);
+  if (entries.contains(type->full_name())) to.append(indent + 2, ' ').append("option map_entry = true;\n");
   std::vector<std::string_view> messages;
   std::vector<std::string_view> others;
   for (const std::string_view each : split_statements(text.substr(body_start, body_end - body_start), indent + 2)) {
@@ -64,7 +66,7 @@ bool append_message(std::string& to, std::string_view text, const pb::Descriptor
       to += *next;
       if (defines_hidden_message(*next)) ++position;
     }
-    if (!append_message(to, each, nested, indent + 2)) return false;
+    if (!append_message(to, each, nested, indent + 2, entries)) return false;
     ++position;
   }
   for (; next != others.end(); ++next) to += *next;
@@ -74,7 +76,7 @@ bool append_message(std::string& to, std::string_view text, const pb::Descriptor
 
 }  // namespace
 
-std::optional<std::string> print_in_order(const pb::FileDescriptor& of) {
+std::optional<std::string> print_in_order(const pb::FileDescriptor& of, const std::set<std::string>& entries) {
   const std::string text = of.DebugString();
   std::string out;
   std::string enums;
@@ -82,7 +84,7 @@ std::optional<std::string> print_in_order(const pb::FileDescriptor& of) {
     if (each.starts_with("enum ")) {
       enums += each;
     } else if (const std::string name = defined_message(each); !name.empty()) {
-      if (!append_message(out, each, of.FindMessageTypeByName(name), 0)) return std::nullopt;
+      if (!append_message(out, each, of.FindMessageTypeByName(name), 0, entries)) return std::nullopt;
     } else {
       out.append(enums).append(each);
       enums.clear();

@@ -8,9 +8,6 @@
 /// Other forms in which a subject may hold a schema.
 namespace moldau::schema {
 
-/// The text that earlier releases stored for a Protobuf schema: enums first, and some maps as messages.
-[[nodiscard]] std::string former_protobuf_text(const parsed_schema& protobuf, bool normalize);
-
 /// An Avro schema with the types of its references written out. Errors: it would be nested too deeply.
 [[nodiscard]] result<std::string> resolved_avro_text(const parsed_schema& avro, bool normalize);
 

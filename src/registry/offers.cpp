@@ -1,0 +1,255 @@
+#include "registry/offers.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "schema/definitions.hpp"
+#include "schema/formats/variants.hpp"
+
+namespace moldau::registry {
+
+using connect::value;
+
+namespace {
+
+std::unexpected<api_error> schema_refusal(const error& why) {
+  return refuse(why.code == errc::message_too_large ? api_code::too_large : api_code::invalid_schema,
+                "Invalid schema: " + why.message);
+}
+
+std::unexpected<api_error> unsupported_member(std::string_view name) {
+  return refuse(api_code::invalid_schema, fmt::format("Invalid schema: \"{}\" isn't supported", name));
+}
+
+/// Replaces version -1 by the latest.
+std::vector<schema::reference> with_numbered_versions(const store& state, std::vector<schema::reference> references) {
+  for (schema::reference& each : references) {
+    if (const stored_version* const used = state.find(each.subject, each.version, false)) each.version = used->version;
+  }
+  return references;
+}
+
+bool is_resolved_form(const store& state, const stored_version& stored, const offered_schema& offer) {
+  if (stored.schema.type != schema::format::avro || offer.canonical.type != schema::format::avro ||
+      stored.schema.references.empty() || !offer.canonical.references.empty()) {
+    return false;
+  }
+  const auto parsed = state.parse(stored.schema);
+  if (!parsed) return false;
+  const auto text = schema::resolved_avro_text(**parsed, offer.is_normalized);
+  return text && *text == offer.canonical.text;
+}
+
+result<schema::definition> read_offered_definition(const value& body, const stored_version* latest) {
+  if (latest != nullptr && body["schema"].text().empty() && !body["metadata"].is_null()) return latest->schema;
+  return schema::read_definition(body);
+}
+
+/// `sender_normalizes` differs from `is_normalized` if only the registry's configuration asks for it.
+std::string protobuf_text_to_store(const offered_schema& offer, bool sender_normalizes) {
+  const schema::protobuf_source& source = schema::source_of(*offer.parsed);
+  if (offer.is_normalized || source.is_descriptor || source.hides_first_message) {
+    return schema::printed_protobuf_text(
+        *offer.parsed, {.normalize = offer.is_normalized, .skips_entries = sender_normalizes && !source.is_descriptor});
+  }
+  // Java's parser refuses a byte-order mark.
+  constexpr std::string_view mark = "\xEF\xBB\xBF";
+  return offer.given.text.substr(offer.given.text.starts_with(mark) ? mark.size() : 0);
+}
+
+/// The parsed version, if it has the offer's meaning.
+std::unique_ptr<schema::parsed_schema> parse_if_equivalent(const store& state, const stored_version& stored,
+                                                           const offered_schema& offer) {
+  if (stored.schema.type != offer.given.type) return nullptr;
+  const auto references = with_numbered_versions(state, stored.schema.references);
+  if (references == stored.schema.references && state.fingerprint(stored, offer.is_normalized) != offer.fingerprint) {
+    return nullptr;
+  }
+  // Different texts can have the same MD5.
+  auto parsed = state.parse(stored.schema);
+  if (!parsed || comparable_definition(**parsed, references, offer.is_normalized) != offer.comparable) return nullptr;
+  return *std::move(parsed);
+}
+
+bool is_former_form(const store&, const stored_version& stored, const offered_schema& offer) {
+  return !offer.former_text.empty() && stored.schema.text == offer.former_text &&
+         stored.schema.references == offer.canonical.references;
+}
+
+/// Senders of descriptors look up schemas that were registered as .proto files, or that earlier releases folded.
+bool compiles_to_offer(const store& state, const stored_version& stored, const offered_schema& offer) {
+  if (!offer.is_descriptor()) return false;
+  const auto parsed = parse_if_equivalent(state, stored, offer);
+  return parsed && schema::source_of(*parsed).compiled_positions == offer.layout.compiled_positions;
+}
+
+/// `confluent:version` counts only if the request has it.
+bool has_offered_metadata(const stored_version& stored, const contract& wanted) {
+  const bool wants_version = !version_property(wanted.metadata).is_null();
+  const contract own = contract::of(stored);
+  const contract numbered = version_property(own.metadata).is_null() ? with_version(own, stored.version) : own;
+  return numbered.metadata == (wants_version ? wanted : with_version(wanted, stored.version)).metadata;
+}
+
+/// `found` has the offer's schema, newest first.
+const stored_version* choose_by_metadata(const store& state, const store::version_list& found,
+                                         const offered_schema& offer) {
+  // An older version with the same metadata must not bypass a newer one's rules.
+  for (const stored_version* each : found) {
+    if (contract::of(*each) == contract::of(offer.terms.metadata, found.front()->rule_set)) return each;
+  }
+  if (!offer.has_metadata()) return found.empty() ? nullptr : found.front();
+  for (const stored_version* each : found) {
+    if (has_offered_metadata(*each, offer.terms) ||
+        has_offered_metadata(*each, with_configured(state, each->subject, offer.terms))) {
+      return each;
+    }
+  }
+  return nullptr;
+}
+
+/// A quick test that spares parsing: an equivalent text has each part of the first message's full name.
+bool mentions_name(std::string_view text, std::string_view full_name) {
+  return std::ranges::all_of(std::views::split(full_name, '.'), [&](const auto& part) {
+    return text.contains(std::string_view(part.begin(), part.end()));
+  });
+}
+
+}  // namespace
+
+bool offered_schema::is_descriptor() const {
+  return given.type == schema::format::protobuf && schema::source_of(*parsed).is_descriptor;
+}
+
+api_result<offered_schema> read_offer(const store& state, const http::request& request, const std::string& subject,
+                                      const stored_version* latest) {
+  offered_schema out;
+  MOLDAU_API_ASSIGN(out.body, body_object(request));
+  // Dropping a rule or a tag could leave a field unencrypted.
+  for (const std::string_view name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
+    if (schema::has_content(out.body[name])) return unsupported_member(name);
+  }
+  const auto metadata = read_metadata(out.body["metadata"]);
+  if (!metadata) return schema_refusal(metadata.error());
+  out.terms = contract::of(*metadata, out.body["ruleSet"]);
+  auto given = read_offered_definition(out.body, latest);
+  if (!given) return schema_refusal(given.error());
+  out.given = *std::move(given);
+  out.given.references = with_numbered_versions(state, std::move(out.given.references));
+  auto parsed = state.parse(out.given);
+  if (!parsed) return schema_refusal(parsed.error());
+  out.parsed = *std::move(parsed);
+  const bool sender_normalizes = query_flag(request, "normalize");
+  out.is_normalized = sender_normalizes || effective_setting(state, subject, "normalize").boolean();
+  out.comparable = comparable_definition(*out.parsed, out.given.references, out.is_normalized);
+  out.fingerprint = guid_of(out.comparable);
+  out.canonical = out.comparable;
+  const bool is_protobuf = out.given.type == schema::format::protobuf;
+  if (is_protobuf) out.canonical.text = protobuf_text_to_store(out, sender_normalizes);
+  // Only a text that can be parsed again may be stored.
+  const auto again = state.parse(out.canonical);
+  if (!again) return schema_refusal(again.error());
+  if (!is_protobuf) return out;
+  out.layout = schema::source_of(**again);
+  if (!schema::source_of(*out.parsed).declares_entries) {
+    out.former_text = schema::former_protobuf_text(*out.parsed, out.is_normalized);
+  }
+  return out;
+}
+
+api_result<void> check_no_rules(const offered_schema& offer) {
+  if (offer.terms.rule_set.is_null()) return {};
+  return unsupported_member("ruleSet");
+}
+
+bool is_same_schema(const store& state, const stored_version& stored, const offered_schema& offer) {
+  if (stored.schema == offer.canonical) return true;
+  const auto parsed = parse_if_equivalent(state, stored, offer);
+  if (!parsed || parsed->type() != schema::format::protobuf) return parsed != nullptr;
+  // Java's client moves maps when it prints a text, so the compiled positions count for descriptors only.
+  const schema::protobuf_source& layout = schema::source_of(*parsed);
+  return layout.declared_positions == offer.layout.declared_positions &&
+         (!offer.is_descriptor() || layout.compiled_positions == offer.layout.compiled_positions);
+}
+
+bool has_other_positions(const store& state, const std::string& subject, const offered_schema& offer) {
+  return std::ranges::any_of(state.versions(subject, false), [&](const stored_version* each) {
+    return parse_if_equivalent(state, *each, offer) != nullptr && !is_same_schema(state, *each, offer);
+  });
+}
+
+const stored_version* find_offer(const store& state, const std::string& subject, const offered_schema& offer,
+                                 offer_use use) {
+  const bool is_registration = use == offer_use::registration;
+  store::version_list all = state.versions(subject, use == offer_use::lookup_with_deleted);
+  std::ranges::reverse(all);
+  std::erase_if(all, [&](const stored_version* each) {
+    const contract own = contract::of(*each);
+    // A version that lacks a configured rule must not take new records.
+    if (is_registration && with_configured(state, subject, own) != own) return true;
+    return !offer.terms.rule_set.is_null() && offer.terms.rule_set != own.rule_set;
+  });
+  // A registration replaces a version in which Java's client would misread the sender's records, if it can.
+  const bool takes_compiled = !is_registration || !check_writable(state, subject).has_value();
+  for (const auto matches : {&is_same_schema, &is_former_form, &is_resolved_form, &compiles_to_offer}) {
+    if (matches == &compiles_to_offer && !takes_compiled) continue;
+    store::version_list found = all;
+    std::erase_if(found, [&](const stored_version* each) { return !matches(state, *each, offer); });
+    if (const stored_version* const chosen = choose_by_metadata(state, found, offer)) return chosen;
+  }
+  return nullptr;
+}
+
+const stored_version* find_in_any_subject(const store& state, const offered_schema& offer, const contract& terms) {
+  const bool is_protobuf = offer.given.type == schema::format::protobuf;
+  const std::string name = offer.parsed->record_name();
+  const stored_version* equivalent = nullptr;
+  for (const stored_version* each : state.distinct_schemas()) {
+    if (each->schema.type != offer.given.type || each->schema.references.size() != offer.canonical.references.size())
+      continue;
+    const bool is_identical = each->schema == offer.canonical;
+    // The texts of other formats are canonical, unless another registry has printed them.
+    const bool may_be_equal = is_protobuf
+                                  ? mentions_name(each->schema.text, name)
+                                  : each->schema.text == offer.canonical.text || each->schema.text == offer.given.text;
+    if (!is_identical && (equivalent != nullptr || !may_be_equal)) continue;
+    if (contract::of(*each) != terms || !is_same_schema(state, *each, offer)) continue;
+    if (is_identical) return each;
+    equivalent = each;
+  }
+  return equivalent;
+}
+
+std::vector<std::string> check_compatibility(const store& state, const std::string& subject,
+                                             const offered_schema& offer, const stored_version* only) {
+  const std::string level = effective_compatibility(state, subject);
+  if (level == "NONE") return {};
+  store::version_list earlier = only != nullptr ? store::version_list{only} : state.versions(subject, false);
+  std::ranges::reverse(earlier);
+  if (!level.ends_with("_TRANSITIVE") && !earlier.empty()) earlier.resize(1);
+  for (const stored_version* each : earlier) {
+    if (each->schema.type != offer.canonical.type) {
+      return {fmt::format("version {} is a {} schema", each->version, name(each->schema.type))};
+    }
+    const auto old = state.parse(each->schema);
+    if (!old) return {fmt::format("version {} can't be parsed: {}", each->version, old.error().message)};
+    std::vector<std::string> reasons;
+    if (!level.starts_with("FORWARD")) {
+      for (const std::string& why : offer.parsed->incompatibilities(**old)) {
+        reasons.push_back(fmt::format("the new schema can't read data of version {}: {}", each->version, why));
+      }
+    }
+    if (!level.starts_with("BACKWARD")) {
+      for (const std::string& why : (*old)->incompatibilities(*offer.parsed)) {
+        reasons.push_back(fmt::format("version {} can't read data of the new schema: {}", each->version, why));
+      }
+    }
+    if (!reasons.empty()) return reasons;
+  }
+  return {};
+}
+
+}  // namespace moldau::registry
