@@ -22,6 +22,7 @@ enum class error_code : int {
   too_large = 413,
   unsupported_type = 415,
   over_quota = 429,
+  busy = 503,
   forbidden = 40301,
   no_topic = 40401,
   no_partition = 40402,
@@ -96,17 +97,30 @@ struct record {
   client::delivery delivered = {};
 };
 
+[[nodiscard]] inline bool has_failed(const record& one) {
+  return one.failure.has_value();
+}
+
 /// Decides the form of the response.
 enum class dialect : std::uint8_t { plain, v2, v3, v3_batch };
 
 struct parsed_request {
   rest::dialect dialect = dialect::plain;
   std::vector<record> records = {};
+  /// The records are a log shipper's lines.
+  bool has_lines = false;
 };
 
-/// Each record takes memory, so a small body may not have many.
-[[nodiscard]] constexpr std::size_t request_records_max(std::size_t body_bytes) {
+/// Each record takes memory, but the HTTP server counts only a body's bytes. Those cover this many records.
+[[nodiscard]] constexpr std::size_t covered_records_max(std::size_t body_bytes) {
   return std::max<std::size_t>(10'000, body_bytes / 40);
+}
+
+/// The records beyond that, in all requests that a node is serving.
+inline constexpr std::size_t uncovered_records_max = 100'000;
+
+[[nodiscard]] constexpr std::size_t request_records_max(std::size_t body_bytes) {
+  return std::max(uncovered_records_max, covered_records_max(body_bytes));
 }
 
 }  // namespace moldau::rest

@@ -189,7 +189,14 @@ result<parsed_request> read_plain(const http::request& request, std::span<const 
     return fail(errc::message_too_large, "The key and the headers, copied into each record, exceed 4 MiB.");
   }
   parsed_request out;
+  out.records.reserve(values.size());
   for (const std::string_view value : values) out.records.emplace_back(common).value.data = value;
+  return out;
+}
+
+result<parsed_request> read_lines(const http::request& request, std::span<const std::string_view> lines) {
+  auto out = read_plain(request, lines);
+  if (out) out->has_lines = true;
   return out;
 }
 
@@ -209,7 +216,7 @@ result<parsed_request> read_json_lines(const http::request& request) {
     if (lines.size() > request_records_max(request.body.size())) break;
   }
   for (const std::string_view line : lines) MOLDAU_TRY(check_json(request, line));
-  return read_plain(request, lines);
+  return read_lines(request, lines);
 }
 
 result<std::shared_ptr<const schema_choice>> read_v2_schema(const object_reader& body, const std::string& part,
@@ -430,7 +437,7 @@ outcome<parsed_request> parse_lines_request(const http::request& request) {
     if (!line.empty()) lines.push_back(line);
     if (lines.size() > request_records_max(request.body.size())) break;
   }
-  return as_outcome(read_plain(request, lines), error_code::bad_request);
+  return as_outcome(read_lines(request, lines), error_code::bad_request);
 }
 
 outcome<parsed_request> parse_v3_request(const http::request& request) {

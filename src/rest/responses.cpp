@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <vector>
 
 #include "data/json.hpp"
@@ -107,12 +108,28 @@ http::response error_response(const refusal& why) {
           .body = data::to_json(value::map(failure_entries(why)))};
 }
 
+bool drops_records(const parsed_request& done) {
+  const auto may_pass_later = [](const record& one) { return one.failure && one.failure->status() >= 500; };
+  const auto failed = static_cast<std::size_t>(std::ranges::count_if(done.records, has_failed));
+  return (done.dialect == dialect::plain || done.dialect == dialect::v2) && failed > 0 &&
+         failed < done.records.size() && std::ranges::none_of(done.records, may_pass_later);
+}
+
+http::response nothing_written_response(const parsed_request& refused, const refusal& why) {
+  http::response out = error_response(why);
+  // syslog-ng sends a batch again for ever after 413, and drops it after 422.
+  if (refused.has_lines && why.code == error_code::too_large) out.status = 422;
+  return out;
+}
+
 http::response produce_response(const parsed_request& done, std::string_view cluster_id) {
   http::response out{.content_type = "application/json"};
   for (const record& one : done.records) {
     // The highest, so that a sender retries if any record may succeed later.
     if (one.failure) out.status = std::max(out.status, one.failure->status());
   }
+  // After any other status, a shipper would send the written records again.
+  if (drops_records(done)) out.status = 200;
   if (done.dialect == dialect::v2) {
     out.content_type = "application/vnd.kafka.v2+json";
     out.body = v2_body(done.records);

@@ -18,4 +18,9 @@ namespace moldau::rest {
 /// Whether a response reports each record of a v3 request, rather than refusing the request as a whole.
 [[nodiscard]] bool has_v3_reports(const http::response& response);
 
+/// Whether the status is 200 although some records have failed for good.
+[[nodiscard]] bool drops_records(const parsed_request& done);
+/// For a plain or v2 request that was refused before any record was sent.
+[[nodiscard]] http::response nothing_written_response(const parsed_request& refused, const refusal& why);
+
 }  // namespace moldau::rest

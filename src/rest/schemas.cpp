@@ -221,8 +221,7 @@ rt::task<void> encode_with_schemas(rt::world& world, const registry_call& regist
   schema_finder finder(world, registry, large_schemas, topic);
   growth_budget growth;
   for (const schema_use& use : group_by_schema(records)) {
-    const auto has_failed = [](const auto& one) { return one.first->failure.has_value(); };
-    if (std::ranges::all_of(use.fields, has_failed)) continue;
+    if (std::ranges::all_of(use.fields, [](const auto& one) { return has_failed(*one.first); })) continue;
     auto found = co_await finder.find(*use.choice);
     co_await world.offload([&] {
       for (const auto& [one, field] : use.fields) {

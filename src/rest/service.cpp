@@ -43,7 +43,8 @@ security::audit::http_events producer_audit_events(broker::node& node) {
   return {.to = node.audit_log(), .home = &node.main_world(), .listener = "http"};
 }
 
-http::server::options produce_server_options(broker::node& node, const service::options& chosen) {
+http::server::options produce_server_options(broker::node& node, const service::options& chosen,
+                                             base::metrics& metrics) {
   http::server::options out{
       .max_body_bytes = chosen.request_bytes_max,
       .max_connections = 4096,
@@ -52,7 +53,7 @@ http::server::options produce_server_options(broker::node& node, const service::
       .check_access = check_sender,
       .check_login = cluster_login(node, chosen.users, chosen.admits_anonymous),
       .decode_body = &decompress_body,
-      .on_response = http::count_responses(node.registry(), "moldau_rest"),
+      .on_response = http::count_responses(metrics, "moldau_rest"),
       .observer = producer_audit_events(node).observer()};
   // Only a record with a schema is parsed into values.
   out.max_json_values = 1'000'000;
@@ -77,6 +78,19 @@ std::uint64_t batch_bytes(const record& of) {
   return wire::batch_layout::header_size + with_length(body);
 }
 
+/// Adds to a count for its lifetime.
+class record_reservation {
+ public:
+  record_reservation(std::size_t& total, std::size_t count) : total_(total), count_(count) { total_ += count_; }
+  ~record_reservation() { total_ -= count_; }
+  record_reservation(const record_reservation&) = delete;
+  record_reservation& operator=(const record_reservation&) = delete;
+
+ private:
+  std::size_t& total_;
+  const std::size_t count_;
+};
+
 }  // namespace
 
 service::service(broker::node& of, options chosen)
@@ -84,7 +98,10 @@ service::service(broker::node& of, options chosen)
       options_(std::move(chosen)),
       writer_(of, options_.request_bytes_max, options_.timeout_ms),
       large_schemas_(of.main_world()),
-      server_(of.main_world(), produce_server_options(of, options_)) {
+      metrics_(of.registry()),
+      dropped_(metrics_.make_counter("moldau_rest_dropped_records_total",
+                                     "Records refused in requests that got the status 200")),
+      server_(of.main_world(), produce_server_options(of, options_, metrics_)) {
   const auto add = [this](const std::string& pattern, request_parser parse, http::body_rules body = {}) {
     server_.route(
         http::method::post, pattern, [this, parse](const http::request& request) { return produce(request, parse); },
@@ -158,6 +175,15 @@ rt::duration service::charge_quota(const user_rights& of, std::uint64_t bytes) {
   return pause;
 }
 
+void service::report_dropped(rt::world& world, const std::string& topic, std::span<const record> records) {
+  const auto count = std::ranges::count_if(records, has_failed);
+  dropped_->add(static_cast<std::uint64_t>(count));
+  if (world.now() < next_warning_) return;
+  next_warning_ = world.now() + std::chrono::seconds(10);
+  world.log().named("rest").warn("dropped {} of the {} records of an HTTP request for the topic {}: {}", count,
+                                 records.size(), topic, std::ranges::find_if(records, has_failed)->failure->message);
+}
+
 rt::task<http::response> service::produce(const http::request& request, request_parser parse) {
   rt::world& world = node_.main_world();
   const std::string topic(request.parameter("topic"));
@@ -170,23 +196,39 @@ rt::task<http::response> service::produce(const http::request& request, request_
   }
   auto parsed = co_await world.offload([&] { return parse(request); });
   if (!parsed) co_return error_response(parsed.error());
+  const std::size_t count = parsed->records.size();
+  const record_reservation reserved(uncovered_records_,
+                                    count - std::min(count, covered_records_max(request.body.size())));
+  if (count > covered_records_max(request.body.size()) && uncovered_records_ > uncovered_records_max) {
+    http::response out =
+        error_response({error_code::busy, "The node is busy with other requests of many short records."});
+    out.headers.emplace_back("Retry-After", "1");
+    co_return out;
+  }
   registry_call registry;
   if (options_.registry) registry = std::bind_front(options_.registry, std::cref(request));
   co_await encode_with_schemas(world, registry, large_schemas_, topic, parsed->records);
+  // As in the REST Proxy, a v2 request is encoded whole or not at all.
+  const auto unencoded = std::ranges::find_if(parsed->records, has_failed);
+  if (parsed->dialect == dialect::v2 && unencoded != parsed->records.end())
+    co_return error_response(*unencoded->failure);
   co_await validate_schema_ids(node_, topic, parsed->records);
   // The topic may have been deleted meanwhile, and the producer would create it with the node's rights.
   if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
   place_records(topic, parsed->records);
-  const bool is_all_or_nothing = parsed->dialect == dialect::plain || parsed->dialect == dialect::v2;
+  const bool is_v3 = parsed->dialect == dialect::v3 || parsed->dialect == dialect::v3_batch;
+  if (!is_v3 && std::ranges::all_of(parsed->records, has_failed)) {
+    co_return nothing_written_response(*parsed, *parsed->records.front().failure);
+  }
   std::uint64_t bytes = 0;
   for (const record& one : parsed->records) {
-    if (one.failure && is_all_or_nothing) co_return error_response(*one.failure);
     if (!one.failure) bytes += payload_bytes(one);
   }
   if (const auto refused = co_await create_for_user(node_, topic, request, rights)) co_return error_response(*refused);
   static_cast<void>(charge_quota(rights, bytes));
   const bool is_new_topic = node_.view().image->find_topic(topic) == nullptr;
   co_await writer_.write(topic, parsed->records);
+  if (drops_records(*parsed)) report_dropped(world, topic, parsed->records);
   // The node's own producer has created it, so the Kafka listener's event doesn't name this client.
   if (is_new_topic && node_.view().image->find_topic(topic) != nullptr) {
     producer_audit_events(node_).change(request, 200, [&](security::audit::json_line& line) {

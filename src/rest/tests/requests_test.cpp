@@ -133,9 +133,9 @@ TEST(RestRequests, JsonLinesAreRecordsUpToTheLimit) {
   ASSERT_EQ(parsed->records.size(), 2U);
   EXPECT_EQ(parsed->records[1].value.data, R"({"a": 2})");
   std::string many;
-  for (std::size_t i = 0; i <= 10'000; ++i) many += "1\n";
-  EXPECT_EQ(status_of(parse_topic_request(post("application/x-ndjson", many))), 413);
-  EXPECT_EQ(status_of(parse_topic_request(post("application/x-ndjson", many + std::string(500'000, '1')))), 200);
+  for (std::size_t i = 0; i < 100'000; ++i) many += "1\n";
+  EXPECT_EQ(status_of(parse_topic_request(post("application/x-ndjson", many))), 200);
+  EXPECT_EQ(status_of(parse_topic_request(post("application/x-ndjson", many + "1"))), 413);
   EXPECT_THAT(parse_topic_request(post("application/jsonl", "1\n2\n{]")).error().message, HasSubstr("line 3"));
 }
 
@@ -153,6 +153,14 @@ TEST(RestRequests, V3FailsOnlyTheWrongRecordAndSaysSoInTheStatus) {
   EXPECT_TRUE(parsed->records.at(1).failure);
   EXPECT_EQ(produce_response(*parsed, "c").status, 400);
   EXPECT_EQ(status_of(parse_v3_request(post("application/json", R"({} {"value": )"))), 400);
+}
+
+TEST(RestResponses, AShipperIsToldToRetryOnlyIfThatMayHelp) {
+  parsed_request done = *parse_lines_request(post("text/plain", "a\nb\nc"));
+  done.records[0].failure = refusal{error_code::too_large, "long"};
+  EXPECT_EQ(produce_response(done, "c").status, 200);
+  done.records[1].failure = refusal{error_code::retriable, "late"};
+  EXPECT_EQ(produce_response(done, "c").status, 500);
 }
 
 TEST(RestTimestamps, AreReadBackAndInvalidOnesRefused) {

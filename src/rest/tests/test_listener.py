@@ -173,12 +173,26 @@ class OpenNode(unittest.TestCase):
         self.assertEqual((status, batch["successes"][0]["offset"], batch["failures"][0]["id"]), (207, 2, "b"))
         self.assertEqual([one["timestamp"] for one in records_of(self.node, "v3")], [1612552482000] * 3)
 
-    def test_one_record_above_the_topics_limit_writes_none(self):
+    def test_a_record_above_the_topics_limit_costs_only_itself(self):
         self.tool("topic", "create", "small", "-c", "max.message.bytes=2000")
-        for size, status, stored in ((1931, 413, 0), (1930, 200, 3)):
-            records = [{"value": value} for value in ("a", "x" * size, "b")]
-            self.assertEqual(ask(f"{self.url}/topics/small", {"records": records}, V2("text"))[0], status)
-            self.assertEqual(len(records_of(self.node, "small")), stored)
+        url, long = f"{self.url}/topics/small", "x" * 1931
+        status, done = ask(url, {"records": [{"value": value} for value in ("a", long, long[1:])]}, V2("text"))
+        self.assertEqual((status, [one["offset"] for one in done["offsets"]]), (200, [0, None, 1]))
+        status, *reports = ask(f"{url}/lines", f"{long}\nb".encode())
+        self.assertEqual((status, [one.get("error_code") for one in reports]), (200, [413, None]))
+        self.assertEqual([ask(f"{url}/{route}", long.encode())[0] for route in ("lines", "raw")], [422, 413])
+        self.assertEqual([one["value"] for one in records_of(self.node, "small")], ["a", long[1:], "b"])
+        self.assertIn("\nmoldau_rest_dropped_records_total 2\n", self.node.http_get("/metrics")[1])
+        self.assertIn("dropped 1 of the 3 records of an HTTP request for the topic small", self.node.said())
+
+    def test_batches_of_many_short_lines_are_taken_one_after_another(self):
+        for first in (0, 70_000):
+            status, *reports = ask(f"{self.url}/topics/short/lines", b"ok\n" * 70_000)
+            self.assertEqual((status, len(reports), reports[-1].get("offset")), (200, 70_000, first + 69_999))
+
+    def test_the_registry_names_its_cluster(self):
+        cluster_id = ask(f"{self.url}/v3/clusters")[1]["data"][0]["cluster_id"]
+        self.assertEqual(ask(f"{self.registry}/v1/metadata/id")[1]["scope"]["clusters"]["kafka-cluster"], cluster_id)
 
     def test_a_log_shippers_chunk_is_taken_whole(self):
         records = [{"value": {f"f{field}": number for field in range(12)}} for number in range(14_000)]
