@@ -259,8 +259,15 @@ void group_coordinator::leave(std::string_view id, std::span<const leaving_membe
   if (const streams_group* streams = find_streams(id)) {
     // Its members leave by a heartbeat, so this comes from an admin.
     for (std::size_t i = 0; i < members.size(); ++i) {
-      if (streams->find(members[i].id) == nullptr) continue;
-      const auto removed = remove_streams_member(*streams, std::string(members[i].id), "an admin removed it");
+      const leaving_member& one = members[i];
+      const std::string* const owner = one.instance_id ? streams->find_instance(*one.instance_id) : nullptr;
+      const std::string name = owner != nullptr ? *owner : std::string(one.id);
+      if (streams->find(name) == nullptr || (one.instance_id && owner == nullptr)) continue;
+      if (!one.id.empty() && one.id != name) {
+        out.members[i] = errc::fenced_instance_id;
+        continue;
+      }
+      const auto removed = remove_streams_member(*streams, name, "an admin removed it");
       out.members[i] = removed ? errc::none : removed.error().code;
     }
     return respond(std::move(out));

@@ -64,11 +64,14 @@ result<void> streams_group::apply(bytes_view key, std::optional<bytes_view> valu
     set_current(member, std::move(read));
   } else if (value) {
     MOLDAU_TRY_ASSIGN(streams_member_metadata read, read_member(*value));
-    state_.members[member].metadata = std::move(read);
+    set_metadata(member, std::move(read));
     described_members_.insert(member);
   } else {
     erase_member(member);
   }
+  const auto is_away = [](const auto& one) { return one.second.current.is_away(); };
+  if (transient_.shutdown_requester && std::ranges::all_of(state_.members, is_away))
+    transient_.shutdown_requester.reset();
   return {};
 }
 
@@ -102,12 +105,21 @@ void streams_group::set_current(const std::string& member, streams_assignment cu
   }
 }
 
+void streams_group::set_metadata(const std::string& member, streams_member_metadata metadata) {
+  streams_member_metadata& stored = state_.members[member].metadata;
+  // In a compacted log, a member's tombstone may follow the record of its successor.
+  const std::string* const owner = stored.instance_id ? find_instance(*stored.instance_id) : nullptr;
+  if (owner != nullptr && *owner == member) instances_.erase(*stored.instance_id);
+  stored = std::move(metadata);
+  if (stored.instance_id) instances_[*stored.instance_id] = member;
+}
+
 void streams_group::erase_member(const std::string& member) {
+  set_metadata(member, {});
   set_current(member, {});
   state_.members.erase(member);
   described_members_.erase(member);
   transient_.confirmed_members.erase(member);
-  if (is_empty()) transient_.shutdown_requester.reset();
 }
 
 bool streams_group::is_gone() const {
@@ -117,6 +129,11 @@ bool streams_group::is_gone() const {
 const streams_member* streams_group::find(std::string_view member) const {
   const auto found = state_.members.find(member);
   return found == state_.members.end() ? nullptr : &found->second;
+}
+
+const std::string* streams_group::find_instance(std::string_view instance_id) const {
+  const auto found = instances_.find(instance_id);
+  return found == instances_.end() ? nullptr : &found->second;
 }
 
 const name_set& streams_group::holders_of(const streams_task& task) const {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "coord/consumer_api.hpp"
 #include "coord/streams/streams_tasks.hpp"
 #include "coord/streams/topology_plan.hpp"
 #include "moldau/core/bytes.hpp"
@@ -48,6 +49,8 @@ struct streams_assignment {
   [[nodiscard]] bool has_reached(std::int32_t target_epoch) const {
     return epoch == target_epoch && revoking.empty() && !is_waiting;
   }
+  /// A static member has stopped, and its tasks wait for it until its session ends.
+  [[nodiscard]] bool is_away() const { return epoch == static_leave_epoch; }
   [[nodiscard]] bool holds(const streams_task& task) const {
     return assigned.contains(task) || revoking.contains(task);
   }
@@ -97,7 +100,7 @@ class streams_group {
     std::int64_t metadata_hash = 0;
     /// The members whose last report of their tasks equals their assignment.
     name_set confirmed_members;
-    /// The member that asked all instances to stop. Forgotten when the group is empty.
+    /// The member that asked all instances to stop. Forgotten when all have stopped.
     std::optional<std::string> shutdown_requester;
   };
 
@@ -114,6 +117,8 @@ class streams_group {
   [[nodiscard]] transient_state& transient() { return transient_; }
   [[nodiscard]] bool is_empty() const { return state_.members.empty(); }
   [[nodiscard]] const streams_member* find(std::string_view member) const;
+  /// The id of the static member with this `group.instance.id`, or null.
+  [[nodiscard]] const std::string* find_instance(std::string_view instance_id) const;
   /// The members that have the task in that role, or have yet to give it up.
   [[nodiscard]] const name_set& holders_of(const streams_task& task) const;
   /// Whether it has members, and they read the topic.
@@ -127,6 +132,7 @@ class streams_group {
  private:
   result<void> apply_topology(std::optional<bytes_view> value);
   void set_current(const std::string& member, streams_assignment current);
+  void set_metadata(const std::string& member, streams_member_metadata metadata);
   void erase_member(const std::string& member);
 
   std::string id_;
@@ -135,6 +141,8 @@ class streams_group {
   std::map<streams_task, name_set> holders_;
   /// The id of the subtopology that reads each topic.
   text_map readers_;
+  /// The member id of each instance id.
+  text_map instances_;
   /// The members that have a record of their metadata. In a compacted log it may follow their assignment.
   name_set described_members_;
   bool has_epoch_record_ = false;

@@ -32,6 +32,36 @@ result<const streams_member*> require_streams_member(const streams_group& group,
               fmt::format("Member {:.200} is not a member of group {:.200}.", member, group.id()));
 }
 
+/// Only the member that has an instance id may use it, until it has left.
+result<void> check_streams_instance(const streams_group& group, const streams_request& request) {
+  if (!request.message.instance_id) return {};
+  const std::string_view instance = *request.message.instance_id;
+  const std::string* const owner = group.find_instance(instance);
+  if (owner == nullptr ? request.topology.has_value() : *owner == request.message.member_id) return {};
+  if (owner == nullptr) return fail(errc::unknown_member_id, fmt::format("Instance id {:.200} is unknown.", instance));
+  if (!request.topology || group.find(request.message.member_id) != nullptr) {
+    return fail(errc::fenced_instance_id,
+                fmt::format("Instance id {:.200} belongs to member {:.200}.", instance, *owner));
+  }
+  if (group.find(*owner)->current.is_away()) return {};
+  return fail(errc::unreleased_instance_id,
+              fmt::format("Instance id {:.200} belongs to member {:.200} until it leaves or its session ends.",
+                          instance, *owner));
+}
+
+/// The id of the static member whose place an admitted request takes.
+std::optional<std::string> replaced_streams_member(const streams_group& group, const streams_request& request) {
+  const std::string* const owner =
+      request.message.instance_id ? group.find_instance(*request.message.instance_id) : nullptr;
+  if (owner == nullptr || *owner == request.message.member_id) return std::nullopt;
+  return *owner;
+}
+
+/// Whether an assignor would treat both alike.
+bool are_assigned_alike(const streams_member_metadata& a, const streams_member_metadata& b) {
+  return a.process_id == b.process_id && a.rack == b.rack && a.tags == b.tags && a.topology_epoch == b.topology_epoch;
+}
+
 /// Whether the request's topology becomes the group's.
 result<bool> brings_new_topology(const streams_group& group, const streams_request& request) {
   const std::optional<streams_topology>& stored = group.state().topology;
@@ -55,7 +85,7 @@ void group_coordinator::streams_heartbeat(const wire::protocol::streams_group_he
   const turn here(*this, now);
   const auto request = streams_request::parse(message, from);
   if (!request) return done({.error = request.error().code, .error_message = request.error().message});
-  auto out = message.member_epoch == leave_epoch ? leave_streams_group(*request) : renew_streams_member(*request);
+  auto out = message.member_epoch < 0 ? leave_streams_group(*request) : renew_streams_member(*request);
   if (!out) return done({.error = out.error().code, .error_message = out.error().message});
   // A member must not act on state that a new coordinator may lack.
   runtime_.after_writes([done = std::move(done), out = *std::move(out)](errc error) mutable {
@@ -109,12 +139,14 @@ result<streams_heartbeat_result> group_coordinator::renew_streams_member(const s
 }
 
 result<void> group_coordinator::admit_streams_member(const streams_group& group, const streams_request& request) const {
+  MOLDAU_TRY(check_streams_instance(group, request));
   if (!request.topology) {
     MOLDAU_TRY_ASSIGN(const streams_member* member, require_streams_member(group, request.message.member_id));
     return request.check_epoch(member->current);
   }
   const bool has_room = std::cmp_less(group.state().members.size(), streams_settings_.max_size);
-  if (has_room || group.find(request.message.member_id) != nullptr) return {};
+  if (has_room || group.find(request.message.member_id) != nullptr || replaced_streams_member(group, request))
+    return {};
   return fail(errc::group_max_size_reached,
               fmt::format("The group has {} members, which is group.streams.max.size.", group.state().members.size()));
 }
@@ -154,19 +186,31 @@ result<std::shared_ptr<const topology_plan>> group_coordinator::store_streams_me
 
   const streams_member_metadata metadata =
       request.updated(known == nullptr ? streams_member_metadata() : known->metadata);
+  const std::optional<std::string> replaced = replaced_streams_member(group, request);
+  if (replaced) {
+    MOLDAU_ASSERT(records.empty() && known == nullptr);
+    records = streams_records::member_tombstones(group_id, *replaced);
+  }
   if (known == nullptr || metadata != known->metadata)
     records.push_back(streams_records::of_member(group_id, id, metadata));
   if (known == nullptr) records.push_back(streams_records::of_current(group_id, id, {}));
+  // The successor takes over the target, and gets its tasks as any member does: it may run in another process.
+  if (replaced) records.push_back(streams_records::of_target(group_id, id, group.state().target_of(*replaced)));
   if (is_new_topology) records.push_back(request.topology_record());
   const streams_epoch epoch{.value = group.state().epoch.value,
                             .metadata_hash = planned.metadata_hash,
                             .validated_topology_epoch = plan->obstacle ? -1 : topology.epoch,
                             .standbys = streams_settings_.standbys.of(image(), group_id)};
   if (records.empty() && epoch == group.state().epoch) return plan;
-  records.push_back(streams_records::of_epoch(group_id, raised(epoch)));
+  // A static member's restart needs no new assignment.
+  const bool is_restart = replaced && are_assigned_alike(group.find(*replaced)->metadata, metadata);
+  if (!is_restart || is_new_topology || epoch != group.state().epoch) {
+    records.push_back(streams_records::of_epoch(group_id, raised(epoch)));
+  }
   const bool was_empty = group.is_empty();
   MOLDAU_TRY(append_now(std::move(records)));
 
+  if (replaced) cancel_member_timers(group_id, *replaced);
   if (known == nullptr) log_.info("member {} joins streams group {}", id, group_id);
   if (plan->obstacle) log_.info("streams group {} isn't ready: {}", group_id, plan->obstacle->detail);
   const std::int32_t delay_ms = streams_settings_.initial_delay.of(image(), group_id);
@@ -212,11 +256,20 @@ result<bool> group_coordinator::reconcile_streams_member(const streams_group& gr
 result<streams_heartbeat_result> group_coordinator::leave_streams_group(const streams_request& request) {
   const std::string id(request.message.member_id);
   MOLDAU_TRY_ASSIGN(streams_group* const group, require_streams_group(request.message.group_id));
-  MOLDAU_TRY(require_streams_member(*group, id));
+  MOLDAU_TRY(check_streams_instance(*group, request));
+  MOLDAU_TRY_ASSIGN(const streams_member* const member, require_streams_member(*group, id));
   std::optional<std::string>& requester = group->transient().shutdown_requester;
   if (request.message.shutdown_application && !requester) requester = id;
-  MOLDAU_TRY(remove_streams_member(*group, id, "it left"));
-  return streams_heartbeat_result{.member_id = id, .member_epoch = leave_epoch};
+  if (request.message.member_epoch == static_leave_epoch) {
+    streams_assignment away{.epoch = static_leave_epoch, .previous_epoch = member->current.previous_epoch};
+    // As in Kafka's records: a successor there inherits these epochs, and begins at epoch 0.
+    for (const auto& [task, epoch] : member->current.assigned) away.assigned.emplace(task, 0);
+    MOLDAU_TRY(append_now({streams_records::of_current(group->id(), id, away)}));
+    timers_.cancel({timer_kind::revocation, group->id(), id});
+  } else {
+    MOLDAU_TRY(remove_streams_member(*group, id, "it left"));
+  }
+  return streams_heartbeat_result{.member_id = id, .member_epoch = request.message.member_epoch};
 }
 
 result<void> group_coordinator::remove_streams_member(const streams_group& group, const std::string& member,

@@ -21,10 +21,9 @@ std::string_view find_streams_mistake(const streams_message& message) {
   if (config::trimmed(message.member_id).empty()) return "MemberId can't be empty.";
   if (config::trimmed(message.group_id).empty()) return "GroupId can't be empty.";
   if (message.rack_id && config::trimmed(*message.rack_id).empty()) return "RackId can't be empty.";
-  if (message.instance_id) {
-    return "Streams groups have no static members. Remove group.instance.id, or use group.protocol=classic.";
-  }
-  if (message.member_epoch < leave_epoch) return "MemberEpoch is invalid.";
+  if (message.instance_id && config::trimmed(*message.instance_id).empty()) return "InstanceId can't be empty.";
+  if (message.member_epoch < static_leave_epoch) return "MemberEpoch is invalid.";
+  if (message.member_epoch == static_leave_epoch && !message.instance_id) return "InstanceId can't be null.";
   const bool is_joining = message.member_epoch == 0;
   if (message.topology.has_value() != is_joining) return "A member sends its topology when it joins, and only then.";
   if (is_joining && message.rebalance_timeout_ms < 0) return "RebalanceTimeoutMs must be provided in first request.";
@@ -91,6 +90,7 @@ record streams_request::topology_record() const {
 streams_member_metadata streams_request::updated(streams_member_metadata metadata) const {
   metadata.client_id = from.client_id;
   metadata.client_host = from.client_host;
+  if (message.instance_id) metadata.instance_id = *message.instance_id;
   if (message.rack_id) metadata.rack = *message.rack_id;
   if (message.rebalance_timeout_ms >= 0) metadata.rebalance_timeout_ms = message.rebalance_timeout_ms;
   if (topology) metadata.topology_epoch = topology->epoch;

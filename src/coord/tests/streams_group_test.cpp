@@ -127,7 +127,8 @@ TEST_F(StreamsGroup, RefusesBadRequestsWithTheirCauseAndStoresNothing) {
   const errc bad_request = errc::invalid_request;
   const errc bad_topology = errc::streams_invalid_topology;
   EXPECT_THAT(refusal([](auto& r) { r.member_id = " "; }), has(bad_request, "MemberId"));
-  EXPECT_THAT(refusal([](auto& r) { r.instance_id = "i"; }), has(bad_request, "group.instance.id"));
+  EXPECT_THAT(refusal([](auto& r) { r.instance_id = " "; }), has(bad_request, "InstanceId"));
+  EXPECT_THAT(refusal([](auto& r) { r.member_epoch = -2; }), has(bad_request, "InstanceId"));
   EXPECT_THAT(refusal([](auto& r) { r.topology.reset(); }), has(bad_request, "topology"));
   EXPECT_THAT(refusal([](auto& r) { r.standby_tasks.reset(); }), has(bad_request, "lists of tasks"));
   EXPECT_THAT(refusal([&](auto& r) { counting(r).source_topic_regex = {"t.*"}; }), has(bad_request, "pattern"));
@@ -206,6 +207,103 @@ TEST_F(StreamsGroup, LetsAnAdminRemoveAMember) {
   on->leave("g", members, on.now(), [&](leave_result value) { removed = std::move(value); });
   on.settle();
   EXPECT_EQ(removed.members, (std::vector{errc::none, errc::unknown_member_id}));
+  on.step(a);
+  EXPECT_EQ(a.running.size(), 4U);
+}
+
+class StaticStreamsMembers : public StreamsGroup {
+ public:
+  StaticStreamsMembers() {
+    a.instance = "first";
+    b.instance = "second";
+    successor.instance = "first";
+    on.converge({&a, &b});
+  }
+
+  streams_heartbeat_result stop(const streams_thread& thread, bool asks_for_shutdown = false) {
+    return on.send({.group_id = "g",
+                    .member_id = thread.id,
+                    .member_epoch = static_leave_epoch,
+                    .instance_id = *thread.instance,
+                    .shutdown_application = asks_for_shutdown});
+  }
+
+  streams_thread successor{"z", "p"};
+};
+
+TEST_F(StaticStreamsMembers, KeepTheirTasksThroughARestartWithoutANewAssignment) {
+  on.streams.max_size = 2;
+  on->set_streams_settings(on.streams);
+  const task_set others = b.running;
+  const std::int32_t epoch = b.epoch;
+  EXPECT_EQ(on.step(successor).error, errc::unreleased_instance_id);
+  EXPECT_EQ(stop(a).member_epoch, static_leave_epoch);
+  on.restart();
+  on.converge({&b});
+  EXPECT_EQ(b.running, others);
+  EXPECT_EQ(on.commit_code({.member = "a", .generation = a.epoch}), errc::stale_member_epoch);
+  EXPECT_EQ(on.step(successor).member_epoch, epoch);
+  EXPECT_EQ(successor.running, a.running);
+  EXPECT_EQ(on.state().name(), "Stable");
+  EXPECT_EQ(on.commit_code({.member = "z", .generation = epoch}), errc::none);
+  const streams_state before = on.state();
+  on.restart();
+  EXPECT_TRUE(on.state() == before);
+  EXPECT_EQ(on.step(a).error, errc::fenced_instance_id);
+  EXPECT_EQ(stop(a).error, errc::fenced_instance_id);
+}
+
+TEST_F(StaticStreamsMembers, MayReturnUnderTheSameMemberId) {
+  const task_set tasks = a.running;
+  stop(a);
+  EXPECT_EQ(on.step(a).error, errc::fenced_member_epoch);
+  on.step(a);
+  EXPECT_EQ(a.running, tasks);
+}
+
+TEST_F(StaticStreamsMembers, LoseTheirTasksWhenTheirSessionEnds) {
+  stop(a);
+  on.advance(44'000);
+  on.step(b);
+  EXPECT_EQ(b.running.size(), 2U);
+  on.advance(1'000);
+  on.step(b);
+  EXPECT_EQ(b.running.size(), 4U);
+  EXPECT_EQ(on.step(a).error, errc::unknown_member_id);
+  on.converge({&successor, &b});
+  EXPECT_EQ(successor.running.size(), 2U);
+}
+
+TEST_F(StaticStreamsMembers, InAnotherProcessNeverShareATaskWithItsOtherThreads) {
+  on.set_standbys(1);
+  on.converge({&a, &b});
+  stop(a);
+  successor.process = b.process;
+  for (int round = 0; round < 6; ++round) {
+    for (streams_thread* thread : {&successor, &b}) {
+      on.step(*thread);
+      for (const streams_task& task : successor.running) {
+        EXPECT_FALSE(b.running.contains(task.as(task_role::active)) || b.running.contains(task.as(task_role::standby)));
+      }
+    }
+  }
+  EXPECT_EQ(successor.running.size() + b.running.size(), 4U);
+}
+
+TEST_F(StaticStreamsMembers, CanStartAgainAfterAShutdownRequest) {
+  stop(a, true);
+  EXPECT_THAT(only(status::shutdown_application, on.step(b)), HasSubstr("Member a"));
+  stop(b);
+  EXPECT_TRUE(on.step(successor).statuses.empty());
+}
+
+TEST_F(StaticStreamsMembers, AreRemovedByTheirInstanceId) {
+  const std::vector<leaving_member> members{
+      {.id = "a", .instance_id = "second"}, {.instance_id = "second"}, {.instance_id = "third"}};
+  leave_result removed;
+  on->leave("g", members, on.now(), [&](leave_result value) { removed = std::move(value); });
+  on.settle();
+  EXPECT_EQ(removed.members, (std::vector{errc::fenced_instance_id, errc::none, errc::unknown_member_id}));
   on.step(a);
   EXPECT_EQ(a.running.size(), 4U);
 }

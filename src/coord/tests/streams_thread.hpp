@@ -35,11 +35,13 @@ struct streams_thread {
   task_set running = {};
   /// It lists its tasks after a change and after a failure.
   bool must_report = true;
+  std::optional<std::string> instance = {};
 
   /// The request views this thread.
   [[nodiscard]] streams_heartbeat_request request() const {
     streams_heartbeat_request out{
         .group_id = "g", .member_id = id, .member_epoch = epoch, .endpoint_information_epoch = endpoints_epoch};
+    if (instance) out.instance_id = *instance;
     if (epoch == 0) {
       out.rebalance_timeout_ms = 20'000;
       out.topology = topology;
