@@ -146,6 +146,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Records of {{ $labels.topic }} wait for the group {{ $labels.group }}, which commits nothing."
+      - alert: MoldauGroupMissedRecords
+        expr: max by (job, group, topic) (moldau_group_expired_records) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted before the group {{ $labels.group }} read them."
       - alert: MoldauGroupLagUnknown
         expr: max by (job, group) (moldau_group_lag_unknown_partitions) > 0
         for: 10m

@@ -81,6 +81,8 @@ class herder final : public config_listener {
   /// Whether the task is one of this worker's.
   [[nodiscard]] bool runs(const task_id& which) const { return owns(which); }
 
+  [[nodiscard]] bool runs_connector(const std::string& name) const { return owns(name); }
+
   struct running_task {
     task_id id;
     abi::plugin_kind kind;

@@ -2,23 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <utility>
 #include <vector>
 
 namespace moldau::connect {
 namespace {
-
-std::string label(std::string_view text) {
-  std::string out;
-  for (const char one : text) {
-    if (one == '\\' || one == '"') out.push_back('\\');
-    if (one == '\n') {
-      out += "\\n";
-    } else {
-      out.push_back(one);
-    }
-  }
-  return out;
-}
 
 struct counted {
   std::string_view name;
@@ -46,7 +34,21 @@ constexpr counted all_counts[] = {
 
 }  // namespace
 
-std::string metrics_text(const herder& work, const status_store& statuses, const config_store& configs) {
+std::string metric_label(std::string_view text) {
+  std::string out;
+  for (const char one : text) {
+    if (one == '\\' || one == '"') out.push_back('\\');
+    if (one == '\n') {
+      out += "\\n";
+    } else {
+      out.push_back(one);
+    }
+  }
+  return out;
+}
+
+std::string metrics_text(const metrics_source& from) {
+  const herder& work = from.work;
   const auto tasks = work.running_tasks();
   std::string out;
   const auto begin = [&](std::string_view name, std::string_view type, std::string_view help) {
@@ -56,18 +58,26 @@ std::string metrics_text(const herder& work, const status_store& statuses, const
   out += fmt::format("moldau_connect_connectors {}\n", work.running_connectors());
   begin("tasks", "gauge", "Tasks that this worker runs");
   out += fmt::format("moldau_connect_tasks {}\n", tasks.size());
+  begin("connector_status", "gauge", "1 for the state that each connector of the cluster is in");
+  for (const auto& [name, one] : from.configs.connectors()) {
+    const status* const known = from.statuses.connector(name);
+    out += fmt::format("moldau_connect_connector_status{{connector=\"{}\",state=\"{}\"}} 1\n", metric_label(name),
+                       known != nullptr ? metric_label(known->state) : "UNASSIGNED");
+  }
   begin("task_status", "gauge", "1 for the state that each task of the cluster is in");
-  for (const auto& [name, one] : configs.connectors()) {
-    for (const auto& [number, state] : statuses.tasks_of(name)) {
-      out += fmt::format("moldau_connect_task_status{{connector=\"{}\",task=\"{}\",state=\"{}\"}} 1\n", label(name),
-                         number, label(state.state));
+  for (const auto& [name, one] : from.configs.connectors()) {
+    for (const auto& [number, state] : from.statuses.tasks_of(name)) {
+      // A killed worker leaves the status of a task that was removed later.
+      if (std::cmp_greater_equal(number, one.tasks.size())) continue;
+      out += fmt::format("moldau_connect_task_status{{connector=\"{}\",task=\"{}\",state=\"{}\"}} 1\n",
+                         metric_label(name), number, metric_label(state.state));
     }
   }
   for (const counted& one : all_counts) {
     begin(one.name, one.type, one.help);
     for (const herder::running_task& task : tasks) {
       out += fmt::format("moldau_connect_{}{{connector=\"{}\",task=\"{}\",type=\"{}\"}} {}\n", one.name,
-                         label(task.id.connector), task.id.number,
+                         metric_label(task.id.connector), task.id.number,
                          task.kind == abi::plugin_kind::source ? "source" : "sink", (*task.counts.*one.what).load());
     }
   }

@@ -294,6 +294,7 @@ rt::task<result<void>> worker::start() {
                         .waits_for_start = shared_configs_ == nullptr,
                         .more_metrics = &audit_metrics_};
   if (shared_configs_ != nullptr) {
+    api.is_rebalancing = [this] { return group_ == nullptr || group_->is_rebalancing(); };
     api.ask_leader = [this](const http::request& asked) { return link_->ask_leader(asked); };
     api.ask_worker = [this](const std::string& id, const http::request& asked) {
       return link_->ask_worker(fmt::format("{}://{}", advertised_scheme_, id), asked);

@@ -166,8 +166,20 @@ class Metrics(ClusterTest):
         self.assertEqual(series(nodes, 'kafka_consumergroup_lag_sum{consumergroup="workers",topic="orders"}'), [6])
         self.assertEqual(series(nodes, 'kafka_topic_partition_current_offset{partition="5",topic="orders"}'), [3])
         self.assertEqual(series(nodes, "kafka_brokers "), [3])
+        for node in nodes:
+            self.assertEqual(series(nodes, f'kafka_broker_info{{address="{node.bootstrap}",id="{node.number}"}}'), [1])
         seconds, = series(nodes, f"moldau_group_lag_seconds{{{slow},")
         self.assertTrue(600 <= seconds <= 600 + time.time() - now_ms / 1000, seconds)
+
+        self.create_topic(nodes[0], "expiring", "-p", 3, "-r", 1)
+        for partition in range(3):
+            self.tool(nodes[0], "produce", "expiring", "-p", partition, stdin="v\n" * 10)
+        self.tool(nodes[0], "group", "reset", "late", "--topic", "expiring", "--to", 1, "--execute")
+        self.tool(nodes[0], "topic", "delete-records", "expiring", "0:8", "1:8", "2:8")
+        self.assertEqual(series(nodes, 'kafka_consumergroup_lag{consumergroup="late",'), [9] * 3)
+        self.assertEqual(series(nodes, 'kafka_consumergroup_lag_sum{consumergroup="late",'), [27])
+        self.assertEqual(series(nodes, 'moldau_group_expired_records{group="late",'), [21])
+        self.assertEqual(series(nodes, 'moldau_group_lag_records{group="late",'), [6])
 
         coordinator, = (node for node in nodes if series([node], f"moldau_group_members{{{slow}}}"))
         next(node for node in nodes if node is not coordinator).process.send_signal(signal.SIGSTOP)

@@ -153,10 +153,17 @@ TEST(DistributedWorkers, ShareTheirWorkAndGoOnWhenOneLeaves) {
     const auto counts = workers_of(all);
     return counts.size() == 2 && counts.begin()->second == 2 && counts.rbegin()->second == 2;
   });
+  // Dashboards sum these over the workers.
+  for (test_worker_process* one : {&first, second.get()}) {
+    EXPECT_TRUE(one->text_of("/metrics").contains("\nkafka_connect_worker_task_count 2\n"));
+  }
   second.reset();
   first.wait_for("/connectors?expand=status", [&](const json& all) {
     const auto counts = workers_of(all);
     return counts.size() == 1 && counts.begin()->second == 4;
+  });
+  first.wait_for("/connectors", [&](const json&) {
+    return first.text_of("/metrics").contains("\nkafka_connect_worker_rebalance_rebalancing 0\n");
   });
   EXPECT_GE(cluster.records({"shared", partition_id(0)}).size(), 20U);
 }

@@ -229,6 +229,30 @@ INSTANTIATE_TEST_SUITE_P(Events, SinkFaults,
                          ::testing::Values("rebalance", "cooperative", "eviction", "pause", "restart"),
                          [](const auto& info) { return info.param; });
 
+TEST_F(SinkTest, MetricsShowEachStateUnderKafkaConnectsNamesToo) {
+  for (const char* name : {"broken", "resting"}) ASSERT_TRUE(cluster_.create_topic({name, 1, {}}));
+  append("broken", "a", "no JSON");
+  create("broken", {});
+  create("resting", {});
+  steer(http::method::put, "resting", "/pause");
+  await_state("broken", "FAILED");
+  await_state("resting", "PAUSED");
+  worker_->wait_for("/connectors/resting/status",
+                    [](const json& now) { return now["connector"]["state"] == "PAUSED"; });
+  const std::string page = worker_->text_of("/metrics");
+  for (const std::string line :
+       {R"(moldau_connect_connector_status{connector="resting",state="PAUSED"} 1)",
+        R"(kafka_connect_connector_status{connector="resting",status="paused"} 1)",
+        R"(kafka_connect_connector_connector_type{connector="broken",connector_type="sink"} 1)",
+        R"(kafka_connect_connector_task_status{connector="broken",task="0",status="failed"} 1)",
+        R"(kafka_connect_task_error_total_record_failures{connector="broken",task="0"} 1)",
+        R"(kafka_connect_worker_connector_failed_task_count{connector="broken"} 1)",
+        R"(kafka_connect_worker_connector_failed_task_count{connector="resting"} 0)",
+        "kafka_connect_worker_connector_count 2"}) {
+    EXPECT_TRUE(page.contains("\n" + line + "\n")) << line;
+  }
+}
+
 TEST_F(SinkTest, ARecordIsNotPassedBeforeItsDeadLetterHasArrived) {
   ASSERT_TRUE(cluster_.create_topic({"slow", 1, {}}));
   ASSERT_TRUE(cluster_.create_topic({"slow.dead", 1, {}}));

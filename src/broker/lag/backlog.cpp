@@ -196,6 +196,14 @@ rt::task<backlog_finder::empty_range> backlog_finder::search_forward(rt::world& 
 }
 
 rt::task<backlog> backlog_finder::find(shard& at, replica::partition& of, offset from, rt::time_point deadline) {
+  const std::int64_t expired = std::max<std::int64_t>(of.log_start() - std::max(from, offset(0)), 0);
+  backlog out = co_await find_waiting(at, of, from, deadline);
+  out.expired = expired;
+  co_return out;
+}
+
+rt::task<backlog> backlog_finder::find_waiting(shard& at, replica::partition& of, offset from,
+                                               rt::time_point deadline) {
   from = std::max(from, of.log_start());
   // Monitoring downloads nothing: the oldest record is at least as old as the newest of its segment.
   if (of.is_remote(from)) {

@@ -23,6 +23,8 @@ struct backlog {
   std::int64_t records = 0;
   /// The timestamp of the first one; -1 if there is none, or it is unknown.
   std::int64_t oldest_ms = -1;
+  /// The offsets between the reader's position and the log's start, whose records were deleted unread.
+  std::int64_t expired = 0;
 };
 
 /// Counts the records from `from` to the high watermark, without transaction markers. It reads a limited number of
@@ -54,6 +56,7 @@ class backlog_finder {
     std::vector<empty_range> heads;
   };
 
+  rt::task<backlog> find_waiting(shard& at, replica::partition& of, offset from, rt::time_point deadline);
   known_ranges& known_of(shard& at, const replica::partition& of);
   rt::task<empty_range> search_back(rt::world& world, replica::partition& of, empty_range known, offset lowest,
                                     rt::time_point deadline);

@@ -57,44 +57,64 @@ rt::task<void> find_own_backlogs(shard& at, const backlog_queries& queries) {
   for (const lookup& one : lookups) *one.query->found = one.found;
 }
 
-void take_backlogs(const wire::protocol::list_offsets_response::list_offsets_partition_response& from,
-                   const std::vector<const backlog_query*>& queries) {
+using listed_offset = wire::protocol::list_offsets_response::list_offsets_partition_response;
+
+void take_backlogs(const listed_offset& from, offset log_start, const std::vector<const backlog_query*>& queries) {
   const auto tag = std::ranges::find(from.unknown_tags, backlog_tag, &wire::unknown_tag::tag);
   const bool has_tag = tag != from.unknown_tags.end() && tag->data.size() == 2 * backlog_number_bytes * queries.size();
   for (std::size_t i = 0; i < queries.size(); ++i) {
+    const offset first = std::max(queries[i]->from, log_start);
     // Apache Kafka and earlier releases tell only the partition's end.
-    *queries[i]->found = has_tag ? backlog{.records = backlog_number_at(tag->data, 2 * i),
-                                           .oldest_ms = backlog_number_at(tag->data, (2 * i) + 1)}
-                                 : backlog{.records = std::max<std::int64_t>(from.offset - queries[i]->from, 0)};
+    backlog found = has_tag ? backlog{.records = backlog_number_at(tag->data, 2 * i),
+                                      .oldest_ms = backlog_number_at(tag->data, (2 * i) + 1)}
+                            : backlog{.records = std::max<std::int64_t>(from.offset - first, 0)};
+    found.expired = first - queries[i]->from;
+    *queries[i]->found = found;
   }
+}
+
+/// The partitions of a response that have no error.
+std::map<topic_id_partition, const listed_offset*> listed_offsets(const wire::protocol::list_offsets_response& response,
+                                                                  const metadata::image& image) {
+  std::map<topic_id_partition, const listed_offset*> out;
+  for (const auto& topic : response.topics) {
+    const metadata::topic* known = image.find_topic(topic.name);
+    for (const auto& part : topic.partitions) {
+      if (known != nullptr && part.error_code == errc::none) out[{known->id, part.partition_index}] = &part;
+    }
+  }
+  return out;
 }
 
 rt::task<void> ask_for_backlogs(shard& at, broker_link& link, broker_id leader, const backlog_queries& queries) {
   constexpr std::int64_t latest_timestamp = -1;
+  constexpr std::int64_t earliest_timestamp = -2;
   const auto image = at.view().image;
-  wire::protocol::list_offsets_request request;
-  request.replica_id = no_broker;
+  wire::protocol::list_offsets_request for_starts;
+  for_starts.replica_id = no_broker;
+  wire::protocol::list_offsets_request for_ends = for_starts;
   std::deque<std::string> tags;
   for (const auto& [id, of_partition] : queries) {
     const metadata::topic* topic = image->find_topic(id.topic);
     if (topic == nullptr) continue;
-    if (request.topics.empty() || request.topics.back().name != topic->name) {
-      request.topics.emplace_back().name = topic->name;
+    if (for_ends.topics.empty() || for_ends.topics.back().name != topic->name) {
+      for_starts.topics.emplace_back().name = topic->name;
+      for_ends.topics.emplace_back().name = topic->name;
     }
+    for_starts.topics.back().partitions.push_back({.partition_index = id.partition, .timestamp = earliest_timestamp});
     std::string& tag = tags.emplace_back();
     for (const backlog_query* query : of_partition) append_backlog_number(tag, query->from.value());
-    auto& partitions = request.topics.back().partitions;
+    auto& partitions = for_ends.topics.back().partitions;
     partitions.push_back({.partition_index = id.partition, .timestamp = latest_timestamp});
     partitions.back().unknown_tags.push_back({.tag = backlog_tag, .data = as_bytes(tag)});
   }
-  const auto response = co_await link.ask<wire::protocol::list_offsets_response>(leader, request);
-  if (!response) co_return;
-  for (const auto& topic : response->message.topics) {
-    const metadata::topic* known = image->find_topic(topic.name);
-    for (const auto& part : topic.partitions) {
-      const auto asked = known == nullptr ? queries.end() : queries.find({known->id, part.partition_index});
-      if (asked != queries.end() && part.error_code == errc::none) take_backlogs(part, asked->second);
-    }
+  const auto starts = co_await link.ask<wire::protocol::list_offsets_response>(leader, for_starts);
+  if (!starts) co_return;
+  const auto ends = co_await link.ask<wire::protocol::list_offsets_response>(leader, for_ends);
+  if (!ends) co_return;
+  const auto start_of = listed_offsets(starts->message, *image);
+  for (const auto& [id, end] : listed_offsets(ends->message, *image)) {
+    if (queries.contains(id) && start_of.contains(id)) take_backlogs(*end, start_of.at(id)->offset, queries.at(id));
   }
 }
 

@@ -32,7 +32,7 @@ class gauge_family {
 };
 
 /// Prometheus would refuse the whole page for a name that isn't UTF-8.
-std::string group_label(std::string_view name) {
+std::string label_text(std::string_view name) {
   if (!connect::is_utf8(name)) return data::percent_encode(name);
   std::string out;
   for (const char one : name) {
@@ -46,6 +46,7 @@ struct group_families {
   bool shows_partitions = true;
   gauge_family records{"moldau_group_lag_records", "Records of a topic that wait for a group"};
   gauge_family seconds{"moldau_group_lag_seconds", "Age of the oldest record of a topic that waits for a group"};
+  gauge_family expired{"moldau_group_expired_records", "Records of a topic that were deleted before a group read them"};
   gauge_family position{"moldau_group_position", "Sum of a group's offsets in a topic"};
   gauge_family unknown{"moldau_group_lag_unknown_partitions", "Partitions whose lag couldn't be measured"};
   gauge_family members{"moldau_group_members", "Members of a group"};
@@ -64,6 +65,7 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
   double offsets = 0;
   bool has_offset = is_share_group;
   std::int64_t records = 0;
+  std::int64_t expired = 0;
   std::int64_t unknown = 0;
   std::optional<std::int64_t> age_ms;
   for (const group_lag::position& one : positions) {
@@ -81,8 +83,11 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
       continue;
     }
     const std::int64_t lag = std::max<std::int64_t>(one.waiting->records - one.finished, 0);
-    if (to.shows_partitions) to.exporter_lag.add(labels, lag);
+    // kafka_exporter's lag is the distance from the committed offset, so it includes records that are gone.
+    const std::int64_t missed = is_share_group || one.at == no_offset ? 0 : one.waiting->expired;
+    if (to.shows_partitions) to.exporter_lag.add(labels, lag + missed);
     records += lag;
+    expired += missed;
     if (lag > 0 && one.waiting->oldest_ms >= 0) age_ms = std::max(age_ms.value_or(0), now_ms - one.waiting->oldest_ms);
   }
   const std::string own = fmt::format(R"({{group="{}",topic="{}"}})", group, topic);
@@ -93,9 +98,10 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
     to.exporter_offset_sum.add_text(of_exporter, offset_sum);
   }
   // A lag of 0 would claim too much while a partition is unknown.
+  if (!is_share_group && (expired > 0 || unknown == 0)) to.expired.add(own, expired);
+  if (records + expired > 0 || unknown == 0) to.exporter_lag_sum.add(of_exporter, records + expired);
   if (records == 0 && unknown > 0) return unknown;
   to.records.add(own, records);
-  to.exporter_lag_sum.add(of_exporter, records);
   if (records == 0 || age_ms) {
     to.seconds.add_text(own, fmt::format("{}", static_cast<double>(age_ms.value_or(0)) / 1000));
   }
@@ -111,7 +117,7 @@ std::string partition_labels(std::string_view topic, std::int32_t partition) {
 std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms, bool shows_partitions) {
   group_families all{.shows_partitions = shows_partitions};
   for (const group_lag& group : groups) {
-    const std::string name = group_label(group.id);
+    const std::string name = label_text(group.id);
     std::int64_t unknown = 0;
     for (const auto& [topic, positions] : group.topics) {
       unknown += add_group_topic(name, topic, positions, group.is_share_group, now_ms, all);
@@ -123,7 +129,7 @@ std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms,
   }
   std::string out;
   for (const gauge_family* one :
-       {&all.records, &all.seconds, &all.position, &all.unknown, &all.members, &all.exporter_offset,
+       {&all.records, &all.seconds, &all.expired, &all.position, &all.unknown, &all.members, &all.exporter_offset,
         &all.exporter_offset_sum, &all.exporter_lag, &all.exporter_lag_sum, &all.exporter_members}) {
     out += one->text;
   }
@@ -132,6 +138,7 @@ std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms,
 
 std::string topic_series(const node_sample& sample) {
   gauge_family brokers("kafka_brokers", "Brokers that serve");
+  gauge_family broker_info("kafka_broker_info", "1 for each broker that serves, with its first listener");
   gauge_family partitions("kafka_topic_partitions", "Partitions of a topic");
   gauge_family newest("kafka_topic_partition_current_offset", "A partition's high watermark");
   gauge_family oldest("kafka_topic_partition_oldest_offset", "A partition's first offset");
@@ -147,6 +154,11 @@ std::string topic_series(const node_sample& sample) {
   const auto first = std::ranges::find_if(registered, is_running);
   const bool is_first = first != registered.end() && first->first == sample.self;
   if (is_first) brokers.add("", std::ranges::count_if(registered, is_running));
+  for (const auto& [id, broker] : registered) {
+    if (!is_first || broker->fenced || broker->listeners.empty()) continue;
+    const rt::endpoint address{broker->listeners.front().host, broker->listeners.front().port};
+    broker_info.add(fmt::format(R"({{address="{}",id="{}"}})", label_text(address.to_string()), id.value()), 1);
+  }
   sample.image->topics.for_each([&](const topic_id&, const std::shared_ptr<const metadata::topic>& topic) {
     if (is_first) partitions.add(fmt::format(R"({{topic="{}"}})", topic->name), std::ssize(topic->partitions));
     if (!shows_partitions) return;
@@ -170,7 +182,7 @@ std::string topic_series(const node_sample& sample) {
   }
   std::string out;
   for (const gauge_family* one :
-       {&brokers, &partitions, &newest, &oldest, &leader, &preferred, &replicas, &in_sync, &lacking}) {
+       {&brokers, &broker_info, &partitions, &newest, &oldest, &leader, &preferred, &replicas, &in_sync, &lacking}) {
     out += one->text;
   }
   return out;

@@ -220,6 +220,7 @@ rt::task<result<std::map<std::string, shared_bytes>>> membership::lead(std::stri
 }
 
 void membership::take_part(worker_part part, assignment claimed, bool leads, std::int32_t generation) {
+  is_joining_ = false;
   is_leader_ = leads;
   in_.configs.set_leader(leads, [this] { rejoin("the leader can't write the config topic"); });
   leader_url_ = part.leader_url;
@@ -233,6 +234,7 @@ void membership::take_part(worker_part part, assignment claimed, bool leads, std
 void membership::lose_work() {
   // Other workers may run it by now. A part that is still being carried out must not start any of it.
   ++latest_change_;
+  is_joining_ = true;
   in_.configs.set_leader(false);
   mine_ = {};
   in_.work.assign(mine_, generation_);
@@ -240,6 +242,7 @@ void membership::lose_work() {
 }
 
 rt::task<void> membership::prepare_to_join(promise<void> done) {
+  is_joining_ = true;
   while (unfinished_parts_ > 0) co_await idle_.wait();
   // The eager protocol has no revocations: any task may start elsewhere as soon as the rebalance ends.
   if (version_ == 0) {

@@ -39,6 +39,8 @@ class membership {
   void configs_changed();
 
   [[nodiscard]] bool is_leader() const { return is_leader_; }
+  /// From the moment that it joins the group anew until it has carried out its part.
+  [[nodiscard]] bool is_rebalancing() const { return is_joining_ || unfinished_parts_ > 0; }
   /// Empty while nobody leads.
   [[nodiscard]] const std::string& leader_url() const { return leader_url_; }
   /// Whether requests between workers are signed.
@@ -66,6 +68,7 @@ class membership {
   cooperative_balancer balancer_;
   assignment mine_;
   bool has_part_ = false;
+  bool is_joining_ = true;
   bool is_leader_ = false;
   std::string leader_url_;
   std::int16_t version_ = 2;

@@ -38,6 +38,8 @@ class rest_api {
     std::function<rt::task<std::optional<http::response>>(std::string, const http::request&)> ask_worker = {};
     /// Fences a source's earlier tasks. Null without exactly-once sources.
     std::function<rt::task<result<void>>(std::string)> fence_tasks = {};
+    /// Null for a standalone worker.
+    std::function<bool()> is_rebalancing = {};
     /// Whether a connector and its tasks run by the time that their creation is answered.
     bool waits_for_start = true;
     /// May be null.

@@ -110,8 +110,13 @@ rest_api::answer rest_api::set_logger(const http::request& asked) {
 }
 
 rest_api::answer rest_api::metrics(const http::request&) {
+  const metrics_source from{.work = in_.work,
+                            .statuses = in_.statuses,
+                            .configs = in_.configs,
+                            .known = in_.known,
+                            .is_rebalancing = in_.is_rebalancing && in_.is_rebalancing()};
   co_return http::response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
-                           .body = metrics_text(in_.work, in_.statuses, in_.configs) +
+                           .body = metrics_text(from) + kafka_metrics_text(from) +
                                    (in_.more_metrics != nullptr ? in_.more_metrics->text() : "")};
 }
 

@@ -33,6 +33,7 @@ tests:
       - {series: 'moldau_rest_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
       - {series: 'moldau_group_lag_seconds{job="moldau",instance="a",group="g",topic="t"}', values: 5x59 65+60x59}
       - {series: 'moldau_group_lag_records{job="moldau",instance="a",group="g",topic="t"}', values: 5x119}
+      - {series: 'moldau_group_expired_records{job="moldau",instance="a",group="g",topic="t"}', values: 0x59 7x59}
       - {series: 'moldau_group_position{job="moldau",instance="a",group="g",topic="t"}', values: 0+10x59 590x59}
       - {series: 'moldau_group_lag_unknown_partitions{job="moldau",instance="a",group="g"}', values: 0x59 2x59}
       - {series: 'moldau_connect_task_stalled{job="moldau-connect",instance="w",connector="c",task="0"}', values: 0x59 1x59}
@@ -160,6 +161,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, group: g, topic: t}
             exp_annotations: {summary: "Records of t wait for the group g, which commits nothing."}
+      - alertname: MoldauGroupMissedRecords
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, group: g, topic: t}
+            exp_annotations: {summary: "Records of t were deleted before the group g read them."}
       - alertname: MoldauGroupLagUnknown
         eval_time: 75m
         exp_alerts:

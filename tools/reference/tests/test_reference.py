@@ -183,6 +183,10 @@ class Code(PageTest):
             self.assert_described(names, section("metrics.md", f"## {heading}"), 15)
             self.assertEqual(rows(section("metrics.md", f"## {heading}")).keys(), names)
 
+    def test_the_series_with_kafka_connects_names_are_those_that_a_worker_serves(self):
+        self.assertEqual(rows(section("metrics.md", "## Kafka Connect's names")).keys(),
+                         in_code(r'"(kafka_connect_\w+)"', "src/connect/kafka_metrics.cpp"))
+
 
 class Commands(PageTest):
     def test_every_command_and_option_of_the_manual_page_is_described(self):
