@@ -9,7 +9,7 @@ set(MOLDAU_FOLDER_PARTS
     "src/(storage|coord|offline|broker|rest)|tests/(broker|interop|sim)|apps/moldau-sim=broker"
     "src/(raft|metadata|balance|replica|object_store|tiering|backup|mirror)|tests/cluster=cluster"
     "src/client|testing/fake_broker|tests/client=client"
-    "src/streams|testing/topology_driver|tests/streams=streams"
+    "src/streams|src/streams_testing|tests/streams=streams"
     "src/(connect|data)|connectors|tests/connect=connect"
     "src/(schema|registry)|tests/registry=registry"
     "src/console|tests/console=console"

@@ -1,4 +1,4 @@
-foreach(folder sim certificates fake_broker topology_driver)
+foreach(folder sim certificates fake_broker)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

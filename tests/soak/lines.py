@@ -152,7 +152,7 @@ def seed_lines() -> list[Line]:
     code = sources.digest(ROOT, ["apps/moldau-sim"])
     lines = [seed_line(name, code, "tests/sim", [binary("release", "moldau-sim"), "run", name], "moldau-sim")
              for name in " ".join(lists).split()]
-    code = sources.digest(ROOT, ["tests/sim", "testing/topology_driver"], ["tests/streams/sim"])
+    code = sources.digest(ROOT, ["tests/sim", "src/streams_testing"], ["tests/streams/sim"])
     streams = [binary("release", "streams_sim_tests"), "--gtest_filter=StreamsUnderFaults.*"]
     lines.append(seed_line("streams", code, "tests/streams/sim", streams, "streams_sim_tests"))
     code = sources.digest(ROOT, ["tests/sim", "src/mirror"], ["tests/cluster/mirror", "tests/cluster/backup"])

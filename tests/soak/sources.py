@@ -18,7 +18,7 @@ ALSO_USES = {
     "include/moldau/connect": ["src/data"],
     "include/moldau/schema": ["src/schema"],
     "include/moldau/streams": ["src/streams"],
-    "include/moldau/streams_testing": ["testing/topology_driver"],
+    "include/moldau/streams_testing": ["src/streams_testing"],
     "include/moldau/testing": ["testing/sim", "testing/fake_broker/factory"],
     "src/wire": ["schemas", "tools/generate"],
 }
