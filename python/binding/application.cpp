@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "moldau/client/producer.hpp"
 #include "moldau/streams/query_service.hpp"
 #include "python/binding/builder.hpp"
 #include "python/binding/event_queue.hpp"
@@ -175,9 +176,18 @@ object run_query(const instance_ptr& instance, const object& given) {
   return make_tuple({rows, make_str(page.next)});
 }
 
-object partition_of_query(const instance_ptr& instance, const std::string& store, const std::string& key) {
-  return make_int(
-      call_queries(instance, [&](queries& service) { return service.partition_of(store, as_bytes(key), {}); }).value());
+/// `partitioner` is the number of a `client::partitioner` that places every key by its bytes.
+object partition_of_query(const instance_ptr& instance, const std::string& store, const std::string& key,
+                          std::optional<std::int64_t> partitioner) {
+  streams::detail::partition_chooser choose;
+  if (partitioner) {
+    choose = [&](std::int32_t partitions) {
+      return client::partition_of_key(static_cast<client::partitioner>(*partitioner), as_bytes(key), partitions)
+          .value();
+    };
+  }
+  const auto find = [&](queries& service) { return service.partition_of(store, as_bytes(key), choose); };
+  return make_int(call_queries(instance, find).value());
 }
 
 object hosts_of_store(const instance_ptr& instance, const std::string& store) {

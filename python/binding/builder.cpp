@@ -1,6 +1,7 @@
 #include "python/binding/builder.hpp"
 
 #include <algorithm>
+#include <mutex>
 
 #include "streams/topology/topology_parts.hpp"
 
@@ -14,12 +15,75 @@ class python_hooks final : public streams::interpreter_hooks {
   void begin_batch() override { begin_gil_batch(); }
   void end_batch() override { end_gil_batch(); }
   void set_failed_record(const record_view* record) override { record_that_failed = record; }
+
+  [[nodiscard]] streams::value_encoding encoding_of(const streams::any_serde& serde) const override {
+    const auto& values = static_cast<const codec&>(serde);
+    if (values.is_json() || values.kind() == codec_kind::text) return streams::value_encoding::text;
+    if (values.kind() == codec_kind::int64) return streams::value_encoding::int64;
+    return values.kind() == codec_kind::float64 ? streams::value_encoding::float64 : streams::value_encoding::unknown;
+  }
+
+  [[nodiscard]] bool has_ambiguous_keys() const override { return has_ambiguous_keys_; }
+  [[nodiscard]] bool uses_canonical_keys() const override { return *is_canonical_; }
+  result<void> choose_key_form(std::optional<bool> is_committed_canonical) override {
+    const std::lock_guard held(mutex_);
+    const bool is_canonical = is_committed_canonical.value_or(*is_canonical_);
+    if (is_fixed_ && is_canonical != *is_canonical_) {
+      return fail(errc::invalid_argument,
+                  is_canonical
+                      ? "the application's state has canonical keys: remove canonical_keys=False, and give the "
+                        "application a Builder of its own"
+                      : "the application's state is of release 0.5, and its Builder already runs with "
+                        "canonical keys: give the application a Builder of its own");
+    }
+    fix_key_form(is_canonical);
+    return {};
+  }
+
+  /// The key codecs are shared by all applications of the topology, so the first choice is final.
+  void fix_key_form(bool is_canonical) {
+    *is_canonical_ = is_canonical;
+    is_fixed_ = true;
+  }
+  /// Returns the switch for a new key codec.
+  [[nodiscard]] std::shared_ptr<const std::atomic<bool>> add_ambiguous_keys() {
+    has_ambiguous_keys_ = true;
+    return is_canonical_;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::atomic<bool> has_ambiguous_keys_ = false;
+  std::shared_ptr<std::atomic<bool>> is_canonical_ = std::make_shared<std::atomic<bool>>(true);
+  bool is_fixed_ = false;
 };
 
-python_topology make_topology() {
+python_topology make_topology(bool has_canonical_keys) {
   python_topology out{std::make_shared<streams::topology>(), std::make_shared<std::atomic<bool>>(false)};
-  out.graph->parts().interpreter = std::make_shared<python_hooks>();
+  const auto hooks = std::make_shared<python_hooks>();
+  if (!has_canonical_keys) hooks->fix_key_form(false);
+  out.graph->parts().interpreter = hooks;
   return out;
+}
+
+codec_ptr make_key_codec(const python_topology& in, const codec_ptr& like, const std::optional<object>& canonical_key) {
+  codec_options options = like->options();
+  options.reencodes = static_cast<python_hooks&>(*in.graph->parts().interpreter).add_ambiguous_keys();
+  options.canonical_key = canonical_key.value_or(object());
+  return std::make_shared<codec>(std::move(options));
+}
+
+object topology_warnings(const python_topology& in) {
+  object out = make_list();
+  for (const std::string& warning : in.graph->parts().warnings) append(out, make_message(warning));
+  return out;
+}
+
+/// `aggregate` is the number of a `built_in_aggregate`.
+void name_aggregate(const streams::table_position& of, std::int64_t aggregate) {
+  for (const std::string& store : of.rows->stores()) {
+    of.at.in->parts().contents[store].aggregate = static_cast<streams::built_in_aggregate>(aggregate);
+  }
 }
 
 void copy_arguments(const python_topology& in) {
@@ -34,6 +98,18 @@ void optimize_topology(const python_topology& in) {
   in.graph->optimize();
 }
 
+void use_watermarks(const python_topology& in, std::int64_t idle_ms) {
+  in.graph->use_watermarks(std::chrono::milliseconds(idle_ms));
+}
+
+void close_by_wall_clock(const python_topology& in, std::int64_t delay_ms) {
+  in.graph->close_windows_by_wall_clock(std::chrono::milliseconds(delay_ms));
+}
+
+void send_late_records(const python_topology& in, const std::string& topic) {
+  in.graph->send_late_records_to(topic);
+}
+
 function_ptr make_function(const python_topology& in, const object& callable, bool takes_key, bool takes_nulls,
                            std::int64_t operation, const std::vector<std::string>& path, const std::string& operand) {
   return std::make_shared<step_function>(step_function{.callable = callable,
@@ -46,9 +122,9 @@ function_ptr make_function(const python_topology& in, const object& callable, bo
 }
 
 std::int64_t event_time_ms(const step_function& time_of, const codec& keys, const codec& values,
-                           const record_view& record) {
-  // A deletion has no value to take the time from.
-  if (!record.value && !time_of.takes_nulls) return record.timestamp_ms;
+                           const record_view& record, std::int64_t partition_time_ms) {
+  // A deletion has no value to take the time from. Its own timestamp may be far ahead, and would close windows.
+  if (!record.value && !time_of.takes_nulls) return std::max<std::int64_t>(partition_time_ms, 0);
   datum key;
   datum value;
   if (record.key && time_of.takes_key) keys.read(as_text(*record.key), key);
@@ -65,8 +141,8 @@ streams::source_spec make_source(const std::vector<std::string>& topics, const s
                                  const std::optional<function_ptr>& time_of, const std::optional<std::string>& reset) {
   streams::source_spec out{.topics = topics, .key = keys, .value = values, .pattern = pattern};
   if (time_of) {
-    out.timestamp_of = [time_of = *time_of, keys, values](const record_view& record, std::int64_t) {
-      return event_time_ms(*time_of, *keys, *values, record);
+    out.timestamp_of = [time_of = *time_of, keys, values](const record_view& record, std::int64_t partition_time_ms) {
+      return event_time_ms(*time_of, *keys, *values, record, partition_time_ms);
     };
   }
   if (reset) {
@@ -87,7 +163,8 @@ streams::table_position source_table(const python_topology& in, const streams::s
   return (is_global ? streams::read_global_table : streams::read_table)(in.graph, source, options);
 }
 
-void add_processor_store(const python_topology& in, const streams::store_options& options) {
+void add_processor_store(const python_topology& in, const streams::store_options& options, const codec_ptr& values) {
+  in.graph->parts().contents[options.name].values = values;
   streams::store_spec spec = streams::make_key_value_store(options.name);
   options.apply_to(spec);
   in.graph->add_store(std::move(spec));
@@ -128,9 +205,15 @@ streams::error_policy argument<streams::error_policy>::from(const object& given)
 
 void bind_builder(module_functions& to) {
   to.add<make_topology>("topology");
+  to.add<make_key_codec>("key_codec");
+  to.add<topology_warnings>("warnings");
+  to.add<name_aggregate>("name_aggregate");
   to.add<copy_arguments>("copy_arguments");
   to.add<describe_topology>("describe");
   to.add<optimize_topology>("optimize");
+  to.add<use_watermarks>("use_watermarks");
+  to.add<close_by_wall_clock>("close_by_wall_clock");
+  to.add<send_late_records>("send_late_records");
   to.add<make_function>("function");
   to.add<make_source>("source");
   to.add<source_stream>("read_stream");

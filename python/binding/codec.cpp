@@ -36,10 +36,16 @@ std::optional<std::int64_t> json_int64(std::string_view json) {
   return read.ec == std::errc() && read.ptr == json.data() + json.size() ? std::optional(number) : std::nullopt;
 }
 
+/// Of valid JSON: whether it is a string or an integer in the form that `write_json` gives it.
+bool is_canonical_scalar(std::string_view json) {
+  return plain_string(json).has_value() || (json_int64(json).has_value() && json != "-0");
+}
+
 bool is_immutable(const object& value) {
   PyObject* const raw = value.get();
+  auto* const type = reinterpret_cast<PyObject*>(Py_TYPE(raw));
   return PyUnicode_Check(raw) || PyLong_Check(raw) || PyFloat_Check(raw) || PyBytes_Check(raw) || value.is_none() ||
-         reinterpret_cast<PyObject*>(Py_TYPE(raw)) == python_support().decimal.get();
+         type == python_support().decimal.get() || type == python_support().json_number.get();
 }
 
 /// Copies the usual JSON values many times faster than `copy.deepcopy`.
@@ -95,6 +101,12 @@ codec_ptr make_window_codec(const codec_ptr& inner, std::optional<std::int64_t> 
   return std::make_shared<codec>(codec_options{.kind = size_ms ? codec_kind::time_window : codec_kind::session_window,
                                                .inner = inner,
                                                .window_size_ms = size_ms.value_or(0)});
+}
+
+codec_ptr make_reencoding_codec(const codec_ptr& like) {
+  codec_options options = like->options();
+  options.reencodes = std::make_shared<std::atomic<bool>>(true);
+  return std::make_shared<codec>(std::move(options));
 }
 
 object encode_for_python(const codec_ptr& with, const object& value) {
@@ -181,7 +193,7 @@ result<void> codec::write(const void* value, std::vector<std::byte>& out) const 
   const auto add = [&](std::string_view text) { out.insert(out.end(), as_bytes(text).begin(), as_bytes(text).end()); };
   const datum& from = datum_at(value);
   try {
-    if (from.format != nullptr && !from.window && can_copy_bytes_of(*from.format)) {
+    if (can_copy(from)) {
       add(from.bytes);
     } else {
       add(encode(from));
@@ -206,6 +218,12 @@ bool codec::can_copy_bytes_of(const codec& other) const {
   if (this == &other) return true;
   if (has_functions()) return false;
   return is_json() ? other.is_json() : kind() == other.kind() && !other.has_functions();
+}
+
+bool codec::can_copy(const datum& value) const {
+  if (value.format == nullptr || value.window || !can_copy_bytes_of(*value.format)) return false;
+  if (!reencodes()) return true;
+  return !value.format->has_functions() && (!options_.canonical_key || is_canonical_scalar(value.bytes));
 }
 
 void codec::read(std::string_view bytes, datum& into) const {
@@ -260,7 +278,10 @@ std::string codec::encode(const datum& value) const {
   if (options_.inner) return encode_windowed(value);
   if (std::optional<std::string> bytes = convert_without_python(value)) return *std::move(bytes);
   const with_gil held;
-  const object given = to_python(&value);
+  object given = to_python(&value);
+  if (options_.canonical_key && reencodes() && !PyUnicode_Check(given.get()) && !PyLong_Check(given.get())) {
+    given = options_.canonical_key(given);
+  }
   return encode_object(has_functions() ? options_.before_write(given) : given);
 }
 
@@ -288,7 +309,7 @@ std::string codec::encode_windowed(const datum& key) const {
 
 std::optional<std::string> codec::convert_without_python(const datum& value) const {
   if (value.format == nullptr || value.window) return std::nullopt;
-  if (can_copy_bytes_of(*value.format)) return value.bytes;
+  if (can_copy(value)) return value.bytes;
   if (has_functions() || value.format->has_functions()) return std::nullopt;
   if (value.format->is_json() && kind() == codec_kind::text) {
     if (const auto text = plain_string(value.bytes)) return std::string(*text);
@@ -332,6 +353,7 @@ std::string codec::encode_object(const object& value) const {
 void bind_codecs(module_functions& to) {
   to.add<make_codec>("codec");
   to.add<make_window_codec>("window_codec");
+  to.add<make_reencoding_codec>("reencoding_codec");
   to.add<encode_for_python>("encode");
   to.add<decode_for_python>("decode");
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -78,6 +79,11 @@ struct codec_options {
   /// Of windows.
   std::shared_ptr<const codec> inner = {};
   std::int64_t window_size_ms = 0;
+  /// While this is true, bytes are copied only if decoding and encoding them is known to give an equal value, or for a
+  /// key the same bytes.
+  std::shared_ptr<const std::atomic<bool>> reencodes = {};
+  /// Of keys in plain JSON, with `reencodes`: returns the one object that stands for all keys that equal its argument.
+  object canonical_key = {};
 };
 
 /// The serde of a `datum`. It takes the GIL only where it needs Python.
@@ -95,6 +101,7 @@ class codec final : public streams::any_serde {
   [[nodiscard]] codec_kind kind() const { return options_.kind; }
   [[nodiscard]] bool is_json() const { return kind() == codec_kind::json || kind() == codec_kind::json_floats; }
   [[nodiscard]] bool has_functions() const { return static_cast<bool>(options_.after_read); }
+  [[nodiscard]] const codec_options& options() const { return options_; }
   /// Null unless the keys are windowed.
   [[nodiscard]] const std::shared_ptr<const codec>& inner() const { return options_.inner; }
 
@@ -108,6 +115,10 @@ class codec final : public streams::any_serde {
   void read_windowed(std::string_view bytes, datum& into) const;
   [[nodiscard]] std::string encode_windowed(const datum& key) const;
   [[nodiscard]] bool can_copy_bytes_of(const codec& other) const;
+  [[nodiscard]] bool reencodes() const {
+    return options_.reencodes && options_.reencodes->load(std::memory_order_relaxed);
+  }
+  [[nodiscard]] bool can_copy(const datum& value) const;
   [[nodiscard]] std::optional<std::string> convert_without_python(const datum& value) const;
   [[nodiscard]] std::string encode_object(const object& value) const;
 

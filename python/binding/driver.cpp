@@ -52,6 +52,10 @@ void restart_driver(const driver_ptr& driver) {
   driver->restart();
 }
 
+void close_driver(driver_ptr& driver) {
+  driver.reset();
+}
+
 }  // namespace
 
 void bind_driver(module_functions& to) {
@@ -62,6 +66,7 @@ void bind_driver(module_functions& to) {
   to.add<topics_of_driver>("driver_topics");
   to.add<advance_driver>("driver_advance");
   to.add<restart_driver>("driver_restart");
+  to.add<close_driver>("driver_close");
 }
 
 }  // namespace moldau::python

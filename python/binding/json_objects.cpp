@@ -24,7 +24,7 @@ object read_json_number(std::string_view json, bool uses_floats) {
   const auto read = std::from_chars(json.data(), end, whole);
   if (read.ptr == end && read.ec == std::errc()) return make_int(whole);
   if (read.ptr == end) return object::steal(PyLong_FromString(std::string(json).c_str(), nullptr, 10));
-  if (!uses_floats) return python_support().decimal(make_str(json));
+  if (!uses_floats) return python_support().json_number(make_str(json));
   double number = 0;
   if (std::from_chars(json.data(), end, number).ec != std::errc()) {
     throw streams::record_refused(errc::malformed, fmt::format("the number {:.40} doesn't fit in a float", json));

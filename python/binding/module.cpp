@@ -9,6 +9,7 @@ void set_support(const object& module) {
   all.describe_exception = module.attribute("describe_exception");
   all.make_error = module.attribute("make_error");
   all.decimal = module.attribute("Decimal");
+  all.json_number = module.attribute("JsonNumber");
   all.windowed = module.attribute("Windowed");
   all.deletion = module.attribute("DELETE");
   all.deep_copy = module.attribute("deepcopy");

@@ -83,6 +83,8 @@ inline int checked(int status) {
 /// The Python classes and functions that the binding uses: the names of `moldau.streams._support`.
 struct support {
   object decimal;
+  /// The subclass of it for JSON's numbers.
+  object json_number;
   object windowed;
   object deletion;
   object describe_exception;

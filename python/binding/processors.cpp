@@ -1,4 +1,7 @@
+#include <tuple>
+
 #include "python/binding/builder.hpp"
+#include "streams/operators/operator_time.hpp"
 
 /// The Processor API. Python sees a processor's context as a handle that works only during that processor's calls.
 namespace moldau::python {
@@ -39,13 +42,37 @@ streams::context& node_of(const context_token& token) {
   return *current_call.node;
 }
 
+/// A driver may be destroyed while an exception unwinds Python's stack, and no function can be called then.
+class saved_exception {
+ public:
+  saved_exception() { PyErr_Fetch(&type_, &value_, &traceback_); }
+  saved_exception(const saved_exception&) = delete;
+  saved_exception& operator=(const saved_exception&) = delete;
+  ~saved_exception() { PyErr_Restore(type_, value_, traceback_); }
+
+ private:
+  PyObject* type_ = nullptr;
+  PyObject* value_ = nullptr;
+  PyObject* traceback_ = nullptr;
+};
+
 class python_processor final : public streams::processor {
  public:
   explicit python_processor(function_ptr start) : start_(std::move(start)) {}
+  ~python_processor() override {
+    if (!close_) return;
+    try {
+      const call_scope scope({});
+      const saved_exception outer;
+      close_();
+    } catch (...) {
+      // Python has shut down. `close_` logs the processor's own exceptions.
+    }
+  }
 
   void init() override {
     const call_scope scope({.token = token_.id.get(), .node = &here()});
-    process_ = start_->callable(make_handle(token_));
+    std::tie(process_, close_) = argument<std::pair<object, object>>::from(start_->callable(make_handle(token_)));
   }
 
   void process(const streams::untyped_record& in) override {
@@ -60,15 +87,15 @@ class python_processor final : public streams::processor {
   function_ptr start_;
   context_token token_;
   object process_;
+  object close_;
 };
 
-/// `start` takes a context, and returns the function for the records.
+/// `start` takes a context, and returns the function for the records and the one that closes the processor.
 streams::flow_position add_python_processor(const streams::flow_position& from, const function_ptr& start,
-                                            bool keeps_key, const std::vector<std::string>& stores,
+                                            const std::string& kind, const std::vector<std::string>& stores,
                                             const std::string& name) {
   return streams::add_step(
-      from, keeps_key ? "KSTREAM-PROCESSVALUES-" : "KSTREAM-PROCESSOR-", name,
-      [start] { return std::make_unique<python_processor>(start); }, stores);
+      from, "KSTREAM-" + kind + "-", name, [start] { return std::make_unique<python_processor>(start); }, stores);
 }
 
 void forward_record(const context_token& token, bool keeps_key, const object& key, const object& value,
@@ -93,6 +120,20 @@ void forward_record(const context_token& token, bool keeps_key, const object& ke
   // Functions further down must not use this context.
   const call_scope scope({});
   node.forward(out);
+}
+
+/// Runs `work` for a record that a processor has kept in a store. A failure goes to the error policy as that record's.
+void run_for_stored(const context_token& token, const std::string& store, const std::optional<std::string>& key,
+                    const std::optional<std::string>& value, std::int64_t timestamp_ms, const text_headers& headers,
+                    const object& work) {
+  const auto view = [](const std::optional<std::string>& bytes) {
+    return bytes ? std::optional(as_bytes(*bytes)) : std::nullopt;
+  };
+  std::vector<header_view> views;
+  for (const auto& [name, bytes] : headers) views.push_back({name, view(bytes)});
+  const record_view bytes{.timestamp_ms = timestamp_ms, .key = view(key), .value = view(value), .headers = views};
+  streams::process_stored(streams::as_operator_context(node_of(token)), {.store = store, .bytes = bytes},
+                          [&] { work(); });
 }
 
 std::weak_ptr<streams::punctuation> schedule_punctuation(const context_token& token, std::int64_t every_ms,
@@ -164,6 +205,7 @@ object scan_rows(const context_token& token, const std::string& store, const std
 void bind_processors(module_functions& to) {
   to.add<add_python_processor>("process");
   to.add<forward_record>("forward");
+  to.add<run_for_stored>("run_for_stored");
   to.add<schedule_punctuation>("schedule");
   to.add<cancel_punctuation>("cancel");
   to.add<context_position>("position");

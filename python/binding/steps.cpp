@@ -222,6 +222,7 @@ void bind_steps(module_functions& to) {
   to.add<merge_streams>("merge");
   to.add<with_codecs>("with_codecs");
   to.add<repartition_stream>("repartition");
+  to.add<streams::gather_keys>("gather_keys");
   to.add<add_stream_sink>("sink");
   to.add<streams::stream_to_table>("to_table");
   to.add<streams::table_to_stream>("to_stream");

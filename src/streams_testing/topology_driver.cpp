@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdio>
 #include <deque>
 #include <map>
 
@@ -52,6 +53,12 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     if (!checked) throw std::invalid_argument(checked.error().message);
     streams::settle(flow_->parts());
     groups_ = streams::subtopologies_of(flow_->parts());
+    // A language binding has a log of its own.
+    if (!flow_->parts().interpreter) {
+      for (const std::string& warning : flow_->parts().warnings) {
+        fmt::print(stderr, "WARN {}: {}\n", options_.application_id, warning);
+      }
+    }
     start();
   }
 
@@ -70,6 +77,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     if (reader_of(topic) == nullptr) {
       throw std::invalid_argument(fmt::format("the topology doesn't read the topic {}", topic));
     }
+    idle_ms_ = 0;
     waiting_.push_back({.topic = std::string(topic), .record = std::move(record)});
     process_waiting();
   }
@@ -89,6 +97,14 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     wall_clock_ms_ += by.count();
     for (const auto& each : tasks_) finish_round(*each);
     process_waiting();
+    const streams::topology_parts& parts = flow_->parts();
+    idle_ms_ += by.count();
+    if (!parts.wall_clock_delay_ms || idle_ms_ < parts.watermark_idle_ms) return;
+    for (const auto& each : tasks_) {
+      each->announce_watermark(wall_clock_ms_ - *parts.wall_clock_delay_ms);
+      finish_round(*each);
+      process_waiting();
+    }
   }
 
   streams::state_store& store(std::string_view name) {
@@ -125,7 +141,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
       if (flow_->parts().at(node).pattern) pattern_readers_.emplace(node, &made);
     }
     for (const auto& [name, spec] : flow_->parts().stores) {
-      if (streams::state_store* store = made.find_store(name)) restore(*store, changelog_of(spec));
+      if (streams::state_store* store = made.find_store(name)) restore(*store, spec, made);
     }
     made.add_committed_times(operator_times_[group]);
     made.start();
@@ -146,14 +162,22 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
                                       : store.source_topic;
   }
 
-  void restore(streams::state_store& store, const std::string& changelog) {
-    for (const topic_record& each : changelogs_[changelog]) {
+  void restore(streams::state_store& store, const streams::store_spec& spec, task& owner) {
+    const task::input* const source = spec.source_topic.empty() ? nullptr : owner.find_input(spec.source_topic);
+    for (const topic_record& each : changelogs_[changelog_of(spec)]) {
       if (!each.key) continue;
       const std::vector<header_view> headers = views_of(each.headers);
-      store.restore({.key = as_bytes(*each.key),
-                     .value = view_of(each.value),
-                     .timestamp_ms = each.timestamp_ms,
-                     .headers = headers});
+      streams::changelog_record change{.key = as_bytes(*each.key),
+                                       .value = view_of(each.value),
+                                       .timestamp_ms = each.timestamp_ms,
+                                       .headers = headers};
+      if (source != nullptr) {
+        change.timestamp_ms = owner.time_if_readable(
+            *source, {.timestamp_ms = each.timestamp_ms, .key = change.key, .value = change.value, .headers = headers});
+        if (change.timestamp_ms < 0) continue;
+        change.key = task::rewrite_key(*source, change.key);
+      }
+      store.restore(change);
     }
   }
 
@@ -260,6 +284,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   [[nodiscard]] std::string dead_letter_topic() const override { return options_.dead_letter_topic; }
   void count_dropped(std::string_view, std::string_view) override {}
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return wall_clock_ms_; }
+  [[nodiscard]] std::int64_t time_max_ms() const override { return streams::plausible_time_max_ms; }
 
   result<void> send(const client::outgoing_record& record) override {
     sent_.push_back(
@@ -272,6 +297,8 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   std::shared_ptr<streams::topology> flow_;
   topology_driver_options options_;
   std::int64_t wall_clock_ms_;
+  /// How far the wall clock has moved since the last input.
+  std::int64_t idle_ms_ = 0;
   std::vector<streams::subtopology> groups_;
   std::deque<streams::rows_in_memory> rows_;
   std::deque<recorded_changes> logs_;

@@ -64,3 +64,8 @@ class PortableWheel(installed.InstalledWheel):
         output_of("mypy", "--strict", "--python-version", "3.11", "-p", "moldau", **self.options)
         (self.work / "user.py").write_text("import moldau\nport: str = moldau.Cluster().nodes[0].port\n")
         self.assertIn('expression has type "int"', output_of("mypy", "--strict", "user.py", status=1, **self.options))
+        (self.work / "flow.py").write_text("import dataclasses, moldau.streams as ms\n"
+                                           "@dataclasses.dataclass\nclass Order:\n    shop: str\n"
+                                           "ms.Builder().stream('in', value=Order).map_values(lambda order: order.shoq)\n")
+        self.assertIn('"Order" has no attribute "shoq"',
+                      output_of("mypy", "--strict", "--python-version", "3.11", "flow.py", status=1, **self.options))

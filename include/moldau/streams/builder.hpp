@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -115,6 +116,13 @@ class builder {
 
   /// A store for processors of one's own.
   void add_store(store_spec what) { in_->add_store(std::move(what)); }
+
+  /// As `topology::use_watermarks`.
+  void use_watermarks(std::chrono::milliseconds idle = std::chrono::seconds(10)) { in_->use_watermarks(idle); }
+  /// As `topology::close_windows_by_wall_clock`.
+  void close_windows_by_wall_clock(std::chrono::milliseconds delay) { in_->close_windows_by_wall_clock(delay); }
+  /// As `topology::send_late_records_to`.
+  void send_late_records_to(std::string topic) { in_->send_late_records_to(std::move(topic)); }
 
   /// As `topology::optimize`; the last call before the start.
   void optimize() { in_->optimize(); }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -92,6 +93,16 @@ class topology {
   /// one stream by the same new key share one topic. An application with state must not change between the two.
   /// `topology.optimization=all`
   MOLDAU_API void optimize();
+
+  /// Behind a repartition topic, a window closes only once every task that writes the topic has passed it. Otherwise
+  /// the fastest task closes it, and a backlog's other records are late. A task that has caught up and has written
+  /// nothing for `idle` isn't waited for. This also applies to `suppress` and to joins of streams.
+  MOLDAU_API void use_watermarks(std::chrono::milliseconds idle);
+  /// With watermarks: while a task and all tasks before it are idle, its windows close as if a record had come that is
+  /// `delay` older than the wall clock.
+  MOLDAU_API void close_windows_by_wall_clock(std::chrono::milliseconds delay);
+  /// Records whose windows have all closed go to this topic, as their task has read them. It isn't created.
+  MOLDAU_API void send_late_records_to(std::string topic);
 
   /// The next name that Kafka Streams would give: the prefix and a number of ten digits.
   [[nodiscard]] MOLDAU_API std::string next_name(std::string_view prefix);

@@ -13,7 +13,7 @@ from ._builder import Builder, OffsetReset
 from ._engine import CLOSE_TIMEOUT_MS, LOG, Engine, wait_for
 from ._errors import ErrorPolicy, StreamsError, native_policy
 from ._options import to_ms
-from ._queries import StoreReader
+from ._queries import Partitioner, StoreReader
 from ._signals import catching_stop_signals
 from ._tls import find_system_certificates
 
@@ -182,12 +182,16 @@ class Application:
         return Metrics(*(engine.last_metrics or _native.metrics(engine.instance)))
 
     def store(self, name: str, *, allow_stale: bool = False, timeout: timedelta = timedelta(seconds=5),
-              partition: int | None = None) -> StoreReader:
-        """A reader of a named store. `allow_stale` also reads standbys, and `partition` only that one."""
+              partition: int | None = None, partitioner: Partitioner = None) -> StoreReader:
+        """A reader of a named store. `allow_stale` also reads standbys, and `partition` only that one.
+
+        `partitioner` is the one that the store's input topic is written with, by librdkafka's name. The default is
+        Java's. confluent-kafka's default is "consistent_random".
+        """
         if to_ms(timeout) < 1 or (partition is not None and not 0 <= partition < 2**31):
             raise ValueError("a reader's timeout must be above 0, and its partition a partition's number")
         return StoreReader(lambda: self._started_engine().instance, name, self._graph.formats_of_store(name),
-                           name in self._graph.versioned_stores, allow_stale, to_ms(timeout), partition)
+                           name in self._graph.versioned_stores, allow_stale, to_ms(timeout), partition, partitioner)
 
     def _started_engine(self) -> Engine:
         if self._engine is None:

@@ -50,3 +50,4 @@ class Avro(Serde):
         with_floats = float_converter(text)
         super().__init__(Kind.BYTES, lambda data: read(_native.read_avro(avro(), data)),
                          lambda value: _native.write_avro(avro(), with_floats(write(value))))
+        self._has_several_encodings = bool(text and subject)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Literal
+from datetime import timedelta
+from typing import Any, Literal, overload
 
 from .. import _native
 from ._graph import Formats, Function, Graph
-from ._options import Store
+from ._options import Store, to_ms
 from ._serdes import JSON, TEXT, SerdeLike, as_serde
-from ._stream import Stream
+from ._stream import K, Stream, V
 from ._table import GlobalTable, Table
 
 OffsetReset = Literal["earliest", "latest", "none", None]
@@ -20,19 +21,33 @@ class Builder:
 
     `key` and `value` are the serdes of every topic and result that names none. Mistakes in the graph, such as a name
     that is used twice, are raised when an application or a driver starts.
+
+    Keys that are equal in Python get the same bytes: JSON is written compactly, with sorted members. With
+    `canonical_keys=False`, and in an application that has commits of release 0.5, keys keep the bytes that they came with.
     """
 
-    def __init__(self, *, key: SerdeLike = TEXT, value: SerdeLike = JSON) -> None:
-        self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)))
+    def __init__(self, *, key: SerdeLike = TEXT, value: SerdeLike = JSON, canonical_keys: bool = True) -> None:
+        self._graph = Graph(Formats(as_serde(key, TEXT), as_serde(value, JSON)), canonical_keys)
         self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
+
+    @overload
+    def stream(self, topics: str | Sequence[str], *, key: type[K], value: type[V], nulls: Literal[False] = False,
+               timestamp_of: Function | None = None, offset_reset: OffsetReset = None, name: str = "") -> Stream[K, V]: ...
+    @overload
+    def stream(self, topics: str | Sequence[str], *, key: SerdeLike = None, value: type[V], nulls: Literal[False] = False,
+               timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+               name: str = "") -> Stream[Any, V]: ...
+    @overload
+    def stream(self, topics: str | Sequence[str], *, key: SerdeLike = None, value: SerdeLike = None, nulls: bool = False,
+               timestamp_of: Function | None = None, offset_reset: OffsetReset = None, name: str = "") -> Stream: ...
 
     def stream(self, topics: str | Sequence[str], *, key: SerdeLike = None, value: SerdeLike = None, nulls: bool = False,
                timestamp_of: Function | None = None, offset_reset: OffsetReset = None, name: str = "") -> Stream:
         """Reads a topic, or several as one stream.
 
         With `nulls`, functions are called for null values too, with None. `timestamp_of` takes the value, or key and
-        value, and returns the event's time: ms since 1970, or a datetime with a time zone. `offset_reset` says where to
-        begin without a committed offset.
+        value, and returns the event's time: ms since 1970, or a datetime with a time zone. A null value that it isn't
+        called for gets its partition's time. `offset_reset` says where to begin without a committed offset.
         """
         names = [topics] if isinstance(topics, str) else list(topics)
         formats = self._formats(key, value)
@@ -64,10 +79,27 @@ class Builder:
 
     def add_store(self, store: Store | str, *, key: SerdeLike = None, value: SerdeLike = None) -> None:
         """Adds a key-value store for processors. With a `history` it is versioned."""
-        options = self._graph.store(store, self._formats(key, value))
+        formats = self._formats(key, value)
+        options = self._graph.store(store, formats)
         if not options.name or options.retention is not None:
             raise ValueError("a processor's store needs a name, and has no retention")
-        _native.add_store(self._graph.native, options)
+        _native.add_store(self._graph.native, options, formats.value._codec)
+
+    def use_watermarks(self, idle: timedelta = timedelta(seconds=10)) -> None:
+        """Behind a repartition topic, a window closes only once every task that writes the topic has passed it.
+
+        Otherwise the fastest task closes it, and a backlog's other records are late. A task that has caught up and has
+        written nothing for `idle` isn't waited for. This also applies to `suppress` and to joins of streams.
+        """
+        _native.use_watermarks(self._graph.native, to_ms(idle))
+
+    def close_windows_by_wall_clock(self, delay: timedelta) -> None:
+        """After `use_watermarks`: idle tasks close windows as if a record had come that is `delay` older than now."""
+        _native.close_by_wall_clock(self._graph.native, to_ms(delay))
+
+    def send_late_records_to(self, topic: str) -> None:
+        """Records whose windows have all closed go to this topic, as their task has read them. It must exist."""
+        _native.send_late_records(self._graph.native, topic)
 
     def optimize(self) -> None:
         """Saves internal topics, as `topology.optimization=all` does. Call it after the last step."""
@@ -96,4 +128,5 @@ class Builder:
         if pattern:
             self._graph.patterns[pattern] = formats
         time_of = None if timestamp_of is None else self._graph.function(timestamp_of, nulls=nulls)
-        return _native.source(topics, pattern, formats.key._codec, formats.value._codec, time_of, offset_reset)
+        keys = self._graph.keys(formats.key)
+        return _native.source(topics, pattern, keys._codec, formats.value._codec, time_of, offset_reset)

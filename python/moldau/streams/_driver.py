@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import re
 import threading
 from collections.abc import Iterable, Iterator
@@ -11,6 +12,7 @@ from typing import Any
 
 from .. import _native
 from ._builder import Builder
+from ._engine import LOG
 from ._errors import ErrorPolicy, OnError, StreamsError, native_policy
 from ._graph import Formats
 from ._options import to_ms
@@ -39,6 +41,8 @@ class TopologyDriver:
     Every topic has one partition, and a record is processed to its end before `send` returns. Keys and values use the
     serdes that the topology has for the topic, unless a call names others. A failure that would stop an application
     raises StreamsError. `start_ms` is the wall clock's first time.
+
+    As on an application's threads, functions see neither the caller's decimal context nor its context variables.
     """
 
     def __init__(self, flow: Builder, *, application_id: str = "test", start_ms: int = 0,
@@ -46,8 +50,12 @@ class TopologyDriver:
         self._graph = flow._graph
         self._now_ms = start_ms
         self._lock = threading.Lock()
-        self._driver = _native.driver(flow._graph.native, application_id, start_ms, native_policy(on_error),
-                                      dead_letter_topic)
+        self._is_closed = False
+        self._variables = contextvars.Context()
+        self._driver = self._variables.run(_native.driver, flow._graph.native, application_id, start_ms,
+                                           native_policy(on_error), dead_letter_topic)
+        for warning in _native.warnings(flow._graph.native):
+            LOG.warning("%s: %s", application_id, warning)
 
     def send(self, topic: str, key: object, value: object, timestamp_ms: int | None = None, *,
              headers: Headers = ()) -> None:
@@ -60,7 +68,8 @@ class TopologyDriver:
                    headers: Headers = ()) -> None:
         """As `send`, without serdes."""
         with self._exclusive() as driver:
-            _native.driver_send(driver, topic, key, value, self._now_ms if timestamp_ms is None else timestamp_ms, headers)
+            self._variables.run(_native.driver_send, driver, topic, key, value,
+                                self._now_ms if timestamp_ms is None else timestamp_ms, headers)
 
     def take(self, topic: str, *, key: SerdeLike = None, value: SerdeLike = None) -> list[Record]:
         """The records that were written to a topic since the last call. Internal topics count too."""
@@ -89,18 +98,28 @@ class TopologyDriver:
         """Moves the wall clock, and calls the punctuations that are due."""
         with self._exclusive() as driver:
             self._now_ms += to_ms(by)
-            _native.driver_advance(driver, to_ms(by))
+            self._variables.run(_native.driver_advance, driver, to_ms(by))
 
     def restart(self) -> None:
         """Discards the processors and restores the stores from their changelogs, as an instance does that takes over."""
         with self._exclusive() as driver:
-            _native.driver_restart(driver)
+            self._variables.run(_native.driver_restart, driver)
+
+    def close(self) -> None:
+        """Closes the processors, which otherwise happens when the driver is collected. No other call may follow."""
+        if self._is_closed:
+            return
+        with self._exclusive() as driver:
+            self._is_closed = True
+            self._variables.run(_native.driver_close, driver)
 
     @contextlib.contextmanager
     def _exclusive(self) -> Iterator[_native.Driver]:
         if not self._lock.acquire(blocking=False):
             raise StreamsError("the driver is busy: neither its topology's functions nor another thread may call it")
         try:
+            if self._is_closed:
+                raise StreamsError("the driver is closed")
             yield self._driver
         finally:
             self._lock.release()

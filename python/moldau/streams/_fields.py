@@ -6,18 +6,21 @@ field, an escape or a very long number.
 
 from __future__ import annotations
 
-import dataclasses
 import decimal
 import enum
+import inspect
 import operator
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from decimal import Decimal
 from fractions import Fraction
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
+from ._numbers import exact, from_numpy
 from ._serdes import JSON, JSON_FLOATS
 
 _REQUIRED = object()
+_NEEDS_PARENTHESES = "& and | combine conditions, each in parentheses: (field('a') > 1) & (field('b') > 1)"
+_PLAIN_TYPES = (str, bytes, int, float, Decimal, list, Mapping)
 _EXACT = decimal.Context(prec=1000, traps=[decimal.Inexact, decimal.InvalidOperation, decimal.Overflow])
 
 
@@ -56,16 +59,47 @@ class NativeStep:
         return self._function(*arguments)
 
     def __bool__(self) -> NoReturn:
-        raise TypeError("fields and conditions don't work with `and`, `or` or `not`: chain filters, or use a lambda")
+        raise TypeError("fields and conditions don't work with `and`, `or` or `not`: use &, | and ~ with parentheses, "
+                        "or chain filters")
+
+    def __and__(self, other: NativeStep) -> Condition:
+        if not isinstance(other, NativeStep):
+            raise TypeError(_NEEDS_PARENTHESES)
+        return _python_condition(lambda value: bool(self(value) and other(value)))
+
+    def __or__(self, other: NativeStep) -> Condition:
+        if not isinstance(other, NativeStep):
+            raise TypeError(_NEEDS_PARENTHESES)
+        return _python_condition(lambda value: bool(self(value) or other(value)))
+
+    def __rand__(self, other: object) -> NoReturn:
+        raise TypeError(_NEEDS_PARENTHESES)
+
+    __ror__ = __rand__
+
+    def __invert__(self) -> Condition:
+        return _python_condition(lambda value: not self(value))
 
 
 class Condition(NativeStep):
-    """A comparison of a field with a constant, for `filter` and `branch`."""
+    """A comparison of a field with a constant, for `filter` and `branch`. `&`, `|` and `~` combine conditions."""
 
 
-def _exact(value: Any) -> Any:
-    """A float stands for the decimal that it prints as, so that 0.1 equals JSON's 0.1."""
-    return Decimal(repr(value)) if isinstance(value, float) else value
+def _python_condition(test: Callable[[Any], bool]) -> Condition:
+    return Condition(Operation.NONE, (), test)
+
+
+def _checked_constant(constant: object) -> Any:
+    constant = from_numpy(constant)
+    if constant is not None and not isinstance(constant, (str, int, float, Decimal)):
+        raise TypeError(f"a field is compared with text, a number, a bool or None, not {constant!r}: use a lambda")
+    return exact(constant)
+
+
+def _attribute(value: object, name: str) -> Any:
+    """`_REQUIRED` if there is none. Methods, such as a tuple's `count`, aren't fields."""
+    found = _REQUIRED if isinstance(value, _PLAIN_TYPES) else getattr(value, name, _REQUIRED)
+    return _REQUIRED if inspect.isroutine(found) else found
 
 
 class Field(NativeStep):
@@ -76,8 +110,8 @@ class Field(NativeStep):
             for name in path:
                 if isinstance(value, Mapping) and name in value:
                     value = value[name]
-                elif dataclasses.is_dataclass(value) and hasattr(value, name):
-                    value = getattr(value, name)
+                elif (found := _attribute(value, name)) is not _REQUIRED:
+                    value = found
                 elif default is _REQUIRED:
                     raise KeyError(f"the value has no field {'.'.join(path)}")
                 else:
@@ -87,11 +121,16 @@ class Field(NativeStep):
         super().__init__(Operation.FIELD, path, read)
 
     def _compare(self, operation: Operation, compare: Callable[[Any, Any], Any], constant: object) -> Condition:
-        if constant is not None and not isinstance(constant, (str, int, float, Decimal)):
-            raise TypeError(f"a field is compared with text, a number, a bool or None, not {constant!r}: use a lambda")
-        other = _exact(constant)
-        return Condition(operation, self._path, lambda value: compare(_exact(self(value)), other),
+        other = _checked_constant(constant)
+        return Condition(operation, self._path, lambda value: compare(exact(self(value)), other),
                          JSON.encode(other) or b"null")
+
+    def isin(self, constants: Iterable[object]) -> Condition:
+        """Holds if the field equals one of the constants."""
+        if isinstance(constants, (str, bytes)):
+            raise TypeError(f"isin takes a list or a set: [{constants!r}]")
+        allowed = frozenset(map(_checked_constant, constants))
+        return _python_condition(lambda value: isinstance(found := exact(self(value)), Hashable) and found in allowed)
 
     def __eq__(self, constant: object) -> Condition:  # type: ignore[override]
         return self._compare(Operation.EQUAL, operator.eq, constant)
@@ -113,7 +152,7 @@ class Field(NativeStep):
 
 
 def field(*path: str, default: object = _REQUIRED) -> Field:
-    """A member of the value: `field("amount")`, or for a nested one `field("customer", "country")`.
+    """A member of a dict, or an attribute of any other value: `field("amount")`, or `field("customer", "country")`.
 
     Use it in place of a function: `filter(field("amount") > 100)`, `group_by(field("customer"))`. A record without the
     field fails with KeyError, unless there is a default.
@@ -124,9 +163,10 @@ def field(*path: str, default: object = _REQUIRED) -> Field:
 
 
 def _number(value: object) -> int | Decimal:
+    value = from_numpy(value)
     if isinstance(value, bool) or not isinstance(value, (int, float, Decimal)):
         raise TypeError(f"expected a number, not {value!r:.80}")
-    return Decimal(repr(value)) if isinstance(value, float) else value
+    return cast("int | Decimal", exact(value))
 
 
 def _add(one: int | Decimal, other: int | Decimal) -> int | Decimal:

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from .. import _native
 from ._fields import NativeStep, Operation
+from ._keys import KeySerde
 from ._options import Store, as_store
 from ._serdes import Serde
 
@@ -20,13 +21,14 @@ class Formats(NamedTuple):
     value: Serde
 
 
-def count_parameters(function: Function, least: int, most: int) -> int:
+def count_parameters(function: Function, least: int, most: int, *, is_awaited: bool = False) -> int:
     """The number of arguments to call a step's function with. Raises TypeError if no number in that range fits."""
     if not callable(function):
         raise TypeError(f"expected a function, not {function!r}")
     called = function if inspect.isroutine(function) else type(function).__call__
-    if inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(called) or inspect.isasyncgenfunction(function):
-        raise TypeError(f"{function!r} is async, and the engine can't await it")
+    is_async = inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(called)
+    if (is_async and not is_awaited) or inspect.isasyncgenfunction(function):
+        raise TypeError(f"{function!r} is async, and this step can't await it: use map_async")
     try:
         signature = inspect.signature(function)
     except ValueError:
@@ -43,14 +45,24 @@ def count_parameters(function: Function, least: int, most: int) -> int:
 
 
 class Graph:
-    def __init__(self, defaults: Formats) -> None:
-        self.native = _native.topology()
+    def __init__(self, defaults: Formats, canonical_keys: bool) -> None:
+        self.native = _native.topology(canonical_keys)
         self.defaults = defaults
         self.inputs: dict[str, Formats] = {}
         self.patterns: dict[str, Formats] = {}
         self.outputs: dict[str, Formats] = {}
         self.stores: dict[str, Formats] = {}
         self.versioned_stores: set[str] = set()
+        self.batch_steps = 0
+        self._key_serdes: dict[Serde, KeySerde] = {}
+
+    def keys(self, serde: Serde) -> Serde:
+        """The serde with which keys of this format go to topics and stores."""
+        if not serde._has_several_encodings:
+            return serde
+        if serde not in self._key_serdes:
+            self._key_serdes[serde] = KeySerde(self.native, serde)
+        return self._key_serdes[serde]
 
     def function(self, function: Function, arguments: int = 1, *, nulls: bool = False,
                  may_take_key: bool = True) -> _native.Function:
@@ -67,7 +79,7 @@ class Graph:
         """Remembers a named store's formats, for processors, queries and tests."""
         store = as_store(given)
         if store.name:
-            self.stores[store.name] = formats
+            self.stores[store.name] = Formats(self.keys(formats.key), formats.value)
             if store.history is not None:
                 self.versioned_stores.add(store.name)
         return store

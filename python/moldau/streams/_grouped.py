@@ -17,9 +17,18 @@ from ._table import Table
 Number = Union[str, Callable[[Any], Any], None]
 """The name of a field, a `field`, a function of the value, or None for the value itself."""
 
+# As `built_in_aggregate` in src/streams/topology/value_kinds.hpp.
+_BUILT_IN = {"count": 1, Operation.ADD: 2, Operation.MINIMUM: 3, Operation.MAXIMUM: 4, Operation.ADD_TO_MEAN: 5}
+
+
+def _remembered_as(aggregate: str | Operation, table: Table) -> Table:
+    """Commits record the aggregate, so that no other one continues its rows."""
+    _native.name_aggregate(table._rows, _BUILT_IN[aggregate])
+    return table
+
 
 def _with_numbers_like(values: Serde, exact: Table) -> Table:
-    """Python doesn't mix Decimal and float, so later steps get floats if the values had them. The store stays exact."""
+    """Later steps get floats if the values had them. The store stays exact."""
     return exact.map_values(AS_FLOATS, value=JSON_FLOATS) if reads_floats(values) else exact
 
 
@@ -42,8 +51,10 @@ class _Windowing:
         _native.copy_arguments(graph.native)
         return _Windowing(windows)
 
-    def result_key(self, key: Serde) -> Serde:
-        return key if self.windows is None else WindowedKeys(key, None if self.has_sessions else self.windows.length_ms)
+    def result_key(self, graph: Graph, key: Serde) -> Serde:
+        if self.windows is None:
+            return key
+        return WindowedKeys(graph.keys(key), None if self.has_sessions else self.windows.length_ms)
 
     def native(self, result_key: Serde) -> _native.Windows | None:
         if self.windows is None:
@@ -84,7 +95,7 @@ class GroupedStream:
 
     def count(self, store: Store | str = "") -> Table:
         """The number of records of each key, as INT64."""
-        return self._table("KSTREAM-AGGREGATE", _native.counting(INT64._codec), INT64, store)
+        return _remembered_as("count", self._table("KSTREAM-AGGREGATE", _native.counting(INT64._codec), INT64, store))
 
     def sum(self, of: Number = None, store: Store | str = "") -> Table:
         """The exact sum of a field, or of the values themselves, as JSON."""
@@ -100,7 +111,7 @@ class GroupedStream:
 
     def mean(self, of: Number = None, store: Store | str = "") -> Table:
         """The mean of a field, as a float. The store holds the exact `[sum, count]`."""
-        return self._fold(fold(Operation.ADD_TO_MEAN, of), MERGE_MEANS, store).map_values(FINISH_MEAN, value=JSON_FLOATS)
+        return self._fold(Operation.ADD_TO_MEAN, of, MERGE_MEANS, store).map_values(FINISH_MEAN, value=JSON_FLOATS)
 
     def reduce(self, join: Function, store: Store | str = "") -> Table:
         """Makes one value of all: `join(so_far, value)` returns the next."""
@@ -125,15 +136,15 @@ class GroupedStream:
         return CogroupedStream(self._graph, self._formats.key, ()).cogroup(self, add)
 
     def _fold_numbers(self, operation: Operation, of: Number, store: Store | str) -> Table:
-        return _with_numbers_like(self._formats.value, self._fold(fold(operation, of), fold(operation), store))
+        return _with_numbers_like(self._formats.value, self._fold(operation, of, fold(operation), store))
 
-    def _fold(self, add: Function, merge: Function, store: Store | str) -> Table:
-        how = _native.aggregating(JSON._codec, None, False, self._graph.function(add, 2), None,
+    def _fold(self, operation: Operation, of: Number, merge: Function, store: Store | str) -> Table:
+        how = _native.aggregating(JSON._codec, None, False, self._graph.function(fold(operation, of), 2), None,
                                   self._graph.function(merge, 2))
-        return self._table("KSTREAM-AGGREGATE", how, JSON, store)
+        return _remembered_as(operation, self._table("KSTREAM-AGGREGATE", how, JSON, store))
 
     def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str) -> Table:
-        formats = Formats(self._windowing.result_key(self._formats.key), value)
+        formats = Formats(self._windowing.result_key(self._graph, self._formats.key), value)
         rows = _native.aggregate(self._at, kind, how, self._windowing.native(formats.key),
                                  self._graph.store(store, formats))
         return Table(self._graph, rows, formats)
@@ -171,7 +182,8 @@ class CogroupedStream:
     def aggregate(self, first: object, store: Store | str = "", *, merge: Function | None = None,
                   value: SerdeLike = None) -> Table:
         """A table of the aggregates, as from `GroupedStream.aggregate`."""
-        formats = Formats(self._windowing.result_key(self._key), aggregate_serde(first, value, self._graph.defaults.value))
+        formats = Formats(self._windowing.result_key(self._graph, self._key),
+                          aggregate_serde(first, value, self._graph.defaults.value))
         how = _native.aggregating(formats.value._codec, formats.value.encode(first), False, None, None,
                                   self._windowing.merger(self._graph, merge))
         rows = _native.cogroup(self._inputs, how, self._windowing.native(formats.key), self._graph.store(store, formats))
@@ -188,12 +200,12 @@ class GroupedTable:
 
     def count(self, store: Store | str = "") -> Table:
         """The number of rows of each key, as INT64."""
-        return self._table("KTABLE-AGGREGATE", _native.counting(INT64._codec), INT64, store)
+        return _remembered_as("count", self._table("KTABLE-AGGREGATE", _native.counting(INT64._codec), INT64, store))
 
     def sum(self, of: Number = None, store: Store | str = "") -> Table:
         """The exact sum of a field of the rows, or of the rows themselves, as JSON."""
         exact = self.aggregate(None, fold(Operation.ADD, of), fold(Operation.SUBTRACT, of), store, value=JSON)
-        return _with_numbers_like(self._formats.value, exact)
+        return _with_numbers_like(self._formats.value, _remembered_as(Operation.ADD, exact))
 
     def reduce(self, add: Function, subtract: Function, store: Store | str = "") -> Table:
         """Makes one value of all rows of a key: `add(so_far, row)` and `subtract(so_far, old_row)` return the next."""

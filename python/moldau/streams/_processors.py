@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Any, Literal
 
 from .. import _native
+from ._engine import LOG
 from ._graph import Formats, Graph, count_parameters
 from ._options import to_ms
 from ._records import Headers, Record
@@ -161,12 +162,27 @@ class Processor(abc.ABC):
     def process(self, record: Record) -> None:
         """Called for each record. Results go to `self.context.forward`."""
 
+    def close(self) -> None:
+        """Called when the task ends, moves or starts over. The context no longer works, and exceptions are logged."""
+
+
+def _close(processor: Processor) -> None:
+    try:
+        count_parameters(processor.close, 0, 0)
+    except (AttributeError, TypeError):
+        # A member of that name with another purpose.
+        return
+    try:
+        processor.close()
+    except BaseException:
+        LOG.exception("%s.close failed", type(processor).__name__)
+
 
 def processor_starter(graph: Graph, make: Callable[[], Processor], keeps_key: bool) -> Callable[..., Any]:
     if isinstance(make, Processor):
         raise TypeError("every task needs its own processor: pass the class, or a function that makes one")
 
-    def start(handle: _native.Context) -> Callable[..., None]:
+    def start(handle: _native.Context) -> tuple[Callable[..., None], Callable[[], None]]:
         processor = make()
         count_parameters(processor.init, 0, 0)
         count_parameters(processor.process, 1, 1)
@@ -178,6 +194,6 @@ def processor_starter(graph: Graph, make: Callable[[], Processor], keeps_key: bo
             if run(Record(key, value, timestamp_ms, headers or ())) is not None:
                 raise TypeError("process must return None: pass results to self.context.forward")
 
-        return process
+        return process, lambda: _close(processor)
 
     return start

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from .. import _native
 from ._graph import Formats
@@ -16,6 +16,11 @@ from ._serdes import WindowedKeys
 
 # As `reader_kind` in moldau/streams/query_service.hpp.
 _KEY_VALUE, _WINDOW, _SESSION, _VERSIONED = range(4)
+
+Partitioner = Literal["murmur2", "murmur2_random", "consistent", "consistent_random", "fnv1a", "fnv1a_random", None]
+# As `partitioner` in moldau/client/producer.hpp. A random variant differs only for keys that a lookup can't place.
+_PARTITIONERS = {None: None, "murmur2": 1, "murmur2_random": 1, "consistent": 3, "consistent_random": 3, "fnv1a": 5,
+                 "fnv1a_random": 5}
 
 
 @dataclass(frozen=True)
@@ -51,7 +56,10 @@ class StoreReader:
     """
 
     def __init__(self, instance: Callable[[], _native.Instance], name: str, formats: Formats, is_versioned: bool,
-                 allow_stale: bool, timeout_ms: int, partition: int | None) -> None:
+                 allow_stale: bool, timeout_ms: int, partition: int | None, partitioner: Partitioner = None) -> None:
+        if partitioner not in _PARTITIONERS:
+            raise ValueError(f"partitioner is one of {list(_PARTITIONERS)}, not {partitioner!r}")
+        self._partitioner = _PARTITIONERS[partitioner]
         self._instance = instance
         self._windows = formats.key if isinstance(formats.key, WindowedKeys) else None
         self._formats = formats if self._windows is None else Formats(self._windows.inner, formats.value)
@@ -96,7 +104,7 @@ class StoreReader:
         data = encode_key(self._formats, key)
         partition = self._query.partition
         if partition is None:
-            partition = _native.partition_of(self._instance(), self._query.store, data)
+            partition = _native.partition_of(self._instance(), self._query.store, data, self._partitioner)
         return dataclasses.replace(self._query, first=data, last=data, partition=partition, **more)
 
     def _read(self, query: Query) -> Iterator[Record]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import functools
+import types
 import typing
 from collections.abc import Callable
 from decimal import Decimal
@@ -12,7 +13,8 @@ from typing import Any, Union
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
-from ._dataclasses import Convert, converter_of, plain_form
+from ._dataclasses import Convert, converter_of, is_model, is_record_type, is_union, plain_form
+from ._numbers import from_numpy
 
 
 class Kind(enum.IntEnum):
@@ -27,6 +29,8 @@ class Kind(enum.IntEnum):
 
 
 def _refuse_other_type(value: object) -> Any:
+    if (number := from_numpy(value)) is not value:
+        return number
     raise TypeError(f"plain JSON wouldn't give a {type(value).__name__} back: give this step a serde with key= or value=, "
                     "such as a dataclass or Json(set[str])")
 
@@ -34,7 +38,11 @@ def _refuse_other_type(value: object) -> Any:
 class Serde:
     """A format of keys or values. None is always Kafka's null, and never reaches a serde."""
 
+    # Whether it can read other bytes for a value than it writes. A serde that can't write has only bytes to copy.
+    _has_several_encodings = False
+
     def __init__(self, kind: Kind, read: Convert | None = None, write: Convert | None = None) -> None:
+        self._has_several_encodings = write is not None or kind in (Kind.JSON, Kind.JSON_FLOATS)
         self._codec = _native.codec(kind, read, write, _refuse_other_type)
 
     def encode(self, value: object) -> bytes | None:
@@ -49,6 +57,10 @@ class Serde:
         """For a topic that the application doesn't read back."""
         return self._codec
 
+    def _value_output_codec(self) -> _native.Codec:
+        """The same for values. A dataclass that is passed on is written as it is, not as the bytes that it came from."""
+        return _native.reencoding_codec(self._output_codec()) if self._has_several_encodings else self._output_codec()
+
     def _writes_like(self, other: Serde) -> bool:
         return self is other
 
@@ -56,8 +68,8 @@ class Serde:
 class Json(Serde):
     """JSON in UTF-8. Integers have any size, and other numbers are read as `Decimal`, or with `floats` as `float`.
 
-    `of` is a dataclass or another annotation, such as `set[str]`. Values are then checked and converted. Members of an
-    object that the dataclass lacks are ignored.
+    `of` is a dataclass, a pydantic model or another annotation, such as `set[str]`. Values are then checked and converted.
+    Members of an object that the dataclass lacks are ignored.
     """
 
     def __init__(self, of: Any = None, *, floats: bool = False) -> None:
@@ -101,12 +113,12 @@ FLOAT64 = Serde(Kind.FLOAT64)
 JSON = Json()
 JSON_FLOATS = Json(floats=True)
 
-SerdeLike = Union[Serde, type, None]
-"""A dataclass stands for `Json(that_class)`, and None for the step's default."""
+SerdeLike = Union[Serde, type, types.UnionType, None]
+"""A dataclass, pydantic model, NamedTuple, TypedDict or union stands for `Json(that_type)`, and None for the default."""
 
 
 @functools.cache
-def _json_of(kind: type) -> Json:
+def _json_of(kind: Any) -> Json:
     return Json(kind)
 
 
@@ -115,18 +127,23 @@ def as_serde(given: SerdeLike, default: Serde) -> Serde:
         return default
     if isinstance(given, Serde):
         return given
-    if isinstance(given, type) and dataclasses.is_dataclass(given):
+    if is_record_type(given) or is_union(given):
         return _json_of(given)
-    raise TypeError(f"a serde is a dataclass or a Serde, such as TEXT or JSON, not {given!r}")
+    raise TypeError(f"a serde is a dataclass or a similar class, a union, or a Serde, such as TEXT or JSON, not {given!r}")
+
+
+def _implies_serde(kind: object, default: Serde) -> bool:
+    """Plain JSON can write a NamedTuple or a TypedDict, and a default of another format may be able to write a model."""
+    return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or (is_model(kind) and isinstance(default, Json)))
 
 
 def result_serde(function: Callable[..., Any], given: SerdeLike, default: Serde) -> Serde:
-    """A function that is a dataclass, or is annotated to return one, needs no serde."""
+    """A function that is a dataclass or a pydantic model, or is annotated to return one, needs no serde."""
     if given is not None:
         return as_serde(given, default)
     try:
         returned = function if isinstance(function, type) else typing.get_type_hints(function).get("return")
-        return _json_of(returned) if isinstance(returned, type) and dataclasses.is_dataclass(returned) else default
+        return _json_of(returned) if _implies_serde(returned, default) else default
     except (NameError, TypeError):
         # The default serde refuses such a value if it is ever stored.
         return default
@@ -144,8 +161,8 @@ def _has_floats(value: object) -> bool:
 
 def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:
     """The serde that gives an aggregate back with the types of its first value."""
-    if given is None and (dataclasses.is_dataclass(first) or isinstance(first, Decimal)):
-        kind: type = type(first)
+    kind: type = Decimal if isinstance(first, Decimal) else type(first)
+    if given is None and (kind is Decimal or _implies_serde(kind, default)):
         return _json_of(kind)
     if given is None and _has_floats(first):
         return JSON_FLOATS

@@ -2,18 +2,34 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+import dataclasses
+import functools
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic, overload
 
 from .. import _native
+from ._batches import Batcher, BatchRule, compute_batch, compute_concurrently
 from ._graph import INNER, LEFT, OUTER, Formats, Function, Graph, count_parameters
 from ._grouped import GroupedStream
-from ._options import JoinWindows, Store, to_ms
+from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
-from ._records import Headers, RecordDetails
-from ._serdes import SerdeLike, as_serde, result_serde
+from ._records import Headers, Record, RecordDetails
+from ._serdes import INT64, JSON, SerdeLike, aggregate_serde, as_serde, result_serde
+from ._stateful import StatefulMapper
 from ._table import GlobalTable, Table
+
+# With the defaults, a plain `Stream` stays a complete annotation. Python has them from 3.13 on.
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    K = TypeVar("K", default=Any)
+    V = TypeVar("V", default=Any)
+    R = TypeVar("R")
+else:
+    from typing import TypeVar
+
+    K, V, R = TypeVar("K"), TypeVar("V"), TypeVar("R")
 
 
 def OTHERWISE(value: object) -> bool:
@@ -21,7 +37,7 @@ def OTHERWISE(value: object) -> bool:
     return True
 
 
-class Stream:
+class Stream(Generic[K, V]):
     """Records on their way: Kafka's KStream. Each step returns the next stream.
 
     A function takes `(value)` or `(key, value)`. It runs on the application's threads, and its exceptions go to
@@ -29,51 +45,139 @@ class Stream:
     and `peek` pass such a record on, and other steps drop it. A null key is None.
 
     `key=` and `value=` name the serdes of a step's results, which later topics and stores use. `name=` is the node's name
-    in `describe()`.
+    in `describe()`. For type checkers, `Stream[K, V]` has keys of `K` and values of `V`.
     """
 
     def __init__(self, graph: Graph, at: _native.Position, formats: Formats, nulls: bool,
                  changes_key: bool = False) -> None:
         self._graph = graph
-        self._at = _native.with_codecs(at, formats.key._codec, formats.value._codec, changes_key)
+        self._at = _native.with_codecs(at, graph.keys(formats.key)._codec, formats.value._codec, changes_key)
         self._formats = formats
         self._nulls = nulls
+
+    @overload
+    def filter(self, keep: Callable[[V], object], *, name: str = "") -> Stream[K, V]: ...
+    @overload
+    def filter(self, keep: Callable[[K, V], object], *, name: str = "") -> Stream[K, V]: ...
 
     def filter(self, keep: Function, *, name: str = "") -> Stream:
         """Keeps the records for which `keep` returns a true value."""
         return self._next(self._step("FILTER", keep, name), self._formats)
 
+    @overload
+    def map(self, change: Callable[[V], Any],
+            *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+    @overload
+    def map(self, change: Callable[[K, V], Any],
+            *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+
     def map(self, change: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream:
         """Replaces each record by the pair of key and value that `change` returns."""
         return self._next(self._step("MAP", change, name), self._new_formats(key, value), changes_key=True)
+
+    @overload
+    def map_values(self, change: Callable[[V], R], *, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
+    @overload
+    def map_values(self, change: Callable[[K, V], R], *, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
 
     def map_values(self, change: Function, *, value: SerdeLike = None, name: str = "") -> Stream:
         """Replaces each value and keeps the key, so that no repartition topic is needed. None makes a null."""
         return self._next(self._step("MAPVALUES", change, name), self._result_formats(change, value))
 
+    @overload
+    def flat_map(self, change: Callable[[V], Any],
+                 *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+    @overload
+    def flat_map(self, change: Callable[[K, V], Any],
+                 *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+
     def flat_map(self, change: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream:
         """Makes any number of records of each: `change` returns or yields pairs of key and value."""
         return self._next(self._step("FLATMAP", change, name), self._new_formats(key, value), changes_key=True)
+
+    @overload
+    def flat_map_values(self, change: Callable[[V], Iterable[R]],
+                        *, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
+    @overload
+    def flat_map_values(self, change: Callable[[K, V], Iterable[R]],
+                        *, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
 
     def flat_map_values(self, change: Function, *, value: SerdeLike = None, name: str = "") -> Stream:
         """Makes any number of records of each, with its key: `change` returns or yields their values."""
         formats = Formats(self._formats.key, as_serde(value, self._graph.defaults.value))
         return self._next(self._step("FLATMAPVALUES", change, name), formats)
 
+    def map_with_state(self, first: object, change: Function, store: Store | str, *, state: SerdeLike = None,
+                       value: SerdeLike = None, name: str = "") -> Stream[K, Any]:
+        """Replaces each value, with a state for each key that begins as a copy of `first`.
+
+        `change(state, value)` or `change(state, key, value)` returns a tuple of the new state and the result. The state
+        DELETE or None removes the key from the store. `state=` is the store's serde, as `value=` is for `aggregate`.
+        """
+        serde = aggregate_serde(first, state, self._graph.defaults.value)
+        options = as_store(store)
+        self._add_store(options, Formats(self._formats.key, serde))
+        make = functools.partial(StatefulMapper, change, count_parameters(change, 2, 3) == 3, options.name, serde,
+                                 serde.encode(first))
+        gathered = self._next(_native.gather_keys(self._at, options.name), self._formats)
+        return gathered.process_values(make, stores=[options.name], value=value, name=name)
+
+    def map_batches(self, change: Callable[[list[V]], Iterable[R]], *, size: int, wait: timedelta,
+                    store: Store | str = "", value: SerdeLike = None, name: str = "") -> Stream[K, R]:
+        """As `map_values`, for many records at once: `change` takes a list of values, and returns a result for each.
+
+        A task calls it once `size` records are waiting, or `wait` after the first of them by the wall clock. They wait
+        in `store`, and keep their order, keys, timestamps and headers. An exception fails every record of the batch.
+        """
+        count_parameters(change, 1, 1)
+        rule = BatchRule(functools.partial(compute_batch, change), size, wait, False, self._nulls)
+        return self._batched(rule, store, Formats(self._formats.key, as_serde(value, self._graph.defaults.value)), name)
+
+    def map_async(self, change: Callable[..., Awaitable[R]], *, concurrency: int = 16,
+                  wait: timedelta = timedelta(milliseconds=20), store: Store | str = "", value: SerdeLike = None,
+                  name: str = "") -> Stream[K, R]:
+        """As `map_values`, with an `async` function. Calls for one key never overlap, and the results keep their order.
+
+        Each task collects up to `concurrency` records, for `wait` at most, as `map_batches` does. Then it runs their
+        calls together, on an event loop that the whole process shares. Give the calls a timeout: the task waits for them.
+        """
+        takes_key = count_parameters(change, 1, 2, is_awaited=True) == 2
+
+        def call(record: Record) -> Awaitable[R]:
+            return change(record.key, record.value) if takes_key else change(record.value)
+
+        rule = BatchRule(functools.partial(compute_concurrently, call), concurrency, wait, True, self._nulls)
+        return self._batched(rule, store, self._result_formats(change, value), name)
+
+    @overload
+    def select_key(self, choose: Callable[[V], R], *, key: SerdeLike = None, name: str = "") -> Stream[R, V]: ...
+    @overload
+    def select_key(self, choose: Callable[[K, V], R], *, key: SerdeLike = None, name: str = "") -> Stream[R, V]: ...
+
     def select_key(self, choose: Function, *, key: SerdeLike = None, name: str = "") -> Stream:
         """Gives each record the key that `choose` returns."""
         formats = Formats(result_serde(choose, key, self._graph.defaults.key), self._formats.value)
         return self._next(self._step("KEY-SELECT", choose, name), formats, changes_key=True)
 
+    @overload
+    def peek(self, look: Callable[[V], object], *, name: str = "") -> Stream[K, V]: ...
+    @overload
+    def peek(self, look: Callable[[K, V], object], *, name: str = "") -> Stream[K, V]: ...
+
     def peek(self, look: Function, *, name: str = "") -> Stream:
         """Calls `look` for each record, and passes the record on."""
         return self._next(self._step("PEEK", look, name), self._formats)
+
+    @overload
+    def for_each(self, look: Callable[[V], object], *, name: str = "") -> None: ...
+    @overload
+    def for_each(self, look: Callable[[K, V], object], *, name: str = "") -> None: ...
 
     def for_each(self, look: Function, *, name: str = "") -> None:
         """Calls `look` for each record, as the last step."""
         self._step("FOREACH", look, name)
 
-    def branch(self, *conditions: Function) -> list[Stream]:
+    def branch(self, *conditions: Function) -> list[Stream[K, V]]:
         """Splits the stream: each record goes to the first condition that holds, or nowhere.
 
             large, small = orders.branch(field("amount") > 1000, OTHERWISE)
@@ -81,7 +185,7 @@ class Stream:
         names = ["0" if each is OTHERWISE else str(number) for number, each in enumerate(conditions, 1)]
         return self._split("", list(zip(names, conditions)))
 
-    def branch_as(self, name: str, conditions: Mapping[str, Function]) -> dict[str, Stream]:
+    def branch_as(self, name: str, conditions: Mapping[str, Function]) -> dict[str, Stream[K, V]]:
         """As `branch`, with names for the splitter and its branches."""
         return dict(zip(conditions, self._split(name, list(conditions.items()))))
 
@@ -96,7 +200,7 @@ class Stream:
         formats = Formats(as_serde(key, self._formats.key), as_serde(value, self._formats.value))
         return self._next(self._at, formats, changes_key=not formats.key._writes_like(self._formats.key))
 
-    def repartition(self, name: str = "", *, partitions: int | None = None) -> Stream:
+    def repartition(self, name: str = "", *, partitions: int | None = None) -> Stream[K, V]:
         """Sends the records through the internal topic `<application_id>-<name>-repartition`."""
         if partitions is not None and not 0 < partitions < 2**31:
             raise ValueError(f"a topic can't have {partitions} partitions")
@@ -138,6 +242,11 @@ class Stream:
     def group_by_key(self) -> GroupedStream:
         """Gathers the records of each key, for aggregates and windows."""
         return GroupedStream(self._graph, self._at, self._formats, self._nulls)
+
+    @overload
+    def group_by(self, choose: Callable[[V], object], *, key: SerdeLike = None, name: str = "") -> GroupedStream: ...
+    @overload
+    def group_by(self, choose: Callable[[K, V], object], *, key: SerdeLike = None, name: str = "") -> GroupedStream: ...
 
     def group_by(self, choose: Function, *, key: SerdeLike = None, name: str = "") -> GroupedStream:
         """Gathers the records by the key that `choose` returns."""
@@ -187,7 +296,8 @@ class Stream:
 
     def _sink(self, topic: str | Function, key: SerdeLike, value: SerdeLike, name: str) -> Formats:
         formats = Formats(as_serde(key, self._formats.key), as_serde(value, self._formats.value))
-        at = _native.with_codecs(self._at, formats.key._output_codec(), formats.value._output_codec(), False)
+        keys = self._graph.keys(formats.key)
+        at = _native.with_codecs(self._at, keys._output_codec(), formats.value._value_output_codec(), False)
         _native.sink(at, topic, name)
         return formats
 
@@ -198,7 +308,26 @@ class Stream:
         # A processor may forward one object several times, or keep it.
         _native.copy_arguments(self._graph.native)
         start = self._graph.function(processor_starter(self._graph, processor, keeps_key), nulls=self._nulls)
-        return _native.process(self._at, start, keeps_key, stores, name)
+        return _native.process(self._at, start, "PROCESSVALUES" if keeps_key else "PROCESSOR", stores, name)
+
+    def _batched(self, rule: BatchRule, store: Store | str, formats: Formats, name: str) -> Stream:
+        if not isinstance(rule.size, int) or rule.size < 1 or to_ms(rule.wait) < 1:
+            raise ValueError("the number of records and the time to wait must be above 0")
+        options = as_store(store)
+        if not options.name:
+            options = dataclasses.replace(options, name=f"BATCH-{self._graph.batch_steps}")
+            self._graph.batch_steps += 1
+        self._add_store(options, Formats(INT64, JSON))
+        _native.copy_arguments(self._graph.native)
+        waiting = Formats(self._graph.keys(self._formats.key), self._formats.value)
+        make = functools.partial(Batcher, rule, options.name, waiting)
+        start = self._graph.function(processor_starter(self._graph, make, False), nulls=True)
+        return self._next(_native.process(self._at, start, "BATCH", [options.name], name), formats)
+
+    def _add_store(self, options: Store, formats: Formats) -> None:
+        if not options.name or options.retention is not None or options.history is not None:
+            raise ValueError("this step's store needs a name, and has neither a retention nor a history")
+        _native.add_store(self._graph.native, self._graph.store(options, formats), formats.value._codec)
 
     def _join(self, kind: int, other: Stream | Table | GlobalTable, make: Function, windows: JoinWindows | None,
               on: Function | None, grace: timedelta | None, value: SerdeLike, name: str, store: str) -> Stream:

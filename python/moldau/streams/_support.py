@@ -9,9 +9,10 @@ from decimal import Decimal
 
 from .. import _native
 from ._errors import describe_exception, make_error
+from ._numbers import JsonNumber
 from ._records import Windowed
 
-__all__ = ["DELETE", "Decimal", "Windowed", "deepcopy", "describe_exception", "make_error", "to_epoch_ms"]
+__all__ = ["DELETE", "Decimal", "JsonNumber", "Windowed", "deepcopy", "describe_exception", "make_error", "to_epoch_ms"]
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 

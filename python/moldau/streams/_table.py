@@ -47,8 +47,9 @@ class Table:
         """Regroups the rows: `choose` returns a pair of the new key and value."""
         from ._grouped import GroupedTable
         formats = Formats(as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value))
-        at = _native.regroup(self._rows, self._graph.function(choose), formats.key._codec, name)
-        return GroupedTable(self._graph, _native.with_codecs(at, formats.key._codec, formats.value._codec, False), formats)
+        keys = self._graph.keys(formats.key)._codec
+        at = _native.regroup(self._rows, self._graph.function(choose), keys, name)
+        return GroupedTable(self._graph, _native.with_codecs(at, keys, formats.value._codec, False), formats)
 
     def suppress(self, until: Suppression, *, name: str = "") -> Table:
         """Holds changes back, so that fewer come out: see `until_window_closes` and `until_time_limit`."""

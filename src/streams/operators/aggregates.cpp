@@ -27,15 +27,16 @@ class stream_aggregator final : public processor {
     if (in.key == nullptr || in.value == nullptr) return here().drop("its key or value is null");
     untyped_record out = in;
     std::int64_t stored_ms = -1;
-    if (rows_->get(in.key, *aggregate_, stored_ms)) {
-      out.timestamp_ms = std::max(in.timestamp_ms, stored_ms);
-    } else if (how_.begin) {
-      how_.begin(*aggregate_);
-    }
-    // The first update's old value is what the aggregate began with, as in Kafka Streams without caches.
+    const bool found = rows_->get(in.key, *aggregate_, stored_ms);
+    // A new key has no old row: the starting value was never forwarded.
     if (state_.sends_old_values) {
       old_->assign(aggregate_->get());
       out.old_value = old_->get();
+    }
+    if (found) {
+      out.timestamp_ms = std::max(in.timestamp_ms, stored_ms);
+    } else if (how_.begin) {
+      how_.begin(*aggregate_);
     }
     how_.add(*aggregate_, in);
     out.value = aggregate_->get();
@@ -204,6 +205,7 @@ table_position aggregated_table(const flow_position& at, const std::shared_ptr<t
   if (const auto added = at.in->parts().nodes.find(at.node); added != at.in->parts().nodes.end()) {
     added->second.results = {.store = state->store, .key = at.key, .value = at.value};
   }
+  at.in->parts().contents[state->store].values = at.value;
   return {.at = at, .rows = std::make_shared<stored_table>(at, state)};
 }
 

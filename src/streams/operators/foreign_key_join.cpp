@@ -86,8 +86,8 @@ class subscription_sender final : public processor {
       old_key = foreign_key_of(in.key, in.old_value, *old_key_);
     } catch (...) {
       if (is_broken_invariant()) throw;
-      // The old row was skipped for this failure, or is an aggregate's initial value: this update isn't to blame. An
-      // earlier row's result may remain, so a response is needed. That row's subscription gives only stale responses.
+      // The old row was skipped for this failure, so this update isn't to blame. An earlier row's result may remain, so
+      // a response is needed. That row's subscription gives only stale responses.
       is_old_key_unknown = true;
     }
     const void* new_key = foreign_key_of(in.key, in.value, *new_key_);

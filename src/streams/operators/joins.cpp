@@ -72,15 +72,16 @@ class joining_side final : public processor {
     partners_ = &here().store<window_store>(is_left_ ? join_->right_store : join_->left_store);
     if (join_->kept_store.empty()) return;
     kept_ = &here().store<unmatched_records>(join_->kept_store);
+    node_ = &as_operator_context(here());
     time_ms_ = find_operator_time(here(), join_->kept_store);
   }
 
   void process(const untyped_record& in) override {
-    if (kept_ != nullptr) kept_->see(*time_ms_ = std::max(*time_ms_, in.timestamp_ms));
+    if (kept_ != nullptr) kept_->see(*time_ms_ = std::max(*time_ms_, std::min(in.timestamp_ms, node_->watermark_ms())));
     if (may_stay_alone_ && in.key == nullptr && in.value != nullptr) return forward_alone(in);
     if (in.key == nullptr || in.value == nullptr) return here().drop("its key or value is null");
     // Late records move no time, so they make none of the others due.
-    if (kept_ != nullptr && in.timestamp_ms == kept_->time_ms()) forward_closed(in);
+    if (kept_ != nullptr && in.timestamp_ms >= kept_->time_ms()) forward_closed(in);
 
     const bytes_view key = *key_.write(in.key);
     const std::int64_t from_ms = std::max(std::int64_t{0}, add_saturated(in.timestamp_ms, -back_ms_));
@@ -154,6 +155,7 @@ class joining_side final : public processor {
   std::unique_ptr<any_value> result_;
   window_store* partners_ = nullptr;
   unmatched_records* kept_ = nullptr;
+  const operator_context* node_ = nullptr;
   /// Shared by both sides, as `kept_` is.
   std::int64_t* time_ms_ = nullptr;
 };

@@ -6,7 +6,9 @@
 #include "streams/operators/join_buffer.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
+#include "streams/operators/shared_source_join.hpp"
 #include "streams/operators/skipped_rows.hpp"
+#include "streams/operators/table_join.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -52,23 +54,6 @@ class row_joiner final : public processor {
   std::unique_ptr<any_value> row_;
   std::unique_ptr<any_value> result_;
   std::unique_ptr<row_reader> reader_;
-};
-
-/// What the nodes of a join of two tables know.
-struct table_join {
-  value_joiner how;
-  join_kind kind = join_kind::inner;
-  std::shared_ptr<table_rows> left;
-  std::shared_ptr<table_rows> right;
-
-  /// The joined row, or null if there is none. `from_right`: for an update of the right table, which a left join
-  /// answers as long as there is a left row.
-  const void* join(const void* key, const void* left_row, const void* right_row, any_value& room) const {
-    const bool has_result = kind == join_kind::inner  ? left_row != nullptr && right_row != nullptr
-                            : kind == join_kind::left ? left_row != nullptr
-                                                      : left_row != nullptr || right_row != nullptr;
-    return has_result ? how.join(key, left_row, right_row, room) : nullptr;
-  }
 };
 
 /// KTableKTable{Inner,Left,Right,Outer}Join: joins the updates of one table with the other's row.
@@ -303,21 +288,32 @@ table_position join_tables(const table_position& left, const table_position& rig
   const auto join = std::make_shared<const table_join>(
       table_join{.how = std::move(how), .kind = kind, .left = left.rows, .right = right.rows});
   const auto state = std::make_shared<table_state>(table_state{.store = options.name});
-  in.add_processor(this_name,
-                   check_key_bytes([join, state] { return std::make_unique<joining_table>(join, true, *state); },
-                                   {left.at, right.at}),
-                   {left.at.node}, right.rows->stores());
-  in.add_processor(other_name,
-                   check_key_bytes([join, state] { return std::make_unique<joining_table>(join, false, *state); },
-                                   {left.at, right.at}),
-                   {right.at.node}, left.rows->stores());
+  const std::vector<std::string> right_stores = right.rows->stores();
+  const std::vector<std::string> left_stores = left.rows->stores();
+  const bool is_shared = have_shared_source(left, right);
+  if (is_shared) {
+    left.rows->send_old_values(true);
+    right.rows->send_old_values(true);
+  }
+  const auto supply_side = [&](bool is_left) {
+    const auto make = [join, state, is_shared, is_left]() -> std::unique_ptr<processor> {
+      if (is_shared) return make_shared_source_side(*join, is_left);
+      return std::make_unique<joining_table>(join, is_left, *state);
+    };
+    return check_key_bytes(make, {left.at, right.at});
+  };
+  in.add_processor(this_name, supply_side(true), {left.at.node}, right_stores);
+  in.add_processor(other_name, supply_side(false), {right.at.node}, left_stores);
   const flow_position at{.in = left.at.in, .node = merge, .key = left.at.key, .value = std::move(value)};
   const std::vector<std::string> stores = add_named_store(at, options);
-  in.add_processor(
-      merge, [key = at.key, stored = at.value, state] { return std::make_unique<joined_rows>(key, stored, *state); },
-      {this_name, other_name}, stores);
+  const auto make_merge = [join, key = at.key, stored = at.value, state, is_shared] {
+    std::unique_ptr<processor> joined = std::make_unique<joined_rows>(key, stored, *state);
+    return is_shared ? make_shared_source_merger(join, key, *state, std::move(joined)) : std::move(joined);
+  };
+  in.add_processor(merge, make_merge, {this_name, other_name}, stores);
   if (const auto added = in.parts().nodes.find(merge); added != in.parts().nodes.end()) {
     added->second.joins_tables = true;
+    added->second.joins_after_record = is_shared;
   }
   joined_table rows(join, state);
   if (stores.empty()) return {.at = at, .rows = std::make_shared<joined_table>(std::move(rows))};

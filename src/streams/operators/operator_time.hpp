@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <map>
 #include <string_view>
@@ -47,6 +48,16 @@ class operator_context : public context {
   /// From now on a failure makes this the dead letter, and not the input record. Null ends that. Returns the one
   /// before.
   virtual const stored_record* set_stored_record(const stored_record* record) = 0;
+  /// An operator's time must not pass this, because earlier records may still come. It may go back.
+  [[nodiscard]] virtual std::int64_t watermark_ms() const = 0;
+  /// For `init`. `listener` is called between two records when the watermark may have moved. If windows close by the
+  /// wall clock, it gets the time of a record that it should take as seen, and otherwise -1.
+  virtual void on_watermark(std::function<void(std::int64_t seen_ms)> listener) = 0;
+  /// As `drop`, for a record whose windows have all closed.
+  virtual void drop_late(std::string_view why) = 0;
+  /// Calls `work` once, when the current record or punctuation has reached all nodes. Nodes take their turns in the
+  /// topology's order, and each may have one call pending. `work` must not throw.
+  virtual void call_after_record(std::function<void()> work) = 0;
 
   /// In a catch block: passes the exception to the error handler, as if it had left `process`. Unless the handler skips
   /// the record, `forward` does nothing from now on.

@@ -26,6 +26,10 @@ class session_aggregator final : public processor {
     rows_ = &here().store<session_store>(state_.store);
     clock_.init(here(), state_, 0, open_ms_);
     if (what_.emits_on_close) closer_.emplace(what_, state_.store).load(*rows_, clock_.open_end_ms());
+    as_operator_context(here()).on_watermark([this](std::int64_t seen_ms) {
+      const std::int64_t closed_ms = clock_.follow_watermark(seen_ms);
+      if (closer_) closer_->emit_closed(here(), closed_ms, {});
+    });
   }
 
   void process(const untyped_record& in) override {
@@ -52,17 +56,19 @@ class session_aggregator final : public processor {
       read_stored(*other_, each.value);
       what_.merge(*aggregate_, other_->get());
     }
-    if (end_ms < closed_ms) return here().drop("its session has closed");
+    if (end_ms < closed_ms) return as_operator_context(here()).drop_late("its session has closed");
     // Before anything is removed: the function or the serde may refuse the record.
     what_.how.add(*aggregate_, in);
     const std::optional<bytes_view> value = value_.write(aggregate_->get());
     // One that keeps its bounds is written over.
-    if (start_ms != now || end_ms != now) {
+    const bool is_overwritten = start_ms == now && end_ms == now;
+    if (!is_overwritten) {
       for (const found_session& each : found_) remove(in, key, each);
     }
     rows_->put(key, start_ms, end_ms, value, now);
     if (closer_) return closer_->add(key, start_ms, end_ms);
-    forward_session(in, aggregate_->get(), nullptr, start_ms, end_ms);
+    const void* const old_value = is_overwritten && !found_.empty() ? old_value_of(found_.front()) : nullptr;
+    forward_session(in, aggregate_->get(), old_value, start_ms, end_ms);
   }
 
  private:
@@ -75,12 +81,13 @@ class session_aggregator final : public processor {
   void remove(const untyped_record& in, bytes_view key, const found_session& session) {
     rows_->put(key, session.start_ms, session.end_ms, {}, in.timestamp_ms);
     if (closer_) return closer_->remove(key, session.start_ms, session.end_ms);
-    const void* old_value = nullptr;
-    if (state_.sends_old_values) {
-      read_stored(*other_, session.value);
-      old_value = other_->get();
-    }
-    forward_session(in, nullptr, old_value, session.start_ms, session.end_ms);
+    forward_session(in, nullptr, old_value_of(session), session.start_ms, session.end_ms);
+  }
+
+  const void* old_value_of(const found_session& session) {
+    if (!state_.sends_old_values) return nullptr;
+    read_stored(*other_, session.value);
+    return other_->get();
   }
 
   void forward_session(const untyped_record& in, const void* value, const void* old_value, std::int64_t start_ms,

@@ -24,7 +24,8 @@ class sliding_aggregator final : public window_aggregator {
   void process(const untyped_record& in) override {
     if (in.key == nullptr || in.value == nullptr) return here().drop("its key or value is null");
     closed_ms_ = advance_time(in, add_saturated(difference_ms_, 1));
-    if (in.timestamp_ms + difference_ms_ < closed_ms_) return here().drop("its window has closed");
+    if (in.timestamp_ms + difference_ms_ < closed_ms_)
+      return as_operator_context(here()).drop_late("its window has closed");
     key_bytes_ = *key_.write(in.key);
     found_.clear();
     const bool is_early = in.timestamp_ms < difference_ms_;
@@ -77,7 +78,11 @@ class sliding_aggregator final : public window_aggregator {
         break;
       }
     }
-    if (previous && !has_window(*previous + 1) && *previous + 1 + difference_ms_ >= now) update_new(in, *previous + 1);
+    if (previous && !has_window(*previous + 1) && *previous + 1 + difference_ms_ >= now) {
+      update_new(in, *previous + 1);
+      // This may be the window that ends at the record too. Kafka Streams sends it twice, but it is only one new row.
+      has_left_window |= state_.sends_old_values && *previous + 1 + difference_ms_ == now;
+    }
     if (!has_left_window) {
       const bool has_company = previous && now - difference_ms_ <= *previous;
       if (has_company) {
@@ -123,7 +128,7 @@ class sliding_aggregator final : public window_aggregator {
 
   void update_found(const untyped_record& in, const found_window& window) {
     read_stored(*aggregate_, window.value);
-    update_open(in, window.start_ms, window.last_ms);
+    update_open(in, window.start_ms, window.last_ms, /*is_new_window=*/false);
   }
   /// Begins a window with what another holds.
   void update_copy(const untyped_record& in, const found_window& from, std::int64_t start_ms) {
@@ -137,12 +142,12 @@ class sliding_aggregator final : public window_aggregator {
   void begin_window(const untyped_record& in, std::int64_t start_ms) {
     const std::int64_t end_ms = start_ms + difference_ms_;
     if (end_ms >= closed_ms_) note_new_window(key_bytes_, start_ms, end_ms);
-    update_open(in, start_ms, in.timestamp_ms);
+    update_open(in, start_ms, in.timestamp_ms, /*is_new_window=*/true);
   }
-  void update_open(const untyped_record& in, std::int64_t start_ms, std::int64_t stored_ms) {
+  void update_open(const untyped_record& in, std::int64_t start_ms, std::int64_t stored_ms, bool is_new_window) {
     const std::int64_t end_ms = start_ms + difference_ms_;
     if (end_ms < closed_ms_) return here().drop("its window has closed");
-    update(in, key_bytes_, start_ms, end_ms, stored_ms);
+    update(in, key_bytes_, start_ms, end_ms, stored_ms, is_new_window);
   }
 
   /// The window right behind the record begins with what a later record has left in `from`.

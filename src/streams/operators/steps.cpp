@@ -21,6 +21,17 @@ bool is_numbered(std::string_view name) {
          std::ranges::all_of(name.substr(name.size() - digits), [](char c) { return c >= '0' && c <= '9'; });
 }
 
+/// Kafka Streams doesn't repartition before a processor either, and some processors keep rows by another key.
+void warn_of_changed_key(topology_parts& parts, const std::string& node, const std::vector<std::string>& stores) {
+  for (const std::string& store : stores) {
+    if (std::ranges::count(parts.globals, store, &global_store_spec::store) > 0) continue;
+    parts.warnings.push_back(
+        fmt::format("{} uses store {} after a step that may have changed the key, so one key's records may reach "
+                    "different tasks, each with its own rows: call repartition() before it",
+                    node, store));
+  }
+}
+
 }  // namespace
 
 void store_options::apply_to(store_spec& spec) const {
@@ -65,6 +76,8 @@ flow_position add_step(const flow_position& from, std::string_view prefix, std::
   flow_position next = from;
   next.node = name_step(*from.in, prefix, std::move(name));
   if (prefix == "KTABLE-SELECT-") make = regroup_without_skipped_rows(std::move(make));
+  if (from.key_changed && prefix.starts_with("KSTREAM-PROCESS"))
+    warn_of_changed_key(from.in->parts(), next.node, stores);
   from.in->add_processor(next.node, std::move(make), {from.node}, std::move(stores));
   return next;
 }

@@ -40,13 +40,14 @@ class change_holder final : public processor {
   void init() override {
     held_ = &here().store<held_changes>(rule_->store);
     time_ms_ = find_operator_time(here(), rule_->store);
+    node_ = &as_operator_context(here());
+    node_->on_watermark([this](std::int64_t seen_ms) { forward_due(seen_ms); });
   }
 
   void process(const untyped_record& in) override {
-    *time_ms_ = std::max(*time_ms_, in.timestamp_ms);
     held_->hold(rule_->end_of ? rule_->end_of(in.key) : in.timestamp_ms, *key_bytes_.write(in.key),
                 value_bytes_.write(in.value), old_value_bytes_.write(in.old_value), in, here().origin());
-    while (!held_->is_empty() && held_->first_due_ms() <= *time_ms_ - rule_->wait_ms) forward_first();
+    forward_due(in.timestamp_ms);
     while (is_full()) {
       if (rule_->end_of) {
         return here().fail(
@@ -58,6 +59,12 @@ class change_holder final : public processor {
   }
 
  private:
+  void forward_due(std::int64_t timestamp_ms) {
+    seen_ms_ = std::max(seen_ms_, timestamp_ms);
+    *time_ms_ = std::max(*time_ms_, std::min(seen_ms_, node_->watermark_ms()));
+    while (!held_->is_empty() && held_->first_due_ms() <= *time_ms_ - rule_->wait_ms) forward_first();
+  }
+
   [[nodiscard]] bool is_full() const {
     return (rule_->max_records && held_->count() > *rule_->max_records) ||
            (rule_->max_bytes && held_->size_bytes() > *rule_->max_bytes);
@@ -77,7 +84,8 @@ class change_holder final : public processor {
     process_stored(as_operator_context(here()), {.store = rule_->store, .bytes = bytes}, [&] {
       read_stored(*key_, as_bytes(first.key));
       read_stored(*value_, view(first.value));
-      read_stored(*old_value_, view(first.old_value));
+      // Later steps never saw the rows in between.
+      read_stored(*old_value_, view(first.prior_value));
       forward({.key = key_->get(),
                .value = value_->get(),
                .old_value = old_value_->get(),
@@ -94,7 +102,10 @@ class change_holder final : public processor {
   std::unique_ptr<any_value> value_;
   std::unique_ptr<any_value> old_value_;
   held_changes* held_ = nullptr;
+  operator_context* node_ = nullptr;
   std::int64_t* time_ms_ = nullptr;
+  /// The highest timestamp since the task's start.
+  std::int64_t seen_ms_ = -1;
 };
 
 /// As others see the table: a row whose change is held back is still the one before it.

@@ -93,6 +93,7 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
       added->second.results = {.store = state->store, .key = what.result_key, .value = what.how.value};
     }
   }
+  in->parts().contents[state->store].values = what.how.value;
   return {.at = {.in = in, .node = node, .key = what.result_key, .value = what.how.value},
           .rows = std::make_shared<windowed_table>(state, what.result_key, what.how.value)};
 }
@@ -101,6 +102,7 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
 
 void window_clock::init(context& node, const windowed_state& state, std::int64_t size_ms, std::int64_t wait_ms) {
   operator_context& here = as_operator_context(node);
+  node_ = &here;
   own_ = &here.time_of_operator(state.input ? fmt::format("{}/{}", state.store, *state.input) : state.store);
   shared_ = state.has_time_per_input ? own_ : &here.time_of_operator(state.store);
   size_ms_ = size_ms;
@@ -118,8 +120,9 @@ std::int64_t window_clock::open_end_ms() const {
 }
 
 std::int64_t window_clock::advance(std::int64_t timestamp_ms) {
-  const auto move = [timestamp_ms](operator_time& time, std::int64_t lag_ms) {
-    time.time_ms = std::max(time.time_ms, timestamp_ms);
+  seen_ms_ = std::max(seen_ms_, timestamp_ms);
+  const auto move = [now_ms = std::min(seen_ms_, node_->watermark_ms())](operator_time& time, std::int64_t lag_ms) {
+    time.time_ms = std::max(time.time_ms, now_ms);
     time.open_from_ms = std::max(time.open_from_ms, add_saturated(time.time_ms, -lag_ms));
   };
   move(*own_, own_lag_ms_);
@@ -143,6 +146,10 @@ void window_aggregator::init() {
 void window_aggregator::watch_closing(std::int64_t size_ms, std::int64_t wait_ms) {
   clock_.init(here(), state_, size_ms, wait_ms);
   if (what_.emits_on_close) closer_.emplace(what_, state_.store).load(*rows_, size_ms, clock_.open_end_ms());
+  as_operator_context(here()).on_watermark([this](std::int64_t seen_ms) {
+    const std::int64_t open_end_ms = clock_.follow_watermark(seen_ms);
+    if (closer_) closer_->emit_closed(here(), open_end_ms, {});
+  });
 }
 
 std::int64_t window_aggregator::advance_time(const untyped_record& in, std::int64_t reach_ms) {
@@ -156,17 +163,16 @@ std::int64_t window_aggregator::advance_time(const untyped_record& in, std::int6
 }
 
 void window_aggregator::update(const untyped_record& in, bytes_view key, std::int64_t start_ms, std::int64_t end_ms,
-                               std::int64_t stored_ms) {
+                               std::int64_t stored_ms, bool is_new_window) {
   untyped_record out = in;
+  if (state_.sends_old_values) {
+    old_->assign(is_new_window ? nullptr : aggregate_->get());
+    out.old_value = old_->get();
+  }
   if (aggregate_->get() != nullptr) {
     out.timestamp_ms = std::max(in.timestamp_ms, stored_ms);
   } else if (what_.how.begin) {
     what_.how.begin(*aggregate_);
-  }
-  // The first update's old value is what the aggregate began with, as in Kafka Streams without caches.
-  if (state_.sends_old_values) {
-    old_->assign(aggregate_->get());
-    out.old_value = old_->get();
   }
   what_.how.add(*aggregate_, in);
   out.value = aggregate_->get();
@@ -176,13 +182,14 @@ void window_aggregator::update(const untyped_record& in, bytes_view key, std::in
 
 void window_aggregator::update_stored(const untyped_record& in, bytes_view key, std::int64_t start_ms,
                                       std::int64_t end_ms) {
-  if (rows_->get(key, start_ms, stored_)) {
+  const bool found = rows_->get(key, start_ms, stored_);
+  if (found) {
     read_stored(*aggregate_, stored_.bytes);
   } else {
     aggregate_->assign(nullptr);
     note_new_window(key, start_ms, end_ms);
   }
-  update(in, key, start_ms, end_ms, stored_.timestamp_ms);
+  update(in, key, start_ms, end_ms, stored_.timestamp_ms, /*is_new_window=*/!found);
 }
 
 void window_aggregator::note_new_window(bytes_view key, std::int64_t start_ms, std::int64_t end_ms) {

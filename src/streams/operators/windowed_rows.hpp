@@ -37,10 +37,17 @@ class window_clock {
   void init(context& node, const windowed_state& state, std::int64_t size_ms, std::int64_t wait_ms);
   /// Windows that end before this time have closed.
   [[nodiscard]] std::int64_t open_end_ms() const;
-  /// Moves the time up to a record's, and returns `open_end_ms()`.
+  /// Moves the time up to the latest record's, as far as the watermark allows, and returns `open_end_ms()`.
   std::int64_t advance(std::int64_t timestamp_ms);
+  /// The same for `operator_context::on_watermark`. Before the first record, the time stays as it was committed.
+  std::int64_t follow_watermark(std::int64_t seen_ms) {
+    return std::max(seen_ms, seen_ms_) < 0 ? open_end_ms() : advance(seen_ms);
+  }
 
  private:
+  const operator_context* node_ = nullptr;
+  /// The highest timestamp since the task's start.
+  std::int64_t seen_ms_ = -1;
   operator_time* own_ = nullptr;
   /// The same as `own_` outside of cogroups, and with a time for each input.
   operator_time* shared_ = nullptr;
@@ -65,9 +72,9 @@ class window_aggregator : public processor {
   /// timestamp.
   std::int64_t advance_time(const untyped_record& in, std::int64_t reach_ms);
   /// Puts the record's value into the aggregate, which `aggregate_` holds, and stores and forwards it. `stored_ms`: the
-  /// aggregate's timestamp so far.
+  /// aggregate's timestamp so far. A new window has no old row, even if it begins with another window's aggregate.
   void update(const untyped_record& in, bytes_view key, std::int64_t start_ms, std::int64_t end_ms,
-              std::int64_t stored_ms);
+              std::int64_t stored_ms, bool is_new_window);
   /// The same with the aggregate that the store holds for the window, if any.
   void update_stored(const untyped_record& in, bytes_view key, std::int64_t start_ms, std::int64_t end_ms);
   /// Call it for every window that the store may not have yet.

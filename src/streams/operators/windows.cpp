@@ -30,11 +30,14 @@ class time_window_aggregator final : public window_aggregator {
     std::int64_t start_ms = std::max(std::int64_t{0}, in.timestamp_ms - windows_.size_ms + advance) / advance * advance;
     for (; start_ms <= in.timestamp_ms; start_ms += advance) {
       const std::int64_t end_ms = start_ms + windows_.size_ms;
-      if (end_ms < open_end_ms) {
+      if (end_ms >= open_end_ms) {
+        update_stored(in, key, start_ms, end_ms);
+      } else if (start_ms + advance <= in.timestamp_ms) {
+        // A later window may still take the record.
         here().drop("its window has closed");
-        continue;
+      } else {
+        as_operator_context(here()).drop_late("its window has closed");
       }
-      update_stored(in, key, start_ms, end_ms);
     }
   }
 

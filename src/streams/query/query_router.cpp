@@ -113,10 +113,21 @@ result<const store_route*> query_router::find_route(std::string_view store) cons
 result<partition_id> query_router::partition_of(std::string_view store, bytes_view key,
                                                 const detail::partition_chooser& choose) const {
   store_route route;
+  std::string misplaced_topic;
+  decltype(client::client_options::log) log;
   {
     const std::lock_guard held(mutex_);
     MOLDAU_TRY_ASSIGN(const store_route* found, find_route(store));
     route = *found;
+    if (!choose && !route.is_global) misplaced_topic = parts_->held->take_misplaced_topic(route.subtopology);
+    if (!misplaced_topic.empty()) log = parts_->options.client.log;
+  }
+  if (!misplaced_topic.empty()) {
+    log(client::log_severity::warn,
+        fmt::format("lookups in store {} miss rows, because {} isn't partitioned by murmur2 of the key serde's bytes: "
+                    "give the reader the topic's partitioner (librdkafka's default is consistent_random), or call "
+                    "repartition() before the store",
+                    store, misplaced_topic));
   }
   if (route.is_global) return partition_id(0);
   if (route.key_partitions == 0) {

@@ -98,6 +98,15 @@ std::shared_ptr<const topology> copy_of(std::shared_ptr<const topology> original
   return {both, &both->second};
 }
 
+/// A flush gets a quarter of the time after which the transaction or the membership would end.
+flush_timer make_flush_timer(const application_options& options, const client_settings& clients, rt::world& home) {
+  std::int64_t timeout_ms = std::min<std::int64_t>(clients.main_consumer.max_poll_interval_ms, interval_max_ms);
+  if (options.guarantee == guarantee::exactly_once) {
+    timeout_ms = std::min<std::int64_t>(timeout_ms, clients.producer.transaction_timeout_ms);
+  }
+  return {std::chrono::milliseconds(timeout_ms / 4), [&home] { return home.now().time_since_epoch(); }};
+}
+
 /// `options` must outlive the result.
 status_board::state_listener guarded_state_listener(const application_options& options) {
   if (!options.on_state_change) return {};
@@ -135,6 +144,7 @@ result<application> application::impl::start(std::shared_ptr<const topology> flo
     options.client.log(log_severity::warn,
                        fmt::format("these properties have no effect: {}", fmt::join(clients.ignored, ", ")));
   }
+  for (const std::string& warning : flow->parts().warnings) options.client.log(log_severity::warn, warning);
   if (options.state_dir.empty()) {
     options.client.log(log_severity::warn,
                        fmt::format("state.dir is empty, so the state folder is /{}", options.application_id));
@@ -285,7 +295,8 @@ thread_services application::impl::services_of(const member& of, std::size_t num
           .number = number,
           .clients = clients_.calling_back_on(of.thread.get()),
           .queries = is_global_reader ? nullptr : of.queries.get(),
-          .record_caches = {.max_bytes = clients_.record_cache_bytes / options_.threads}};
+          .record_caches = {.max_bytes = clients_.record_cache_bytes / options_.threads,
+                            .timer = make_flush_timer(options_, clients_, *of.home)}};
 }
 
 rt::task<void> application::impl::run(std::shared_ptr<impl> self, member& in) {

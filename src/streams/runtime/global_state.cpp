@@ -15,8 +15,11 @@ namespace {
 /// Instances that share a state folder take the first database that is free.
 constexpr std::int32_t global_folders_max = 64;
 
-std::string partition_checkpoint_name(const store_spec& store, partition_id partition) {
-  return fmt::format("{}:{}", store.name, partition.value());
+/// The name tells the form of the keys, so that rows in the other form are read again.
+std::string partition_checkpoint_name(const topology_parts& parts, const store_spec& store, partition_id partition) {
+  const interpreter_hooks* const hooks = parts.interpreter.get();
+  const bool is_canonical = hooks != nullptr && hooks->has_ambiguous_keys() && hooks->uses_canonical_keys();
+  return fmt::format("{}:{}{}", store.name, partition.value(), is_canonical ? ":canonical" : "");
 }
 
 std::vector<const store_spec*> global_stores_on_disk(const topology_parts& parts) {
@@ -134,9 +137,12 @@ std::optional<std::string> global_state::load_positions(const topic_facts& facts
     for (std::int32_t number = 0; number < whole->position; ++number) {
       const topic_partition partition{store->source_topic, partition_id(number)};
       const auto topic = facts.find(partition);
-      const auto saved = storage_->checkpoint_of(partition_checkpoint_name(*store, partition.partition));
+      const auto saved =
+          storage_->checkpoint_of(partition_checkpoint_name(with_.plan.parts(), *store, partition.partition));
       if (topic == facts.end() || !saved || topic->second.id != whole->changelog_id) {
-        return fmt::format("store {} belongs to another topic, or to one that has been deleted", store->name);
+        return fmt::format(
+            "store {} belongs to another topic, or to one that has been deleted, or has keys in another form",
+            store->name);
       }
       if (const auto why = why_stale(*saved, topic->second, now_ms)) {
         return fmt::format("store {} {}", store->name, *why);
@@ -192,7 +198,7 @@ result<void> global_state::save() {
     store_checkpoint& whole = checkpoints[store->name];
     for (const auto& [partition, position] : positions_) {
       if (partition.topic != store->source_topic || !is_valid_) continue;
-      checkpoints[partition_checkpoint_name(*store, partition.partition)] = position;
+      checkpoints[partition_checkpoint_name(with_.plan.parts(), *store, partition.partition)] = position;
       if (whole.position++ == 0) whole.changelog_id = position.changelog_id;
     }
   }

@@ -4,6 +4,8 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -97,6 +99,22 @@ class held_state {
     layout_ = std::move(layout);
   }
 
+  /// The topic has keys in other partitions than Java's partitioner would choose.
+  void note_misplaced_keys(std::int32_t subtopology, const std::string& topic) {
+    const std::lock_guard held(mutex_);
+    misplaced_.try_emplace(subtopology, topic);
+  }
+  /// Such a topic of the sub-topology, for a warning. Empty if there is none, or if it has been taken before.
+  [[nodiscard]] std::string take_misplaced_topic(std::int32_t subtopology) {
+    const std::lock_guard held(mutex_);
+    const auto found = misplaced_.find(subtopology);
+    return found == misplaced_.end() ? std::string() : std::exchange(found->second, {});
+  }
+  [[nodiscard]] bool is_first_join_warning(const std::string& topic) {
+    const std::lock_guard held(mutex_);
+    return join_warnings_.insert(topic).second;
+  }
+
  private:
   struct use {
     /// Two for a moment, if a thread hears late that it has lost the task.
@@ -110,6 +128,8 @@ class held_state {
   std::map<task_id, held_task> tasks_;
   std::map<task_id, use> uses_;
   std::shared_ptr<const group_layout> layout_;
+  std::map<std::int32_t, std::string> misplaced_;
+  std::set<std::string> join_warnings_;
 };
 
 }  // namespace moldau::streams

@@ -197,6 +197,7 @@ rt::task<void> warn_of_missing_outputs(client::admin& admin, const application_p
     if (!plan.parts().is_internal(node.sink.topic)) outputs.insert(node.sink.topic);
   }
   if (!options.dead_letter_topic.empty()) outputs.insert(options.dead_letter_topic);
+  if (!plan.parts().late_topic.empty()) outputs.insert(plan.parts().late_topic);
   const auto found = co_await partitions_now(admin, std::vector(outputs.begin(), outputs.end()));
   for (const std::string& topic : outputs) {
     if (!found || found->contains(topic)) continue;
@@ -210,12 +211,38 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, const appli
   constexpr std::chrono::seconds timeout{10};
   std::vector<const store_spec*> stores;
   for (const auto& [name, store] : plan.parts().stores) stores.push_back(&store);
-  if (formats_of(stores).empty()) co_return result<void>();
+  if (stores.empty()) co_return result<void>();
   const auto commits = co_await admin.group_offsets(plan.application_id).within(timeout);
   // An instance may start while the group has no coordinator.
   if (!commits) co_return result<void>();
   for (const auto& [partition, commit] : *commits) {
-    MOLDAU_CO_TRY(check_formats(stores, read_offset_metadata(commit.metadata).formats, plan.application_id));
+    MOLDAU_CO_TRY(
+        check_formats(plan.parts(), stores, read_offset_metadata(commit.metadata).formats, plan.application_id));
+  }
+  co_return result<void>();
+}
+
+/// An application keeps the form of keys that its commits have, since its stores and topics hold them that way.
+rt::task<result<void>> choose_key_form(client::admin& admin, const application_plan& plan,
+                                       const application_options& options) {
+  interpreter_hooks* const interpreter = plan.parts().interpreter.get();
+  if (interpreter == nullptr || !interpreter->has_ambiguous_keys()) co_return result<void>();
+  std::optional<bool> is_canonical;
+  if (!plan.inputs.empty() || !plan.patterns.empty()) {
+    const auto commits = co_await admin.group_offsets(plan.application_id);
+    if (!commits) co_return fail(commits.error().code, "the commits can't be read: " + commits.error().message);
+    for (const auto& [partition, commit] : *commits) {
+      if (commit.metadata.empty()) continue;
+      is_canonical = is_canonical.value_or(true) && has_canonical_keys(read_offset_metadata(commit.metadata).formats);
+    }
+  }
+  const bool was_canonical = interpreter->uses_canonical_keys();
+  MOLDAU_CO_TRY(interpreter->choose_key_form(is_canonical));
+  if (was_canonical && !interpreter->uses_canonical_keys()) {
+    options.client.log(client::log_severity::warn,
+                       fmt::format("the application's state is of release 0.5, so keys are equal only if their bytes "
+                                   "are: confirm that with canonical_keys=False, or run `moldau streams reset {}`",
+                                   plan.application_id));
   }
   co_return result<void>();
 }
@@ -240,6 +267,7 @@ rt::task<result<application_plan>> prepare_topics(client::admin& admin, std::sha
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers sources, co_await source_partitions(admin, of->parts()));
   MOLDAU_CO_TRY_ASSIGN(application_plan plan, plan_application(std::move(of), options.application_id, sources));
   MOLDAU_CO_TRY(co_await check_committed_formats(admin, plan));
+  MOLDAU_CO_TRY(co_await choose_key_form(admin, plan, options));
   result<void> created = co_await create_missing(admin, plan, options, true);
   if (!created && created.error().code == errc::invalid_config) {
     created = co_await create_missing(admin, plan, options, false);

@@ -22,7 +22,8 @@ bool has_stores_on_disk(const thread_services& with, task_id task) {
 result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& with, sender& output,
                                                    std::int64_t committed_time_ms) {
   std::unique_ptr<live_task> out(new live_task(with, output, committed_time_ms));
-  out->formats_ = formats_of(with.plan.stores_of(id));
+  out->formats_ = formats_of(with.plan.parts(), with.plan.stores_of(id));
+  if (with.plan.parts().watermark_idle_ms) out->watermarks_.emplace(with, id);
   if (has_stores_on_disk(with, id)) {
     MOLDAU_TRY_ASSIGN(out->storage_, with.storage.open(id, with.caches, [self = out.get()](const error& why) {
       self->fail_storage(why);
@@ -54,9 +55,10 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
   row_map& rows = store.in_memory ? in_memory_[store.name] : storage_->rows_of(store);
   rows_[store.name] = &rows;
   std::string topic = with_.plan.changelog_of(store);
+  const std::int64_t* const watermark = watermarks_ ? &watermarks_->limit_ms() : nullptr;
   if (topic.empty()) {
     if (!store.in_memory) defers_saving_ = false;
-    return {rows, no_log_};
+    return {.rows = rows, .log = no_log_, .watermark_ms = watermark};
   }
   logged_store& log = logs_[store.name];
   log.changelog = {std::move(topic), partition_id(task.partition)};
@@ -74,7 +76,8 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
           .position = log.checkpoint.position,
           .committed_time_ms = committed_time_ms_,
           .logs_from_rows = logs_from_rows,
-          .latest_committed_time_ms = &log.restore_time_max_ms};
+          .latest_committed_time_ms = &log.restore_time_max_ms,
+          .watermark_ms = watermark};
 }
 
 void live_task::add_input(const topic_partition& partition, const client::committed_offset& start, offset end) {
@@ -82,6 +85,7 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
   const offset_metadata times = read_offset_metadata(start.metadata);
+  queues_.at(partition).placement.emplace(with_, id(), *core_->find_input(topic), times.formats, formats_);
   core_->set_partition_time(topic, times.partition_time_ms);
   core_->add_committed_times(times.operators);
   advance_committed_times(times);
@@ -122,13 +126,14 @@ void live_task::restore(const std::string& store, const client::record_batch& ba
       if (record.offset.value() >= log.restore_end) break;
       if (!record.key || record.offset.value() < log.checkpoint.position) continue;
       std::int64_t timestamp_ms = record.timestamp_ms;
+      bytes_view key = *record.key;
       if (source != nullptr) {
         // The table never held the records that its source left out.
         timestamp_ms = core_->time_if_readable(*source, record);
         if (timestamp_ms < 0) continue;
+        key = task::rewrite_key(*source, key);
       }
-      into.restore(
-          {.key = *record.key, .value = record.value, .timestamp_ms = timestamp_ms, .headers = record.headers});
+      into.restore({.key = key, .value = record.value, .timestamp_ms = timestamp_ms, .headers = record.headers});
       ++with_.counts.records.restored;
     }
   } catch (...) {
@@ -201,13 +206,43 @@ task_queue* live_task::choose_queue() {
 bool live_task::process_next() {
   task_queue* queue = failure() ? nullptr : choose_queue();
   if (queue == nullptr) return false;
+  // Also without `watermarks_`, since an earlier version of the program may have sent them.
+  if (is_watermark(*queue->head()) && with_.plan.parts().is_internal(with_.plan.input_of(queue->from().topic)->topic)) {
+    take_watermark(*queue);
+    return true;
+  }
+  ++processed_;
   output_.set_source(&queue->head_batch(), queue->head());
   core_->process(queue->from(), queue->partition().partition, *queue->head());
   output_.set_source(nullptr, nullptr);
+  queue->placement->add(*queue->head());
   queue->pop();
   ++with_.counts.records.processed;
   core_->punctuate();
   return true;
+}
+
+void live_task::take_watermark(task_queue& from) {
+  if (watermarks_) {
+    if (result<void> taken = watermarks_->receive(from.from().topic, *from.head()); !taken) {
+      return core_->fail(std::move(taken).error());
+    }
+    core_->announce_watermark();
+  }
+  from.pop();
+}
+
+void live_task::tick_watermarks(rt::time_point now) {
+  if (!watermarks_ || failure()) return;
+  const bool has_caught_up = is_caught_up();
+  if (has_caught_up) watermarks_->note_caught_up(*core_, processed_);
+  if (!watermarks_->is_due(now)) return;
+  result<std::optional<std::int64_t>> closed_ms = watermarks_->tick(*core_, processed_, output_);
+  if (!closed_ms) return core_->fail(std::move(closed_ms).error());
+  if (!*closed_ms || !has_caught_up || core_->times_of_operators().empty()) return;
+  core_->announce_watermark(**closed_ms);
+  // The closed windows must be committed with their results.
+  for (auto& [partition, queue] : queues_) queue.touch();
 }
 
 bool live_task::has_news() const {
@@ -289,7 +324,9 @@ void live_task::before_commit() {
 }
 
 std::string live_task::metadata_of(const task_queue& queue) const {
-  encoded_offset_metadata out = write_offset_metadata(queue.from().time_ms, core_->times_of_operators(), formats_);
+  // A restore expires rows by the committed time.
+  const std::int64_t time_ms = std::min(queue.from().time_ms, watermark_ms());
+  encoded_offset_metadata out = write_offset_metadata(time_ms, core_->times_of_operators(), formats_);
   MOLDAU_ASSERT(out.omitted_operators == 0);
   return std::move(out.text);
 }

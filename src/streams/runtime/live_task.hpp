@@ -13,6 +13,7 @@
 #include "streams/runtime/sender.hpp"
 #include "streams/runtime/task_queue.hpp"
 #include "streams/runtime/thread_services.hpp"
+#include "streams/runtime/watermarks.hpp"
 #include "streams/state/changelog_buffer.hpp"
 
 namespace moldau::streams {
@@ -80,6 +81,8 @@ class live_task final : task_surroundings {
 
   /// Processes the next record, if one may be.
   bool process_next();
+  /// Between two records: sends the watermarks that are due, and lets the wall clock close windows.
+  void tick_watermarks(rt::time_point now);
   /// Whether records are buffered, though the next one can't be chosen.
   [[nodiscard]] bool is_waiting() { return choose_queue() == nullptr && has_records(); }
   /// Whether it has processed all that its partitions hold.
@@ -130,11 +133,15 @@ class live_task final : task_surroundings {
   void count_dropped(std::string_view node, std::string_view why) override;
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
   [[nodiscard]] std::int64_t time_max_ms() const override { return plausible_time_max_ms; }
+  [[nodiscard]] std::int64_t watermark_ms() const override {
+    return watermarks_ ? watermarks_->limit_ms() : task_surroundings::watermark_ms();
+  }
   [[nodiscard]] record_cache_budget* record_caches() override {
     return with_.record_caches.max_bytes > 0 ? &with_.record_caches : nullptr;
   }
 
   [[nodiscard]] task_queue* choose_queue();
+  void take_watermark(task_queue& from);
   [[nodiscard]] bool has_records() const;
   [[nodiscard]] std::string metadata_of(const task_queue& queue) const;
   void fail_storage(const error& why);
@@ -156,6 +163,9 @@ class live_task final : task_surroundings {
   std::map<std::string, logged_store> logs_;
   std::map<topic_partition, task_queue> queues_;
   store_formats formats_;
+  std::optional<watermarks> watermarks_;
+  /// Without watermarks.
+  std::uint64_t processed_ = 0;
   bool has_earlier_run_ = false;
   bool has_dropped_ = false;
   /// Last, for its nodes use the rest.

@@ -48,6 +48,7 @@ record_cache::record_cache(const aggregate_results& results, record_cache_budget
 
 record_cache::~record_cache() {
   for (const entry& each : entries_) budget_.used_bytes -= each.size_bytes;
+  budget_.entries -= std::ssize(entries_);
 }
 
 void record_cache::put(const untyped_record& update, const record_origin& origin) {
@@ -67,6 +68,7 @@ void record_cache::put(const untyped_record& update, const record_origin& origin
       added.old_value_bytes = value_writer(values_.serde()).write(update.old_value)->size();
     }
     entries_.push_back(std::move(added));
+    ++budget_.entries;
     by_key_.emplace(entries_.back().key_bytes, std::prev(entries_.end()));
   }
   entry& held = entries_.back();
@@ -94,6 +96,7 @@ record_cache::entry record_cache::take_oldest() {
   by_key_.erase(entries_.front().key_bytes);
   entry oldest = std::move(entries_.front());
   entries_.pop_front();
+  --budget_.entries;
   budget_.used_bytes -= oldest.size_bytes;
   return oldest;
 }

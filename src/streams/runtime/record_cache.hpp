@@ -10,14 +10,17 @@
 #include <vector>
 
 #include "streams/operators/typed_rows.hpp"
+#include "streams/runtime/flush_timer.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
 
-/// The memory that the record caches of one thread share.
+/// The memory and the flush time that the record caches of one thread share.
 struct record_cache_budget {
   std::size_t max_bytes = 0;
   std::size_t used_bytes = 0;
+  std::int64_t entries = 0;
+  flush_timer timer = {};
 };
 
 /// Whether a node's results may wait in a record cache. They may not if a delayed or omitted update could change a
@@ -56,6 +59,8 @@ class record_cache {
   void put(const untyped_record& update, const record_origin& origin);
   [[nodiscard]] bool is_empty() const { return entries_.empty(); }
   [[nodiscard]] bool is_over_budget() const { return budget_.used_bytes > budget_.max_bytes; }
+  [[nodiscard]] bool is_slow_to_flush() const { return budget_.timer.is_over_limit(budget_.entries); }
+  [[nodiscard]] flush_timer& timer() const { return budget_.timer; }
   /// Removes the entry that was updated longest ago. There must be one.
   [[nodiscard]] entry take_oldest();
   /// The entry's value, or null. Valid until the next call. Throws what the serde throws.

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 
@@ -45,22 +47,75 @@ std::string describe_format_change(const store_spec& store, std::uint32_t commit
   return {};
 }
 
+std::uint32_t contents_key(const store_spec& store) {
+  return operator_key(store.name + " values");
+}
+
+std::uint32_t canonical_keys_key() {
+  return operator_key(" canonical keys");
+}
+
+value_encoding encoding_of_values(const topology_parts& parts, const serde_ptr& values) {
+  if (!values) return value_encoding::unknown;
+  if (parts.interpreter) return parts.interpreter->encoding_of(*values);
+  if (make_serde<std::string>()->writes_like(*values)) return value_encoding::text;
+  if (make_serde<std::int32_t>()->writes_like(*values)) return value_encoding::int32;
+  if (make_serde<std::int64_t>()->writes_like(*values)) return value_encoding::int64;
+  return make_serde<double>()->writes_like(*values) ? value_encoding::float64 : value_encoding::unknown;
+}
+
+/// The encoding is in the lowest byte, and the aggregate in the next. 0 if neither is known.
+std::uint32_t contents_number(const topology_parts& parts, const store_spec& store) {
+  const auto found = parts.contents.find(store.name);
+  if (found == parts.contents.end()) return 0;
+  return static_cast<std::uint32_t>(encoding_of_values(parts, found->second.values)) |
+         (static_cast<std::uint32_t>(found->second.aggregate) << 8U);
+}
+
+/// Empty if the rows can be used, or if that isn't known.
+std::string describe_contents_change(std::uint32_t now, std::uint32_t committed) {
+  using names = std::array<std::string_view, 6>;
+  const auto describe = [](const names& of, std::uint32_t one, std::uint32_t other) {
+    if (one == other || std::max(one, other) >= of.size() || of[one].empty() || of[other].empty()) return std::string();
+    return fmt::format("now holds {}, but its rows hold {}", of[one], of[other]);
+  };
+  std::string change = describe({"", "counts", "sums", "minimums", "maximums", "means"}, now >> 8U, committed >> 8U);
+  if (!change.empty()) return change;
+  return describe({"", "text or JSON", "32-bit integers", "64-bit integers", "64-bit floats", ""}, now & 0xFFU,
+                  committed & 0xFFU);
+}
+
 }  // namespace
 
-store_formats formats_of(const std::vector<const store_spec*>& stores) {
+store_formats formats_of(const topology_parts& parts, const std::vector<const store_spec*>& stores) {
   store_formats out;
   for (const store_spec* store : stores) {
-    if (has_format(*store)) out[format_key(*store)] = format_number(*store);
+    if (!has_format(*store)) continue;
+    out[format_key(*store)] = format_number(*store);
+    if (const std::uint32_t contents = contents_number(parts, *store); contents != 0) {
+      out[contents_key(*store)] = contents;
+    }
   }
+  // The lowest number is the last to be left out of a full commit.
+  if (parts.interpreter && parts.interpreter->uses_canonical_keys()) out[canonical_keys_key()] = 0;
   return out;
 }
 
-result<void> check_formats(const std::vector<const store_spec*>& stores, const store_formats& committed,
-                           std::string_view application_id) {
+bool has_canonical_keys(const store_formats& committed) {
+  return committed.contains(canonical_keys_key());
+}
+
+result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
+                           const store_formats& committed, std::string_view application_id) {
   for (const store_spec* store : stores) {
-    const auto found = committed.find(format_key(*store));
-    if (!has_format(*store) || found == committed.end()) continue;
-    const std::string change = describe_format_change(*store, found->second);
+    if (!has_format(*store)) continue;
+    std::string change;
+    if (const auto found = committed.find(format_key(*store)); found != committed.end()) {
+      change = describe_format_change(*store, found->second);
+    }
+    if (const auto found = committed.find(contents_key(*store)); found != committed.end() && change.empty()) {
+      change = describe_contents_change(contents_number(parts, *store), found->second);
+    }
     if (change.empty()) continue;
     return fail(errc::invalid_argument,
                 fmt::format("store {} {}: undo the change, give the store a new name, or run `moldau streams reset {}`",

@@ -6,19 +6,23 @@
 #include "moldau/core/result.hpp"
 #include "moldau/streams/stores.hpp"
 #include "streams/runtime/offset_metadata.hpp"
+#include "streams/topology/topology_parts.hpp"
 
-/// Keeps a new version of a program from reading a store as another kind, or with other windows.
+/// Keeps a new version of a program from reading a store as another kind, with other windows, or as other values.
 ///
 /// A task commits the formats of its stores with its offsets. Unlike a state folder, these reach every instance, and
 /// `moldau streams reset` clears them.
 namespace moldau::streams {
 
 /// Leaves out stores that have no `format`, and those whose rows never outlive their task.
-[[nodiscard]] store_formats formats_of(const std::vector<const store_spec*>& stores);
+[[nodiscard]] store_formats formats_of(const topology_parts& parts, const std::vector<const store_spec*>& stores);
+
+/// Whether a commit was made with `interpreter_hooks::uses_canonical_keys`.
+[[nodiscard]] bool has_canonical_keys(const store_formats& committed);
 
 /// A store that `committed` doesn't mention passes. Errors: `errc::invalid_argument` with the first store that has
 /// changed.
-[[nodiscard]] result<void> check_formats(const std::vector<const store_spec*>& stores, const store_formats& committed,
-                                         std::string_view application_id);
+[[nodiscard]] result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
+                                         const store_formats& committed, std::string_view application_id);
 
 }  // namespace moldau::streams

@@ -315,7 +315,10 @@ rt::task<result<bool>> stream_thread::process() {
         ++records;
         now = with_.home.now();
       }
-      if (session_->is_safe(now)) task.core().punctuate();
+      if (session_->is_safe(now)) {
+        task.core().punctuate();
+        task.tick_watermarks(now);
+      }
     }
     uncommitted_bytes += task.uncommitted_bytes();
     if (records > 0) slot.active_at = now;

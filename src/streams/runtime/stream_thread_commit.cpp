@@ -47,7 +47,10 @@ rt::task<result<void>> stream_thread::commit(commit_scope scope) {
   if (with_.record_caches.used_bytes > 0 && !session_->is_safe(last_commit_)) {
     if (const result<void> alive = co_await session_->confirm(); !alive) co_return co_await recover(alive.error());
   }
+  const std::int64_t cached = with_.record_caches.entries;
+  const rt::time_point flush_start = with_.home.now();
   for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().before_commit();
+  with_.record_caches.timer.add_flush(with_.home.now() - flush_start, cached);
   MOLDAU_CO_TRY(tasks_.check_failures());
   std::vector<task_slot*> slots = tasks_.in_state(task_state::running);
   const bool has_news = !sender_->is_idle() || sender_->is_in_transaction() ||

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/assert.hpp"
 #include "streams/runtime/failures.hpp"
 #include "streams/runtime/task_node.hpp"
 #include "streams/state/saturated.hpp"
@@ -11,7 +12,7 @@
 namespace moldau::streams {
 
 task::task(task_id id, const topology_parts& parts, const subtopology& nodes, task_surroundings& around)
-    : id_(id), around_(around), interpreter_(parts.interpreter.get()) {
+    : id_(id), around_(around), interpreter_(parts.interpreter.get()), late_topic_(parts.late_topic) {
   std::map<std::string_view, task_node*> by_name;
   for (const std::string& name : nodes.nodes) {
     const node_spec& spec = parts.at(name);
@@ -59,6 +60,11 @@ void task::start() {
     if (versioned != nullptr) versioned->use_clock(nodes_.front()->time_of_operator(name).time_ms);
   }
   for (const auto& node : nodes_) node->start_once();
+  run_deferred();
+}
+
+void task::run_deferred() {
+  while (!deferred_.empty() && !failure_) deferred_.extract(deferred_.begin()).mapped()();
 }
 
 task::input* task::find_input(std::string_view topic) {
@@ -98,11 +104,16 @@ std::int64_t task::time_if_readable(const input& from, const record_view& record
   return from.source->is_readable(record) ? time_of(from, record) : -1;
 }
 
+bytes_view task::rewrite_key(const input& from, bytes_view key) {
+  return from.source->rewrite_key(key);
+}
+
 void task::process(input& from, partition_id partition, const record_view& record) {
   if (failure_) return;
   topic_ = from.topic;
   partition_ = partition;
   record_ = &record;
+  has_sent_late_ = false;
   may_be_replayed_ = record.offset < from.replay_end;
   const result<std::int64_t> time = extract_time(from, record);
   if (!time) {
@@ -113,6 +124,7 @@ void task::process(input& from, partition_id partition, const record_view& recor
     from.time_ms = std::max(from.time_ms, *time);
     stream_time_ms_ = std::max(stream_time_ms_, *time);
     from.source->take(record, *time);
+    run_deferred();
   }
   record_ = nullptr;
 }
@@ -131,13 +143,34 @@ void task::punctuate() {
       } catch (...) {
         refuse_exception(failed_step::process, each->node);
       }
+      run_deferred();
     }
   }
   std::erase_if(timers_, [](const auto& each) { return each->is_cancelled; });
 }
 
+void task::announce_watermark(std::int64_t seen_ms) {
+  // A foreign-key join behind final results needs the partition.
+  const record_view none{.offset = no_offset};
+  topic_ = {};
+  partition_ = partition_id(id_.partition);
+  record_ = &none;
+  may_be_replayed_ = false;
+  for (std::size_t i = 0; i < watermark_listeners_.size() && !failure_; ++i) {
+    try {
+      watermark_listeners_[i].call(seen_ms);
+    } catch (...) {
+      refuse_exception(failed_step::process, watermark_listeners_[i].node);
+    }
+    run_deferred();
+  }
+  record_ = nullptr;
+}
+
 void task::before_commit() {
   for (const auto& node : nodes_) node->flush_cache();
+  // No join follows a record cache.
+  MOLDAU_ASSERT(deferred_.empty() || failure_);
   for (const auto& [name, store] : stores_) {
     try {
       store->before_commit();

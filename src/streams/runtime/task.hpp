@@ -24,6 +24,9 @@ namespace moldau::streams {
 
 struct record_cache_budget;
 
+/// The last millisecond of the year 9999. A later time is one in micro- or nanoseconds.
+inline constexpr std::int64_t plausible_time_max_ms = 253'402'300'799'999;
+
 /// Where a task's records go: to a producer, or to a test.
 class record_output {
  public:
@@ -76,6 +79,8 @@ class task_surroundings {
   [[nodiscard]] virtual std::int64_t wall_clock_ms() const = 0;
   /// A timestamp extractor that returns more than this has failed.
   [[nodiscard]] virtual std::int64_t time_max_ms() const { return std::numeric_limits<std::int64_t>::max(); }
+  /// As `operator_context::watermark_ms`.
+  [[nodiscard]] virtual std::int64_t watermark_ms() const { return std::numeric_limits<std::int64_t>::max(); }
   /// Null: there are no record caches.
   [[nodiscard]] virtual record_cache_budget* record_caches() { return nullptr; }
 };
@@ -97,6 +102,12 @@ class task {
     std::int64_t time_ms = -1;
     /// An earlier run may have processed the records below this offset without committing them.
     moldau::offset replay_end = no_offset;
+  };
+
+  /// The records that the task has written to one topic since its start.
+  struct sink_progress {
+    std::int64_t time_ms = -1;
+    std::uint64_t records = 0;
   };
 
   task(task_id id, const topology_parts& parts, const subtopology& nodes, task_surroundings& around);
@@ -121,8 +132,15 @@ class task {
   [[nodiscard]] std::int64_t time_of(const input& from, const record_view& record) const;
   /// For a table that is restored from its own topic: the record's time, or -1 if `process` leaves the record out.
   [[nodiscard]] std::int64_t time_if_readable(const input& from, const record_view& record) const;
+  /// A key as the source's serde writes it after reading it, and so as stores hold it. Unchanged if the serde refuses
+  /// it. Valid until the next call.
+  [[nodiscard]] static bytes_view rewrite_key(const input& from, bytes_view key);
   /// Calls the punctuations that are due.
   void punctuate();
+  /// Calls the listeners of `operator_context::on_watermark`.
+  void announce_watermark(std::int64_t seen_ms = -1);
+  /// By the topology's name of a topic that the task writes.
+  [[nodiscard]] const sink_progress& progress_of(const std::string& topic) const { return progress_.at(topic); }
   /// Empties the record caches, and lets the stores write what they kept back from their changelogs.
   void before_commit();
 
@@ -145,6 +163,10 @@ class task {
   class processor_node;
   class sink_node;
   struct timer;
+  struct watermark_listener {
+    std::string_view node;
+    std::function<void(std::int64_t)> call;
+  };
 
   /// Asks what to do with the current record, and does it. `code` is that of a serde's error.
   void refuse(failed_step at, std::string_view node, std::string_view why, errc code = errc::invalid_record);
@@ -155,6 +177,7 @@ class task {
   /// The same for the exception that is being handled.
   [[nodiscard]] bool may_skip_exception(failed_step at) const;
   [[nodiscard]] result<std::int64_t> extract_time(const input& from, const record_view& record) const;
+  void run_deferred();
 
   task_id id_;
   task_surroundings& around_;
@@ -162,11 +185,16 @@ class task {
   interpreter_hooks* interpreter_;
   std::map<std::string, std::unique_ptr<state_store>, std::less<>> stores_;
   std::map<std::string, std::unique_ptr<state_store>> global_views_;
+  std::string late_topic_;
+  std::map<std::string, sink_progress> progress_;
+  std::vector<watermark_listener> watermark_listeners_;
   std::vector<std::unique_ptr<task_node>> nodes_;
   /// A topic that matches a pattern is added at its first use.
   std::map<std::string, input, std::less<>> inputs_;
   std::vector<source_node*> pattern_sources_;
   std::vector<std::shared_ptr<timer>> timers_;
+  /// The calls of `operator_context::call_after_record`, by the node's position.
+  std::map<std::size_t, std::function<void()>> deferred_;
   std::int64_t stream_time_ms_ = -1;
   operator_times operator_times_;
   /// They may include operators of an earlier topology.
@@ -180,6 +208,7 @@ class task {
   /// As `operator_context::set_stored_record`.
   const stored_record* stored_ = nullptr;
   bool may_be_replayed_ = false;
+  bool has_sent_late_ = false;
 };
 
 }  // namespace moldau::streams

@@ -49,6 +49,8 @@ void task_node::put_in_cache(const untyped_record& out) {
     for (task_node* child : children_) hand_over(*child, out);
   }
   while (cache_->is_over_budget() && !cache_->is_empty()) forward_oldest_cached();
+  // One more than came in, so that the cache shrinks without holding this record up for long.
+  for (int i = 0; i < 2 && cache_->is_slow_to_flush() && !cache_->is_empty(); ++i) forward_oldest_cached();
 }
 
 void task_node::flush_cache() {
@@ -56,6 +58,8 @@ void task_node::flush_cache() {
 }
 
 void task_node::forward_oldest_cached() {
+  flush_timer& timer = cache_->timer();
+  const flush_timer::duration start = timer.now();
   const record_cache::entry held = cache_->take_oldest();
   std::vector<header_view> headers;
   for (const record_cache::header& each : held.headers) {
@@ -82,6 +86,7 @@ void task_node::forward_oldest_cached() {
   task_.topic_ = topic;
   task_.partition_ = partition;
   task_.record_ = record;
+  timer.add_sample(timer.now() - start);
 }
 
 void task_node::report_exception() {
@@ -92,6 +97,19 @@ void task_node::report_exception() {
   } catch (...) {
     refuse_exception(failed_step::process);
   }
+}
+
+void task_node::drop_late(std::string_view why) {
+  drop(why);
+  const record_view* const late = task_.stored_ != nullptr ? &task_.stored_->bytes : task_.record_;
+  if (task_.late_topic_.empty() || late == nullptr) return;
+  // One input record may be late at several nodes, or as several results of a flat map.
+  if (task_.stored_ == nullptr && std::exchange(task_.has_sent_late_, true)) return;
+  client::outgoing_record out{
+      .topic = task_.late_topic_, .key = late->key, .value = late->value, .headers = late->headers};
+  if (late->timestamp_ms >= 0) out.timestamp_ms = late->timestamp_ms;
+  const result<void> sent = task_.around_.output().send_result(out, spec_.name);
+  if (!sent) refuse(failed_step::write, "no late record: " + sent.error().message, sent.error().code);
 }
 
 state_store& task_node::find_store(std::string_view name) {
@@ -146,6 +164,20 @@ bool task::source_node::is_readable(const record_view& record) {
   // The table may well have held this record, so the restore must not go on without it.
   if (!done && done.error().code == errc::network_exception) task_.fail(done.error());
   return done.has_value();
+}
+
+bytes_view task::source_node::rewrite_key(bytes_view key) {
+  rewritten_key_.clear();
+  result<void> done = read_guarded(*key_, key);
+  if (done && key_->get() == nullptr) return key;
+  try {
+    if (done) done = spec_.source.key->write(key_->get(), rewritten_key_);
+  } catch (...) {
+    return key;
+  }
+  // The serde's form of the key is unknown then, and a row under another key would be lost.
+  if (!done && done.error().code == errc::network_exception) task_.fail(done.error());
+  return done ? bytes_view(rewritten_key_) : key;
 }
 
 /// As in `skipped_rows.hpp`, a row that can't be read counts as absent.
@@ -222,6 +254,8 @@ result<void> task::sink_node::send(const untyped_record& in) {
     append_change({.value = out.value, .old_value = old_value}, change_);
     out.value = change_;
   }
+  progress_.time_ms = std::max(progress_.time_ms, in.timestamp_ms);
+  ++progress_.records;
   if (topic_of_) {
     std::optional<bytes_view> partition_key;
     if (spec.partition_key_of) {

@@ -10,7 +10,7 @@ namespace moldau::streams {
 /// A node at work, and what its processor sees of the task.
 class task_node : public operator_context {
  public:
-  task_node(task& of, const node_spec& spec) : task_(of), spec_(spec) {}
+  task_node(task& of, const node_spec& spec) : task_(of), spec_(spec), position_(of.nodes_.size()) {}
 
   /// Takes a record from a parent.
   virtual void receive(const untyped_record& in) = 0;
@@ -35,6 +35,12 @@ class task_node : public operator_context {
     task_.around_.output().set_stored_record(record);
     return std::exchange(task_.stored_, record);
   }
+  [[nodiscard]] std::int64_t watermark_ms() const final { return task_.around_.watermark_ms(); }
+  void on_watermark(std::function<void(std::int64_t seen_ms)> listener) final {
+    task_.watermark_listeners_.push_back({spec_.name, std::move(listener)});
+  }
+  void drop_late(std::string_view why) final;
+  void call_after_record(std::function<void()> work) final { task_.deferred_.emplace(position_, std::move(work)); }
   void report_exception() final;
   [[nodiscard]] bool is_exception_skippable() const final { return task_.may_skip_exception(failed_step::process); }
   [[nodiscard]] std::int64_t stream_time_ms() const final { return task_.stream_time_ms_; }
@@ -73,6 +79,8 @@ class task_node : public operator_context {
   void put_in_cache(const untyped_record& out);
   void forward_oldest_cached();
 
+  /// In the task's list of nodes.
+  std::size_t position_;
   bool has_started_ = false;
   std::unique_ptr<record_cache> cache_;
 };
@@ -85,6 +93,8 @@ class task::source_node final : public task_node {
   void take(const record_view& record, std::int64_t timestamp_ms);
   /// Whether the serdes accept key and value.
   [[nodiscard]] bool is_readable(const record_view& record);
+  /// As `task::rewrite_key`.
+  [[nodiscard]] bytes_view rewrite_key(bytes_view key);
 
  private:
   bool read(any_value& into, std::optional<bytes_view> from, const char* what);
@@ -94,6 +104,7 @@ class task::source_node final : public task_node {
   std::unique_ptr<any_value> key_;
   std::unique_ptr<any_value> value_;
   std::unique_ptr<any_value> old_value_;
+  std::vector<std::byte> rewritten_key_;
 };
 
 class task::processor_node final : public task_node {
@@ -112,7 +123,10 @@ class task::processor_node final : public task_node {
 class task::sink_node final : public task_node {
  public:
   sink_node(task& of, const node_spec& spec)
-      : task_node(of, spec), topic_(of.around_.topic_in_cluster(spec.sink.topic)), topic_of_(spec.sink.topic_of) {}
+      : task_node(of, spec),
+        topic_(of.around_.topic_in_cluster(spec.sink.topic)),
+        topic_of_(spec.sink.topic_of),
+        progress_(of.progress_[spec.sink.topic]) {}
   void receive(const untyped_record& in) override;
 
  private:
@@ -132,6 +146,7 @@ class task::sink_node final : public task_node {
   std::string topic_;
   /// The task's own copy, for it may have state.
   std::function<std::string(const untyped_record&, const record_origin&)> topic_of_;
+  sink_progress& progress_;
   std::vector<std::byte> partition_key_;
   std::vector<std::byte> key_;
   std::vector<std::byte> value_;

@@ -172,7 +172,8 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
   for (const auto& [partition, is_paused] : slot.partitions) {
     const offset_metadata times = read_offset_metadata(facts.starts.at(partition).metadata);
     committed_time_ms = std::max(committed_time_ms, times.partition_time_ms);
-    MOLDAU_TRY(check_formats(with_.plan.stores_of(slot.id()), times.formats, with_.plan.application_id));
+    MOLDAU_TRY(
+        check_formats(with_.plan.parts(), with_.plan.stores_of(slot.id()), times.formats, with_.plan.application_id));
   }
   std::unique_ptr<live_task> opened;
   const bool is_promotion = slot.standby() != nullptr;

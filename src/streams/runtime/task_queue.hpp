@@ -9,6 +9,7 @@
 
 #include "moldau/client/consumer.hpp"
 #include "rt/world.hpp"
+#include "streams/runtime/partition_check.hpp"
 #include "streams/runtime/task.hpp"
 
 namespace moldau::streams {
@@ -54,6 +55,10 @@ class task_queue {
   void mark_committed() {
     if (position_) committed_ = *std::exchange(position_, std::nullopt);
   }
+  /// Makes the next commit include this partition, for the times that go with it.
+  void touch() {
+    if (!position_) position_ = committed_;
+  }
   /// Moves past transaction markers and aborted records. Nothing may be buffered.
   void skip_to(offset next) {
     next_fetched_ = end_ = next;
@@ -73,6 +78,8 @@ class task_queue {
   }
   /// Since when it has been empty, while others of the task weren't.
   std::optional<rt::time_point> empty_since = {};
+  /// Set by the task that adds the queue.
+  std::optional<partition_check> placement = {};
 
  private:
   task::input& from_;

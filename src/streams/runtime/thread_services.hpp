@@ -18,9 +18,6 @@
 
 namespace moldau::streams {
 
-/// The last millisecond of the year 9999. A later time is one in micro- or nanoseconds.
-inline constexpr std::int64_t plausible_time_max_ms = 253'402'300'799'999;
-
 /// Stores that every task may read.
 class global_stores {
  public:

@@ -29,7 +29,7 @@ class session_rows final : public session_store, public timed_store {
   void put(bytes_view key, std::int64_t start_ms, std::int64_t end_ms, std::optional<bytes_view> value,
            std::int64_t timestamp_ms) override {
     const bytes_view full = key_of(first_, key, start_ms, end_ms);
-    clock_.advance(end_ms);
+    clock_.advance(parts_.limit_to_watermark(end_ms));
     if (parts_.logs_from_rows || end_ms >= clock_.oldest_ms()) rows_.put(full, value, timestamp_ms);
     parts_.log.write({.key = full, .value = value, .timestamp_ms = timestamp_ms});
   }

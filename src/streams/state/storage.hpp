@@ -87,7 +87,12 @@ struct store_parts {
   const std::int64_t* latest_committed_time_ms = nullptr;
   /// The store is global: several threads read it at once.
   bool is_shared = false;
+  /// If set, writes move the clock of a window or session store up to this time at most.
+  const std::int64_t* watermark_ms = nullptr;
 
+  [[nodiscard]] std::int64_t limit_to_watermark(std::int64_t time_ms) const {
+    return watermark_ms != nullptr && *watermark_ms < time_ms ? *watermark_ms : time_ms;
+  }
   /// Restoring may move a store's clock up to here.
   [[nodiscard]] std::int64_t restore_time_max_ms() const {
     return latest_committed_time_ms != nullptr ? *latest_committed_time_ms : committed_time_ms;

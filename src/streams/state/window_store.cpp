@@ -39,7 +39,7 @@ class windowed_rows final : public window_store, public timed_store {
     const bytes_view full = key_of(first_, key, start_ms, keeps_duplicates_ ? last_number_ : 0);
     // Nothing has this number yet, so a null has nothing to delete; Kafka Streams logs it all the same.
     const bool is_change = value || !keeps_duplicates_;
-    if (is_change) clock_.advance(start_ms);
+    if (is_change) clock_.advance(parts_.limit_to_watermark(start_ms));
     if (parts_.logs_from_rows || (is_change && start_ms >= clock_.oldest_ms())) rows_.put(full, value, timestamp_ms);
     parts_.log.write({.key = full, .value = value, .timestamp_ms = timestamp_ms});
   }

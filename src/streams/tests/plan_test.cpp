@@ -30,6 +30,15 @@ TEST(Plan, InternalTopicsFollowTheLargestInput) {
   EXPECT_EQ(plan->internal_topics[1].settings, (std::map<std::string, std::string>{{"cleanup.policy", "compact"}}));
 }
 
+TEST(Plan, ASubTopologyMayReadATopicThatItWrites) {
+  builder flow;
+  const auto in = flow.stream<std::string, std::string>("in");
+  in.select_key([](const std::string& v) { return v; }).repartition("again").merge(in).to("out");
+  const auto plan = plan_application(flow.graph(), "app", {{"in", 4}});
+  ASSERT_TRUE(plan) << plan.error().message;
+  EXPECT_EQ(plan->internal_topics.at(0).partitions, 4);
+}
+
 TEST(Plan, JoinedTopicsWithDifferentNumbersOfPartitionsAreRefused) {
   const auto plan = plan_application(two_inputs(), "app", {{"orders", 4}, {"payments", 3}});
   ASSERT_FALSE(plan);

@@ -54,6 +54,28 @@ TEST(RecordCache, ForwardsTheLatestResultOfEachKeyAtACommit) {
   EXPECT_EQ(run.caches.used_bytes, 0);
 }
 
+TEST(RecordCache, HoldsNoMoreThanItCanForwardInTimeAtACommit) {
+  flush_timer::duration now{};
+  builder flow;
+  read_grouped(flow).reduce(append).to_stream().peek([&now](const text&) { now += 6ms; }).to("out");
+  one_task run(flow.graph(), 10'000'000);
+  run.caches.timer = flush_timer(600ms, [&now] { return now; });
+  for (int i = 0; i < 3'000; ++i) run.pipe("in", std::to_string(i), "v", 1);
+  const flush_timer::duration start = now;
+  run.running().before_commit();
+  EXPECT_EQ(now - start, 600ms);
+  EXPECT_EQ(run.sent.size(), 3'000);
+}
+
+TEST(RecordCache, ASlowFlushLimitsTheNextOneHoweverQuickOtherEntriesAre) {
+  flush_timer timer(1s, [] { return flush_timer::duration(); });
+  timer.add_flush(20s, 2'000);
+  for (int i = 0; i < 10'000; ++i) timer.add_sample(1us);
+  EXPECT_TRUE(timer.is_over_limit(101));
+  for (int i = 0; i < 10; ++i) timer.add_flush(1ms, 100);
+  EXPECT_FALSE(timer.is_over_limit(10'000));
+}
+
 TEST(RecordCache, OnlyOmitsSupersededUpdatesAndStaysWithinItsBudget) {
   const std::vector<std::function<void(builder&)>> topologies{
       [](builder& flow) { read_grouped(flow).reduce(append).to_stream().to("out"); },

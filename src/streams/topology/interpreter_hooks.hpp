@@ -1,6 +1,11 @@
 #pragma once
 
+#include <optional>
+
 #include "moldau/core/record.hpp"
+#include "moldau/core/result.hpp"
+#include "moldau/streams/values.hpp"
+#include "streams/topology/value_kinds.hpp"
 
 namespace moldau::streams {
 
@@ -14,6 +19,16 @@ class interpreter_hooks {
   virtual void end_batch() = 0;
   /// The record about which this thread asks the error policy next; null once the policy has decided.
   virtual void set_failed_record(const record_view* record) = 0;
+  /// Of one of the binding's serdes.
+  [[nodiscard]] virtual value_encoding encoding_of(const any_serde& serde) const = 0;
+
+  /// Whether a key serde has several encodings of one key, as JSON has. Release 0.5 kept the bytes that a key came
+  /// with. Now equal keys get one canonical form, unless the application has state of that release.
+  [[nodiscard]] virtual bool has_ambiguous_keys() const = 0;
+  [[nodiscard]] virtual bool uses_canonical_keys() const = 0;
+  /// Before an application with ambiguous keys reads any record. The argument is empty without any commit.
+  /// Errors: `errc::invalid_argument` if the program needs the other form.
+  virtual result<void> choose_key_form(std::optional<bool> is_committed_canonical) = 0;
 };
 
 /// A batch that lasts as long as this object. `hooks` may be null.

@@ -101,14 +101,17 @@ class partition_counts {
  private:
   void follow(const subtopology& group) {
     std::int32_t most = 0;
+    // A sub-topology may read a topic that it writes itself, so it can't wait until all its inputs are known.
+    bool has_unknown = false;
     for (const std::string& name : group.nodes) {
       for (const std::string& topic : reads_.at(name)) {
         if (model_node_of(parts_, topic) != nullptr) continue;
         const auto found = counts_.find(topic);
-        if (found == counts_.end()) return;
-        most = std::max(most, found->second);
+        has_unknown |= found == counts_.end();
+        if (found != counts_.end()) most = std::max(most, found->second);
       }
     }
+    if (has_unknown && most == 0) return;
     for (const std::string& name : group.nodes) {
       const node_spec& node = parts_.at(name);
       if (node.kind != node_kind::sink || !parts_.is_internal(node.sink.topic)) continue;

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "base/topic_name.hpp"
 #include "streams/state/versioned_store.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -187,6 +188,22 @@ void topology::add_global_store(store_spec what, std::string source_name, source
   parts_->globals.push_back({.store = store, .source = std::move(source_name), .fill = std::move(fill_name)});
 }
 
+void topology::use_watermarks(std::chrono::milliseconds idle) {
+  if (idle <= idle.zero() || idle > std::chrono::years(1)) add_mistake("the idle time must be from 1 ms to a year");
+  parts_->watermark_idle_ms = idle.count();
+}
+
+void topology::close_windows_by_wall_clock(std::chrono::milliseconds delay) {
+  if (!parts_->watermark_idle_ms) add_mistake("call use_watermarks before close_windows_by_wall_clock");
+  if (delay < delay.zero()) add_mistake("the delay of close_windows_by_wall_clock can't be negative");
+  parts_->wall_clock_delay_ms = delay.count();
+}
+
+void topology::send_late_records_to(std::string topic) {
+  if (std::optional<std::string> mistake = base::topic_name_mistake(topic)) add_mistake(*std::move(mistake));
+  parts_->late_topic = std::move(topic);
+}
+
 std::string topology::next_name(std::string_view prefix) {
   return fmt::format("{}{:010}", prefix, parts_->next_number++);
 }
@@ -197,6 +214,13 @@ void topology::add_mistake(std::string what) {
 
 result<void> topology::check() const {
   if (parts_->nodes.empty()) return fail(errc::invalid_argument, "the topology is empty: read a topic first");
+  for (const auto& [name, node] : parts_->nodes) {
+    const std::string& late = parts_->late_topic;
+    if (late.empty()) break;
+    if (std::ranges::count(node.source.topics, late) == 0 && !(node.pattern && node.pattern->matches(late))) continue;
+    return fail(errc::invalid_argument,
+                fmt::format("{} reads {}, so late records would be read again without end", name, late));
+  }
   if (parts_->mistakes.empty()) return {};
   return fail(errc::invalid_argument, fmt::format("{}", fmt::join(parts_->mistakes, "\n")));
 }

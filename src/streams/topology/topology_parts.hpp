@@ -12,6 +12,7 @@
 #include "moldau/streams/topology.hpp"
 #include "streams/topology/interpreter_hooks.hpp"
 #include "streams/topology/topic_pattern.hpp"
+#include "streams/topology/value_kinds.hpp"
 
 namespace moldau::streams {
 
@@ -48,6 +49,8 @@ struct node_spec {
   std::optional<std::int64_t> window_grace_ms = {};
   /// The node of a table that joins two others by key. Its updates depend on how the inputs interleave.
   bool joins_tables = false;
+  /// Of such a node: its sides have a shared source, so it sends its updates after each input record.
+  bool joins_after_record = false;
   /// Of a source with `source.pattern`.
   std::optional<topic_pattern> pattern = {};
   /// Of the sink and the source of a join's repartition topic: the key serde of the other side, whose bytes choose the
@@ -74,16 +77,30 @@ struct subtopology {
   bool is_global = false;
 };
 
+/// The values of a store, as far as they are known.
+struct store_contents {
+  serde_ptr values = {};
+  built_in_aggregate aggregate = built_in_aggregate::unknown;
+};
+
 struct topology_parts {
   std::map<std::string, node_spec, std::less<>> nodes;
   /// Names of the nodes in the order in which they were added.
   std::vector<std::string> order;
   std::map<std::string, store_spec, std::less<>> stores;
+  /// By the store's name.
+  std::map<std::string, store_contents, std::less<>> contents;
   std::map<std::string, internal_topic, std::less<>> internal_topics;
   std::vector<std::vector<std::string>> copartitioned;
   std::vector<global_store_spec> globals;
   std::vector<std::string> mistakes;
+  /// Likely mistakes, which the application and the driver log at their start.
+  std::vector<std::string> warnings;
   std::int32_t next_number = 0;
+  /// The arguments of `topology::use_watermarks`, `close_windows_by_wall_clock` and `send_late_records_to`.
+  std::optional<std::int64_t> watermark_idle_ms;
+  std::optional<std::int64_t> wall_clock_delay_ms;
+  std::string late_topic;
   /// Null in a C++ program.
   std::shared_ptr<interpreter_hooks> interpreter;
 

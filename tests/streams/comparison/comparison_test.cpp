@@ -5,7 +5,9 @@
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <tuple>
 
+#include "streams/state/held_changes.hpp"
 #include "tests/streams/comparison/known_topologies.hpp"
 #include "tests/streams/comparison/recorded_run.hpp"
 
@@ -55,6 +57,18 @@ records by_key(const records& rows) {
   return out;
 }
 
+/// Without its cache, Kafka Streams gives an aggregate's first update the starting value as its old row, and a session
+/// that is overwritten no old row. Fresh runs show that in the changelog of a suppression; the kept ones are corrected.
+records without_old_rows(records changelog) {
+  for (streams_testing::topic_record& each : changelog) {
+    if (!each.value) continue;
+    const held_change held = read_held_record(as_bytes(*each.value));
+    const std::string due_ms = each.value->substr(each.value->size() - sizeof(std::int64_t));
+    each.value = ::testing::PrintToString(std::tie(held.value, held.timestamp_ms, held.topic, held.offset, due_ms));
+  }
+  return changelog;
+}
+
 void compare(const std::filesystem::path& file) {
   const recorded_run run = read_run(file);
   const known_topology* known = find_topology(run.name);
@@ -78,8 +92,14 @@ void compare(const std::filesystem::path& file) {
     }
     expect_equal(by_key(rows), by_key(expected), store);
   }
-  for (const auto& [topic, expected] : run.logs) {
+  const bool has_wrong_old_rows =
+      run.name.starts_with("cogroup_hopping.") || run.name.starts_with("suppress_sessions.");
+  for (auto [topic, expected] : run.logs) {
     records written = driver.take_bytes(topic);
+    if (has_wrong_old_rows && topic.contains("-SUPPRESS-")) {
+      written = without_old_rows(std::move(written));
+      expected = without_old_rows(std::move(expected));
+    }
     // Kafka Streams writes what suppress held at a commit in the order of a hash table.
     if (topic.find("-SUPPRESS-") != std::string::npos && written.size() == expected.size()) {
       expect_equal(by_key(written), by_key(expected), topic);

@@ -141,6 +141,39 @@ TEST(PatternReports, JavaSyntaxIsAcceptedWithoutBackReferences) {
   }
 }
 
+TEST(ReportedCases, ASuppressedTableTakesBackTheRowThatItSentLast) {
+  builder flow;
+  static_cast<void>(flow.table<text, text>("in")
+                        .suppress(until_time_limit(10ms))
+                        .group_by([](const text& value) { return std::pair(text("all"), value); })
+                        .aggregate(
+                            text(), [](text& all, const text& row) { all += "+" + row; },
+                            [](text& all, const text& row) { all += "-" + row; }, {.name = "changes"}));
+  topology_driver driver(flow);
+  std::int64_t now_ms = 0;
+  for (const char* value : {"a", "b", "c", "d", "e", "f"}) put(driver, "in", "k", value, now_ms += 5);
+  EXPECT_THAT(rows_of(driver, "changes"), ElementsAre(Pair("all", "+c-c+f")));
+}
+
+/// Keys that differ only in trailing spaces are equal.
+struct trimmed_text {
+  void write(const text& value, std::vector<std::byte>& out) const { serde<text>().write(value, out); }
+  [[nodiscard]] result<text> read(bytes_view from) const {
+    return text(as_text(from).substr(0, as_text(from).find(' ')));
+  }
+};
+
+TEST(ReportedCases, ATableThatIsRestoredFromItsTopicHoldsKeysAsItsSerdeWritesThem) {
+  builder flow;
+  static_cast<void>(flow.table<text, text>("in", trimmed_text(), serde<text>(), {.name = "rows"}));
+  flow.optimize();
+  topology_driver driver(flow);
+  put(driver, "in", "k", "first");
+  put(driver, "in", "k ", "second");
+  driver.restart();
+  EXPECT_THAT(rows_of(driver, "rows"), ElementsAre(Pair("k", "second")));
+}
+
 }  // namespace reported_cases
 }  // namespace
 }  // namespace moldau::streams

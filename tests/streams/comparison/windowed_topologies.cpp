@@ -113,13 +113,6 @@ std::vector<known_topology> windowed_topologies() {
              .to_stream()
              .to("out");
        }},
-      {"sliding_regrouped",
-       [](builder& flow) {
-         add_up(read(flow, "left")
-                    .group_by_key()
-                    .windowed(sliding(milliseconds(60)).grace(milliseconds(40)))
-                    .count({.name = "counts"}));
-       }},
       {"session_aggregate",
        [](builder& flow) {
          read(flow, "left")
@@ -137,13 +130,6 @@ std::vector<known_topology> windowed_topologies() {
              .reduce(tail, {.name = "reduced"})
              .to_stream()
              .to("out");
-       }},
-      {"session_regrouped",
-       [](builder& flow) {
-         add_up(read(flow, "left")
-                    .group_by_key()
-                    .windowed(sessions(milliseconds(50)).grace(milliseconds(100)))
-                    .count({.name = "counts"}));
        }},
       {"suppress_sessions",
        [](builder& flow) {

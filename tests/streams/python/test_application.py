@@ -125,6 +125,52 @@ class Applications(ClusterCase):
             self.assertEqual(self.read(), [])
         self.assertEqual(self.read(), [1000])
 
+    def test_a_store_is_not_continued_by_another_aggregate(self):
+        def application(step):
+            flow = ms.Builder()
+            getattr(flow.stream(self.input).group_by(ms.field("k")), step)(*[] if step == "count" else ["n"], store="s")
+            return self.application(flow)
+
+        self.write([{"k": "a", "n": 12345678}])
+        with application("sum") as app:
+            until_answer(lambda: app.store("s").find("a"), 12345678)
+        for step, held in (("count", "counts"), ("max", "maximums")):
+            self.assertRaisesRegex(ms.StreamsError, f"now holds {held}, but its rows hold sums", application(step).start)
+
+    def test_an_application_keeps_the_form_of_keys_that_it_committed(self):
+        def application(name, **options):
+            flow = ms.Builder(key=ms.JSON, **options)
+            flow.stream(self.input).group_by(ms.field(), key=ms.JSON).count("s")
+            return ms.Application(flow, name, self.cluster.bootstrap_servers, state_dir=self.folder)
+
+        def expect_counts(app, expected):
+            with app:
+                until_answer(lambda: sorted(row.value for row in app.store("s").range()), expected)
+
+        self.write([{"b": 1, "a": 1}, {"a": 1, "b": 1}])
+        # Its commits are like those of release 0.5.
+        expect_counts(application("former", canonical_keys=False), [1, 1])
+        expect_counts(application("canonical"), [2])
+        self.write([{"b": 1, "a": 1}])
+        with self.assertLogs("moldau.streams", "WARNING") as logs:
+            expect_counts(application("former"), [1, 2])
+        self.assertIn("state is of release 0.5", "".join(logs.output))
+        expect_counts(application("canonical"), [3])
+        self.assertRaisesRegex(ms.StreamsError, "has canonical keys", application("canonical", canonical_keys=False).start)
+
+    def test_avro_keys_of_two_schema_ids_count_together(self):
+        registry = ms.SchemaRegistry(self.cluster.schema_registry_url)
+        fields = [{"name": "id", "type": "long"}]
+        schemas = [{"type": "record", "name": "Id", "fields": each}
+                   for each in (fields, [*fields, {"name": "more", "type": "long", "default": 0}])]
+        first, second = (ms.Avro(registry, schema, subject=f"{self.name}-key") for schema in schemas)
+        flow = ms.Builder()
+        flow.stream("in", key=second).group_by_key().count("counts")
+        driver = ms.TopologyDriver(flow)
+        for key in (first.encode({"id": 1}), second.encode({"id": 1, "more": 0})):
+            driver.send_bytes("in", key, b"1")
+        self.assertEqual([row.value for row in driver.rows("counts")], [2])
+
     def test_avro_goes_through_the_registry(self):
         registry = ms.SchemaRegistry(self.cluster.schema_registry_url)
         payments, seen = self.topic("payments"), []

@@ -221,6 +221,18 @@ TEST_P(ChangingTopologies, AStoreWhoseKindOrWindowsChangedIsRefusedByName) {
   EXPECT_EQ(refusal_of(copying_and_counting(tumbling(2min), "renamed")), "");
 }
 
+TEST_P(ChangingTopologies, AStoreWhoseValuesChangedTheirTypeIsRefusedByName) {
+  builder reducing = copying();
+  static_cast<void>(reducing.stream<text, text>("table").group_by_key().reduce(
+      [](const text&, const text& last) { return last; }, {.name = "counts"}));
+  start(a_, reducing);
+  ASSERT_TRUE(commits("table"));
+  ASSERT_EQ(cluster_.close(a_), "");
+  EXPECT_THAT(refusal_of(copying_and_counting({})),
+              HasSubstr("store counts now holds 64-bit integers, but its rows hold text or JSON"));
+  EXPECT_EQ(refusal_of(reducing), "");
+}
+
 TEST_P(ChangingTopologies, ATaskRefusesAStoreThatTheOtherVersionCommittedAfterTheStart) {
   cluster_.get(cluster_.admin().delete_records(cluster_.ends("table")));
   start(a_, copying_and_counting(tumbling(1min)));

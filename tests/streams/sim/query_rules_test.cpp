@@ -183,6 +183,30 @@ TEST_F(QueryRules, KeysAreFoundWithThePartitionerThatPlacedThem) {
   EXPECT_GT(misplaced, 0);
 }
 
+TEST_F(QueryRules, JoinsAndLookupsWarnOfATopicWithAnotherPartitioner) {
+  for (const char* topic : {"in", "orders", "out"}) cluster_.create(topic, 4);
+  const auto crc = [](const text& key, std::int32_t partitions) {
+    return client::partition_of_key(client::partitioner::consistent, as_bytes(key), partitions).value();
+  };
+  for (const text key : {"a", "b", "c", "d", "e", "f"}) cluster_.send("in", {key, "row"}, crc(key, 4));
+  builder flow;
+  flow.stream<text, text>("orders")
+      .select_key([](const text& user) { return user; })
+      .join(flow.table<text, text>("in", {.name = "s"}), [](const text&, const text& row) { return row; })
+      .to("out");
+  start(a_, flow);
+  write_and_commit({});
+  EXPECT_TRUE(a_.has_warned("joins of in with re-keyed records miss rows"));
+  EXPECT_EQ(find(reader_on(a_, {.partitioner = crc}), "a"), "row");
+  EXPECT_FALSE(a_.has_warned("lookups in store s"));
+
+  // The next instance reads no record of the table's topic.
+  ASSERT_EQ(cluster_.close(a_), "");
+  start(b_, flow);
+  find(reader_on(b_), "a");
+  EXPECT_TRUE(b_.has_warned("lookups in store s miss rows, because in isn't partitioned by murmur2"));
+}
+
 TEST_F(QueryRules, AKeyWhosePartitionIsUnknownIsRefused) {
   cluster_.create("in", 2);
   cluster_.create("more", 3);

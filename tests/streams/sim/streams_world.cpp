@@ -126,8 +126,8 @@ void streams_world::configure(const std::string& topic, const std::string& name,
   }
 }
 
-void streams_world::send(const std::string& topic, const text_record& record) {
-  client::outgoing_record out{.topic = topic, .key = as_bytes(record.key)};
+void streams_world::send(const std::string& topic, const text_record& record, std::optional<partition_id> partition) {
+  client::outgoing_record out{.topic = topic, .partition = partition, .key = as_bytes(record.key)};
   if (record.value) out.value = as_bytes(*record.value);
   out.timestamp_ms = record.timestamp_ms >= 0 ? record.timestamp_ms : wall_ms();
   producer_->send(out, 0).value();

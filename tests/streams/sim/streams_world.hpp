@@ -81,7 +81,7 @@ class streams_world {
   void create(const std::string& topic, std::int32_t partitions, std::map<std::string, std::string> configs = {});
   void configure(const std::string& topic, const std::string& name, const std::string& value);
   /// Doesn't wait; `flush` does.
-  void send(const std::string& topic, const text_record& record);
+  void send(const std::string& topic, const text_record& record, std::optional<partition_id> partition = {});
   void flush();
   void write(const std::string& topic, const std::vector<text_record>& records);
   [[nodiscard]] std::map<topic_partition, offset> ends(const std::string& topic);

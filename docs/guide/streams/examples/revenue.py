@@ -3,6 +3,7 @@ from datetime import timedelta
 import moldau.streams as ms
 
 flow = ms.Builder()
+flow.use_watermarks()
 paid = flow.stream("orders").filter(ms.field("status") == "paid")
 per_minute = paid.group_by(ms.field("shop")).windowed(ms.tumbling(timedelta(minutes=1)))
 per_minute.sum("amount", "revenue").to_stream().to("revenue", key=ms.JSON)

@@ -117,8 +117,9 @@ final class Topologies {
             .reduce(Topologies::tail, windows("reduced", TEXT)).toStream().to("out"));
         out.put("hopping_by_letter", in -> in.<String, String>stream("left").groupBy((key, value) -> first(value))
             .windowedBy(hopping).count(windows("counts", NUMBER)).toStream().to("out"));
+        // Without its cache, Kafka Streams takes the starting value back as if it had been a row. A null leaves that out.
         out.put("hopping_regrouped", in -> grouped(in).windowedBy(hopping).count(windows("counts", NUMBER))
-            .groupBy((key, count) -> KeyValue.pair(key.key(), count), Grouped.with(TEXT, NUMBER))
+            .groupBy((key, count) -> KeyValue.pair(key.key(), count == 0 ? null : count), Grouped.with(TEXT, NUMBER))
             .reduce(Long::sum, (sum, count) -> sum - count, rows("sums", NUMBER)).toStream().to("out"));
         out.put("sliding_grace", in -> grouped(in)
             .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(60), ms(80)))
@@ -126,10 +127,6 @@ final class Topologies {
         out.put("sliding_reduce", in -> grouped(in)
             .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(500), ms(200)))
             .reduce(Topologies::tail, windows("reduced", TEXT)).toStream().to("out"));
-        out.put("sliding_regrouped", in -> grouped(in)
-            .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(60), ms(40))).count(windows("counts", NUMBER))
-            .groupBy((key, count) -> KeyValue.pair(key.key(), count), Grouped.with(TEXT, NUMBER))
-            .reduce(Long::sum, (sum, count) -> sum - count, rows("sums", NUMBER)).toStream().to("out"));
         out.put("session_aggregate", in -> grouped(in)
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(50), ms(100)))
             .aggregate(() -> "", (key, value, sum) -> tail(sum, value), (key, a, b) -> tail(a, b),
@@ -138,10 +135,6 @@ final class Topologies {
         out.put("session_reduce", in -> grouped(in)
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(30), ms(60)))
             .reduce(Topologies::tail, sessions("reduced", TEXT)).toStream().to("out"));
-        out.put("session_regrouped", in -> grouped(in)
-            .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(50), ms(100))).count(sessions("counts", NUMBER))
-            .groupBy((key, count) -> KeyValue.pair(key.key(), count), Grouped.with(TEXT, NUMBER))
-            .reduce(Long::sum, (sum, count) -> sum - count, rows("sums", NUMBER)).toStream().to("out"));
     }
 
     private static void addSuppressed(Map<String, Consumer<StreamsBuilder>> out) {

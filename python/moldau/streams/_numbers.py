@@ -1,0 +1,55 @@
+"""JSON's numbers, and numpy's."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from decimal import Decimal
+from typing import Any
+
+
+def exact(value: Any) -> Any:
+    """A float stands for the decimal that it prints as, so that 0.1 equals JSON's 0.1. Other values stay."""
+    return Decimal(float.__repr__(value)) if isinstance(value, float) else value
+
+
+def from_numpy(value: Any) -> Any:
+    """A number or a bool of numpy as Python's own. Other values stay."""
+    if type(value).__module__ == "numpy" and getattr(value, "shape", None) == () and value.dtype.kind in "biuf":
+        return value.item()
+    return value
+
+
+class JsonNumber(Decimal):
+    """A number of JSON with a fraction or an exponent. Unlike a plain Decimal, it computes and compares with floats.
+
+    A float counts as the decimal that it prints as, and the result is a JsonNumber again. The hash is that of the
+    Decimal, so a set of floats contains the number only if the float is exact.
+    """
+
+    __slots__ = ()
+    __hash__ = Decimal.__hash__
+
+    def __reduce__(self) -> tuple[Any, tuple[str]]:
+        # Programs without this package may read the pickle.
+        return Decimal, (str(self),)
+
+
+def _comparison(method: Callable[..., Any]) -> Callable[..., Any]:
+    return lambda self, other: method(self, exact(other))
+
+
+def _arithmetic(method: Callable[..., Any]) -> Callable[..., Any]:
+    def compute(self: Decimal, *arguments: Any, **options: Any) -> Any:
+        result = method(self, *map(exact, arguments), **options)
+        return JsonNumber(result) if type(result) is Decimal else result
+
+    return compute
+
+
+for _name in ("eq", "ne", "lt", "le", "gt", "ge"):
+    setattr(JsonNumber, f"__{_name}__", _comparison(getattr(Decimal, f"__{_name}__")))
+for _name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "divmod", "pow"):
+    for _method in (f"__{_name}__", f"__r{_name}__"):
+        setattr(JsonNumber, _method, _arithmetic(getattr(Decimal, _method)))
+for _method in ("__neg__", "__pos__", "__abs__", "__round__", "quantize", "sqrt"):
+    setattr(JsonNumber, _method, _arithmetic(getattr(Decimal, _method)))

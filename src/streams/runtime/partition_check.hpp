@@ -1,0 +1,44 @@
+#pragma once
+
+#include <cstdint>
+
+#include "streams/runtime/offset_metadata.hpp"
+#include "streams/runtime/task.hpp"
+#include "streams/runtime/thread_services.hpp"
+
+namespace moldau::streams {
+
+/// Checks samples of one input partition for keys that the application would look for in another partition. Other
+/// clients partition by other hashes or other bytes, and then joins and lookups miss rows.
+class partition_check {
+ public:
+  /// `with` and `from` must outlive this object. `committed` is of the partition's last commit.
+  partition_check(thread_services& with, task_id task, const task::input& from, const store_formats& committed,
+                  store_formats& to_commit);
+
+  void add(const record_view& record) {
+    const std::uint64_t number = records_++;
+    if (partitions_ > 1 && record.key && (number < first_samples || number % sample_interval == 0)) check(*record.key);
+  }
+
+ private:
+  static constexpr std::uint64_t first_samples = 64;
+  static constexpr std::uint64_t sample_interval = 1'024;
+
+  void check(bytes_view key);
+  /// Commits record this, because a table's topic may get no record for a long time after a restart.
+  void note_misplaced_for_lookups();
+
+  thread_services& with_;
+  task_id task_;
+  const task::input& from_;
+  store_formats& to_commit_;
+  /// 0 if there is nothing to check.
+  std::int32_t partitions_ = 0;
+  /// The task also reads a topic that the application's own producer has partitioned.
+  bool meets_repartitioned_ = false;
+  bool is_misplaced_for_lookups_ = false;
+  std::uint64_t records_ = 0;
+};
+
+}  // namespace moldau::streams

@@ -1,0 +1,58 @@
+"""Stream time, late records, and the driver's likeness to an application."""
+
+import decimal
+import unittest
+from datetime import timedelta
+
+import moldau.streams as ms
+
+SECOND = timedelta(seconds=1)
+
+
+class Time(unittest.TestCase):
+    def setUp(self):
+        self.flow = ms.Builder()
+
+    def test_a_deletion_does_not_move_the_time_that_the_program_chose(self):
+        self.flow.stream("in", timestamp_of=ms.field("at")).group_by_key().windowed(ms.tumbling(SECOND)).sum("at", "sums")
+        driver = ms.TopologyDriver(self.flow, start_ms=10**12)
+        for value in (None, {"at": 1}, None, {"at": 2}):
+            driver.send("in", "k", value)
+        self.assertEqual(driver.table("sums"), {ms.Windowed("k", 0, 1000): 3})
+
+    def test_a_record_is_late_once_all_its_windows_have_closed(self):
+        self.flow.send_late_records_to("late")
+        grouped = self.flow.stream("in").group_by_key()
+        for _ in range(2):
+            grouped.windowed(ms.hopping(2 * SECOND, SECOND)).count()
+        driver = ms.TopologyDriver(self.flow)
+        for time_ms in (5000, 4500, 3500):
+            driver.send("in", "k", time_ms, time_ms, headers=[("trace", b"1")])
+        self.assertEqual(driver.take("late"), [ms.Record("k", 3500, 3500, [("trace", b"1")])])
+
+    def test_the_topic_of_late_records_is_no_input(self):
+        self.flow.send_late_records_to("in")
+        self.flow.stream("in").to("out")
+        self.assertRaisesRegex(ms.StreamsError, "read again without end", ms.TopologyDriver, self.flow)
+
+    def test_the_wall_clock_closes_windows_after_its_delay(self):
+        self.flow.use_watermarks(idle=SECOND)
+        self.flow.close_windows_by_wall_clock(5 * SECOND)
+        self.flow.stream("in").group_by_key().windowed(ms.tumbling(SECOND)).emit_on_close().count().to_stream().to("out")
+        driver = ms.TopologyDriver(self.flow)
+        driver.send("in", "k", 1)
+        driver.advance_wall_clock(timedelta(milliseconds=5999))
+        self.assertEqual(driver.take("out"), [])
+        driver.advance_wall_clock(timedelta(milliseconds=1))
+        self.assertEqual(driver.take("out"), [ms.Record(ms.Windowed("k", 0, 1000), 1, 0)])
+
+    def test_the_driver_refuses_a_time_in_microseconds(self):
+        self.flow.stream("in", timestamp_of=ms.field()).to("out")
+        self.assertRaisesRegex(ms.StreamsError, "year 9999", ms.TopologyDriver(self.flow).send, "in", "k", 17 * 10**14)
+
+    def test_functions_do_not_see_the_callers_decimal_context(self):
+        self.flow.stream("in").map_values(lambda number: number / 3).to("out")
+        driver = ms.TopologyDriver(self.flow)
+        with decimal.localcontext(prec=2):
+            driver.send("in", "k", 1.0)
+        self.assertEqual(str(driver.take("out")[0].value), "0." + "3" * 28)
