@@ -25,7 +25,8 @@ install(FILES container/compose.yaml DESTINATION share/moldau/container COMPONEN
 install(FILES debian/moldau.service debian/moldau-connect.service debian/moldau-mirror.service
         DESTINATION /lib/systemd/system COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES debian/server.properties debian/connect.properties debian/mirror.properties DESTINATION /etc/moldau
-        COMPONENT debian EXCLUDE_FROM_ALL)
+        PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ COMPONENT debian EXCLUDE_FROM_ALL)
+install(PROGRAMS debian/keep-private-tmp DESTINATION libexec/moldau COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/moldau RENAME copyright
         COMPONENT debian EXCLUDE_FROM_ALL)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/libmoldau-dev RENAME copyright
@@ -63,7 +64,7 @@ set(CPACK_DEBIAN_SERVER_DESCRIPTION "The broker, the Connect worker with its con
 # Kerberos and the SQL and MongoDB connectors load their libraries at run time, where dpkg-shlibdeps can't see them.
 set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, tzdata, libgssapi-krb5-2, libpq5, libmariadb3, libmongoc-1.0-0")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS ca-certificates)
-set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
+set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA conffiles preinst postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/debian/)
 
 set(CPACK_COMPONENT_DEBIAN_RUNTIME_GROUP runtime)

@@ -9,17 +9,21 @@
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cli/io/io.hpp"
+#include "cli/io/io_systemd.hpp"
 #include "config/providers.hpp"
 #include "connect/worker.hpp"
 #include "connect_setup.hpp"
 #include "log_output.hpp"
 #include "rt/spawn.hpp"
 #include "rt_asio/host.hpp"
+#include "temporary_folders.hpp"
+#include "watchdog.hpp"
 
 namespace moldau::app {
 namespace {
@@ -54,6 +58,8 @@ class connect_run {
     std::string out;
     for (const std::string& url : worker_.urls()) out += fmt::format("moldau: Connect's REST is at {}\n", url);
     if (!cli::io::write_out(out) || !cli::io::flush_out()) std::clearerr(stdout);
+    cli::io::notify_ready();
+    watchdog_.emplace(host_);
     if (is_asked_to_end_) end();
   }
 
@@ -82,6 +88,7 @@ class connect_run {
   rt_asio::host& host_;
   connect::worker worker_;
   base::log_sink& log_;
+  std::optional<systemd_watchdog> watchdog_;
   bool has_started_ = false;
   bool is_asked_to_end_ = false;
   bool is_ending_ = false;
@@ -92,7 +99,7 @@ class connect_run {
 
 int connect(const cli::connect_arguments& told) {
   const auto refuse = [](const error& why) {
-    cli::io::tell(fmt::format("moldau: {}\n", why.message));
+    cli::io::tell_error(fmt::format("moldau: {}\n", why.message));
     return connect_usage;
   };
   std::shared_ptr<const config::config_providers> providers;
@@ -110,6 +117,11 @@ int connect(const cli::connect_arguments& told) {
   for (const auto level :
        {base::log_level::debug, base::log_level::info, base::log_level::warn, base::log_level::error}) {
     if (config->text("moldau.log.level") == base::name(level)) log->set_level(level);
+  }
+  if (!told.distributed) {
+    constexpr std::string_view property = "offset.storage.file.filename";
+    const auto warning = check_temporary_folder(property, config->text(property));
+    if (warning) base::logger(*log, "connect").warn("{}", *warning);
   }
   rt_asio::host host({.cores = 1, .workers = connect_threads_max, .log = log.get()});
   connect_run run(host,

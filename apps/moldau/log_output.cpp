@@ -1,10 +1,14 @@
 #include "log_output.hpp"
 
 #include <spdlog/logger.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <mutex>
 #include <nlohmann/json.hpp>
 #include <string>
+
+#include "cli/io/io_systemd.hpp"
 
 namespace moldau::app {
 namespace {
@@ -27,10 +31,29 @@ spdlog::level::level_enum to_spdlog(base::log_level level) {
   return spdlog::level::off;
 }
 
+/// Gives each line its priority in systemd's journal.
+class journal_sink final : public spdlog::sinks::base_sink<std::mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    base::log_level level = base::log_level::debug;
+    for (const auto one : {base::log_level::info, base::log_level::warn, base::log_level::error}) {
+      if (to_spdlog(one) == message.level) level = one;
+    }
+    cli::io::tell_at(level, {line.data(), line.size()});
+  }
+  /// Standard error has no buffer.
+  void flush_() override {}
+};
+
+spdlog::sink_ptr make_stderr_sink() {
+  if (cli::io::is_journal()) return std::make_shared<journal_sink>();
+  return std::make_shared<spdlog::sinks::stderr_sink_mt>();
+}
+
 class stderr_log final : public base::log_sink {
  public:
-  explicit stderr_log(log_format format)
-      : format_(format), out_("moldau", std::make_shared<spdlog::sinks::stderr_sink_mt>()) {
+  explicit stderr_log(log_format format) : format_(format), out_("moldau", make_stderr_sink()) {
     out_.set_level(spdlog::level::trace);
     out_.set_pattern(format == log_format::json ? R"({"time":"%Y-%m-%dT%H:%M:%S.%eZ","level":"%l",%v})"
                                                 : "%Y-%m-%dT%H:%M:%S.%eZ %l %v",

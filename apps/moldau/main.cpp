@@ -6,10 +6,10 @@
 #include "cli/run.hpp"
 #include "connect.hpp"
 #include "demo.hpp"
+#include "image_start.hpp"
 #include "kafka_tools/run.hpp"
 #include "process.hpp"
 #include "rt_asio/posix_file_system.hpp"
-#include "start.hpp"
 #include "version.hpp"
 
 int main(int argc, char** argv) {
@@ -25,7 +25,7 @@ int main(int argc, char** argv) {
     if (const auto code = moldau::kafka_tools::run(words, {files, random, moldau::app::version()})) return *code;
   }
   const moldau::cli::hooks given{
-      .start = [](const moldau::cli::start_arguments& told) { return moldau::app::start(told); },
+      .start = &moldau::app::start_or_run_image_script,
       .connect =
           [](const moldau::cli::connect_arguments& told) {
             return told.check ? moldau::app::check_connector(told) : moldau::app::connect(told);

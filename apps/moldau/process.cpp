@@ -8,14 +8,15 @@
 #include <string_view>
 
 #include "base/assert.hpp"
-#include "cli/io/io.hpp"
+#include "cli/io/io_systemd.hpp"
 
 namespace moldau::app {
 namespace {
 
 /// A broken invariant ends the broker at once: going on could lose what is stored.
 [[noreturn]] void abort_on_broken_invariant(std::string_view condition, std::source_location where) {
-  cli::io::tell(fmt::format("moldau: broken invariant: {} ({}:{})\n", condition, where.file_name(), where.line()));
+  cli::io::tell_error(
+      fmt::format("moldau: broken invariant: {} ({}:{})\n", condition, where.file_name(), where.line()));
   std::abort();
 }
 

@@ -25,6 +25,7 @@
 #include "cli/context.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_sources.hpp"
+#include "cli/io/io_systemd.hpp"
 #include "config/broker_config.hpp"
 #include "config/memory_plan.hpp"
 #include "log_output.hpp"
@@ -38,12 +39,16 @@
 #include "start_registry.hpp"
 #include "start_rest.hpp"
 #include "start_tiering.hpp"
+#include "temporary_folders.hpp"
+#include "watchdog.hpp"
 
 namespace moldau::app {
 namespace {
 
 /// Longer than a stop waits for its connections, whose descriptors are then free.
 constexpr auto descriptor_wait_at_stop = std::chrono::seconds(10);
+/// A node may wait for other nodes, which a script starts only after `systemctl start` has returned here.
+constexpr auto systemd_start_wait_max = std::chrono::seconds(30);
 
 base::log_level to_level(std::string_view name) {
   for (const auto level : {base::log_level::trace, base::log_level::debug, base::log_level::info, base::log_level::warn,
@@ -91,9 +96,10 @@ std::string host_name() {
   return name.data();
 }
 
-void print(std::string_view severity, std::span<const config::mistake> mistakes, std::string_view file) {
+void print(base::log_level level, std::span<const config::mistake> mistakes, std::string_view file) {
+  const std::string_view severity = level == base::log_level::error ? "error" : "warning";
   for (const config::mistake& one : mistakes)
-    cli::io::tell(fmt::format("{}: {}", severity, config::to_text({&one, 1}, file)));
+    cli::io::tell_at(level, fmt::format("{}: {}", severity, config::to_text({&one, 1}, file)));
 }
 
 /// Where it listens, and where it sends those who ask, if that is somewhere else.
@@ -117,9 +123,9 @@ std::optional<config::broker_config> load(const cli::start_arguments& options, s
                    : config::broker_config::default_standalone(options.overrides, cli::io::provider_sources());
   const std::string shown = options.file.value_or("moldau");
   if (!loaded.config) {
-    print("warning", loaded.warnings, shown);
-    print("error", loaded.errors, shown);
-    cli::io::tell("moldau: the broker was not started: fix the errors above\n");
+    print(base::log_level::warn, loaded.warnings, shown);
+    print(base::log_level::error, loaded.errors, shown);
+    cli::io::tell_error("moldau: the broker was not started: fix the errors above\n");
   }
   for (const config::mistake& one : loaded.warnings) {
     std::string line = config::to_text({&one, 1}, shown);
@@ -143,7 +149,7 @@ std::optional<budget_source> apply_memory_budget(cli::start_arguments options, s
   const auto limit = rt_asio::memory_limit();
   const auto budget = config::choose_memory_budget(config, cores, limit);
   if (!budget) {
-    cli::io::tell(fmt::format("moldau: the broker was not started: {}\n", budget.error().message));
+    cli::io::tell_error(fmt::format("moldau: the broker was not started: {}\n", budget.error().message));
     return std::nullopt;
   }
   tune_allocator(*budget, cores);
@@ -171,6 +177,7 @@ class run {
       : host_(host), config_(std::move(config)), budget_source_(budget), log_(log) {}
 
   rt::task<void> main() {
+    begin_supervision();
     auto configured = registry_.configure(host_.core(0), *config_);
     if (configured) configured = rest_.configure(host_.core(0), *config_);
     auto tiering = configure_tiering(host_.core(0), *config_);
@@ -200,6 +207,7 @@ class run {
     security::tls::set_buffer_budget(static_cast<std::size_t>(memory.tls_bytes));
     auto started = co_await node_->start();
     started_ = true;
+    slow_start_timer_.reset();
     if (!started && wanted_ == true) {
       // It was waiting for other nodes.
       stopping_ = true;
@@ -243,6 +251,8 @@ class run {
     }
     // The terminal may have been closed while the logs were opened: no reason not to serve, nor to fail at the end.
     if (!cli::io::write_out(told) || !cli::io::flush_out()) std::clearerr(stdout);
+    cli::io::notify_status(temporary_warnings_.empty() ? "Serving" : "Serving, but " + temporary_warnings_.front());
+    cli::io::notify_ready();
     if (wanted_) end(*wanted_);
   }
 
@@ -254,6 +264,7 @@ class run {
       return;
     }
     if (std::exchange(stopping_, true)) return;
+    cli::io::notify_status("Stopping");
     rt_asio::end_descriptor_waits(descriptor_wait_at_stop);
     node_->expect_stop();
     rt::spawn([](run& self, bool is_clean) -> rt::task<void> {
@@ -271,12 +282,27 @@ class run {
   [[nodiscard]] int exit_code() const { return exit_code_; }
 
  private:
+  void begin_supervision() {
+    rt::world& world = host_.core(0);
+    temporary_warnings_ = check_temporary_folders(*config_);
+    for (const std::string& line : temporary_warnings_) world.log().named("config").warn("{}", line);
+    cli::io::notify_status("Starting");
+    watchdog_.emplace(host_);
+    slow_start_timer_ = world.post_at(world.now() + systemd_start_wait_max, [] {
+      cli::io::notify_status("Not serving yet: it waits for the controller quorum, or opens its logs");
+      cli::io::notify_ready();
+    });
+  }
+
   rt_asio::host& host_;
   std::shared_ptr<const config::broker_config> config_;
   budget_source budget_source_;
   base::log_sink& log_;
   std::unique_ptr<broker::node> node_;
   std::optional<memory_monitor> memory_;
+  std::optional<systemd_watchdog> watchdog_;
+  std::unique_ptr<rt::timer> slow_start_timer_;
+  std::vector<std::string> temporary_warnings_;
   registry_port registry_;
   rest_port rest_;
   std::optional<bool> wanted_;
@@ -293,7 +319,7 @@ int start(const cli::start_arguments& options) {
   if (options.file) {
     auto read = cli::io::read_file(*options.file);
     if (!read) {
-      cli::io::tell(fmt::format("moldau: cannot read {}\n", read.error().message));
+      cli::io::tell_error(fmt::format("moldau: cannot read {}\n", read.error().message));
       return cli::exit_usage;
     }
     text = *std::move(read);
@@ -321,6 +347,8 @@ int start(const cli::start_arguments& options) {
   host.on_signal(ending, [&](int) { node.end(true); });
   host.core(0).post([&] { rt::spawn(node.main()); });
   host.run();
+  // systemd keeps showing the last status.
+  cli::io::notify_status("");
   return node.exit_code();
 }
 

@@ -12,6 +12,7 @@
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/io/io_sources.hpp"
+#include "cli/io/io_systemd.hpp"
 #include "config/property_parser.hpp"
 
 namespace moldau::cli {
@@ -196,14 +197,14 @@ void tell(const error& why, std::string_view doing) {
   io::clear_progress();
   const std::string_view words = why.message.empty() ? name(why.code) : std::string_view(why.message);
   if (doing.empty()) {
-    io::tell(fmt::format("moldau: {}\n", words));
+    io::tell_error(fmt::format("moldau: {}\n", words));
   } else {
-    io::tell(fmt::format("moldau: {}: {}\n", doing, words));
+    io::tell_error(fmt::format("moldau: {}: {}\n", doing, words));
   }
 }
 
 void tell_hint(std::string_view hint) {
-  if (!hint.empty()) io::tell(fmt::format("  {}\n", hint));
+  if (!hint.empty()) io::tell_error(fmt::format("  {}\n", hint));
 }
 
 }  // namespace
@@ -222,7 +223,7 @@ int report(const context& in, const error& why, std::string_view doing) {
 }
 
 int report_usage(std::string_view sentence) {
-  io::tell(fmt::format("moldau: {}\n", sentence));
+  io::tell_error(fmt::format("moldau: {}\n", sentence));
   return exit_usage;
 }
 

@@ -13,7 +13,7 @@ from typing import Any
 import test_failover
 from testbed import certificates
 from testbed.cases import FaultTest
-from testbed.node import UNSAFE_FILE_SYSTEM
+from testbed.node import TEMPORARY_FOLDER, UNSAFE_FILE_SYSTEM
 from testbed.ports import free_ports
 from testbed.process import die_with_parent
 from testbed.waiting import TIMEOUT_SECONDS
@@ -112,7 +112,7 @@ class Guide(FaultTest):
         self.addCleanup(process.kill)
         self.until("the node serves", lambda: process.poll() is not None or serves(log.read_text()))
         self.assertIsNone(process.poll(), log.read_text())
-        self.assertNotRegex(log.read_text(), f"(?i)warn(?!.*{UNSAFE_FILE_SYSTEM})")
+        self.assertNotRegex(log.read_text(), f"(?i)warn(?!.*({UNSAFE_FILE_SYSTEM}|{TEMPORARY_FOLDER}))")
 
     def serves_the_certificate_in_the_file(self) -> bool:
         context = ssl.create_default_context(cafile=self.folder / "ca.crt")

@@ -10,6 +10,7 @@
 #include "apps/moldau/start_registry.hpp"
 #include "apps/moldau/start_rest.hpp"
 #include "apps/moldau/start_tiering.hpp"
+#include "apps/moldau/temporary_folders.hpp"
 #include "apps/moldau/version.hpp"
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
@@ -99,6 +100,11 @@ rt::task<void> rest_port::stop() {
   co_return;
 }
 std::string rest_port::address() const {
+  return {};
+}
+
+/// Only the whole program has these warnings.
+std::vector<std::string> check_temporary_folders(const config::broker_config&) {
   return {};
 }
 

@@ -8,6 +8,7 @@
 
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
+#include "cli/io/io_systemd.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
@@ -143,11 +144,18 @@ int mirror_with_offsets(const context& in, const mirror_arguments& told, const o
   const io::on_interrupt stop([&] {
     if (is_stopping.exchange(true)) io::end_interrupted();
   });
-  settings->service.should_stop = [&] { return is_stopping.load(); };
+  bool has_started = false;
+  settings->service.should_stop = [&] {
+    // The first poll follows a successful start.
+    if (!std::exchange(has_started, true)) io::notify_ready();
+    return is_stopping.load();
+  };
   settings->service.note = print_mirror_note;
   const auto done = mirror::run_blocking(settings->sites, [&](mirror::site* source, mirror::site& destination) {
     return mirror::run_service(*source, destination, settings->service);
   });
+  // A promoted destination ends the start. systemd would take that for a failure, and restart the mirror.
+  if (done && !has_started) io::notify_ready();
   return done ? exit_ok : report(done.error());
 }
 

@@ -22,8 +22,9 @@ from testbed.ports import free_ports
 from testbed.process import Server, write_properties
 
 READY_SECONDS = 60
-# Whether a node logs this depends on the machine that runs the tests.
+# Whether a node logs these depends on the machine that runs the tests.
 UNSAFE_FILE_SYSTEM = "a power cut may lose acknowledged records"
+TEMPORARY_FOLDER = "is in a temporary folder"
 
 PROPERTIES = {
     "process.roles": "broker,controller",
@@ -187,7 +188,8 @@ class Node(Server):
     def said(self) -> str:
         """The log since the last start, without the notes on properties that have no effect, or on the file system."""
         lines = self.log_text().rpartition(f"--- start of {self.kind} ---\n")[2].splitlines()
-        return "\n".join(line for line in lines if "has no effect yet" not in line and UNSAFE_FILE_SYSTEM not in line)
+        notes = ("has no effect yet", UNSAFE_FILE_SYSTEM, TEMPORARY_FOLDER)
+        return "\n".join(line for line in lines if not any(note in line for note in notes))
 
     def log_tail(self, lines: int = 60) -> str:
         return "\n".join(f"  {self.kind}| {line[:400]}" for line in self.log_text().splitlines()[-lines:])

@@ -144,7 +144,8 @@ class Packages(WithPrefix):
             unit = (self.folder / f"root/lib/systemd/system/{service}.service").read_text()
             self.assertIn(f"/etc/moldau/{file}.properties", unit)
             self.assertIn(f"User={service}\n", unit)
-            self.assertTrue((self.folder / f"root/etc/moldau/{file}.properties").is_file())
+            self.assertNotIn("\nPrivateTmp", unit)
+            self.assertEqual((self.folder / f"root/etc/moldau/{file}.properties").stat().st_mode & 0o777, 0o640)
             for text in (f"/etc/moldau/{file}.properties\n", f" {service}.service"):
                 self.assertIn(text, scripts)
             self.assertRegex(scripts, rf"for user in .*\b{service}[ ;]")
