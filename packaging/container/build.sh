@@ -77,7 +77,9 @@ buildah=(buildah --root "$work/storage" --runroot "$work/run" --storage-driver v
 "${buildah[@]}" build --isolation chroot --format docker --tag moldau --file "$here/Containerfile" \
   --build-arg "VERSION=$version" "$work/context"
 rm -f "$output"/moldau.{oci,docker}.tar
-"${buildah[@]}" push --quiet --disable-compression --format oci moldau "oci-archive:$output/moldau.oci.tar:latest"
+# The name that `docker load` gives moldau:latest.
+name=docker.io/library/moldau:latest
+"${buildah[@]}" push --quiet --disable-compression --format oci moldau "oci-archive:$output/moldau.oci.tar:$name"
 "${buildah[@]}" push --quiet moldau "docker-archive:$output/moldau.docker.tar:moldau:latest"
 chmod 644 "$output"/moldau.{oci,docker}.tar
 echo "The image is in $output/moldau.oci.tar, and for docker load in $output/moldau.docker.tar."

@@ -121,6 +121,12 @@ result<property_map> arguments::properties(std::string_view file_options, std::s
   return out;
 }
 
+arguments arguments::without(std::string_view name) const {
+  arguments out = *this;
+  std::erase_if(out.entries_, [name](const entry& one) { return one.first == name; });
+  return out;
+}
+
 result<std::string> arguments::one_of(std::string_view names) const {
   std::vector<std::string> given = split(names, " ");
   std::erase_if(given, [&](const std::string& name) { return !has(name); });

@@ -70,6 +70,9 @@ class arguments {
   /// The properties of the file that `file_options` name, overridden by the `name=value` pairs of `pair_options`.
   [[nodiscard]] result<property_map> properties(std::string_view file_options, std::string_view pair_options) const;
 
+  /// A copy that lacks this option.
+  [[nodiscard]] arguments without(std::string_view name) const;
+
   /// Returns the one of `names` that was given. Errors: none or several were.
   [[nodiscard]] result<std::string> one_of(std::string_view names) const;
   /// Refuses `names`, which don't apply to the option `action`.

@@ -47,6 +47,7 @@ std::optional<int> run(std::span<const char* const> words, const environment& sy
                        &storage_tool,
                        &consumer_groups_tool,
                        &get_offsets_tool,
+                       &log_dirs_tool,
                        &topics_tool,
                        &broker_api_versions_tool,
                        &metadata_quorum_tool};

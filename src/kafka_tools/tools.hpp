@@ -23,6 +23,7 @@ extern const tool console_consumer_tool;
 extern const tool console_producer_tool;
 extern const tool consumer_groups_tool;
 extern const tool get_offsets_tool;
+extern const tool log_dirs_tool;
 extern const tool metadata_quorum_tool;
 extern const tool storage_tool;
 extern const tool topics_tool;

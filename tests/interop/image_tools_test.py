@@ -55,6 +55,10 @@ get-offsets --topic-partitions orders:-1,orders:3-,other
 get-offsets --topic o.* --partitions 0,2
 !topics --alter --topic orders --partitions 2
 topics --alter --topic missing --partitions 2 --if-exists
+log-dirs --describe --topic-list other
+log-dirs --describe --broker-list 1 --topic-list other,missing
+!log-dirs --describe --broker-list 1,9
+!log-dirs
 topics --delete --topic missing
 topics --delete --topic missing --if-exists
 topics --delete --topic ot.*

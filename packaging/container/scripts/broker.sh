@@ -12,6 +12,8 @@ default_data_folder=''
 cluster_id_variable=CLUSTER_ID
 # If set, the reason why this node may start only with existing data.
 empty_node_obstacle=''
+# NAME=VALUE from the command line. They win over variables.
+overrides=()
 
 # The configuration as moldau reads it, and the names that aren't at their defaults.
 declare -A effective=() is_configured=()
@@ -90,6 +92,17 @@ map_broker_variable() {
   esac
 }
 
+apply_overrides() {
+  local pair value
+  for pair in "${overrides[@]}"; do
+    [[ $pair =~ ^[A-Za-z0-9_.-]+= ]] || refuse "an override must have the form NAME=VALUE."
+    value=${pair#*=}
+    remove_property "${pair%%=*}"
+    # On the command line, a backslash is no escape.
+    set_property "${pair%%=*}" "${value//\\/\\\\}" "the override of ${pair%%=*}"
+  done
+}
+
 map_broker_variables() {
   local variable
   if has_bitnami_settings; then
@@ -98,6 +111,7 @@ map_broker_variables() {
     for variable in "${!variables[@]}"; do map_broker_variable "$variable"; done
     if has_debezium_broker_settings; then map_debezium_broker_variables; fi
   fi
+  apply_overrides
   refuse_properties enable.fips 'confluent.authorizer.*' 'confluent.security.*' 'tls.*' client.users client.passwords \
     {inter.broker,controller}.{user,password} certificate.password
 }
@@ -137,20 +151,38 @@ is_single_node() {
 
 # add_controller_listener PORT: completes listeners that are only for clients, and advertises them.
 add_controller_listener() {
-  local listeners=${properties[listeners]:-} map=${properties[listener.security.protocol.map]:-}
+  local listeners=${properties[listeners]:-}
   [[ -n $listeners && ${listeners^^} != *CONTROLLER://* && -z ${properties[controller.listener.names]:-} ]] || return 0
   default_property advertised.listeners "$(sed -E 's#://(0\.0\.0\.0|\[::\])?:#://localhost:#g' <<<"$listeners")" "$broker_file"
   properties[listeners]+=,CONTROLLER://localhost:$1
-  # Beside secure listeners, the controller's protocol is the user's choice.
-  if [[ -n $map && ! ${map^^} =~ CONTROLLER:|SSL|SASL ]]; then
-    properties[listener.security.protocol.map]+=,CONTROLLER:PLAINTEXT
+}
+
+# Chooses the protocol of the controller's listener that the image has added. Other containers may share the loopback
+# address, so beside secure listeners it needs a password that only this node knows.
+add_controller_protocol() {
+  local map=${properties[listener.security.protocol.map]:-} protocol=PLAINTEXT password
+  local listeners=${properties[listeners]^^}
+  [[ ! ,${map^^} =~ ,\ *CONTROLLER: ]] || return 0
+  if [[ ${map^^},$listeners =~ SSL|SASL ]]; then
+    protocol=SASL_PLAINTEXT
+    password=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+    default_property sasl.mechanism.controller.protocol PLAIN "$broker_file"
+    default_property listener.name.controller.sasl.enabled.mechanisms PLAIN "$broker_file"
+    default_property listener.name.controller.plain.sasl.jaas.config \
+      "org.apache.kafka.common.security.plain.PlainLoginModule required $(
+        printf '%s="%s" ' username moldau-node password "$password" user_moldau-node "$password");" "$broker_file"
+  elif [ -z "$map" ]; then
+    return 0
   fi
+  map=${map:-PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL}
+  properties[listener.security.protocol.map]=$map,CONTROLLER:$protocol
 }
 
 add_single_node_defaults() {
-  local pair id=${properties[node.id]:-${properties[broker.id]:-1}} port=9093
+  local pair id=${properties[node.id]:-${properties[broker.id]:-1}} port=9093 adds_controller=false
   local listeners=${properties[listeners]:-${properties[advertised.listeners]:-}}
   if [[ ${listeners^^} != *CONTROLLER://* && -z ${properties[controller.listener.names]:-} ]]; then
+    adds_controller=true
     while [[ $listeners, == *":$port,"* ]]; do port=$((port + 1)); done
   fi
   if [ -z "${properties[listeners]:-}" ] && [ -n "${properties[controller.listener.names]:-}" ]; then
@@ -165,6 +197,7 @@ add_single_node_defaults() {
     transaction.state.log.replication.factor=1 transaction.state.log.min.isr=1; do
     default_property "${pair%%=*}" "${pair#*=}" "$broker_file"
   done
+  if $adds_controller; then add_controller_protocol; fi
 }
 
 # derive_listeners [SUFFIX]: without listeners, each advertised port is opened on every address.
@@ -174,12 +207,12 @@ derive_listeners() {
     "$broker_file"
 }
 
-# load_effective FILE: fails with moldau's own messages if the configuration is wrong.
+# load_effective FILE [--override NAME=VALUE]...: fails with moldau's own messages if the configuration is wrong.
 load_effective() {
   local table line pattern='^([^ ]+) +(.*[^ ])? +(default|line [0-9]+|command line)$'
   # Warnings are left to the start, so that they appear once.
-  table=$(moldau config show --all "$1" 2>/dev/null) || {
-    moldau config show "$1" >/dev/null
+  table=$(moldau config show --all "$@" 2>/dev/null) || {
+    moldau config show "$@" >/dev/null
     refuse "the configuration can't be read."
   }
   while IFS= read -r line; do

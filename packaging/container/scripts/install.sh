@@ -23,7 +23,7 @@ for path in /usr/bin/moldau-container /etc/kafka/docker/run /docker-entrypoint.s
   ln -s "$scripts/moldau-container" "$path"
 done
 for tool in kafka-topics kafka-console-producer kafka-console-consumer kafka-consumer-groups kafka-cluster \
-  kafka-acls kafka-configs kafka-get-offsets kafka-storage zookeeper-server-start \
+  kafka-acls kafka-configs kafka-get-offsets kafka-log-dirs kafka-storage zookeeper-server-start \
   kafka-broker-api-versions kafka-metadata-quorum kafka-server-start connect-distributed connect-standalone; do
   for path in "/usr/bin/$tool" {/usr,/opt/kafka,/opt/bitnami/kafka,/kafka}"/bin/$tool.sh"; do
     ln -s "$scripts/kafka-tool" "$path"

@@ -16,6 +16,8 @@ from testbed.waiting import wait_until
 
 from tests.packaging.install.support import run
 
+IMAGE_NAME = "docker.io/library/moldau:latest"
+
 
 class Engine(Network):
     """`hosts` are the names that containers may have; all of them resolve everywhere."""
@@ -25,7 +27,7 @@ class Engine(Network):
         self.folder = folder
         (folder / "layout").mkdir()
         run("tar", "-xf", archive, "-C", folder / "layout")
-        run("umoci", "unpack", "--image", f"{folder}/layout:latest", folder / "bundle")
+        run("umoci", "unpack", "--image", f"{folder}/layout:{IMAGE_NAME}", folder / "bundle")
         self.root = folder / "bundle/rootfs"
         # The image's user, environment and command.
         self.settings = self.read_runtime_config()["process"]

@@ -130,6 +130,42 @@ class Starters(unittest.TestCase):
             self.start(ZOOKEEPER_MODE, shell, [*zookeeper, ADVERTISE, *steps], r"\[KafkaServer id=\d+\] started")
             self.assert_serves()
 
+    def test_a_module_with_a_zookeeper_and_logins_gets_a_controller_that_lets_nobody_else_in(self):
+        login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";'
+        variables = ZOOKEEPER_MODE | {
+            "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT",
+            "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN", "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL": "PLAIN",
+            "KAFKA_LISTENER_NAME_BROKER_PLAIN_SASL_JAAS_CONFIG": login, "KAFKA_ZOOKEEPER_CONNECT": "localhost:2181",
+            "KAFKA_LISTENER_NAME_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG": login, "KAFKA_SUPER_USERS": "User:a",
+            "KAFKA_AUTHORIZER_CLASS_NAME": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+        self.start(variables, "bash", ["zookeeper-server-start z &", ADVERTISE, f"{STEPS}/run"], RUNNING)
+        tool = ("moldau -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=a -X sasl.password=b "
+                "-b localhost:")
+        self.assertEqual(self.shell(f"echo a | {tool}9093 produce t; {tool}9093 consume t -g g -o beginning -c 1"), "a\n")
+        self.assertIn("log in", self.shell(f"! {tool}9094 cluster quorum 2>&1"))
+
+    def test_the_health_check_fails_for_a_frozen_node_however_it_was_started(self):
+        keys = ("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=box -keyout key -out ca; "
+                "cat key ca >keys")
+        stores = "--override {0}ssl.keystore.location=keys --override {0}ssl.truststore.location=ca".format
+        tls = (f"{stores('')} --override ssl.client.auth=required --override listeners=SSL://localhost:9092 "
+               "--override inter.broker.listener.name=SSL "
+               "--override listener.security.protocol.map=SSL:SSL,CONTROLLER:PLAINTEXT")
+        for before, options in (
+            (":", ""),
+            (":", "--port 9095 --override moldau.admin.port=-1"),
+            # Another node has the admin port. Its name hides it from the check, as another container would.
+            ("(mkdir other; cd other; exec -a other moldau start --port 9096 >../other.log) & "
+             "until grep -qs 'moldau: ready' other.log; do sleep 0.1; done", ""),
+            (keys, f"{tls} {stores('moldau.admin.')} --override moldau.admin.ssl.client.auth=required"),
+        ):
+            with self.subTest(before=before, options=options):
+                self.start({}, "bash", ["cd /tmp", before, f"moldau start {options} & echo $! >node; wait"],
+                           "moldau: ready")
+                self.assertEqual(self.shell(
+                    "check() { moldau-container health >&2 && echo healthy || echo $?; }; "
+                    "check; kill -STOP $(</tmp/node); check"), "healthy\n1\n")
+
     def test_a_user_that_the_format_adds_can_log_in(self):
         login = "org.apache.kafka.common.security.scram.ScramLoginModule required"
         variables = KRAFT | {

@@ -178,6 +178,23 @@ class Broker(Scripts):
             "listeners": "PLAINTEXT://0.0.0.0:9093,CONTROLLER://localhost:9094",
             "advertised.listeners": "PLAINTEXT://localhost:9093", "controller.quorum.voters": "1@localhost:9094"})
 
+    def test_an_added_controller_listener_needs_a_password_beside_secure_listeners(self):
+        login = "listener.name.controller.plain.sasl.jaas.config"
+        for secure in ({"KAFKA_LISTENERS": "SSL://:9092", "KAFKA_INTER_BROKER_LISTENER_NAME": "SSL"},
+                       {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "PLAINTEXT:SSL"}):
+            node = {**secure, "KAFKA_SSL_KEYSTORE_LOCATION": "/keys"}
+            first, second = self.properties(node), self.properties(node)
+            self.assertRegex(first["listener.security.protocol.map"], ",CONTROLLER:SASL_PLAINTEXT$")
+            self.assertRegex(first[login], 'password="[0-9a-f]{32}"')
+            self.assertNotEqual(first[login], second[login])
+        chosen = "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT"
+        self.assert_has({**node, "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": chosen},
+                        {"listener.security.protocol.map": chosen, login: None})
+
+    def test_overrides_win_over_variables_and_keep_their_backslashes(self):
+        found = self.properties({"KAFKA_NUM_PARTITIONS": "2"}, "broker", "num.partitions=3", "a=b\\c=\nsuper.users=x")
+        self.assertEqual((found["num.partitions"], found["a"]), ("3", "b\\\\c=\\nsuper.users=x"))
+
     def test_confluents_audit_log_is_ignored_but_its_authorizer_is_not(self):
         self.properties({**NODE, "KAFKA_CONFLUENT_SECURITY_EVENT_LOGGER_EXPORTER_KAFKA_TOPIC_REPLICAS": "1"})
         self.assert_refused({**NODE, "KAFKA_CONFLUENT_AUTHORIZER_ACCESS_RULE_PROVIDERS": "CONFLUENT"}, "RULE_PROVIDERS")
