@@ -19,6 +19,8 @@ from testbed import ROOT
 from testbed.certificates import Authority
 from testbed.waiting import wait_until
 
+from tests.packaging.install.containers import IMAGE_NAME
+
 from . import roots
 from .image import find_or_build_image
 from .kubernetes.control_plane import API_HOST, ApiError, ControlPlane
@@ -42,7 +44,7 @@ def setUpModule():
     unittest.addModuleCleanup(shutil.rmtree, folder)
     (folder / "layout").mkdir()
     roots.output("tar", "--extract", "--file", find_or_build_image(folder) / "moldau.oci.tar", "-C", folder / "layout")
-    roots.output("umoci", "unpack", "--image", f"{folder}/layout:latest", folder / "image")
+    roots.output("umoci", "unpack", "--image", f"{folder}/layout:{IMAGE_NAME}", folder / "image")
     api = unittest.enterModuleContext(ControlPlane(folder)).start()
     runner = unittest.enterModuleContext(Runner(api, folder / "pods", folder / "image/rootfs", OUTSIDE_NAMES)).start(ZONES)
 
@@ -437,6 +439,39 @@ class Release(unittest.TestCase):
         wait_until("the broker is ready", lambda: self.pod("kafka-2").is_ready, details=self.logs)
         self.assertEqual(self.describe("cluster health")["under_replicated_partitions"], [])
         wait_until("the next eviction is allowed", lambda: evict("kafka-1"), interval=0.5)
+
+    def test_an_upgrade_restarts_no_broker_while_another_is_down(self):
+        values = {"tls": {"enabled": False}, "auth": {"enabled": False}}
+        changed = {**values, "config": {"log.retention.hours": 48}}
+        self.upgrade(values)
+
+        def render(values):
+            return self.try_upgrade(values, "--dry-run=server")
+
+        @contextmanager
+        def keeping_down(name):
+            old = self.pod(name)
+            with runner.starts:
+                api.call("DELETE", f"{self.base}/pods/{name}")
+                wait_until("the broker has stopped", lambda: old.has_ended)
+                yield
+            wait_until("the broker is back", lambda: self.pod(name) is not old and self.pod(name).is_ready,
+                       details=self.logs)
+
+        working = [self.pod("kafka-1"), self.pod("kafka-2")]
+        with keeping_down("kafka-0"):
+            self.assert_failed(render(changed), "while these brokers aren't ready: kafka-0")
+            self.assert_failed(self.try_upgrade(changed), "--set allowOutageInRevision=2")
+            self.assert_failed(render({**changed, "allowOutageInRevision": 1}), "aren't ready")
+            self.assert_succeeded(render({**changed, "allowOutageInRevision": 2}))
+            # This restarts no broker.
+            self.assert_succeeded(render({**values, "brokers": 4, "console": {"enabled": True}}))
+        self.assertEqual([pod.deleted.is_set() for pod in working], [False, False])
+        # The last broker is replaced first, so an upgrade may repair it.
+        with keeping_down("kafka-2"):
+            self.assert_succeeded(render(changed))
+        self.upgrade(changed)
+        self.assertRegex(self.admin("config describe broker 0"), "log.retention.hours +48 ")
 
     def test_outside_clients_use_own_secrets_and_a_renewed_certificate(self):
         authority = Authority(folder / self.namespace)

@@ -46,6 +46,8 @@ racks:
 # Require, rather than prefer, a different Kubernetes node for each broker.
 oneBrokerPerNode: false
 terminationGracePeriodSeconds: 180
+# An upgrade that would restart a broker while another isn't ready is refused, unless it gets this revision number.
+allowOutageInRevision: 0
 
 # TLS for clients, Connect's REST and the console. Brokers always use mutual TLS between themselves.
 tls:
