@@ -3,4 +3,4 @@ file(GLOB parts CONFIGURE_DEPENDS access/*.cpp auditing/*.cpp authentication/*.c
 moldau_library(broker DEPS balance coord peer replica http SOURCES ${parts} TEST_DEPS sim certificates TEST_SHARDS 3
                COLD . HOT connection dispatch fetch_ metrics request response_room schema_ serve shard topic_view handlers/produce
                           handlers/fetch.cpp access/authorize access/throttle replication/fetch_lane replication/throttle
-                          share/record_window)
+                          replication/sync_reporter share/record_window)

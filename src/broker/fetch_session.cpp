@@ -1,5 +1,6 @@
 #include "broker/fetch_session.hpp"
 
+#include "broker/fetch_ahead.hpp"
 #include "broker/fetch_watch.hpp"
 
 namespace moldau::broker {
@@ -86,7 +87,10 @@ void fetch_session::update(const wire::protocol::fetch_request& request) {
       }
       activate(found->second);
       fetch_target& target = *found->second;
-      target.fetch_offset = wanted.fetch_offset;
+      const auto ahead = ahead_position::find(wanted.unknown_tags);
+      target.fetch_offset = ahead ? ahead->log_end : wanted.fetch_offset;
+      target.copy_id = ahead ? ahead->copy_id : 0;
+      target.synced_end = wanted.fetch_offset;
       target.max_bytes = wanted.partition_max_bytes;
       target.current_leader_epoch = wanted.current_leader_epoch;
       target.last_fetched_epoch = wanted.last_fetched_epoch;

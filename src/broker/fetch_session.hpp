@@ -34,6 +34,9 @@ struct fetch_target {
   leader_epoch last_fetched_epoch = no_leader_epoch;
   /// A follower's own log start; -1 from consumers.
   offset log_start_offset = no_offset;
+  /// As in `replica::follower_fetch`.
+  std::uint64_t copy_id = 0;
+  offset synced_end = no_offset;
 
   // What was last sent; -1 makes the next response name the partition whatever it holds.
   offset sent_high_watermark = no_offset;

@@ -75,20 +75,53 @@ result<void> leadership::fetched(const follower_fetch& what, offset log_end, rt:
     return fail(errc::not_leader_or_follower);
   }
   // It can't hold records of this log that this log doesn't hold.
-  if (what.position > log_end) return fail(errc::offset_out_of_range);
+  const bool is_ahead = what.copy_id != 0;
+  if (what.position > log_end || (is_ahead && what.synced_end > what.position)) return fail(errc::offset_out_of_range);
   follower& one = *at;
-  if (what.position >= log_end) {
-    one.caught_up = now;
-  } else if (one.leader_end_at_last_fetch != no_offset && what.position >= one.leader_end_at_last_fetch) {
-    // Under load the end moves on with every fetch. It has all that was there at the one before.
-    one.caught_up = std::max(one.caught_up.value_or(one.last_fetch), one.last_fetch);
+  one.end = is_ahead ? what.synced_end : what.position;
+  if (is_ahead && one.last_report.copy_id == what.copy_id) one.end = std::max(one.end, one.last_report.end);
+  one.copy_id = what.copy_id;
+  one.update_caught_up();
+  // An unconfirmed one is kept: under load, a follower that fetches ahead has never synced its newest records.
+  if (!one.received || one.received->end > what.position) {
+    one.received.reset();
+    if (what.position >= log_end) {
+      one.received = {.end = what.position, .at = now};
+    } else if (one.leader_end_at_last_fetch != no_offset && what.position >= one.leader_end_at_last_fetch) {
+      // Under load the end moves on with every fetch. It has all that was there at the one before.
+      one.received = {.end = what.position, .at = one.last_fetch};
+    }
+    one.update_caught_up();
   }
   one.broker_epoch = what.broker_epoch;
-  one.end = what.position;
   one.log_start = what.log_start;
   one.last_fetch = now;
   one.leader_end_at_last_fetch = log_end;
   return {};
+}
+
+void leadership::follower::update_caught_up() {
+  if (!received || end < received->end) return;
+  caught_up = std::max(caught_up.value_or(received->at), received->at);
+  received.reset();
+}
+
+bool leadership::synced(const follower_sync& what, offset log_end, rt::time_point now, const broker_lookup& brokers) {
+  const auto one = std::ranges::find(followers_, what.follower, &follower::id);
+  if (one == followers_.end() || what.epoch != state_.epoch || what.copy_id == 0 || what.end > log_end) return false;
+  if (what.copy_id != one->last_report.copy_id || what.end > one->last_report.end) one->last_report = what;
+  if (what.copy_id != one->copy_id || what.end <= one->end) return false;
+  const auto registered = brokers(what.follower);
+  if (one->broker_epoch >= 0 && registered && *registered > one->broker_epoch) return false;
+  one->end = what.end;
+  if (what.end == log_end) one->received = {.end = log_end, .at = now};
+  one->update_caught_up();
+  return true;
+}
+
+offset leadership::log_start_of(broker_id id) const {
+  const follower* one = find(id);
+  return one == nullptr ? no_offset : one->log_start;
 }
 
 void leadership::fetched_idle(broker_id id, rt::time_point at) {

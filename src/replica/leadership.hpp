@@ -68,13 +68,25 @@ struct isr_answer {
   assignment now;  ///< With an error it has the proposal's `partition_epoch` only.
 };
 
-/// A follower's fetch of one partition: it has everything below `position`, on its disk if it is a moldau replica.
+/// A follower's fetch of one partition. It has everything below `position`. Unless it fetches ahead, it confirms all of
+/// that, which a moldau replica has then synced.
 struct follower_fetch {
   broker_id follower = no_broker;
   /// -1 from a replica that doesn't tell.
   std::int64_t broker_epoch = -1;
   offset position{0};
   offset log_start{0};
+  /// Not 0 if it fetches ahead (`follower_position::copy_id`). It then confirms only the records below `synced_end`.
+  std::uint64_t copy_id = 0;
+  offset synced_end = no_offset;
+};
+
+/// A follower that fetches ahead has synced the records below `end`.
+struct follower_sync {
+  broker_id follower = no_broker;
+  leader_epoch epoch{0};
+  std::uint64_t copy_id = 0;
+  offset end = no_offset;
 };
 
 /// The epoch of a broker that may be in sync; nothing if it is fenced, shuts down or isn't registered.
@@ -107,6 +119,13 @@ class leadership {
   /// for a position past the log's end.
   [[nodiscard]] result<void> fetched(const follower_fetch& what, offset log_end, rt::time_point now,
                                      const broker_lookup& brokers);
+
+  /// Notes a report, and returns whether it confirms more. Reports and fetches may overtake each other, so a report
+  /// counts only while the follower's last fetch names the same copy: that fetch has shown that the logs agree.
+  [[nodiscard]] bool synced(const follower_sync& what, offset log_end, rt::time_point now,
+                            const broker_lookup& brokers);
+  /// As of the follower's last fetch; `no_offset` without one.
+  [[nodiscard]] offset log_start_of(broker_id id) const;
 
   /// The follower has repeated its last fetch until `at`, which only its fetch session has noted. It counts if that
   /// fetch was from the log's end.
@@ -150,16 +169,29 @@ class leadership {
   [[nodiscard]] std::optional<broker_id> best_reader(offset at, const std::function<bool(broker_id)>& may_read) const;
 
  private:
+  /// The leader's log ended at or below `end` at that time.
+  struct end_at_time {
+    offset end;
+    rt::time_point at;
+  };
+
   struct follower {
     broker_id id = no_broker;
     std::int64_t broker_epoch = -1;
-    /// `no_offset` until it has fetched in this epoch.
+    /// The end of the records that it has confirmed; `no_offset` until it has fetched in this epoch.
     offset end = no_offset;
     offset log_start = no_offset;
     rt::time_point last_fetch{};
     offset leader_end_at_last_fetch = no_offset;
     /// Nothing if it never was.
     std::optional<rt::time_point> caught_up;
+    /// It has received that much, and counts as caught up at that time once it has confirmed it.
+    std::optional<end_at_time> received;
+    /// Of its last fetch.
+    std::uint64_t copy_id = 0;
+    follower_sync last_report;
+
+    void update_caught_up();
   };
 
   [[nodiscard]] const follower* find(broker_id id) const;

@@ -42,6 +42,10 @@ bool has_all_committed(const partition& follower, broker_id self, const fetched_
   return follower.state().is_in_sync(self) && follower.log().log_end() >= got.high_watermark;
 }
 
+std::uint64_t new_copy_id(rt::world& world) {
+  return world.random() | 1U;
+}
+
 }  // namespace
 
 partition::partition(rt::world& world, storage::log& log, topic_id_partition id, const surroundings& around)
@@ -51,7 +55,8 @@ partition::partition(rt::world& world, storage::log& log, topic_id_partition id,
       around_(around),
       leadership_({.self = around.self, .lag_max = around.lag_max}),
       committed_(log.high_watermark()),
-      changing_(world) {
+      changing_(world),
+      copy_id_(new_copy_id(world)) {
   log_.set_listener(this);
 }
 
@@ -176,6 +181,7 @@ rt::task<result<void>> partition::shorten(rt::task<result<void>> change, std::st
   const offset end_before = log_.log_end();
   const bool had_records = log_.log_start() < end_before;
   ++truncations_;
+  copy_id_ = new_copy_id(world_);
   wake_fetches();
   auto done = co_await std::move(change);
   --truncations_;
@@ -291,14 +297,25 @@ void partition::arm(rt::time_point deadline) {
 result<void> partition::fetched_by(const follower_fetch& what) {
   if (!leads_) return fail(errc::not_leader_or_follower);
   MOLDAU_TRY(leadership_.fetched(what, log_.log_end(), world_.now(), around_.brokers));
+  on_confirmed(what.follower);
+  low_watermark_news_.notify_all();
+  return {};
+}
+
+void partition::synced_by(const follower_sync& what) {
+  if (closed_ || !leads_ || !leadership_.synced(what, log_.log_end(), world_.now(), around_.brokers)) return;
+  const use held(*this);
+  on_confirmed(what.follower);
+}
+
+void partition::on_confirmed(broker_id follower) {
   find_high_watermark();
   // Records before this log's start can't be compared, and may never have been committed: the follower drops them
   // first.
-  if (what.log_start == no_offset || what.log_start >= intended_start()) {
-    propose(leadership_.grown_by(what.follower, high_watermark(), around_.brokers));
+  const offset start = leadership_.log_start_of(follower);
+  if (start == no_offset || start >= intended_start()) {
+    propose(leadership_.grown_by(follower, high_watermark(), around_.brokers));
   }
-  low_watermark_news_.notify_all();
-  return {};
 }
 
 rt::task<result<offset>> partition::await_low_watermark(offset wanted, rt::time_point deadline) {
@@ -367,7 +384,8 @@ std::optional<follower_position> partition::position() const {
                            .epoch = epoch(),
                            .fetch_from = log_.log_end(),
                            .last_fetched = log_.latest_epoch().value_or(no_leader_epoch),
-                           .log_start = log_.log_start()};
+                           .log_start = log_.log_start(),
+                           .copy_id = copy_id_};
 }
 
 bool partition::is_current(const follower_position& asked) const {

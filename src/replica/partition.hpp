@@ -53,6 +53,8 @@ struct follower_position {
   offset fetch_from{0};
   leader_epoch last_fetched = no_leader_epoch;
   offset log_start{0};
+  /// Random, never 0, and new after each truncation. It tells the leader which records a synced offset is about.
+  std::uint64_t copy_id = 0;
 };
 
 /// What the leader answered to a follower's fetch.
@@ -161,9 +163,10 @@ class partition final : public storage::log_listener {
   [[nodiscard]] bool is_under_min_in_sync() const {
     return !leadership_.has_enough_in_sync(log_.options().min_in_sync_replicas);
   }
-  /// A follower asks for what comes behind its position, which confirms what lies before. Errors: as
-  /// `leadership::fetched`.
+  /// A follower fetches from its position, and confirms earlier records. Errors: as `leadership::fetched`.
   [[nodiscard]] result<void> fetched_by(const follower_fetch& what);
+  /// As `leadership::synced`.
+  void synced_by(const follower_sync& what);
   /// As `leadership::fetched_idle`.
   void fetched_idle_by(broker_id follower, rt::time_point at) { leadership_.fetched_idle(follower, at); }
   /// Until every replica on a running broker has let go of what lies below `wanted`; gives where all of them begin
@@ -198,7 +201,9 @@ class partition final : public storage::log_listener {
   [[nodiscard]] rt::task<result<void>> start_anew(follower_position asked, offset start);
   /// The leader's log ends before this one.
   [[nodiscard]] rt::task<result<void>> truncate(follower_position asked, offset end);
-  /// Until everything taken so far may be confirmed by the next fetch.
+  /// The end of the records that this replica may confirm: the synced ones, or with `log.flush.ack=false` the written.
+  [[nodiscard]] offset own_end() const { return around_.ack_after_sync ? log_.synced_end() : log_.written_end(); }
+  /// Until everything taken so far may be confirmed.
   [[nodiscard]] storage::offset_gate::awaiter await_own();
 
   // Tiered storage.
@@ -247,8 +252,7 @@ class partition final : public storage::log_listener {
   rt::task<void> repair();
   /// Runs a task that shortens the log, and logs why. The caller holds `changing_`.
   rt::task<result<void>> shorten(rt::task<result<void>> change, std::string why);
-  /// As far as this replica alone goes.
-  [[nodiscard]] offset own_end() const { return around_.ack_after_sync ? log_.synced_end() : log_.written_end(); }
+  void on_confirmed(broker_id follower);
   /// Up to where all in sync have come.
   void find_high_watermark();
   void advance_high_watermark(offset to);
@@ -288,6 +292,7 @@ class partition final : public storage::log_listener {
   storage::async_mutex changing_;
   /// How many truncations are under way or wait for `changing_`.
   unsigned truncations_ = 0;
+  std::uint64_t copy_id_;
   offset leader_high_watermark_ = no_offset;
   leader_epoch ahead_in_ = no_leader_epoch;
   std::shared_ptr<const metadata::remote_log> remote_;

@@ -9,7 +9,9 @@
 #include "broker/access/authorize.hpp"
 #include "broker/access/request_quota.hpp"
 #include "broker/access/throttle.hpp"
+#include "broker/fetch_ahead.hpp"
 #include "broker/fetch_session.hpp"
+#include "broker/fetch_sync_report.hpp"
 #include "broker/fetch_watch.hpp"
 #include "broker/handlers.hpp"
 #include "broker/long_poll.hpp"
@@ -46,6 +48,8 @@ struct fetched_partition {
   leader_epoch last_fetched_epoch = no_leader_epoch;
   /// A follower's own.
   offset follower_log_start = no_offset;
+  std::uint64_t copy_id = 0;
+  offset synced_end = no_offset;
   topic_id_partition id;
   unsigned core = 0;
   errc error = errc::none;
@@ -116,6 +120,7 @@ class fetch_call {
         message_(message),
         level_(static_cast<replica::isolation>(message.isolation_level)),
         from_follower_(follower_of(message, what.api_version)),
+        may_fetch_ahead_(is_from_follower() && find_tagged_field(message.unknown_tags, fetch_ahead_tag)),
         rack_(message.rack_id),
         deadline_(what.received + std::chrono::milliseconds(std::max(message.max_wait_ms, 0))),
         allowance_bytes_(is_from_follower() ? UINT64_MAX : fetch_allowance(at, what)),
@@ -229,6 +234,8 @@ class fetch_call {
   fetch_request& message_;
   replica::isolation level_;
   const replica::follower_fetch from_follower_;
+  /// The follower has asked whether it may.
+  const bool may_fetch_ahead_;
   const std::string rack_;
   bool is_first_read_ = true;
   rt::time_point deadline_;
@@ -291,6 +298,8 @@ void fetch_call::resolve() {
     one.current_leader_epoch = target->current_leader_epoch;
     one.last_fetched_epoch = target->last_fetched_epoch;
     one.follower_log_start = target->log_start_offset;
+    one.copy_id = target->copy_id;
+    one.synced_end = target->synced_end;
     const bool by_id = context_.session->by_topic_id();
     const topic_view* topic =
         by_id ? shard_.find_topic(target->id) : shard_.find_topic(std::string_view(target->topic));
@@ -387,6 +396,8 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
     replica::follower_fetch progress = from_follower_;
     progress.position = one.fetch_offset;
     progress.log_start = one.follower_log_start;
+    progress.copy_id = one.copy_id;
+    progress.synced_end = one.synced_end;
     if (auto noted = is_first_read_ ? partition->fetched_by(progress) : result<void>(); !noted) {
       one.error = noted.error().code;
       co_return;
@@ -583,6 +594,7 @@ result<response> fetch_call::encode() {
   const request_stopwatch watch(shard_.world(), what_);
   fetch_response out;
   out.session_id = context_.response_session_id();
+  if (may_fetch_ahead_) out.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = {}});
   if (!is_from_follower()) {
     std::uint64_t bytes = 0;
     for (const fetched_partition& one : items_) bytes += one.records.size_bytes;
@@ -649,6 +661,9 @@ rt::task<answer> fetch(shard& at, request& what) {
     fetch_response denied;
     deny(denied, what, privileges::cluster_action);
     co_return answer_with(at, what, encode_response(what, denied));
+  }
+  if (const auto report = find_tagged_field(message->unknown_tags, sync_report_tag)) {
+    co_return co_await handle_sync_report(at, what, follower_of(*message, what.api_version).follower, *report);
   }
   fetch_call call(at, what, *message);
   co_return answer_with(at, what, co_await call.run());

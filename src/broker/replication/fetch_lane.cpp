@@ -47,6 +47,13 @@ constexpr auto gathering_time = std::chrono::milliseconds(2);
 constexpr std::int32_t lane_fetch_bytes_min = 4096;
 constexpr int lane_fetch_halvings_max = 12;
 
+/// A lane is busy if a response took less than this many syncs. Otherwise a fetch ahead would seldom bring records
+/// before the sync ends, and would only cost a request.
+constexpr int busy_lane_syncs = 4;
+
+/// The memory that waiting for one partition's sync takes, beside the records.
+constexpr std::int64_t sync_wait_bytes = 1024;
+
 constexpr auto throttled_rest = std::chrono::milliseconds(100);
 
 constexpr auto stalled_disk_rest = std::chrono::seconds(1);
@@ -69,8 +76,8 @@ bool fetch_lane::failure_streak::add(rt::time_point now) {
   return now - *since >= lasting_failure && !std::exchange(is_logged, true);
 }
 
-fetch_lane::fetch_lane(shard& at, broker_id leader, base::counter& checks)
-    : shard_(at), world_(at.world()), leader_(leader), checks_(checks) {}
+fetch_lane::fetch_lane(shard& at, broker_id leader, sync_reporter& reporter, base::counter& checks)
+    : shard_(at), world_(at.world()), leader_(leader), reporter_(reporter), checks_(checks) {}
 
 void fetch_lane::add(replica::partition& partition) {
   followed& one = partitions_[partition.id()];
@@ -140,12 +147,14 @@ rt::task<result<std::shared_ptr<peer::connection>>> fetch_lane::connect() {
   }
   if (connection_ == nullptr) {
     const std::int64_t timeout_ms = shard_.config().int32("replica.socket.timeout.ms");
-    connection_ = std::make_unique<lazy_connection>(
-        world_, shard_.owner().connections(), node_role::broker,
-        peer::connection_options{
-            .client_id = fmt::format("broker-{}-fetcher-{}", shard_.owner().id().value(), leader_.value()),
-            .connect_timeout_ms = std::min<std::int64_t>(timeout_ms, 2'000),
-            .request_timeout_ms = timeout_ms});
+    const auto factory = shard_.owner().connections();
+    const broker_id self = shard_.owner().id();
+    const peer::connection_options options{
+        .client_id = fmt::format("broker-{}-fetcher-{}", self.value(), leader_.value()),
+        .connect_timeout_ms = std::min<std::int64_t>(timeout_ms, 2'000),
+        .request_timeout_ms = timeout_ms};
+    connection_ = std::make_unique<lazy_connection>(world_, factory, node_role::broker, options);
+    reporter_.configure(self, factory, options);
   }
   co_return co_await connection_->to(*std::move(at));
 }
@@ -179,7 +188,6 @@ rt::task<void> fetch_lane::run() {
   failures_ = {};
   backoff_ms_ = 0;
   std::optional<std::size_t> brokers;
-  std::int32_t budgeted_bytes = 0;
   while (!stopping_ && !partitions_.empty()) {
     // A broker that isn't registered may have an id that another one uses. Without an image there are no addresses.
     if (shard_.view().config == nullptr || shard_.owner().broker_epoch() < 0) {
@@ -196,6 +204,8 @@ rt::task<void> fetch_lane::run() {
                     .choose(fetch_request::api_key, fetch_request::message_name,
                             {oldest_fetch, fetch_request::max_stable_version});
     }
+    if (!connection || accepts_ahead_.lock() != *connection) accepts_ahead_.reset();
+    const rt::time_point sent_at = world_.now();
     fetch_request request;
     if (version && !make_request(request, *version)) {
       // The leader hasn't been told to forget its partitions. If they stayed in the session, each one with an error
@@ -212,9 +222,10 @@ rt::task<void> fetch_lane::run() {
     result<peer::reply<fetch_response>> answer = fail(errc::broker_not_available);
     if (version) {
       if (const std::size_t count = shard_.image().brokers->size(); std::exchange(brokers, count) != count) {
-        budgeted_bytes = config::follower_fetch_bytes_max(shard_.config(), world_.core_count(), count);
+        budgeted_bytes_ = config::follower_fetch_bytes_max(shard_.config(), world_.core_count(), count);
       }
-      request.max_bytes = std::min(request.max_bytes, budgeted_bytes);
+      const auto held_bytes = static_cast<std::int32_t>(std::min<std::int64_t>(unsynced_bytes_, budgeted_bytes_ / 2));
+      request.max_bytes = std::min(request.max_bytes, budgeted_bytes_ - held_bytes);
       fetching_ = *connection;
       answer = co_await (*connection)->call_at<fetch_response>(*version, std::move(request));
       fetching_.reset();
@@ -236,16 +247,28 @@ rt::task<void> fetch_lane::run() {
       world_.log().named("replicas").warn("fetches from broker {} succeed again", leader_.value());
     }
     backoff_ms_ = 0;
-    co_await take(*std::move(answer));
+    if (find_tagged_field((*answer)->unknown_tags, fetch_ahead_tag)) accepts_ahead_ = *connection;
+    co_await take(*std::move(answer), world_.now() - sent_at);
   }
   active_ = false;
+}
+
+bool fetch_lane::can_fetch_ahead() const {
+  return !accepts_ahead_.expired() && reporter_.is_ready();
+}
+
+void fetch_lane::on_reports_lost() {
+  if (fetching_ == nullptr) return;
+  if (std::ranges::any_of(partitions_, [](const auto& entry) { return entry.second.is_fetched_ahead(); })) {
+    fetching_->close();
+  }
 }
 
 struct fetch_lane::request_budget {
   rt::time_point now;
   /// Of the long poll.
   rt::time_point deadline;
-  bool acks_synced = false;
+  bool can_fetch_ahead = false;
   std::int32_t partition_bytes_max = 0;
   /// Of the throttle, once it has been asked, and how much of that has been given to partitions.
   std::optional<std::int64_t> allowance;
@@ -259,8 +282,10 @@ bool fetch_lane::add_to_request(fetch_request& out, const topic_id_partition& id
   const auto at = one.partition->position();
   // Records from another leader, or this replica's own, may still be on their way to the disk, or being truncated.
   const storage::log& log = one.partition->log();
-  const offset kept = budget.acks_synced ? log.synced_end() : log.written_end();
-  if (!at || kept < log.log_end()) one.rests_until = now + std::chrono::milliseconds(first_rest_ms);
+  const offset kept = one.partition->own_end();
+  const bool is_ahead = kept < log.log_end();
+  const bool will_be_reported = budget.can_fetch_ahead && !one.is_taking && one.appended_end == log.log_end();
+  if (!at || (is_ahead && !will_be_reported)) one.rests_until = now + std::chrono::milliseconds(first_rest_ms);
   if (shard_.owner().watchdog().is_stalled(log.directory())) one.rests_until = now + stalled_disk_rest;
   std::int32_t max_bytes = budget.partition_bytes_max;
   if (one.rests_until <= now && is_throttled(one)) {
@@ -276,16 +301,24 @@ bool fetch_lane::add_to_request(fetch_request& out, const topic_id_partition& id
     budget.deadline = std::min(budget.deadline, one.rests_until);
     return false;
   }
-  // A follower confirms only what it keeps.
-  MOLDAU_ASSERT(at && at->fetch_from <= kept);
+  MOLDAU_ASSERT(at && kept <= at->fetch_from);
   if (!one.on_change->is_linked()) one.partition->add_reader(*one.on_change);
-  if (!in_session_.insert(id).second && one.sent && is_same(*one.sent, *at)) return true;
+  const bool is_unchanged =
+      one.sent && is_same(*one.sent, *at) && one.sent->copy_id == at->copy_id && one.sent_synced_end == kept;
+  if (!in_session_.insert(id).second && is_unchanged) return true;
   one.sent = at;
+  one.sent_synced_end = one.reported_end = kept;
   if (out.topics.empty() || out.topics.back().topic_id != id.topic) out.topics.emplace_back().topic_id = id.topic;
   auto& partition = out.topics.back().partitions.emplace_back();
   partition.partition = id.partition;
   partition.current_leader_epoch = at->epoch;
-  partition.fetch_offset = at->fetch_from;
+  // A follower confirms only what it keeps.
+  partition.fetch_offset = kept;
+  if (is_ahead) {
+    one.ahead_field = ahead_position{.log_end = at->fetch_from, .copy_id = at->copy_id}.encode();
+    partition.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = one.ahead_field});
+    if (!loss_listener_.is_linked()) reporter_.add_loss_listener(loss_listener_);
+  }
   partition.last_fetched_epoch = at->last_fetched;
   partition.log_start_offset = at->log_start;
   partition.partition_max_bytes = max_bytes;
@@ -314,9 +347,11 @@ bool fetch_lane::make_request(fetch_request& out, std::int16_t version) {
   if (std::ranges::any_of(due_, may_have_ignored_response)) make_all_due();
   out.session_id = session_id_;
   out.session_epoch = session_epoch_;
+  // Without `log.flush.ack` there is no sync to overlap with.
+  if (session_epoch_ == 0 && chosen.acks_synced) out.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = {}});
   request_budget budget{.now = now,
                         .deadline = now + std::chrono::milliseconds(chosen.wait_max_ms),
-                        .acks_synced = chosen.acks_synced,
+                        .can_fetch_ahead = can_fetch_ahead(),
                         .partition_bytes_max = chosen.partition_bytes_max};
   checks_.add(due_.size());
   for (const topic_id_partition& id : std::exchange(due_, {})) {
@@ -358,7 +393,17 @@ rt::task<result<void>> fetch_lane::check_space(const replica::partition& partiti
                              balance::format_bytes(reserved)));
 }
 
-rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer) {
+/// One response's partitions on their way to the disk.
+struct fetch_lane::response_progress {
+  rt::time_point arrived;
+  /// The partitions that aren't appended yet, and those that aren't synced. Both count `take` while it starts them.
+  std::size_t taking = 1;
+  std::size_t syncing = 1;
+  /// Its part of `unsynced_bytes_`.
+  std::int64_t bytes = 0;
+};
+
+rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer, rt::duration waited) {
   if (answer->session_id == 0) {
     // It keeps none for us: the next one names everything again.
     session_id_ = 0;
@@ -367,7 +412,7 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer) {
     session_id_ = answer->session_id;
     session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
   }
-  const auto pending = std::make_shared<std::size_t>(0);
+  const auto progress = std::make_shared<response_progress>(world_.now());
   for (const auto& topic : answer->responses) {
     for (const auto& one : topic.partitions) {
       const topic_id_partition id{topic.topic_id, one.partition_index};
@@ -378,23 +423,31 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer) {
           .batches = {}, .high_watermark = one.high_watermark, .log_start = one.log_start_offset};
       if (!one.records.is_null() && !one.records.bytes().empty()) {
         got.batches = answer.bytes.slice(one.records.bytes());
+        progress->bytes += sync_wait_bytes;
       }
       if (one.diverging_epoch.end_offset != no_offset) {
         got.diverging = {.epoch = one.diverging_epoch.epoch, .end_offset = one.diverging_epoch.end_offset};
       }
       known->second.is_taking = true;
-      ++*pending;
-      running_.spawn([](fetch_lane& self, topic_id_partition key, rt::task<void> taking,
-                        std::shared_ptr<std::size_t> left) -> rt::task<void> {
-        co_await std::move(taking);
-        if (const auto still = self.partitions_.find(key); still != self.partitions_.end())
-          still->second.is_taking = false;
-        if (--*left == 0) self.wake_.notify_all();
-      }(*this, id, take_one(id, *known->second.sent, one.error_code, std::move(got)), pending));
+      ++progress->taking;
+      ++progress->syncing;
+      running_.spawn(take_one(id, *known->second.sent, one.error_code, std::move(got), progress));
     }
   }
+  const bool is_busy = progress->bytes > 0 && waited < busy_lane_syncs * sync_time_;
+  if (is_busy && !accepts_ahead_.expired() && settings().leader_endpoint) {
+    reporter_.connect(*settings().leader_endpoint);
+  }
+  if (progress->bytes > 0) progress->bytes += static_cast<std::int64_t>(answer.bytes.size());
+  unsynced_bytes_ += progress->bytes;
+  --progress->taking;
+  end_syncing(*progress);
+  // The other half of the budget is for the next response.
+  const auto may_go_ahead = [&] {
+    return is_busy && progress->taking == 0 && unsynced_bytes_ <= budgeted_bytes_ / 2 && can_fetch_ahead();
+  };
   rt::time_point check_at = world_.now() + stalled_disk_rest;
-  while (*pending > 0) {
+  while (progress->syncing > 0 && !may_go_ahead()) {
     if (world_.now() >= check_at) {
       if (waits_only_for_stalled_disks()) co_return;
       check_at = world_.now() + stalled_disk_rest;
@@ -405,16 +458,50 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer) {
 
 bool fetch_lane::waits_only_for_stalled_disks() const {
   return std::ranges::all_of(partitions_, [&](const auto& entry) {
-    return !entry.second.is_taking || shard_.owner().watchdog().is_stalled(entry.second.partition->log().directory());
+    // `flush.messages` may demand a sync without `log.flush.ack` too.
+    const storage::log& log = entry.second.partition->log();
+    if (!entry.second.is_taking && log.synced_end() == log.log_end()) return true;
+    return shard_.owner().watchdog().is_stalled(log.directory());
   });
 }
 
+void fetch_lane::end_taking(const topic_id_partition& id, offset appended_end, response_progress& progress) {
+  if (const auto known = partitions_.find(id); known != partitions_.end()) {
+    known->second.is_taking = false;
+    if (appended_end != no_offset) known->second.appended_end = appended_end;
+  }
+  if (--progress.taking == 0) wake_.notify_all();
+}
+
+void fetch_lane::end_syncing(response_progress& progress) {
+  if (--progress.syncing > 0) return;
+  unsynced_bytes_ -= progress.bytes;
+  MOLDAU_ASSERT(unsynced_bytes_ >= 0);
+  if (progress.bytes > 0) sync_time_ = world_.now() - progress.arrived;
+  wake_.notify_all();
+}
+
+void fetch_lane::report_sync(const replica::partition& partition) {
+  const auto known = partitions_.find(partition.id());
+  const auto at = partition.position();
+  if (known == partitions_.end() || !known->second.is_fetched_ahead() || !at || at->leader != leader_) return;
+  followed& one = known->second;
+  // The next fetch repeats it, in case the report is lost.
+  due_.insert(partition.id());
+  // Later records may be synced too. They must not bring this replica in sync before their `take` has ended.
+  const offset end = std::min(partition.own_end(), one.appended_end);
+  if (end <= one.reported_end) return;
+  one.reported_end = end;
+  reporter_.report({.id = partition.id(), .epoch = at->epoch, .copy_id = at->copy_id, .synced_end = end});
+}
+
 rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_position asked, errc error,
-                                    replica::fetched_records got) {
+                                    replica::fetched_records got, std::shared_ptr<response_progress> progress) {
   const replica::partition::use partition(*partitions_.at(id).partition);
   const bool must_move = got.diverging || error == errc::offset_out_of_range;
   const offset committed = got.high_watermark;
   result<void> done;
+  bool is_appended = false;
   if (error == errc::none) {
     const bool is_new = !got.batches.empty();
     followed& one = partitions_.at(id);
@@ -428,10 +515,14 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     const auto space = shard_.owner().disks().admit(partition->log().directory(), writer, got.batches.size());
     if (done && is_new && !space) done = fail(errc::disk_full, "this broker's disk is full");
     if (done) done = co_await partition->take(asked, std::move(got));
-    if (done && is_new) done = co_await partition->await_own();
     storage::log& log = partition->log();
-    if (done && is_new && is_flush_due(shard_.find_topic(id.topic), log, log.log_end())) {
-      done = co_await log.await_synced(log.log_end());
+    is_appended = done && is_new;
+    if (is_appended) {
+      const offset end = log.log_end();
+      end_taking(id, end, *progress);
+      done = co_await partition->await_own();
+      if (done && is_flush_due(shard_.find_topic(id.topic), log, end)) done = co_await log.await_synced(end);
+      if (done) report_sync(*partition);
     }
   } else if (error == errc::offset_out_of_range) {
     done = co_await reposition(*partition, asked);
@@ -446,23 +537,30 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
     done = fail(errc::offset_out_of_range, "the leader refuses this offset, but offers no other");
   }
   // It may have been given to another lane meanwhile.
-  const auto known = partitions_.find(id);
-  if (known == partitions_.end()) co_return;
-  if (done) {
-    known->second.rest_ms = 0;
-    known->second.failures = {};
-    if (!must_move && partition->log().log_end() >= committed) known->second.caught_up = world_.now();
-    co_return;
+  if (const auto known = partitions_.find(id); known != partitions_.end()) {
+    if (done && !must_move && partition->own_end() >= committed) known->second.caught_up = world_.now();
+    note_outcome(known->second, asked, done);
   }
-  if (known->second.failures.add(world_.now()) && !partition->closed()) {
+  if (!is_appended) end_taking(id, no_offset, *progress);
+  end_syncing(*progress);
+}
+
+void fetch_lane::note_outcome(followed& one, const replica::follower_position& asked, const result<void>& done) {
+  if (done) {
+    one.rest_ms = 0;
+    one.failures = {};
+    return;
+  }
+  const replica::partition& partition = *one.partition;
+  if (one.failures.add(world_.now()) && !partition.closed()) {
     const auto& why = done.error();
     world_.log()
         .named("replicas")
-        .warn("{}-{} can't follow broker {} at offset {}: {}", partition->topic(), id.partition.value(),
+        .warn("{}-{} can't follow broker {} at offset {}: {}", partition.topic(), partition.id().partition.value(),
               leader_.value(), asked.fetch_from.value(),
               why.message.empty() ? std::string(name(why.code)) : why.message);
   }
-  rest(known->second);
+  rest(one);
 }
 
 void fetch_lane::rest(followed& one) {

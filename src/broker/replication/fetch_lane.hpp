@@ -8,7 +8,9 @@
 #include <set>
 
 #include "base/metrics.hpp"
+#include "broker/fetch_ahead.hpp"
 #include "broker/pool_allocator.hpp"
+#include "broker/replication/sync_reporter.hpp"
 #include "broker/wiring/lazy_connection.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
@@ -28,15 +30,16 @@ class shard;
 /// One connection to a leader, over which this core's followers of some of its partitions fetch: one request after the
 /// other, in a session (KIP-227).
 ///
-/// A fetch from offset N confirms everything below N, so the next one waits until what the last one brought is on the
-/// disk. What keeps the leader sending meanwhile is that its other partitions come over other lanes. Partitions on
-/// a stalled disk are left behind, so that the lane's others stay in sync.
+/// A fetch from offset N confirms everything below N, so the next one waits until the last one's records are synced.
+/// A busy lane fetches ahead instead, if its leader accepts that (broker/fetch_ahead.hpp): it confirms only the synced
+/// offset, and the `sync_reporter` sends each later one at once. Partitions on a stalled disk are left behind, so that
+/// the lane's others stay in sync.
 ///
 /// A request looks only at the partitions that the last response named, or that have changed here or are waiting.
 class fetch_lane {
  public:
   /// `checks` counts how often a request looks at a partition.
-  fetch_lane(shard& at, broker_id leader, base::counter& checks);
+  fetch_lane(shard& at, broker_id leader, sync_reporter& reporter, base::counter& checks);
   fetch_lane(const fetch_lane&) = delete;
   fetch_lane& operator=(const fetch_lane&) = delete;
 
@@ -63,15 +66,25 @@ class fetch_lane {
     replica::partition* partition = nullptr;
     /// What the session holds of it.
     std::optional<replica::follower_position> sent;
+    /// The offset that was confirmed with `sent`; below its `fetch_from` if the partition was fetched ahead.
+    offset sent_synced_end = no_offset;
+    /// The same including reports.
+    offset reported_end = no_offset;
+    /// This lane waits for the sync up to here, and will report it.
+    offset appended_end = no_offset;
+    /// The request's tagged field views it.
+    ahead_position::encoded ahead_field{};
     rt::time_point rests_until{};
     std::int64_t rest_ms = 0;
     failure_streak failures;
     /// When it last had all that the leader had committed.
     std::optional<rt::time_point> caught_up;
-    /// Its part of a response is on its way to the disk.
+    /// Its part of a response is being appended, or the log is being changed for it.
     bool is_taking = false;
     /// Makes it due when the replica changes.
     std::optional<rt::callback> on_change;
+
+    [[nodiscard]] bool is_fetched_ahead() const { return sent && sent_synced_end < sent->fetch_from; }
   };
 
   /// The parts of the metadata and the configuration that every request needs.
@@ -95,11 +108,23 @@ class fetch_lane {
                       request_budget& budget);
   /// The leader has no session: the next request names every partition.
   void make_all_due();
-  rt::task<void> take(peer::reply<wire::protocol::fetch_response> answer);
-  /// Whether the partitions that are still being taken all lie on stalled disks.
+  /// Whether the present connection's leader accepts fetches ahead, and reports reach it.
+  [[nodiscard]] bool can_fetch_ahead() const;
+  /// Returns when the next fetch may be sent. `waited` is how long the response took.
+  rt::task<void> take(peer::reply<wire::protocol::fetch_response> answer, rt::duration waited);
+  /// Whether the partitions that are still being taken or synced all lie on stalled disks.
   [[nodiscard]] bool waits_only_for_stalled_disks() const;
+  struct response_progress;
   rt::task<void> take_one(topic_id_partition id, replica::follower_position asked, errc error,
-                          replica::fetched_records got);
+                          replica::fetched_records got, std::shared_ptr<response_progress> progress);
+  /// `appended_end` is `no_offset` if nothing was appended.
+  void end_taking(const topic_id_partition& id, offset appended_end, response_progress& progress);
+  void end_syncing(response_progress& progress);
+  void note_outcome(followed& one, const replica::follower_position& asked, const result<void>& done);
+  /// Call after a sync. Tells the leader of it if the waiting fetch doesn't.
+  void report_sync(const replica::partition& partition);
+  /// Replaces a waiting fetch that relies on reports.
+  void on_reports_lost();
   /// After OFFSET_OUT_OF_RANGE: finds out where the leader's log lies.
   rt::task<result<void>> reposition(replica::partition& partition, replica::follower_position asked);
   rt::task<result<offset>> ask_offset(const replica::partition& of, replica::follower_position asked,
@@ -119,6 +144,8 @@ class fetch_lane {
   shard& shard_;
   rt::world& world_;
   broker_id leader_;
+  sync_reporter& reporter_;
+  rt::callback loss_listener_{[this] { on_reports_lost(); }};
   base::counter& checks_;
   std::optional<fetch_settings> settings_;
   std::map<topic_id_partition, followed> partitions_;
@@ -131,7 +158,15 @@ class fetch_lane {
   std::int64_t backoff_ms_ = 0;
   /// How often the size of responses is halved at present, after fetches that broke off.
   int fetch_halvings_ = 0;
+  /// The lane's share of the memory for replication.
+  std::int32_t budgeted_bytes_ = 0;
+  /// The memory of the responses whose records aren't synced yet.
+  std::int64_t unsynced_bytes_ = 0;
+  /// From the arrival of the last records until their sync.
+  rt::duration sync_time_{};
   std::unique_ptr<lazy_connection> connection_;
+  /// The connection over which the leader has accepted fetches ahead. The next one may reach another program.
+  std::weak_ptr<peer::connection> accepts_ahead_;
   /// While a fetch waits for its answer.
   std::shared_ptr<peer::connection> fetching_;
   std::unique_ptr<rt::timer> hurry_;

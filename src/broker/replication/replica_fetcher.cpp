@@ -24,7 +24,11 @@ void replica_fetcher::update(replica::partition& partition) {
   const unsigned number =
       static_cast<unsigned>(partition.id().partition.value()) / shard_.world().core_count() % lanes_a_leader_;
   auto& lane = lanes_[{leader, number}];
-  if (lane == nullptr) lane = std::make_unique<fetch_lane>(shard_, leader, *checks_);
+  if (lane == nullptr) {
+    auto& reporter = reporters_[leader];
+    if (reporter == nullptr) reporter = std::make_shared<sync_reporter>(shard_.world());
+    lane = std::make_unique<fetch_lane>(shard_, leader, *reporter, *checks_);
+  }
   lane_of_.emplace(partition.id(), lane.get());
   lane->add(partition);
 }
@@ -50,6 +54,7 @@ void replica_fetcher::try_again() {
 rt::task<void> replica_fetcher::stop() {
   stopping_ = true;
   for (const auto& [key, lane] : lanes_) co_await lane->stop();
+  for (const auto& [leader, reporter] : reporters_) co_await reporter->stop();
 }
 
 }  // namespace moldau::broker

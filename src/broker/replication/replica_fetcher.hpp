@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/replication/fetch_lane.hpp"
+#include "broker/replication/sync_reporter.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
 #include "replica/partition.hpp"
@@ -37,6 +38,8 @@ class replica_fetcher {
   shard& shard_;
   unsigned lanes_a_leader_;
   std::unique_ptr<base::counter> checks_;
+  /// By leader.
+  std::map<broker_id, std::shared_ptr<sync_reporter>> reporters_;
   std::map<lane_key, std::unique_ptr<fetch_lane>> lanes_;
   std::map<topic_id_partition, fetch_lane*> lane_of_;
   /// Not owned by the frames of `close`: a simulated kill destroys those before the frames that still use a partition.

@@ -64,11 +64,13 @@ std::vector<metadata::replica_report> replica_monitor::reports() const {
     // Its end is about to change; the next heartbeat carries it.
     if (partition->is_truncating()) continue;
     const storage::log& log = partition->log();
-    const bool is_empty = log.log_start() == log.log_end();
+    // A power cut could take the records beyond it, after they have won the election.
+    const offset end = partition->own_end();
+    const bool is_empty = log.log_start() >= end;
     out.push_back({.partition = id,
                    .current_epoch = partition->epoch(),
-                   .last_epoch = is_empty ? no_leader_epoch : log.epochs().epoch_for(log.log_end() - 1),
-                   .log_end = log.log_end(),
+                   .last_epoch = is_empty ? no_leader_epoch : log.epochs().epoch_for(end - 1),
+                   .log_end = end,
                    .condition = condition_of(*partition)});
   }
   return out;

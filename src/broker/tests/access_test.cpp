@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/fetch_ahead.hpp"
 #include "broker/tests/broker_fixture.hpp"
 #include "broker/tests/quorum_cluster.hpp"
 #include "metadata/acls.hpp"
@@ -135,6 +136,17 @@ TEST_F(AccessTest, AFollowersFetchNeedsClusterAction) {
   EXPECT_EQ(ask<fetch_response>(as_follower, 12).message.responses.at(0).partitions.at(0).error_code,
             errc::topic_authorization_failed);
   EXPECT_EQ(ask<fetch_response>(as_follower, 12, 9093).message.error_code, errc::cluster_authorization_failed);
+}
+
+TEST_F(AccessTest, AFollowersSyncReportNeedsClusterAction) {
+  start_open();
+  const auto field = sync_report{.wants_response = true, .partitions = {}}.encode();
+  fetch_request request;
+  request.replica_state.replica_id = broker_id(2);
+  request.unknown_tags.push_back({.tag = sync_report_tag, .data = field});
+  EXPECT_FALSE(is_closed_by(request, 15));
+  add(acl_for(acl_resource::cluster, "kafka-cluster", acl_operation::alter));
+  EXPECT_TRUE(is_closed_by(request, 15));
 }
 
 TEST_F(AccessTest, AutoCreationNeedsCreate) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/fetch_ahead.hpp"
 #include "broker/tests/broker_fixture.hpp"
 #include "metadata/format.hpp"
 #include "replica/partition.hpp"
@@ -103,6 +104,37 @@ TEST_F(LeaderTest, AcknowledgesWithAllAcksOnceTheFollowerAsksForWhatComesBehind)
   EXPECT_EQ(got.high_watermark, offset(0));
   EXPECT_EQ(fetch(1, follower_epoch).high_watermark, offset(1));
   EXPECT_GT(fetch(0, std::nullopt).bytes, 0U);
+}
+
+TEST_F(LeaderTest, ServesAFetchAheadAndCommitsOnTheFollowersReport) {
+  using wire::protocol::fetch_request;
+  using wire::protocol::fetch_response;
+  start_with_follower();
+  for (const char* value : {"a", "b"}) ASSERT_EQ(produce_values("orders", {value}, 1).error, errc::none);
+  const topic_id_partition id{node_->view().image->find_topic("orders")->id, partition_id(0)};
+  fetch_request request;
+  request.replica_state = {.replica_id = broker_id(2), .replica_epoch = follower_epoch};
+  fetch_request reporting = request;
+
+  request.topics.push_back({.topic_id = id.topic, .partitions = {{.partition_max_bytes = 1 << 20}}});
+  EXPECT_TRUE(ask<fetch_response>(request, 17).message.unknown_tags.empty()) << "as to a follower of Apache Kafka";
+  const auto ahead = ahead_position{.log_end = offset(1), .copy_id = 7}.encode();
+  request.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = {}});
+  request.topics[0].partitions[0].unknown_tags.push_back({.tag = fetch_ahead_tag, .data = ahead});
+  const auto reply = ask<fetch_response>(request, 17);
+  EXPECT_TRUE(find_tagged_field(reply.message.unknown_tags, fetch_ahead_tag));
+  const auto& read = reply.message.responses.at(0).partitions.at(0);
+  EXPECT_EQ(wire::batch_view(read.records.bytes()).base_offset(), offset(1));
+  EXPECT_EQ(read.high_watermark, offset(0));
+
+  const auto field =
+      sync_report{.wants_response = true, .partitions = {{.id = id, .copy_id = 7, .synced_end = offset(1)}}}.encode();
+  reporting.unknown_tags.push_back({.tag = sync_report_tag, .data = bytes_view(field).first(field.size() - 1)});
+  EXPECT_TRUE(is_closed_by(reporting, 15));
+  EXPECT_EQ(fetch(0, std::nullopt).high_watermark, offset(0));
+  reporting.unknown_tags[0].data = field;
+  EXPECT_EQ(ask<fetch_response>(reporting, 15).message.error_code, errc::none);
+  EXPECT_EQ(fetch(0, std::nullopt).high_watermark, offset(1));
 }
 
 TEST_F(LeaderTest, TakesNothingWithAllAcksWhileTheFollowerIsFencedAndTakesItBackWhenItHasCaughtUp) {

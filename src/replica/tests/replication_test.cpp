@@ -526,6 +526,95 @@ TEST_F(ReplicationTest, ANewLeaderKeepsQuietAboutTheEndUntilItsEpochIsReached) {
   EXPECT_EQ(of(2).high_watermark(), offset(1));
 }
 
+/// Broker 1 leads and has four records. Broker 2 has confirmed them, and broker 3 fetches ahead.
+class AheadFollowerTest : public ReplicationTest {
+ protected:
+  static constexpr std::uint64_t copy = 7;
+
+  void SetUp() override {
+    elect(1, 5, {1, 2, 3});
+    for (const char* value : {"a", "b", "c", "d"}) ASSERT_EQ(append(1, value), errc::none);
+    catch_up(2, 1);
+    settle();
+  }
+  /// Both return the leader's high watermark.
+  std::int64_t fetch_ahead(std::int64_t position, std::int64_t synced_end, std::uint64_t copy_id = copy) {
+    simulator.run(host,
+                  [](partition& leader, follower_fetch what) -> rt::task<void> {
+                    EXPECT_TRUE(leader.fetched_by(what));
+                    co_return;
+                  }(of(1), {.follower = broker_id(3),
+                            .broker_epoch = 103,
+                            .position = offset(position),
+                            .copy_id = copy_id,
+                            .synced_end = offset(synced_end)}));
+    return of(1).high_watermark().value();
+  }
+  std::int64_t report(std::int64_t end, std::uint64_t copy_id = copy, int epoch = 5) {
+    simulator.run(host, [](partition& leader, follower_sync what) -> rt::task<void> {
+      leader.synced_by(what);
+      co_return;
+    }(of(1), {.follower = broker_id(3), .epoch = leader_epoch(epoch), .copy_id = copy_id, .end = offset(end)}));
+    return of(1).high_watermark().value();
+  }
+};
+
+TEST_F(AheadFollowerTest, OnlyTheSyncedOffsetMovesTheHighWatermark) {
+  EXPECT_EQ(fetch_ahead(4, 1), 1);
+  EXPECT_EQ(report(2), 2);
+  EXPECT_EQ(fetch_ahead(4, 3), 3);
+  EXPECT_EQ(report(4), 4);
+}
+
+TEST_F(AheadFollowerTest, AReportThatOvertakesItsFetchCountsWhenTheFetchArrives) {
+  EXPECT_EQ(report(3), 0);
+  EXPECT_EQ(fetch_ahead(3, 0), 3);
+}
+
+TEST_F(AheadFollowerTest, AReportOfAnotherCopyOrEpochOrPastTheEndConfirmsNothing) {
+  EXPECT_EQ(fetch_ahead(4, 1), 1);
+  EXPECT_EQ(report(4, copy + 2), 1);
+  EXPECT_EQ(report(4, copy, 4), 1);
+  EXPECT_EQ(report(5), 1);
+  EXPECT_EQ(fetch_ahead(4, 1), 1);
+}
+
+TEST_F(AheadFollowerTest, ATruncationBeginsANewCopy) {
+  const follower_position before = *of(2).position();
+  ASSERT_TRUE(simulator.run(host, of(2).start_anew(before, offset(9))));
+  EXPECT_NE(of(2).position()->copy_id, before.copy_id);
+}
+
+TEST_F(AheadFollowerTest, JoinsTheInSyncReplicasOnlyOnceItHasSynced) {
+  elect(1, 6, {1, 2});
+  catch_up(2, 1);
+  ASSERT_EQ(fetch_ahead(4, 1), 4);
+  report(3, copy, 6);
+  EXPECT_THAT(proposals, IsEmpty());
+  report(4, copy, 6);
+  ASSERT_EQ(proposals.size(), 1U);
+  EXPECT_EQ(proposals[0].in_sync.size(), 3U);
+}
+
+TEST_F(AheadFollowerTest, StaysInSyncWhileItsSyncsKeepUpAndLeavesWhenOnlyItsFetchesDo) {
+  std::int64_t end = 4;
+  const auto live_a_minute = [&](std::int64_t synced_max) {
+    for (int i = 0; i < 60 && proposals.empty(); ++i) {
+      simulator.run_for(1s);
+      ASSERT_EQ(append(1, "more"), errc::none);
+      catch_up(2, 1);
+      ++end;
+      fetch_ahead(end, std::min(end - 3, synced_max));
+      of(1).look_for_laggards();
+    }
+  };
+  live_a_minute(INT64_MAX);
+  EXPECT_THAT(proposals, IsEmpty());
+  live_a_minute(end);
+  ASSERT_EQ(proposals.size(), 1U);
+  EXPECT_EQ(proposals[0].in_sync.size(), 2U);
+}
+
 TEST_F(ReplicationTest, AnAnswerThatANewEpochHasOvertakenChangesNothing) {
   elect(1, 0, {1, 2});
   const auto asked = of(2).position();

@@ -1,0 +1,16 @@
+#pragma once
+
+#include "broker/request.hpp"
+#include "moldau/core/bytes.hpp"
+#include "moldau/core/ids.hpp"
+#include "rt/task.hpp"
+
+namespace moldau::broker {
+
+class shard;
+
+/// Handles a Fetch request that carries a `sync_report` in `field`. Entries that are outdated are ignored: the
+/// follower's next fetch gets the error. A report that is malformed or not authorized closes the connection.
+[[nodiscard]] rt::task<answer> handle_sync_report(shard& at, request& what, broker_id follower, bytes_view field);
+
+}  // namespace moldau::broker
