@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "rt/world.hpp"
+#include "storage/disk_scheduler.hpp"
 
 namespace moldau::storage {
 
@@ -78,17 +79,19 @@ class [[nodiscard]] cleaner_job {
   std::coroutine_handle<promise_type> frame_;
 };
 
-/// Runs the jobs of one compaction on workers and rests in between, so that they read and write no more in a second
-/// than `bytes_per_s_max` says, which may change meanwhile. Nothing is rested for any more once `ended` is true.
+/// Runs the jobs of one compaction as background jobs and rests in between, so that they read and write no more in a
+/// second than `bytes_per_s_max` says, which may change meanwhile. Nothing is rested for any more once `ended` is true.
 class cleaner_throttle {
  public:
-  cleaner_throttle(rt::world& world, const double& bytes_per_s_max, const std::atomic<bool>& ended)
-      : world_(world), bytes_per_s_max_(bytes_per_s_max), ended_(ended), seen_(world.now()) {}
+  cleaner_throttle(rt::world& world, disk_scheduler* scheduler, const double& bytes_per_s_max,
+                   const std::atomic<bool>& ended)
+      : world_(world), scheduler_(scheduler), bytes_per_s_max_(bytes_per_s_max), ended_(ended), seen_(world.now()) {}
 
   template <typename T>
   rt::task<T> run(cleaner_job<T> job) {
-    for (bool more = true; more;) {
-      more = co_await world_.offload([&] { return job.go_on(); });
+    bool more = true;
+    while (more) {
+      co_await run_background_job(scheduler_, world_, [&] { more = job.go_on(); });
       ahead_bytes_ += static_cast<double>(job.take_moved_bytes());
       co_await rest();
     }
@@ -112,6 +115,7 @@ class cleaner_throttle {
   }
 
   rt::world& world_;
+  disk_scheduler* scheduler_;
   const double& bytes_per_s_max_;
   const std::atomic<bool>& ended_;
   rt::time_point seen_;

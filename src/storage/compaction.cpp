@@ -88,7 +88,14 @@ class cleaned_writer {
   /// `position` counts from the start of the next batch.
   result<void> write_piece(std::uint64_t position, bytes_view piece) {
     MOLDAU_TRY(check_space(out_->size + position, piece.size()));
-    return out_->log_file.get()->write_at(out_->size + position, piece);
+    const auto file = out_->log_file.get();
+    MOLDAU_TRY(file->write_at(out_->size + position, piece));
+    // One sync of the whole segment would take the disk for seconds, whatever the scheduler allows.
+    constexpr std::uint64_t sync_step_bytes = 8U << 20U;
+    unsynced_bytes_ += piece.size();
+    if (unsynced_bytes_ < sync_step_bytes) return {};
+    unsynced_bytes_ = 0;
+    return file->sync_data();
   }
   void end_batch(std::uint64_t size_bytes, offset last, std::int64_t max_timestamp_ms) {
     out_->on_batch(out_->size, size_bytes, last, max_timestamp_ms, index_interval_);
@@ -139,6 +146,7 @@ class cleaned_writer {
   const compaction_plan& plan_;
   std::shared_ptr<segment> out_;
   std::uint64_t checked_to_ = 0;
+  std::uint64_t unsynced_bytes_ = 0;
   std::uint32_t index_interval_;
 };
 

@@ -25,7 +25,7 @@ log::log(log_context context, loaded_log&& loaded)
     : world_(*context.world),
       sync_(*context.sync),
       storage_(*context.storage),
-      cold_reads_(context.cold_reads),
+      scheduler_(context.scheduler),
       context_checkpoint_(std::move(context.checkpoint)),
       segments_(world_, directory_, options_),
       tail_(*context.tail),

@@ -42,7 +42,7 @@
 namespace moldau::storage {
 
 class bulk_sync;
-class cold_read_limit;
+class disk_scheduler;
 class segment;
 enum class index_sync : std::uint8_t;
 struct loaded_log;
@@ -56,8 +56,8 @@ struct log_context {
   sync_group* sync = nullptr;
   tail_budget* tail = nullptr;
   const storage_options* storage = nullptr;
-  /// Null: reads may take as many workers as they like, for a log that few read.
-  cold_read_limit* cold_reads = nullptr;
+  /// The directory's. Null: reads and compaction never wait, for a log that few read.
+  disk_scheduler* scheduler = nullptr;
   /// Writes the recovery point checkpoints, which a truncation does before and after it cuts the files; may be
   /// empty where nobody keeps them.
   std::function<rt::task<result<void>>()> checkpoint = {};
@@ -118,6 +118,9 @@ struct read_options {
   offset upper_bound;
   /// Whether what was written lately may come from memory, which it holds until it is sent.
   bool may_hold_memory = true;
+  /// Whether a read from the disk gives way to acknowledgements (`disk_scheduler`). A consumer's does. A follower's
+  /// doesn't, because acknowledgements wait for its fetch.
+  bool is_background = false;
 };
 
 /// Batches one after another, starting with the one that holds the asked offset; the last may be cut short, as in
@@ -191,6 +194,8 @@ class log final {
   [[nodiscard]] const std::string& directory() const { return directory_; }
   /// Its workers serve only this log's disk. Every blocking call on the log's files belongs there.
   [[nodiscard]] rt::world& disk_world() const { return world_; }
+  /// May be null. It outlives the log, as `disk_world` does.
+  [[nodiscard]] disk_scheduler* scheduler() const { return scheduler_; }
   [[nodiscard]] const topic_partition& partition() const { return partition_; }
   [[nodiscard]] const moldau::topic_id& topic_id() const { return topic_id_; }
   [[nodiscard]] const log_options& options() const { return options_; }
@@ -413,7 +418,7 @@ class log final {
   rt::owning_core core_;
   sync_group& sync_;
   const storage_options& storage_;
-  cold_read_limit* cold_reads_;
+  disk_scheduler* scheduler_;
   std::function<rt::task<result<void>>()> context_checkpoint_;
   std::string directory_;
   topic_partition partition_;

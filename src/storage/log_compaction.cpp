@@ -70,7 +70,7 @@ rt::task<result<offset>> log::compact(compaction_need need) {
     plan.segments.push_back(one);
   }
   offset_map map(storage_.cleaner_dedupe_buffer_bytes, storage_.cleaner_load_factor, world_.random());
-  cleaner_throttle throttle(world_, storage_.cleaner_bytes_per_s_max, compacting_ended_);
+  cleaner_throttle throttle(world_, scheduler_, storage_.cleaner_bytes_per_s_max, compacting_ended_);
   MOLDAU_CO_TRY_ASSIGN(const offset mapped_end, co_await throttle.run(fill_offset_map(world_.files(), plan, map)));
   if (plan.may_purge) MOLDAU_CO_TRY(co_await throttle.run(map_expired_tombstones(world_.files(), plan, map)));
   compaction_state state(plan);

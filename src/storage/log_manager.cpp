@@ -67,9 +67,8 @@ unsigned core_of(const topic_id& topic, partition_id partition, unsigned cores) 
 log_manager::log_manager(rt::world& world, manager_options options)
     : world_(world), options_(std::move(options)), deleting_(world) {
   for (std::string& path : options_.directories) {
-    auto state = std::make_unique<directory_state>(world, rt::host_disks::of(world).add_worker_group(),
+    auto state = std::make_unique<directory_state>(world, path, rt::host_disks::of(world).add_worker_group(),
                                                    options_.storage.cold_read_jobs);
-    state->path = path;
     state->prefix = rt::join_path(path, "");
     state->index = directories_.size();
     directories_.push_back(std::move(state));
@@ -87,7 +86,7 @@ log_context log_manager::context_of(core_storage& on, std::size_t directory) {
           .sync = on.sync[directory].get(),
           .tail = &on.tail,
           .storage = &on.storage,
-          .cold_reads = &directories_[directory]->cold_reads,
+          .scheduler = &directories_[directory]->scheduler,
           .checkpoint = [this, &on, directory]() -> rt::task<result<void>> {
             return on.world.task_on(world_.core(),
                                     [this, directory] { return write_checkpoints_in(*directories_[directory]); });
@@ -107,6 +106,8 @@ rt::task<void> log_manager::make_cores() {
         core->sync.push_back(std::make_unique<sync_group>(view, options_.storage, [this, &on, index](const error& why) {
           on.on_core(world_.core()).post([this, index, why] { fail_directory(index, why); });
         }));
+        // Without `log.flush.ack`, no acknowledgement waits for a sync.
+        if (!options_.storage.write_while_syncing) core->sync.back()->report_syncs_to(directory->scheduler);
         if (const auto size = options_.storage.journal_bytes) core->sync.back()->use_journal(directory->path, size);
       }
       cores_[i] = std::move(core);

@@ -83,7 +83,7 @@ struct storage_options {
   std::uint64_t reserve_step_bytes = 0;
   /// How many worker jobs one sync round may use: one a dirty segment, up to this.
   unsigned sync_jobs = 4;
-  /// How many workers may bring in cold data for readers at once, for all cores together: half of those that a
+  /// How many workers may run cold reads and background jobs at once, for all cores together: half of those that a
   /// directory has, so that writes and syncs always find some.
   unsigned cold_read_jobs = 4;
   /// Whether what was appended is written while an earlier round still syncs: for `log.flush.ack=false`, where the

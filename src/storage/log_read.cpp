@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "storage/cold_read_limit.hpp"
+#include "storage/disk_scheduler.hpp"
 #include "storage/locate.hpp"
 #include "storage/log.hpp"
 #include "storage/segment.hpp"
@@ -86,17 +86,20 @@ rt::task<result<read_result>> log::read(read_options asked) {
       MOLDAU_CO_TRY(co_await writer_.await_written(options.from + 1));
       continue;
     }
-    if (cold_reads_ != nullptr && !place) {
-      place.emplace(co_await cold_reads_->enter(world_));
+    if (scheduler_ != nullptr && !place) {
+      if (asked.is_background) co_await scheduler_->await_turn(world_);
+      place.emplace(co_await scheduler_->take_worker(world_));
       // The log may have changed meanwhile, or another reader brought in the same.
       continue;
     }
     const locate_request request = prepare(options, in);
+    const rt::time_point begun = world_.now();
     auto found = co_await world_.offload([&] {
       auto range = locate(world_.files(), request, access::blocking);
       if (range && *range && (*range)->size > 0) (*range)->file->make_resident((*range)->position, (*range)->size);
       return range;
     });
+    if (scheduler_ != nullptr && asked.is_background) scheduler_->note_job(begun, world_.now());
     // The segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
     if (!holds(segments_, in)) continue;
     if (!found) {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "storage/bulk_sync.hpp"
-#include "storage/cold_read_limit.hpp"
 #include "storage/directory_checkpoints.hpp"
+#include "storage/disk_scheduler.hpp"
 #include "storage/log_copy.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/meta_properties.hpp"
@@ -18,8 +18,8 @@ namespace moldau::storage {
 
 /// One of `log.dirs`.
 struct log_manager::directory_state {
-  directory_state(rt::world& world, rt::worker_group& own_workers, unsigned cold_read_jobs)
-      : workers(own_workers), cold_reads(cold_read_jobs), checkpointing(world) {}
+  directory_state(rt::world& world, const std::string& own_path, rt::worker_group& own_workers, unsigned cold_read_jobs)
+      : workers(own_workers), scheduler(own_path, cold_read_jobs), path(own_path), checkpointing(world) {}
 
   /// Whether `folder` lies directly in this directory. Any core.
   [[nodiscard]] bool holds_folder(std::string_view folder) const {
@@ -27,7 +27,7 @@ struct log_manager::directory_state {
   }
 
   rt::worker_group& workers;
-  cold_read_limit cold_reads;
+  disk_scheduler scheduler;
   std::string path;
   /// The path with a trailing slash.
   std::string prefix;

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "storage/file_names.hpp"
@@ -113,6 +114,8 @@ rt::task<result<std::uint64_t>> log_manager::continue_move(topic_id_partition ke
   const std::shared_ptr<move_state> move = found->second;
   const known_log source = known_.at(key);
   const auto busy = co_await move->busy.lock();
+  const std::array disks{&directories_[source.directory]->scheduler, &directories_[move->status.directory]->scheduler};
+  for (disk_scheduler* disk : disks) co_await disk->await_turn(world_);
   if (has_failed(source.directory) || has_failed(move->status.directory)) {
     co_return fail(errc::kafka_storage_error, "a log directory has failed");
   }
@@ -129,11 +132,13 @@ rt::task<result<std::uint64_t>> log_manager::continue_move(topic_id_partition ke
   if (segments.empty()) co_return 0;
   move->status.is_caught_up = false;
   const auto done = std::make_shared<log_copy::progress>();
+  const rt::time_point begun = world_.now();
   MOLDAU_CO_TRY(
       co_await run_copy_job(move, source.directory, [this, move, segments, max_bytes, done]() -> result<void> {
         MOLDAU_TRY_ASSIGN(*done, move->copy.advance(world_.files(), segments, max_bytes));
         return {};
       }));
+  for (disk_scheduler* disk : disks) disk->note_job(begun, world_.now());
   move->status.size_bytes = done->size_bytes;
   move->status.is_caught_up = done->incomplete_from == no_offset;
   move->status.copied_to = move->status.is_caught_up ? end : done->incomplete_from;

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "storage/disk_scheduler.hpp"
 #include "storage/journal/lane.hpp"
 
 namespace moldau::storage {
@@ -97,6 +98,18 @@ bool sync_group::queue_write(member& log, std::uint64_t bytes) {
   return true;
 }
 
+rt::time_point sync_group::begin_timing() {
+  const rt::time_point now = world_.now();
+  if (scheduler_ != nullptr) scheduler_->begin_sync(now);
+  return now;
+}
+
+void sync_group::end_timing(rt::time_point begun) {
+  const rt::time_point now = world_.now();
+  if (scheduler_ != nullptr) scheduler_->end_sync(begun, now);
+  if (sync_seconds_ != nullptr) sync_seconds_->observe(std::chrono::duration<double>(now - begun).count());
+}
+
 void sync_group::schedule() {
   if (scheduled_) return;
   scheduled_ = true;
@@ -176,7 +189,7 @@ rt::task<void> sync_group::sync_round() {
 }
 
 rt::task<void> sync_group::run_parts(std::vector<member*> logs, bool write, bool sync) {
-  const rt::time_point begun = world_.now();
+  const rt::time_point begun = sync ? begin_timing() : rt::time_point();
   const std::uint64_t bytes = write ? std::exchange(queued_bytes_, 0) : 0;
   const auto wanted = std::max<std::size_t>((logs.size() + logs_per_job - 1) / logs_per_job, bytes / write_ahead_bytes);
   const auto count = std::min<std::size_t>({jobs_, logs.size(), wanted});
@@ -212,9 +225,7 @@ rt::task<void> sync_group::run_parts(std::vector<member*> logs, bool write, bool
     }(*this, mine, write, sync));
   }
   co_await jobs.drained();
-  if (sync && sync_seconds_ != nullptr) {
-    sync_seconds_->observe(std::chrono::duration<double>(world_.now() - begun).count());
-  }
+  if (sync) end_timing(begun);
   // A failure of one part spoils the directory: no other part is told that it is safe.
   for (const auto& mine : parts) {
     if (mine->failure) fail(*mine->failure);

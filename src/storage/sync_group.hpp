@@ -20,6 +20,7 @@
 
 namespace moldau::storage {
 
+class disk_scheduler;
 class journal_lane;
 
 /// The journal's metrics on one core.
@@ -127,11 +128,16 @@ class sync_group {
   /// From now on each round that syncs tells `into` how many seconds it took. Null: nobody is told.
   void measure(base::histogram* into) { sync_seconds_ = into; }
   void measure_journal(journal_metrics& into);
+  /// Tells the directory's scheduler of each round that syncs. Call it before `add`.
+  void report_syncs_to(disk_scheduler& scheduler) { scheduler_ = &scheduler; }
 
  private:
   struct part;
   struct write_phase;
 
+  /// Call around each round that syncs.
+  [[nodiscard]] rt::time_point begin_timing();
+  void end_timing(rt::time_point begun);
   void schedule();
   void start_rounds();
   rt::task<void> write_round(bool and_sync);
@@ -176,6 +182,7 @@ class sync_group {
   rt::gate running_;
   statistics stats_;
   std::atomic<std::uint64_t> bytes_taken_ = 0;
+  disk_scheduler* scheduler_ = nullptr;
   base::histogram* sync_seconds_ = nullptr;
   journal_metrics* journal_metrics_ = nullptr;
 };

@@ -9,6 +9,7 @@
 #include "broker/node.hpp"
 #include "broker/topic_view.hpp"
 #include "bytes/crc32c.hpp"
+#include "storage/disk_scheduler.hpp"
 #include "storage/file_names.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/object_keys.hpp"
@@ -28,6 +29,7 @@ class segment_upload {
   segment_upload(core_context& core, const replica::partition& partition)
       : core_(core),
         disk_(partition.log().disk_world()),
+        scheduler_(partition.log().scheduler()),
         change_{.id = partition.id(), .current_epoch = partition.epoch()},
         folder_(core.folder_of(partition)) {}
 
@@ -84,7 +86,7 @@ class segment_upload {
   rt::task<result<void>> scan() {
     segment_scan scan(*source_, from_, index_interval_bytes_);
     for (result<bool> has_more = true; *has_more;) {
-      has_more = co_await disk_.offload([&] { return scan.step(); });
+      co_await storage::run_background_job(scheduler_, disk_, [&] { has_more = scan.step(); });
       // A replica that has lost the lead may have cut the file.
       MOLDAU_CO_TRY(check_leader());
       if (!has_more && has_more.error().code == errc::corrupt_message) {
@@ -103,11 +105,12 @@ class segment_upload {
     shared_bytes out =
         shared_bytes::allocate(std::min(object_store::part_bytes, scanned_.segment.size_bytes - position));
     MOLDAU_CO_TRY(co_await core_.pace_upload(change_.id, out.size()));
-    MOLDAU_CO_TRY_ASSIGN(const std::size_t count, co_await disk_.offload([&] {
-      return source_->file->read_at(scanned_.position + position, out.writable());
-    }));
+    result<std::size_t> count;
+    co_await storage::run_background_job(
+        scheduler_, disk_, [&] { count = source_->file->read_at(scanned_.position + position, out.writable()); });
+    MOLDAU_CO_TRY(count);
     MOLDAU_CO_TRY(check_leader());
-    if (count != out.size()) co_return fail(errc::io_error, "the local segment has become shorter");
+    if (*count != out.size()) co_return fail(errc::io_error, "the local segment has become shorter");
     co_return out;
   }
 
@@ -188,6 +191,7 @@ class segment_upload {
   core_context& core_;
   /// Reads the local segment.
   rt::world& disk_;
+  storage::disk_scheduler* scheduler_;
   metadata::remote_change change_;
   std::string folder_;
   bool has_entry_ = false;

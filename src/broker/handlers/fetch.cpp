@@ -109,6 +109,10 @@ replica::follower_fetch follower_of(const fetch_request& message, std::int16_t v
 /// From here on consumers may read from followers.
 constexpr std::int16_t first_version_with_rack = 11;
 
+/// A consumer's fetch that has records starts no further read from the disk after this long. Each may have to wait for
+/// its turn, and those of many partitions could outlast the client's timeout.
+constexpr auto cold_reading_time_max = std::chrono::milliseconds(500);
+
 /// Of one topic in a response; room for these is taken at once.
 constexpr std::size_t usual_partitions = 4;
 
@@ -251,6 +255,7 @@ class fetch_call {
   /// By core, and made and destroyed on that core. The read after a sleep removes them, which saves a trip there.
   pooled_vector<std::list<rt::callback, pool_allocator<rt::callback>>> hooks_;
   bool may_hold_memory_ = true;
+  rt::time_point reading_begun_{};
   /// Read for throttled partitions, and not charged before the response is made.
   std::int64_t throttled_bytes_ = 0;
 };
@@ -325,6 +330,7 @@ void fetch_call::resolve() {
 rt::task<void> fetch_call::read_all() {
   // Consumers that take their answers slowly hold what was written meanwhile too. Then others are sent files.
   may_hold_memory_ = shard_.answers().left_bytes() > 0;
+  reading_begun_ = shard_.world().now();
   // Cores are asked one after another, but it is the order of the partitions that says who is served first (KIP-74): or
   // else those of one core could keep the others out for good. So a partition takes what is left by those before it
   // that were read already. Where the others turn out to leave less, it is read once more.
@@ -436,7 +442,8 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       // KIP-74: the first batch of a response comes whole, or a reader of a large one would never get past it.
       .min_one_batch = ahead_bytes == 0 && allowance_bytes_ > 0,
       .upper_bound = one.seen_end,
-      .may_hold_memory = may_hold_memory_};
+      .may_hold_memory = may_hold_memory_,
+      .is_background = !is_from_follower()};
   const bool has_remote = partition->remote() != nullptr;
   if (has_remote) {
     if (one.fetch_offset < partition->log_start()) {
@@ -454,6 +461,11 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   }
   auto records = log.try_read(wanted);
   if (!records && records.error().code == errc::would_block) {
+    if (wanted.is_background && ahead_bytes > 0 && there.world().now() - reading_begun_ > cold_reading_time_max) {
+      if (level_ == replica::isolation::read_committed) one.aborted.emplace();
+      one.has_more = true;
+      co_return;
+    }
     const leader_epoch epoch = partition->epoch();
     records = co_await log.read(wanted);
     // Compaction may have removed records meanwhile whose successors lie beyond the watermarks from before the read.

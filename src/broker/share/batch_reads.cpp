@@ -59,6 +59,7 @@ rt::task<result<std::vector<shared_bytes>>> read_batches(shard& at, replica::par
       if (options.from >= partition.log_start()) options.from = std::max(options.from, log.log_start());
       MOLDAU_CO_TRY_ASSIGN(const bool was_resident, read_resident_batches(log, options, out));
       if (!was_resident) {
+        options.is_background = true;
         const auto bytes = co_await read_log(log, options);
         if (!bytes && partition.is_remote(options.from)) co_return fail(errc::would_block);
         if (!bytes) co_return std::unexpected(bytes.error());

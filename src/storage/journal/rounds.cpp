@@ -1,6 +1,5 @@
 // The rounds of a `sync_group` that use the journal, and the background work that grows and frees its lane.
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -93,7 +92,7 @@ void sync_group::start_journal_work() {
 }
 
 rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
-  const rt::time_point begun = world_.now();
+  const rt::time_point begun = begin_timing();
   // Journal rule 6: the previous record is durable before the next one takes space.
   MOLDAU_ASSERT(!journal_busy_);
   journal_busy_ = true;
@@ -125,7 +124,7 @@ rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
   const bool were_writes_ended = are_writes_ended != nullptr && std::exchange(*are_writes_ended, true);
   if (!done) fail(done.error());
   if (!failure_ && !were_writes_ended) end_writes();
-  if (sync_seconds_ != nullptr) sync_seconds_->observe(std::chrono::duration<double>(world_.now() - begun).count());
+  end_timing(begun);
   if (journal_metrics_ != nullptr) {
     journal_metrics_->writes->add(logs.size());
     journal_metrics_->written_bytes->add(record_bytes);

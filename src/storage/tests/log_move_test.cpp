@@ -2,6 +2,7 @@
 
 #include "storage/log_manager.hpp"
 #include "storage/tests/rig.hpp"
+#include "storage/tests/slow_syncs.hpp"
 
 namespace moldau::storage::tests {
 namespace {
@@ -140,6 +141,16 @@ TEST(LogMove, TakesAlongWhatIsAppendedCutAndDeletedMeanwhile) {
   rig.host.crash(sim::power_cut::lose_all());
   ASSERT_TRUE(rig.restart());
   rig.expect_values(6);
+}
+
+TEST(LogMove, WaitsForItsTurnAtADiskWithSlowSyncs) {
+  move_rig rig;
+  ASSERT_TRUE(rig.run(rig.manager->begin_move(rig.key, 1)));
+  rig.simulator.run_for(5s);
+  report_slow_syncs(rig.simulator, rig.host, *rig.open_log().scheduler());
+  const rt::duration begun = rig.simulator.now();
+  ASSERT_TRUE(rig.run(rig.manager->continue_move(rig.key, 500)));
+  EXPECT_GT(rig.simulator.now() - begun, 900ms);
 }
 
 TEST(LogMove, KeepsEveryRecordThroughACrashAtAnyPoint) {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/cold_read_limit.hpp"
+#include "storage/disk_scheduler.hpp"
 #include "storage/log.hpp"
 #include "storage/sync_group.hpp"
 #include "storage/tail_cache.hpp"
@@ -80,7 +80,8 @@ class log_rig {
   result<void> open() {
     tail = std::make_unique<tail_budget>(storage.tail_cache_bytes, storage.tail_cache_bytes_per_log);
     sync = std::make_unique<sync_group>(world(), storage, [this](const error& why) { failure = why; });
-    cold_reads = std::make_unique<cold_read_limit>(storage.cold_read_jobs);
+    scheduler = std::make_unique<disk_scheduler>("/data", storage.cold_read_jobs);
+    sync->report_syncs_to(*scheduler);
     auto opened = run(log::open(context(), options));
     if (!opened) return std::unexpected<error>(opened.error());
     log = *std::move(opened);
@@ -88,7 +89,7 @@ class log_rig {
   }
   log_context context() {
     return {
-        .world = &world(), .sync = sync.get(), .tail = tail.get(), .storage = &storage, .cold_reads = cold_reads.get()};
+        .world = &world(), .sync = sync.get(), .tail = tail.get(), .storage = &storage, .scheduler = scheduler.get()};
   }
   rt::world& world() { return host.core(0); }
 
@@ -197,7 +198,7 @@ class log_rig {
   }
   void drop() {
     log.reset();
-    cold_reads.reset();
+    scheduler.reset();
     sync.reset();
     tail.reset();
   }
@@ -208,7 +209,7 @@ class log_rig {
   log_open_options options;
   std::unique_ptr<tail_budget> tail;
   std::unique_ptr<sync_group> sync;
-  std::unique_ptr<cold_read_limit> cold_reads;
+  std::unique_ptr<disk_scheduler> scheduler;
   std::unique_ptr<storage::log> log;
   std::optional<error> failure;
 };
