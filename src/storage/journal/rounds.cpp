@@ -12,8 +12,9 @@ namespace moldau::storage {
 namespace {
 
 /// Above this many bytes of one log in a round, its file is synced instead. Rounds grow when the disk is busy, and
-/// writing them twice would then take the bandwidth that is short.
-constexpr std::uint64_t journaled_bytes_max = 64U << 10U;
+/// writing them twice would then take the bandwidth that is short. A producer's five requests in flight, with
+/// default batches of 16 KiB, stay below it.
+constexpr std::uint64_t journaled_bytes_max = 128U << 10U;
 /// A release syncs this many logs in one job, so that it keeps no worker for long.
 constexpr std::size_t logs_per_release_job = 8;
 /// A release of more logs than this uses two workers.
