@@ -9,7 +9,9 @@
 #include "broker/access/authorize.hpp"
 #include "broker/access/request_quota.hpp"
 #include "broker/access/throttle.hpp"
+#include "broker/fetch_ahead.hpp"
 #include "broker/fetch_session.hpp"
+#include "broker/fetch_sync_report.hpp"
 #include "broker/fetch_watch.hpp"
 #include "broker/handlers.hpp"
 #include "broker/long_poll.hpp"
@@ -46,6 +48,8 @@ struct fetched_partition {
   leader_epoch last_fetched_epoch = no_leader_epoch;
   /// A follower's own.
   offset follower_log_start = no_offset;
+  std::uint64_t copy_id = 0;
+  offset synced_end = no_offset;
   topic_id_partition id;
   unsigned core = 0;
   errc error = errc::none;
@@ -105,6 +109,10 @@ replica::follower_fetch follower_of(const fetch_request& message, std::int16_t v
 /// From here on consumers may read from followers.
 constexpr std::int16_t first_version_with_rack = 11;
 
+/// A consumer's fetch that has records starts no further read from the disk after this long. Each may have to wait for
+/// its turn, and those of many partitions could outlast the client's timeout.
+constexpr auto cold_reading_time_max = std::chrono::milliseconds(500);
+
 /// Of one topic in a response; room for these is taken at once.
 constexpr std::size_t usual_partitions = 4;
 
@@ -116,6 +124,7 @@ class fetch_call {
         message_(message),
         level_(static_cast<replica::isolation>(message.isolation_level)),
         from_follower_(follower_of(message, what.api_version)),
+        may_fetch_ahead_(is_from_follower() && find_tagged_field(message.unknown_tags, fetch_ahead_tag)),
         rack_(message.rack_id),
         deadline_(what.received + std::chrono::milliseconds(std::max(message.max_wait_ms, 0))),
         allowance_bytes_(is_from_follower() ? UINT64_MAX : fetch_allowance(at, what)),
@@ -229,6 +238,8 @@ class fetch_call {
   fetch_request& message_;
   replica::isolation level_;
   const replica::follower_fetch from_follower_;
+  /// The follower has asked whether it may.
+  const bool may_fetch_ahead_;
   const std::string rack_;
   bool is_first_read_ = true;
   rt::time_point deadline_;
@@ -244,6 +255,7 @@ class fetch_call {
   /// By core, and made and destroyed on that core. The read after a sleep removes them, which saves a trip there.
   pooled_vector<std::list<rt::callback, pool_allocator<rt::callback>>> hooks_;
   bool may_hold_memory_ = true;
+  rt::time_point reading_begun_{};
   /// Read for throttled partitions, and not charged before the response is made.
   std::int64_t throttled_bytes_ = 0;
 };
@@ -291,6 +303,8 @@ void fetch_call::resolve() {
     one.current_leader_epoch = target->current_leader_epoch;
     one.last_fetched_epoch = target->last_fetched_epoch;
     one.follower_log_start = target->log_start_offset;
+    one.copy_id = target->copy_id;
+    one.synced_end = target->synced_end;
     const bool by_id = context_.session->by_topic_id();
     const topic_view* topic =
         by_id ? shard_.find_topic(target->id) : shard_.find_topic(std::string_view(target->topic));
@@ -316,6 +330,7 @@ void fetch_call::resolve() {
 rt::task<void> fetch_call::read_all() {
   // Consumers that take their answers slowly hold what was written meanwhile too. Then others are sent files.
   may_hold_memory_ = shard_.answers().left_bytes() > 0;
+  reading_begun_ = shard_.world().now();
   // Cores are asked one after another, but it is the order of the partitions that says who is served first (KIP-74): or
   // else those of one core could keep the others out for good. So a partition takes what is left by those before it
   // that were read already. Where the others turn out to leave less, it is read once more.
@@ -387,6 +402,8 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
     replica::follower_fetch progress = from_follower_;
     progress.position = one.fetch_offset;
     progress.log_start = one.follower_log_start;
+    progress.copy_id = one.copy_id;
+    progress.synced_end = one.synced_end;
     if (auto noted = is_first_read_ ? partition->fetched_by(progress) : result<void>(); !noted) {
       one.error = noted.error().code;
       co_return;
@@ -424,7 +441,8 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       // KIP-74: the first batch of a response comes whole, or a reader of a large one would never get past it.
       .min_one_batch = ahead_bytes == 0 && allowance_bytes_ > 0,
       .upper_bound = one.seen_end,
-      .may_hold_memory = may_hold_memory_};
+      .may_hold_memory = may_hold_memory_,
+      .is_background = !is_from_follower()};
   const bool has_remote = partition->remote() != nullptr;
   if (has_remote) {
     if (one.fetch_offset < partition->log_start()) {
@@ -442,6 +460,11 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   }
   auto records = log.try_read(wanted);
   if (!records && records.error().code == errc::would_block) {
+    if (wanted.is_background && ahead_bytes > 0 && there.world().now() - reading_begun_ > cold_reading_time_max) {
+      if (level_ == replica::isolation::read_committed) one.aborted.emplace();
+      one.has_more = true;
+      co_return;
+    }
     const leader_epoch epoch = partition->epoch();
     records = co_await log.read(wanted);
     // Compaction may have removed records meanwhile whose successors lie beyond the watermarks from before the read.
@@ -582,6 +605,7 @@ result<response> fetch_call::encode() {
   const request_stopwatch watch(shard_.world(), what_);
   fetch_response out;
   out.session_id = context_.response_session_id();
+  if (may_fetch_ahead_) out.unknown_tags.push_back({.tag = fetch_ahead_tag, .data = {}});
   if (!is_from_follower()) {
     std::uint64_t bytes = 0;
     for (const fetched_partition& one : items_) bytes += one.records.size_bytes;
@@ -648,6 +672,9 @@ rt::task<answer> fetch(shard& at, request& what) {
     fetch_response denied;
     deny(denied, what, privileges::cluster_action);
     co_return answer_with(at, what, encode_response(what, denied));
+  }
+  if (const auto report = find_tagged_field(message->unknown_tags, sync_report_tag)) {
+    co_return co_await handle_sync_report(at, what, follower_of(*message, what.api_version).follower, *report);
   }
   fetch_call call(at, what, *message);
   co_return answer_with(at, what, co_await call.run());

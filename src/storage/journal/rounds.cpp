@@ -1,6 +1,5 @@
 // The rounds of a `sync_group` that use the journal, and the background work that grows and frees its lane.
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -13,8 +12,9 @@ namespace moldau::storage {
 namespace {
 
 /// Above this many bytes of one log in a round, its file is synced instead. Rounds grow when the disk is busy, and
-/// writing them twice would then take the bandwidth that is short.
-constexpr std::uint64_t journaled_bytes_max = 64U << 10U;
+/// writing them twice would then take the bandwidth that is short. A producer's five requests in flight, with
+/// default batches of 16 KiB, stay below it.
+constexpr std::uint64_t journaled_bytes_max = 128U << 10U;
 /// A release syncs this many logs in one job, so that it keeps no worker for long.
 constexpr std::size_t logs_per_release_job = 8;
 /// A release of more logs than this uses two workers.
@@ -93,7 +93,7 @@ void sync_group::start_journal_work() {
 }
 
 rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
-  const rt::time_point begun = world_.now();
+  const rt::time_point begun = begin_timing();
   // Journal rule 6: the previous record is durable before the next one takes space.
   MOLDAU_ASSERT(!journal_busy_);
   journal_busy_ = true;
@@ -125,7 +125,7 @@ rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
   const bool were_writes_ended = are_writes_ended != nullptr && std::exchange(*are_writes_ended, true);
   if (!done) fail(done.error());
   if (!failure_ && !were_writes_ended) end_writes();
-  if (sync_seconds_ != nullptr) sync_seconds_->observe(std::chrono::duration<double>(world_.now() - begun).count());
+  end_timing(begun);
   if (journal_metrics_ != nullptr) {
     journal_metrics_->writes->add(logs.size());
     journal_metrics_->written_bytes->add(record_bytes);
