@@ -1,7 +1,10 @@
 #!/usr/bin/env python3
 """Three moldau nodes beside three of Apache Kafka 4.3.1 on a safe file system: `./dev bench cluster`.
 
-Rows: cluster.{produce,cpu_per_gb,memory}.{java,librdkafka}.{100b,1k}, cluster.spread.{produce,cpu_per_gb},
+The headline is pinned.{16k,synced,unsynced,spread,256k}.{rate,cpu_per_gb}, with the nodes on one processor and the load
+on another. `--rows 'pinned.*'` runs only those.
+
+Further rows: cluster.{produce,cpu_per_gb,memory}.{java,librdkafka}.{100b,1k}, cluster.spread.{produce,cpu_per_gb},
 cluster.memory.spread, cluster.memory, cluster.{p99,p50}, cluster.paced.{rate,cpu_per_gb}, cluster.transactions,
 cluster.floor.{java,librdkafka}.{100b,1k}, cluster.floor.spread, cluster.limit, cluster.limit.cpu_per_gb,
 shape.{steady,fan_out}.{p50,p99,p999,cpu_per_gb}, shape.backlog.{drain,produce_p99},
@@ -10,9 +13,11 @@ beside 10,000 idle partitions cluster.many.{write_cost,failover}.
 docs/internals/benchmarks.md defines them.
 
 The peer `kafka` has its defaults, and `kafka_flush` flush.messages=1. `client_limit` is the same producer beside a broker
-that does nothing, and `floor` a bare relay. A ratio is to Kafka's best round, and `median.ROW` to its median round.
+that does nothing, `floor` a bare relay, and `released` the program of --released.
+A ratio is to Kafka's best round, and `median.ROW` to its median round.
 
-Aims, as ours ÷ Kafka's: produce ≥ 2, or 0.9 of the client's or the disk's limit; spread.produce ≥ 2;
+Aims, as ours ÷ Kafka's: pinned rate ≥ 3.5 and cpu_per_gb ≤ 0.18;
+produce ≥ 2, or 0.9 of the client's or the disk's limit; spread.produce ≥ 2;
 transactions ≥ 1.5; cpu_per_gb ≤ 0.25; p99 ≤ 0.5; memory ≤ 0.1; limit ≥ 3; failover ≤ 0.15; many.failover ≤ 0.2. Of the
 rows with other baselines: floor ≤ 1.3; many.write_cost ≤ 1.2; tiered.read ≥ 0.7; tiered.produce ≥ 0.85.
 """
@@ -23,6 +28,7 @@ import dataclasses
 import functools
 import itertools
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -30,8 +36,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from bench import (broker_limit, chart, floor, in_sync, machine, method, safe_disk, shapes, shares, tiering, transactions,
-                   warm_peer)
+from bench import (broker_limit, chart, floor, in_sync, machine, method, pinned, safe_disk, shapes, shares, tiering,
+                   transactions, warm_peer)
 from bench.figures import LIMIT, OURS, add_peers_option, make_parser
 from testbed import ROOT, install
 from testbed.node import BrokerFailed, new_cluster_id
@@ -46,6 +52,7 @@ REPLICATED = {"offsets.topic.replication.factor": "3", "default.replication.fact
               **transactions.PROPERTIES, **shares.PROPERTIES}
 FLUSHING = "kafka_flush"
 PEERS = ("kafka", FLUSHING)
+RELEASED = "released"
 CLIENT_LIMIT = "client_limit"
 PASS_SECONDS = 300
 # A record's length, attributes, deltas and empty key in a batch.
@@ -90,10 +97,12 @@ WORKLOADS = {
 PACED_ROWS = ("cluster.paced.cpu_per_gb", "cluster.p99", "cluster.p50", "cluster.paced.rate")
 
 SERIES = {OURS: chart.Series("moldau", "#1f77b4"), "kafka": chart.Series("Kafka", "#ff9f40"),
-          FLUSHING: chart.Series("Kafka, flush.messages=1", "#c9662b"), LIMIT: chart.Series("bare disk loop", "#bbbbbb")}
+          FLUSHING: chart.Series("Kafka, flush.messages=1", "#c9662b"),
+          RELEASED: chart.Series("moldau, released", "#9ec9e8"), LIMIT: chart.Series("bare disk loop", "#bbbbbb")}
 CLIENT_TITLES = {"java.100b": "Java, 100 B", "java.1k": "Java, 1 KiB", "librdkafka.100b": "librdkafka, 100 B",
                  "librdkafka.1k": "librdkafka, 1 KiB"}
-TITLES = {**{f"cluster.produce.{name}": f"Records a second: {title}" for name, title in CLIENT_TITLES.items()},
+TITLES = {**pinned.TITLES,
+          **{f"cluster.produce.{name}": f"Records a second: {title}" for name, title in CLIENT_TITLES.items()},
           "cluster.spread.produce": "Records a second: 100 Java producers, 200 partitions, 1 KiB",
           **{f"cluster.cpu_per_gb.{name}": f"The nodes' processor seconds a GB: {title} (less is better)"
              for name, title in CLIENT_TITLES.items()},
@@ -111,7 +120,7 @@ def row_names(name: str) -> tuple[str, str, str]:
     return f"cluster.produce.{name}", f"cluster.cpu_per_gb.{name}", f"cluster.memory.{name}"
 
 
-def make_nodes(kind: str, folder: Path, more: Mapping[str, str]) -> list[machine.Broker]:
+def make_nodes(kind: str, folder: Path, more: Mapping[str, str], program: Path | None = None) -> list[machine.Broker]:
     """Nodes that all vote and store."""
     ports = {number: free_ports(2) for number in range(1, NODES + 1)}
     voters = ",".join(f"{number}@127.0.0.1:{controller_port}" for number, (_, controller_port) in ports.items())
@@ -119,15 +128,17 @@ def make_nodes(kind: str, folder: Path, more: Mapping[str, str]) -> list[machine
                   "controller.quorum.bootstrap.servers": None, **more}
     options = ["-t", new_cluster_id()]
     return [machine.Broker(kind, folder / str(number), {**properties, "node.id": str(number)}, ports=own_ports,
-                           format_options=options, ready_seconds=150) for number, own_ports in ports.items()]
+                           format_options=options, ready_seconds=150, program=program)
+            for number, own_ports in ports.items()]
 
 
 class Cluster:
     """Three nodes, which are killed and deleted at the end."""
 
-    def __init__(self, kind: str, folder: Path, properties: Mapping[str, str] | None = None) -> None:
+    def __init__(self, kind: str, folder: Path, properties: Mapping[str, str] | None = None,
+                 program: Path | None = None) -> None:
         self.folder = folder / kind
-        self.nodes = make_nodes(kind, self.folder, properties or {})
+        self.nodes = make_nodes(kind, self.folder, properties or {}, program)
 
     def __enter__(self) -> "Cluster":
         try:
@@ -183,20 +194,31 @@ class Cluster:
         machine.remove_topics(self, "probe")
 
 
+def make_cluster(options: argparse.Namespace, folder: Path, who: str, properties: Mapping[str, str]) -> Cluster:
+    if who == RELEASED:
+        return Cluster(OURS, folder / RELEASED, properties, options.released)
+    return Cluster(who, folder, properties)
+
+
 class ClusterBench(warm_peer.WarmPeerFigures):
     peers = ("kafka", floor.FLOOR, tiering.CURL, tiering.UNTIERED)
 
     def __init__(self, options: argparse.Namespace, folder: Path, clusters: dict[str, Cluster],
-                 jvm: machine.Resident) -> None:
+                 running: contextlib.ExitStack) -> None:
         super().__init__(options)
         self.folder = folder
         # By contender. `kafka` and `kafka_flush` are the same nodes, since flush.messages is a setting of the topic.
         self.clusters = clusters
-        self.jvm = jvm
+        self.running = running
         # moldau has nothing to compile at run time. It is warmed only if no peer warms the Java client.
         self.warmed: list[str] = options.peers or [OURS]
         self.size_divisor = 20 if options.quick else 1
         self.shape_runner = shapes.Runner(clusters, self.ready_topic, safe_disk.topic_bytes_max(options))
+
+    @functools.cached_property
+    def jvm(self) -> machine.Resident:
+        client: machine.Resident = self.running.enter_context(machine.java_client(self.folder))
+        return client
 
     def exercise_peer(self) -> None:
         self.shape_runner.exercise("kafka" if "kafka" in self.clusters else FLUSHING, 2 if self.options.quick else 10)
@@ -342,6 +364,10 @@ class ClusterBench(warm_peer.WarmPeerFigures):
             self.measure(contenders, self.many_failover)
 
     def measure_all(self) -> None:
+        pinned.measure(self, self.clusters.get("kafka") or self.clusters.get(FLUSHING),
+                       [who for who in self.clusters if who not in PEERS],
+                       functools.partial(make_cluster, self.options, self.folder / "pinned"),
+                       safe_disk.topic_bytes_max(self.options))
         is_paced = self.wanted(*PACED_ROWS)
         for name, load in WORKLOADS.items():
             sets_rate = name == "java.1k" and is_paced and not self.options.rate
@@ -350,6 +376,8 @@ class ClusterBench(warm_peer.WarmPeerFigures):
                 contenders = [*self.clusters, *([LIMIT, CLIENT_LIMIT] if self.wanted(row_names(name)[0]) else []),
                               *([floor.FLOOR] if self.wanted(floor.row_name(name)) else [])]
                 with self.attempt(name):
+                    # Built now, so that no pass waits for it.
+                    machine.peers.loop()
                     self.measure(contenders, functools.partial(self.throughput, name, load),
                                  warm=self.warmed, settle=row_names(name)[:2],
                                  warm_pass=functools.partial(self.throughput, name, load.divided(WARM_UP_DIVISOR)))
@@ -388,19 +416,24 @@ class ClusterBench(warm_peer.WarmPeerFigures):
 def main() -> int:
     parser = make_parser(__doc__)
     add_peers_option(parser, ("kafka", machine.TUNED, FLUSHING), default=PEERS)
-    for part in (warm_peer, safe_disk, broker_limit, shapes):
+    for part in (warm_peer, safe_disk, pinned, broker_limit, shapes):
         part.add_options(parser)
+    parser.add_argument("--released", type=lambda text: Path(text).resolve(), metavar="PROGRAM",
+                        help="the program moldau of a release, which then takes turns with this build's")
     parser.add_argument("--rate", type=int, help="records a second of the latency rows; default: 0.7 of Kafka's rate")
     parser.add_argument("--partitions", type=int, help=f"idle ones of the rows cluster.many.*; default: {MANY_PARTITIONS}")
     parser.add_argument("--chart", type=Path, default=ROOT / "build" / "bench" / "cluster.svg", metavar="FILE")
     options = parser.parse_args()
     options.peers = machine.without_tuned_peer(options.peers)
-    machine.peers.loop()
-    with safe_disk.folder(options) as folder, machine.java_client(folder) as jvm, contextlib.ExitStack() as running:
-        kinds = {who: "kafka" if who == FLUSHING else who for who in [*options.peers, OURS]}
-        started = {kind: running.enter_context(Cluster(kind, folder)) for kind in dict.fromkeys(kinds.values())}
+    if options.released and not (options.released.is_file() and os.access(options.released, os.X_OK)):
+        parser.error(f"--released: {options.released} isn't a program")
+    with safe_disk.folder(options) as folder, contextlib.ExitStack() as running:
+        contenders = [*options.peers, OURS, *([RELEASED] if options.released else [])]
+        kinds = {who: "kafka" if who == FLUSHING else who for who in contenders}
+        started = {kind: running.enter_context(make_cluster(options, folder, kind, {}))
+                   for kind in dict.fromkeys(kinds.values())}
         clusters = {who: started[kind] for who, kind in kinds.items()}
-        bench = ClusterBench(options, folder, clusters, jvm)
+        bench = ClusterBench(options, folder, clusters, running)
         return bench.run(bench.measure_all)
 
 

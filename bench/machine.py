@@ -57,9 +57,15 @@ class Broker(Node):
 
     jvm = KAFKA_JVM
 
-    def __init__(self, kind, folder, properties=None, **options):
+    def __init__(self, kind, folder, properties=None, program=None, **options):
+        """`program` runs instead of this build's moldau."""
+        self.program = program
         os.environ["MOLDAU_BIN"] = release_binary("moldau")
         super().__init__(kind, folder, {**PROPERTIES[kind], **(properties or {})}, **options)
+
+    def command(self):
+        usual = super().command()
+        return [str(self.program), *usual[1:]] if self.program else usual
 
     def add_tls_listener(self, key_store, password):
         """Before the start. `self.tls` then stands for the broker where a client is to use TLS."""

@@ -13,7 +13,7 @@ from pathlib import Path
 from testbed import ROOT, mounts
 
 GB = 1 << 30
-GIGABYTES = 10
+GIGABYTES = 16
 # Topics get this share of the space beyond the first GB. The rest is for journals, the nodes' reserve and the file system.
 TOPIC_SHARE = 0.9
 # Not XFS, which counts space as used that it has preallocated for growing files: up to as much again as they hold.

@@ -48,6 +48,7 @@ class Shape:
     linger_ms: int = 1
     backlog: int = 0
     abandon_ms: int = 0
+    seconds: int = 0
 
     def paced(self, rate: int, seconds: int) -> "Shape":
         return dataclasses.replace(self, rate=rate, records=rate * (LEAD_IN_SECONDS + seconds),

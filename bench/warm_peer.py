@@ -12,8 +12,10 @@ PEER = "kafka"
 CLUSTER_SECONDS = 240
 WORKLOAD_SECONDS = 60
 MORE_IS_BETTER = ("cluster.produce.*", "cluster.spread.produce", "cluster.paced.rate", "cluster.limit",
-                  "cluster.transactions", "shape.backlog.drain", "share.*")
+                  "cluster.transactions", "shape.backlog.drain", "share.*", "pinned.*.rate")
 LESS_IS_BETTER = ("*cpu_per_gb*", "*.write_cpu.*", "cluster.memory*", "*p50", "*p99", "*p999", "*.failover")
+# After its fixed time, the warm-up for these rows goes on while Kafka keeps getting faster.
+WARMED_UNTIL_SETTLED = "pinned.*"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -57,8 +59,9 @@ class WarmPeerFigures(Figures):
             figures = run_pass(who)
             print(f"# warm-up {who}", *(f"{row} {figures[row]:.6g}" for row in rows), flush=True)
 
-        return method.warm_up_for(self.choose_seconds(self.options.workload_warm_up_seconds, WORKLOAD_SECONDS),
-                                  printed_pass, time.monotonic, self.options.warm_up_passes)
+        is_warm = method.warm_up_for(self.choose_seconds(self.options.workload_warm_up_seconds, WORKLOAD_SECONDS),
+                                     printed_pass, time.monotonic, self.options.warm_up_passes)
+        return super().warm_up(who, run_pass, rows) if fnmatch.fnmatch(rows[0], WARMED_UNTIL_SETTLED) else is_warm
 
     def describe(self, row: str) -> list[str]:
         rounds = self.figures[row]

@@ -61,6 +61,8 @@ struct shape {
   std::int64_t backlog = given.number("backlog", 0);
   /// The producers stop when a counted record reaches a consumer this late; 0 for never.
   std::int64_t abandon_ms = given.number("abandon-ms", 0);
+  /// The producers stop after this long, even if they haven't sent all `records`; 0 for never.
+  std::int64_t seconds = given.number("seconds", 0);
 
   [[nodiscard]] std::vector<std::string> servers() const {
     std::vector<std::string> out;
@@ -151,6 +153,7 @@ class shape_run {
     std::int64_t now = 0;
     for (std::int64_t index = of_.backlog + number; index < of_.backlog + of_.records; index += of_.producers) {
       if (must_stop_ && index >= first_counted() + of_.producers) break;
+      if (of_.seconds > 0 && sent % 64 == 0 && now_ns() - start_ns_ >= of_.seconds * ns_per_second) break;
       const std::int64_t due = due_ns(index);
       if (due > now) now = now_ns();
       if (due > now) {
