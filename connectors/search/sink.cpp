@@ -72,7 +72,23 @@ result<void> search_sink_task::start(const settings& with, sink_context& context
   options_ = search_options::from(with);
   options_.http.is_cancelled = [&context] { return context.is_stopping(); };
   client_ = std::make_unique<http_client>(options_.http);
+  // Other tasks may write the other topics. A transform could rename them.
+  if (with.list("transforms").empty()) {
+    for (const std::string& topic : with.list("topics")) check_index_name(topic);
+  }
   return {};
+}
+
+void search_sink_task::check_index_name(const std::string& topic) {
+  if (!checked_topics_.insert(topic).second) return;
+  const bool is_chosen = options_.resources.contains(topic) ||
+                         (!options_.data_stream.empty() && !options_.data_stream.contains("${topic}"));
+  const std::string index = index_for(topic, options_);
+  if (const auto other = is_chosen ? std::nullopt : index_names_.add(topic, index)) {
+    context_->log(severity::warning,
+                  "The topics " + *other + " and " + topic + " both become the index " + index +
+                      ", so documents with equal ids replace each other. Rename one with RegexRouter");
+  }
 }
 
 bool search_sink_task::wait_before(std::int64_t attempt) {
@@ -92,6 +108,7 @@ result<http_response> search_sink_task::ask(const char* method, const std::strin
 }
 
 result<void> search_sink_task::prepare_index(const record& first, const std::string& index) {
+  check_index_name(first.topic);
   if (prepared_.contains(index)) return {};
   const std::string path = "/" + url_part(index);
   if (options_.creates_indexes) {

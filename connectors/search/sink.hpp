@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/http/http_client.hpp"
+#include "common/name_collisions.hpp"
 #include "documents.hpp"
 #include "known_ids.hpp"
 #include "refusals.hpp"
@@ -47,6 +48,8 @@ class search_sink_task : public connect::sink_task {
   using place = std::tuple<std::string, std::int32_t, std::int64_t>;
 
   result<void> prepare_index(const connect::record& first, const std::string& index);
+  /// Warns if two topics' names become one index's.
+  void check_index_name(const std::string& topic);
   /// For documents whose ids are made of offsets.
   result<void> check_topic_id(const connect::record& one, const std::string& index);
   result<void> send(std::vector<bulk_item> items);
@@ -78,6 +81,8 @@ class search_sink_task : public connect::sink_task {
   connect::sink_context* context_ = nullptr;
   std::unique_ptr<http_client> client_;
   std::set<std::string> prepared_;
+  std::set<std::string> checked_topics_;
+  name_collisions index_names_;
   /// The pairs of index and topic that `check_topic_id` has passed.
   std::set<std::pair<std::string, std::string>> claimed_;
   skipped_records skipped_;

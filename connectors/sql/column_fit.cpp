@@ -7,6 +7,7 @@
 #include "data/json.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
+#include "time_texts.hpp"
 #include "value_text.hpp"
 
 namespace moldau::connectors::sql {
@@ -86,6 +87,15 @@ result<value> fit_float(const value& one, std::string_view digits, const column&
   return refuse_rounding(into);
 }
 
+/// PostgreSQL drops every comma of an amount, so "1,50" would become 150.
+bool has_ambiguous_comma(std::string_view amount) {
+  const auto comma = amount.rfind(',');
+  if (comma == std::string_view::npos) return false;
+  const std::string_view rest = amount.substr(comma + 1);
+  const bool has_three_digits = rest.substr(0, rest.find_first_not_of("0123456789")).size() == 3;
+  return !has_three_digits || (!rest.contains('.') && !amount.contains('$'));
+}
+
 result<value> fit_number(const value& one, const column& into, bool may_round) {
   const bool is_float_column = into.type == column_type::float32 || into.type == column_type::float64;
   if (is_time_kind(one)) return refuse_value(into, "a date or time");
@@ -97,6 +107,9 @@ result<value> fit_number(const value& one, const column& into, bool may_round) {
     return value(one.number());
   }
   const auto digits = number_text(is_float_column && one.kind() == value_kind::float64 ? value(one.number()) : one);
+  if (!digits && into.declared == "money" && has_ambiguous_comma(one.text())) {
+    return refuse_value(into, "an amount whose comma may be a decimal point");
+  }
   // The database judges NaN, "true", "$1.50" and the like.
   if (!digits) return one;
   const normal_number number = normalize_number(*digits).value_or(normal_number());
@@ -139,14 +152,41 @@ std::int32_t fraction_digits_of_ms(std::int64_t ms) {
   return ms % 10 == 0 ? 2 : 3;
 }
 
+std::unexpected<error> refuse_time_text(const column& into) {
+  return refuse_value(into,
+                      "this text, which is ambiguous or no valid date or time; use ISO 8601, or give "
+                      "TimestampConverter its format");
+}
+
+/// Whether a text that `parse_timestamp_us` can't read has one meaning for the database.
+bool is_special_time_text(std::string_view text, const column& into) {
+  const std::string word = lower_case(text);
+  if (word == "infinity" || word == "+infinity" || word == "-infinity" || word == "epoch") return true;
+  if (text.starts_with("0000-00-00")) return true;
+  const auto blank = text.rfind(' ');
+  if (blank == std::string_view::npos || !parse_timestamp_us(text.substr(0, blank))) return false;
+  // An era, or a region such as Europe/Berlin, which a column without a zone would drop.
+  return text.ends_with(" BC") || (into.has_zone && text.substr(blank).contains('/'));
+}
+
 result<value> fit_time(const value& one, const column& into, bool may_round) {
   const bool is_text = one.kind() == value_kind::string;
+  if (is_text && !parse_time_us(one.text()) && !parse_timestamp_us(one.text())) {
+    const auto iso = to_iso_time(one.text());
+    if (!iso || !parse_time_us(*iso)) return refuse_time_text(into);
+    return fit_time(value(*iso), into, may_round);
+  }
   if (!is_text && one.kind() != value_kind::time) return refuse_value(into, "a value that is no time of day");
   const std::int32_t digits = is_text ? fraction_digits(one.text()) : fraction_digits_of_ms(one.integer());
   if (digits > into.scale && !may_round) return refuse_rounding(into);
   // A time of day is UTC in records, and the session's zone would be assumed without an offset.
   if (!is_text && into.has_zone) return value(time_text(one.integer() * 1000, 3) + "+00");
   if (is_text && !may_round && parse_timestamp_us(one.text())) return refuse_rounding(into);
+  if (const std::string_view text = one.text(); is_text && !may_round && !into.has_zone) {
+    const auto sign = text.find_first_of("+-", 1);
+    const bool has_offset = sign != std::string_view::npos && text.find_first_not_of("0:", sign + 1) < text.size();
+    if (has_offset) return refuse_value(into, "a time with an offset from UTC, which the database would drop");
+  }
   return one;
 }
 
@@ -157,8 +197,12 @@ result<value> fit_instant(const database& in, const value& one, const column& in
   bool is_instant = true;
   if (one.kind() == value_kind::string) {
     us = parse_timestamp_us(one.text(), &is_instant);
-    // The database judges other formats.
-    if (!us) return one;
+    if (!us) {
+      if (is_special_time_text(one.text(), into)) return one;
+      const auto iso = to_iso_timestamp(one.text());
+      if (!iso || !parse_timestamp_us(*iso)) return refuse_time_text(into);
+      return fit_instant(in, value(*iso), into, may_round);
+    }
     digits = fraction_digits(one.text());
   } else if (one.kind() == value_kind::timestamp) {
     us = microseconds_from_ms(one.integer());

@@ -198,6 +198,8 @@ class database {
   }
   /// The name that the database makes of an identifier without quotes.
   [[nodiscard]] virtual std::string folded(std::string_view name) const { return std::string(name); }
+  /// Equal for quoted names that the database takes for the same table or schema.
+  [[nodiscard]] virtual std::string canonical_name(std::string_view name) const { return std::string(name); }
   [[nodiscard]] virtual std::string quoted(std::string_view name) const = 0;
   /// The placeholder of the parameter `index`, from 1.
   [[nodiscard]] virtual std::string parameter(std::size_t index) const {
@@ -221,6 +223,13 @@ class database {
     return out;
   }
 };
+
+/// The part of a name that PostgreSQL keeps: up to 63 bytes, in whole characters.
+[[nodiscard]] inline std::string_view cut_name(std::string_view name) {
+  std::size_t size = 63;
+  while (size > 0 && size < name.size() && (static_cast<unsigned char>(name[size]) & 0xc0U) == 0x80U) --size;
+  return name.substr(0, size);
+}
 
 /// The column with that name, else one whose name differs only in case; null if there is none.
 [[nodiscard]] inline const column* find_column(const std::vector<column>& all, std::string_view name) {

@@ -120,6 +120,7 @@ class postgres_database final : public database {
 
   [[nodiscard]] std::string type_for(const schema& values, bool is_in_key) const override;
   [[nodiscard]] std::string folded(std::string_view name) const override { return lower_case(name); }
+  [[nodiscard]] std::string canonical_name(std::string_view name) const override { return std::string(cut_name(name)); }
   using database::quoted;
   [[nodiscard]] std::string quoted(std::string_view name) const override { return quote_with('"', name); }
   [[nodiscard]] std::string parameter(std::size_t index) const override { return "$" + std::to_string(index); }

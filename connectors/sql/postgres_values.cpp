@@ -7,6 +7,7 @@
 
 #include "column_fit.hpp"
 #include "moldau/connect/decimal.hpp"
+#include "time_texts.hpp"
 #include "value_text.hpp"
 
 namespace moldau::connectors::sql {
@@ -228,10 +229,28 @@ result<value> fit_postgres_bits(const value& one, const column& into) {
   return value(out);
 }
 
+/// Whether a range or multirange of dates or timestamps has a bound that the server would have to guess at.
+bool has_ambiguous_bound(std::string_view text, const column& into) {
+  const std::string_view type = into.declared;
+  if (!type.ends_with("range") || (!type.starts_with("date") && !type.starts_with("ts"))) return false;
+  while (!text.empty()) {
+    const auto end = std::min(text.find_first_of("{}[](),\""), text.size());
+    const std::string bound = lower_case(connect::detail::trim(text.substr(0, end)));
+    text.remove_prefix(std::min(end + 1, text.size()));
+    const bool starts_with_iso_date = parse_date(bound.substr(0, bound.find_first_of(" t"))).has_value();
+    const bool is_special = bound.empty() || bound == "empty" || bound.ends_with("infinity");
+    if (!starts_with_iso_date && !is_special && !to_iso_timestamp(bound)) return true;
+  }
+  return false;
+}
+
 result<value> fit_postgres_item(const database& in, const value& one, const column& into, bool may_round) {
   if (one.is_null()) return one;
   if (one.kind() != value_kind::array || into.dimensions == 0) {
     if (into.bits > 0) return fit_postgres_bits(one, into);
+    if (into.type == column_type::unsupported && has_ambiguous_bound(one.text(), into)) {
+      return refuse_value(into, "a range with an ambiguous date; use ISO 8601");
+    }
     if (one.kind() == value_kind::bytes && into.dimensions > 0 && into.type == column_type::text)
       return value(as_text(one.bytes()));
     return fit_to_column(in, one, into, may_round);
@@ -306,9 +325,17 @@ void append_postgres_text(std::string& to, const value& one, const time_zone& zo
 
 result<value> fit_postgres(const database& in, const value& one, const column& into, bool may_round) {
   if (into.dimensions > 0 && one.kind() != value_kind::array) {
-    // A text is an array literal.
-    if (one.is_null() || one.kind() == value_kind::string) return one;
-    return refuse_value(into, "a value that is no array");
+    if (one.is_null()) return one;
+    if (one.kind() != value_kind::string) return refuse_value(into, "a value that is no array");
+    // A text is an array literal. Its dates and times get the same checks as single ones.
+    if (into.type < column_type::date) return one;
+    column texts = into;
+    texts.type = column_type::text;
+    const std::string_view literal = connect::detail::trim(one.text());
+    texts.dimensions = static_cast<std::int32_t>(std::min<std::size_t>(literal.find_first_not_of('{'), 6));
+    if (texts.dimensions == 0) return refuse_value(into, "a text that doesn't begin with a brace");
+    MOLDAU_TRY_ASSIGN(const value items, read_postgres(literal, texts, in.zone()));
+    return fit_postgres_item(in, items, into, may_round);
   }
   return fit_postgres_item(in, one, into, may_round);
 }

@@ -73,7 +73,39 @@ result<void> sql_sink_task::connect() {
   forget_tables();
   for (auto& [name, one] : partitions_) one.next.reset();
   MOLDAU_TRY_ASSIGN(database_, open_patiently(*access_, settings_, *context_));
+  // Other tasks may write the other topics. A transform could rename them.
+  if (settings_.list("transforms").empty()) {
+    for (const std::string& topic : settings_.list("topics")) check_table_name(topic);
+  }
   return prepare_offsets();
+}
+
+void sql_sink_task::check_table_name(std::string_view topic) {
+  const auto canonical = [&](const std::string& name) {
+    return database_->canonical_name(options_.folds_names ? database_->folded(name) : name);
+  };
+  const table_name given = database_->table_from(options_.table_for(topic));
+  const std::string table = table_name{.schema = canonical(given.schema), .name = canonical(given.name)}.full();
+  const std::string requested = options_.requested_table(topic);
+  const auto other = table_names_.add(requested, table);
+  if (!other) return;
+  context_->log(severity::warning,
+                "The names " + *other + " and " + requested + " both become the table " + table +
+                    ", so their rows mix, and those with equal keys replace each other. Choose the tables with "
+                    "topics.to.tables.mapping");
+}
+
+void sql_sink_task::check_column_names(const topic_plan& how) {
+  for (std::size_t i = 0; i < how.statement.parameters.size(); ++i) {
+    const layout_field& field = how.layout.fields()[how.statement.parameters[i]];
+    // A key and a value may spell the same field differently.
+    if (field.is_key) continue;
+    const std::string target = how.table + "." + how.statement.columns[i].name;
+    if (const auto other = column_names_.add(field.name, target)) {
+      context_->log(severity::warning, "The fields " + *other + " and " + field.name + " both go into the column " +
+                                           target + ". If they differ in meaning, rename one with ReplaceField");
+    }
+  }
 }
 
 void sql_sink_task::forget_tables() {
@@ -245,12 +277,14 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
   if (known != nullptr && !known->statement.text.empty() && known->layout.fits(one, options_)) return known;
 
   MOLDAU_TRY_ASSIGN(record_layout layout, record_layout::of(one, options_));
+  check_table_name(one.topic);
   std::string name = options_.table_for(one.topic);
   target_table& table = tables_.try_emplace(name, database_->table_from(name)).first->second;
   result<row_statement> statement = table.statement_for(*database_, layout, options_);
   for (const std::string& line : table.take_warnings()) context_->log(severity::warning, line);
   MOLDAU_TRY(statement);
   known = std::make_shared<topic_plan>(topic_plan{std::move(name), std::move(layout), *std::move(statement)});
+  check_column_names(*known);
   return known;
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "access.hpp"
+#include "common/name_collisions.hpp"
 #include "offset_table.hpp"
 #include "record_layout.hpp"
 #include "sink_config.hpp"
@@ -107,6 +108,9 @@ class sql_sink_task final : public connect::sink_task {
   void forget_tables();
   result<void> write(std::span<const connect::record> records);
   result<std::shared_ptr<const topic_plan>> plan(const connect::record& one);
+  /// These two warn if different names end up as one table or column.
+  void check_table_name(std::string_view topic);
+  void check_column_names(const topic_plan& how);
   result<bool> commit(std::span<const pending_row> rows, const positions& ends, write_mode mode);
   result<void> write_together(std::span<const pending_row> rows, write_mode mode);
   result<void> write_each(const topic_plan& how, std::span<const pending_row* const> rows);
@@ -128,6 +132,8 @@ class sql_sink_task final : public connect::sink_task {
   std::optional<offset_table> offsets_;
   std::map<partition_name, owned_partition> partitions_;
   std::map<std::string, target_table> tables_;
+  name_collisions table_names_;
+  name_collisions column_names_;
   /// By topic, and whether it deletes.
   std::map<std::pair<std::string, bool>, std::shared_ptr<const topic_plan>> plans_;
   /// By the text of an INSERT; emptied with `tables_`.

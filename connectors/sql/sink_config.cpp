@@ -209,12 +209,17 @@ sink_options sink_options::from(const settings& with) {
   return out;
 }
 
-std::string sink_options::table_for(std::string_view topic) const {
+std::string sink_options::requested_table(std::string_view topic) const {
   const auto chosen = tables.find(topic);
   std::string out = chosen == tables.end() ? table_format : chosen->second;
   for (auto at = out.find("${topic}"); at != std::string::npos; at = out.find("${topic}", at + topic.size())) {
     out.replace(at, 8, topic);
   }
+  return out;
+}
+
+std::string sink_options::table_for(std::string_view topic) const {
+  std::string out = requested_table(topic);
   if (!normalizes_tables) return out;
   for (char& one : out) {
     const bool stays = (one >= 'a' && one <= 'z') || (one >= 'A' && one <= 'Z') || (one >= '0' && one <= '9');

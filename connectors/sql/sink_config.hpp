@@ -39,6 +39,8 @@ struct sink_options {
   value_placeholder placeholder;
 
   [[nodiscard]] static sink_options from(const connect::settings& with);
+  /// The table that the settings ask for, before `table.name.normalize`.
+  [[nodiscard]] std::string requested_table(std::string_view topic) const;
   /// The table of a topic, as `database::table_from` reads it.
   [[nodiscard]] std::string table_for(std::string_view topic) const;
 };

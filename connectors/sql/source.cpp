@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/name_collisions.hpp"
+
 namespace moldau::connectors::sql {
 
 namespace {
@@ -65,6 +67,14 @@ result<std::vector<properties>> sql_source::task_configs(std::int32_t most) {
   if (has_query()) return std::vector{settings_.all()};
   const std::scoped_lock lock(mutex_);
   if (tables_.empty()) context_->log(severity::warning, "There is no table to read yet");
+  name_collisions topics;
+  for (const table_name& one : tables_) {
+    const std::string topic = std::string(settings_.text("topic.prefix")) + one.name;
+    if (const auto other = topics.add(one.full(), topic)) {
+      context_->log(severity::warning, "The tables " + *other + " and " + one.full() + " share the topic " + topic +
+                                           ". Read one of them with another connector and topic.prefix");
+    }
+  }
   const std::size_t count = std::min(tables_.size(), static_cast<std::size_t>(std::max(most, 1)));
   std::vector<properties> out;
   std::size_t from = 0;

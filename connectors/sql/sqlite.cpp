@@ -497,6 +497,7 @@ class sqlite_database final : public database {
     }
   }
   // There are no schemas, so a dot is part of the name.
+  [[nodiscard]] std::string canonical_name(std::string_view name) const override { return lower_case(name); }
   [[nodiscard]] table_name table_from(std::string_view text) const override {
     return {.schema = {}, .name = std::string(text)};
   }

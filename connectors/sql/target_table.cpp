@@ -28,9 +28,6 @@ std::string new_column(const database& to, const layout_field& field, const sink
   return to.quoted(std::string_view(options.folds_names ? to.folded(field.name) : field.name));
 }
 
-/// PostgreSQL cuts longer names.
-constexpr std::size_t longest_name_bytes = 63;
-
 /// The parameter that stores a field's value in that column.
 result<value> column_parameter(const database& to, value given, const layout_field& field, const column& into,
                                const sink_options& options) {
@@ -118,8 +115,7 @@ result<void> row_statement::convert(const database& to, const record_layout& lay
 
 const column* target_table::find(std::string_view field) const {
   const column* const found = find_column(*columns_, field);
-  if (found != nullptr || field.size() <= longest_name_bytes) return found;
-  return find_column(*columns_, field.substr(0, longest_name_bytes));
+  return found != nullptr ? found : find_column(*columns_, cut_name(field));
 }
 
 result<void> target_table::look(database& to) {
@@ -181,10 +177,12 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
     layout_field described = *one;
     if (one->type && one->from == layout_field::origin::map_entry) described.type = one->type.optional();
     MOLDAU_CONNECTOR_ASSERT(one->type || one->is_key);
-    if (one->is_key || (!described.type.is_optional() && !described.type.default_value())) {
+    if (one->is_key) {
       return bad_data("The table " + name_.full() + " has no column " + one->name +
-                      ", and it can't be added: the field is neither optional nor has it a default");
+                      ", and it can't be added, because it belongs to the key");
     }
+    const bool lacks_earlier_values = !described.type.is_optional() && !described.type.default_value();
+    if (lacks_earlier_values) described.type = described.type.optional();
     MOLDAU_TRY_ASSIGN(const std::string text, column_text(to, described, options));
     MOLDAU_TRY_ASSIGN(const std::string otherwise, default_clause(to, described, options));
     const result<void> made = to.run("ALTER TABLE " + to.quoted(name_) + " ADD " + text + otherwise);
@@ -193,6 +191,10 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
                           one->name +
                           ". If the source computes that column, as with now(), their values differ from the "
                           "source's until it sends an incremental snapshot of the table");
+    }
+    if (made && lacks_earlier_values) {
+      warnings_.push_back("Earlier rows of " + name_.full() + " have NULL in the new column " + one->name +
+                          " until the source sends them again, because its field is required and has no default");
     }
     if (made) continue;
     MOLDAU_TRY(look(to));

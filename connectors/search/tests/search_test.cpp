@@ -182,6 +182,14 @@ TEST_F(SearchSink, ADocumentThatIsRefusedIsReportedWithItsReason) {
       << worker_.reported[0].second.message;
 }
 
+TEST_F(SearchSink, WarnsOfTopicsThatBecomeOneIndex) {
+  const scripted_server server(
+      [](const scripted_server::request&) -> std::pair<int, std::string> { return {200, "{}"}; });
+  start(server.url(), {{"topics", "Orders,payments,orders"}});
+  ASSERT_EQ(worker_.lines.size(), 1U);
+  EXPECT_TRUE(worker_.lines[0].contains("Orders and orders both become the index orders")) << worker_.lines[0];
+}
+
 TEST_F(SearchSink, ARequestThatIsTooLargeIsHalved) {
   const scripted_server server([&](const scripted_server::request& asked) -> std::pair<int, std::string> {
     if (asked.line.find("_bulk") == std::string::npos) return {200, "{}"};

@@ -200,6 +200,42 @@ TEST_P(SqlSinkCases, WarnsWhenEarlierRowsGetAStandInForAComputedDefault) {
   EXPECT_EQ(warnings_about("in the new column"), 1);
 }
 
+TEST_P(SqlSinkCases, ARequiredFieldWithoutADefaultIsAddedWithAWarning) {
+  run("CREATE TABLE t (id INTEGER)");
+  run("INSERT INTO t VALUES (1)");
+  start_sink({{"auto.evolve", "true"}});
+  write("t", {value::structure(schema::structure().field("id", schema::int32()).field("n", schema::int32()), {2, 7})});
+  EXPECT_EQ(rows("SELECT id, COALESCE(n, 0) FROM t ORDER BY id"), "1|0;2|7") << refusals();
+  EXPECT_TRUE(
+      std::ranges::any_of(worker_.lines, [](const auto& one) { return one.contains("NULL in the new column n"); }));
+}
+
+TEST_P(SqlSinkCases, WarnsOfDifferentNamesThatBecomeOneTableOrColumn) {
+  const auto warnings_for = [&](const properties& more, const std::vector<std::string>& topics,
+                                const std::vector<std::string>& fields = {"id"}) {
+    worker_.lines.clear();
+    properties all = more;
+    all["auto.create"] = "true";
+    start_sink(all);
+    for (const std::string& topic : topics) {
+      for (const std::string& field : fields) write(topic, {value::map({{field, 1}})});
+    }
+    EXPECT_EQ(refusals(), "");
+    return std::ranges::count_if(worker_.lines, [](const std::string& one) { return one.contains(" both "); });
+  };
+  EXPECT_EQ(warnings_for({{"table.name.format", "merged"}}, {"a", "b"}), 0);
+  EXPECT_EQ(warnings_for({{"table.name.normalize", "true"}}, {"c-d", "c_d", "c-d"}), 1);
+  // The other topic belongs to another task.
+  EXPECT_EQ(warnings_for({{"table.name.normalize", "true"}, {"topics", "e-f,e_f"}}, {"e-f"}), 1);
+  EXPECT_EQ(warnings_for({}, {"Case", "case"}), is("sqlite") ? 1 : 0);
+  const std::string start(63, 'x');
+  EXPECT_EQ(warnings_for({}, {start + "1", start + "2"}), is("postgres") ? 1 : 0);
+  EXPECT_EQ(warnings_for({}, {"g"}, {"name", "Name"}), 1);
+  if (!is("postgres")) return;
+  EXPECT_EQ(warnings_for({}, {"eu.public.h", "us.public.h"}), 1);
+  EXPECT_EQ(warnings_for({}, {"i"}, {start.substr(1) + "ä1", start.substr(1) + "ä2"}), 1);
+}
+
 TEST_P(SqlSinkCases, EachKindOfBadRecordIsReportedAndTheOthersAreWritten) {
   if (is("sqlite")) add_to_url("foreign_keys=on");
   run("CREATE TABLE parent (id INTEGER PRIMARY KEY)");

@@ -200,6 +200,19 @@ TEST_P(SqlSource, TablesAreSharedAmongTasks) {
   EXPECT_EQ(get_tables(settings({}, tasks->at(1))).at(0).name, "c");
 }
 
+TEST_P(SqlSource, WarnsOfTablesThatShareATopic) {
+  run("CREATE TABLE a (id INTEGER)");
+  if (std::string_view(GetParam()) == "postgres") run("CREATE SCHEMA other CREATE TABLE a (id INTEGER)");
+  properties_["mode"] = "bulk";
+  sql_source connector;
+  connector_context context(worker_.host());
+  ASSERT_TRUE(connector.start(settings(source_definition(), properties_), context));
+  EXPECT_TRUE(connector.task_configs(2));
+  connector.stop();
+  EXPECT_EQ(std::ranges::any_of(worker_.lines, [](const std::string& one) { return one.contains("share the topic"); }),
+            std::string_view(GetParam()) == "postgres");
+}
+
 INSTANTIATE_TEST_SUITE_P(Databases, SqlSource, testing::Values("sqlite", "postgres", "mariadb"),
                          [](const auto& of) { return std::string(of.param); });
 

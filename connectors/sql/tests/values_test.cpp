@@ -211,6 +211,38 @@ TEST_P(SqlValues, TextAndMicrosecondsNameTheSameInstantInEveryZone) {
   }
 }
 
+TEST_P(SqlValues, TextBecomesADateOrTimeOnlyIfItHasOneMeaning) {
+  // SQLite stores the text itself.
+  if (is("sqlite")) return;
+  const auto is_february_first = [](const value&, const value& read) { return read == value::date(19'754); };
+  expect_all_arrive(
+      "DATE", {"2024-02-01", " 2024/2/1 ", "2024.02.01", "20240201", "1 February 2024", "Feb 1, 2024", "01-FEB-2024"},
+      is_february_first);
+  const std::vector<value> unclear = {"01.02.2024", "01/02/2024",       "01-02-24", "24-02-01",
+                                      "240201",     "01022024",         "1 Feb 24", "today",
+                                      "2024-02-30", "2024/02/01 10:00", ""};
+  EXPECT_EQ(round_trip("DATE", unclear), unclear.size());
+
+  const std::string timestamp = pick("", "timestamp", "DATETIME(3)");
+  expect_all_arrive(
+      timestamp,
+      {"2024/02/01 22:30", "20240201T223000Z", "Thu, 01 Feb 2024 23:30:00 +0100", "Feb 1, 2024 10:30 PM",
+       "2024-02-01 23:30:00,0 CET", "Thu Feb  1 22:30:00 UTC 2024"},
+      [](const value&, const value& read) { return read == value::timestamp(ms_of("2024-02-01 22:30")); });
+  EXPECT_EQ(round_trip(timestamp, {"now", "01.02.2024 10:30", "2024-02-01 10:30 IST", "2024-02-01 10:30 GMT+2",
+                                   "2024-02-01 10:30 Europe/Berlin"}),
+            5U);
+  expect_all_arrive("TIME", {"22:30", "10:30 pm", "223000", "22:30:00.0"},
+                    [](const value&, const value& read) { return read == value::time(81'000'000); });
+  EXPECT_EQ(round_trip("TIME", {"2230", "22.30", "now", "22:30+02"}), 4U);
+  if (!is("postgres")) return;
+  const auto is_anything = [](const value&, const value&) { return true; };
+  expect_all_arrive("timestamptz", {"infinity", "0044-03-15 BC", "2024-02-01 10:30 Europe/Berlin"}, is_anything);
+  EXPECT_EQ(round_trip("date[]", {"{2024-02-01, 2024-02-02,NULL}", "{}", "{01.02.2024}"}, is_anything), 1U);
+  EXPECT_EQ(round_trip("daterange", {"[2024-02-01,)", "empty", "[01.02.2024,03.04.2024)"}, is_anything), 1U);
+  EXPECT_EQ(round_trip("money", {"$1,500", "1,500.25", "1,50", "1,500"}, is_anything), 2U);
+}
+
 TEST_P(SqlValues, AColumnMadeFromAWholeNumberRoundsOnlyIfAllowed) {
   start_sink({{"auto.create", "true"}});
   write("prices", {value::map({{"v", std::int64_t{10}}}), value::map({{"v", 10.49}})});
