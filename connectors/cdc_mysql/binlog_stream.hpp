@@ -19,6 +19,8 @@ struct log_position {
   std::uint64_t position = 4;
   /// The transactions before it, which identify the place on other servers too. Nothing without GTIDs.
   std::optional<gtid_set> gtids = {};
+  /// When `file` was created, which tells it from a file of that name in another log. 0: unknown.
+  std::int64_t file_created_s = 0;
 
   /// For messages.
   [[nodiscard]] std::string text() const;

@@ -72,9 +72,7 @@ class log_reader final : public change_reader, private change_position {
   [[nodiscard]] value offset_after(change_step step) const override {
     if (!is_in_transaction_) return resume_offset();
     const event_group& group = log_.transaction();
-    if (!offsets_) {
-      offsets_.emplace(log_position{group.file, group.begin_position, log_.position().gtids}, server_identity_);
-    }
+    if (!offsets_) offsets_.emplace(log_.transaction_start(), server_identity_);
     return offsets_->after(place_, step, group.time_s, group.server_id);
   }
 
@@ -280,11 +278,14 @@ result<std::unique_ptr<change_reader>> open_log_reader(const capture_setup& setu
     if (is_on != "1")
       setup.warn("source.query stays null despite include.query, because the server has " + name + "=OFF");
   }
-  if (!setup.options.signal_table.empty()) {
-    MOLDAU_TRY_ASSIGN(const auto all, list_tables([&](std::string_view text) { return server.query(text); }));
-    if (std::ranges::none_of(all, [&](const table_id& one) { return setup.options.is_signal_table(one); })) {
-      setup.warn("signal.data.collection: there is no table " + setup.options.signal_table);
-    }
+  MOLDAU_TRY_ASSIGN(const auto all, list_tables([&](std::string_view text) { return server.query(text); }));
+  for (const table_id& one : all) {
+    MOLDAU_TRY_ASSIGN(const bool is_captured, captures_table(setup.options, one));
+    if (is_captured) setup.register_topic(one);
+  }
+  if (!setup.options.signal_table.empty() &&
+      std::ranges::none_of(all, [&](const table_id& one) { return setup.options.is_signal_table(one); })) {
+    setup.warn("signal.data.collection: there is no table " + setup.options.signal_table);
   }
   setup.context.log(severity::info, "Reading the binary log from " + from.position.text());
   return std::make_unique<log_reader>(setup, options, server, std::move(from));

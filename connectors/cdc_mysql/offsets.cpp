@@ -14,6 +14,7 @@ struct offset_keys {
   value pos = "pos";
   value gtids = "gtids";
   value server = "server";
+  value file_created = "file_created";
   value change = "change";
   value event = "event";
   value row = "row";
@@ -42,6 +43,7 @@ result<binlog_offset> binlog_offset::parse(const value& stored, flavor server) {
     return fatal("The connector's offset needs either gtids, or a file and a pos of at least 4");
   }
   out.position.position = static_cast<std::uint64_t>(std::max<std::int64_t>(position, 4));
+  out.position.file_created_s = offset_number(stored["file_created"]);
   // Debezium's `event` and `row` count the events, and then the rows of the next event, that were sent. Between
   // transactions its `event` is 0 or 1.
   const std::int64_t events = offset_number(stored["event"]);
@@ -67,6 +69,7 @@ offset_maker::offset_maker(const log_position& position, const std::string& serv
               {key.pos, static_cast<std::int64_t>(position.position)},
               {key.server, server_identity}};
   if (position.gtids) entries_.emplace_back(key.gtids, position.gtids->text());
+  if (position.file_created_s != 0) entries_.emplace_back(key.file_created, position.file_created_s);
   common_count_ = entries_.size();
 }
 

@@ -19,7 +19,7 @@ struct row_place {
   std::int64_t row = 0;
 };
 
-/// Debezium's offset, with the additional keys `change`, `step` and `server`.
+/// Debezium's offset, with the additional keys `change`, `step`, `server` and `file_created`.
 struct binlog_offset {
   log_position position = {};
   /// Of the server whose file `position` names; empty if unknown.

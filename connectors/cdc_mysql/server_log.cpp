@@ -88,6 +88,31 @@ result<void> check_replicated_changes(session& server, const capture_setup& setu
                              "=ON to log the changes that it gets from there");
 }
 
+/// "binlog" and 12 for "binlog.000012".
+std::pair<std::string_view, std::int64_t> split_log_file_name(std::string_view name) {
+  const auto dot = name.rfind('.');
+  return {name.substr(0, dot), parse<std::int64_t>(name.substr(dot + 1)).value_or(0)};
+}
+
+/// A new server with the same id, RESET MASTER and a restore all use file names and GTIDs again, for other changes.
+result<void> check_log_identity(session& server, const binlog_options& options, const log_position& at) {
+  MOLDAU_TRY_ASSIGN(const query_rows files, server.query("SHOW BINARY LOGS"));
+  const auto found = std::ranges::find_if(files, [&](const query_row& row) { return row.at(0) == at.file; });
+  if (found == files.end()) {
+    const std::string oldest = files.at(0).at(0).value_or("");
+    const auto [oldest_base, oldest_number] = split_log_file_name(oldest);
+    const auto [base, number] = split_log_file_name(at.file);
+    // The file was purged. The server decides whether the GTIDs suffice.
+    if (base == oldest_base && number < oldest_number) return {};
+  } else if (parse<std::uint64_t>(found->at(1).value_or("")).value_or(0) >= at.position) {
+    MOLDAU_TRY_ASSIGN(const std::int64_t created_s, file_creation_time_s(server, options, at.file));
+    if (created_s == at.file_created_s) return {};
+  }
+  return fail(position_lost, "The offset " + at.text() +
+                                 " is from another binary log: the server was replaced or restored, or its log was "
+                                 "reset. If its GTIDs continue the old ones, remove file_created from the offset");
+}
+
 }  // namespace
 
 result<void> check_log_settings(session& server, const capture_setup& setup) {
@@ -147,6 +172,17 @@ result<log_position> oldest_position(session& server) {
   return with_gtids(server, {.file = files.at(0)}, "@@GLOBAL.gtid_purged");
 }
 
+result<std::int64_t> file_creation_time_s(const session& server, const binlog_options& options,
+                                          const std::string& file) {
+  MOLDAU_TRY_ASSIGN(const auto stream, log_of(server, options, {}).open({.file = file}));
+  // Only a rotate event precedes the file's own first event.
+  for (int i = 0; i < 3; ++i) {
+    MOLDAU_TRY_ASSIGN(const std::optional<event> one, stream->next());
+    if (one && one->type == event_type::format_description) return std::int64_t{one->time_s};
+  }
+  return fail(sql::connection_lost, "The server hasn't sent the start of " + file);
+}
+
 result<binlog_offset> locate_offset(const value& stored, session& server, const binlog_options& options) {
   MOLDAU_TRY_ASSIGN(binlog_offset out, binlog_offset::parse(stored, server.server()));
   log_position& at = out.position;
@@ -158,6 +194,8 @@ result<binlog_offset> locate_offset(const value& stored, session& server, const 
   }
   // Another server may have split the transaction's rows into other events, so all of them are sent again.
   if (is_elsewhere) out.last_row.reset();
+  if (is_elsewhere) at.file_created_s = 0;
+  if (at.file_created_s != 0) MOLDAU_TRY(check_log_identity(server, options, at));
   if (is_mariadb && !at.gtids) {
     MOLDAU_TRY_ASSIGN(at, with_gtids(server, at, ""));
   }

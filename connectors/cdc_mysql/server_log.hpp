@@ -25,6 +25,10 @@ inline constexpr std::int32_t stream_timeout_ms = 60'000;
 [[nodiscard]] result<log_position> visible_position(session& server);
 [[nodiscard]] result<log_position> oldest_position(session& server);
 
+/// The value for `log_position::file_created_s`. Errors: `position_lost` if the server has no such file.
+[[nodiscard]] result<std::int64_t> file_creation_time_s(const session& server, const binlog_options& options,
+                                                        const std::string& file);
+
 /// Reads a stored offset, and checks that this server can send its log from there. Errors: `position_lost` if not.
 [[nodiscard]] result<binlog_offset> locate_offset(const value& stored, session& server, const binlog_options& options);
 

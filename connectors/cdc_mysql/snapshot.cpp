@@ -38,7 +38,11 @@ class table_snapshot final : public snapshot_reader {
     if (captured_now != captured)
       return fail(sql::table_changed, "A table was created or dropped as the snapshot began");
     if (captured.empty()) setup_.warn("No table matches the settings, or the user has no SELECT privilege on any");
-    offsets_ = offset_maker(earlier.value_or(position), connection_.server_identity());
+    log_position log_start = earlier.value_or(position);
+    if (!is_passive && (!earlier || stored.is_null())) {
+      MOLDAU_TRY_ASSIGN(log_start.file_created_s, file_creation_time_s(connection_, options_, log_start.file));
+    }
+    offsets_ = offset_maker(log_start, connection_.server_identity());
     source_.time_us = wall_time_ns() / 1000;
     source_.snapshot = "true";
     source_.file = position.file;

@@ -20,6 +20,7 @@ result<transaction_reader::step> transaction_reader::next() {
 void transaction_reader::advance() {
   position_.file = group_.file;
   position_.position = group_.end_position;
+  position_.file_created_s = file_created_s_;
   if (position_.gtids && group_.header.id) position_.gtids->add(*group_.header.id);
 }
 
@@ -34,8 +35,15 @@ result<transaction_reader::step> transaction_reader::scan() {
   MOLDAU_TRY(group_.add(*one, *stream_));
   // Leave a finished file, so that it can be purged. With GTIDs, the first rotate event names an earlier position.
   if (one->type == event_type::rotate && (!position_.gtids || position_.gtids->empty())) {
+    if (position_.file != stream_->file()) position_.file_created_s = 0;
     position_.file = stream_->file();
     position_.position = stream_->position();
+  }
+  if (one->type == event_type::format_description) {
+    file_created_s_ = one->time_s;
+    // After a failover, the position names a file of the former server until the first transaction.
+    const bool is_own_file = position_.file == stream_->file() && (!position_.gtids || position_.gtids->empty());
+    if (is_own_file) position_.file_created_s = file_created_s_;
   }
   if (group_.state == open) return step::busy;
   if (group_.state == committed || group_.state == xa_committed) return begin_replay();

@@ -49,6 +49,10 @@ class transaction_reader {
   [[nodiscard]] const log_position& position() const { return position_; }
   /// From `begin` to `commit`. For an XA transaction it is the group of its XA COMMIT.
   [[nodiscard]] const event_group& transaction() const { return group_; }
+  /// The place of that transaction's first event.
+  [[nodiscard]] log_position transaction_start() const {
+    return {group_.file, group_.begin_position, position_.gtids, file_created_s_};
+  }
   /// After an `event` step: the event, its file, and its number as Debezium counts.
   [[nodiscard]] const event& current() const { return current_; }
   [[nodiscard]] const std::string& current_file() const { return changes().file; }
@@ -71,6 +75,8 @@ class transaction_reader {
   log_source source_;
   log_position position_;
   std::unique_ptr<event_stream> stream_;
+  /// Of the file that is being scanned.
+  std::int64_t file_created_s_ = 0;
   event_group group_;
   std::size_t buffer_size_;
   /// XA transactions that await their outcome, by name.

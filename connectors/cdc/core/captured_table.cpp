@@ -24,13 +24,25 @@ result<void> capture_setup::unprocessable(const std::string& why) const {
   return {};
 }
 
+std::string capture_setup::register_topic(const table_id& table) const {
+  std::string topic = topic_name(join({options.prefix, table.space, table.name}, options.delimiter));
+  if (topics == nullptr) return topic;
+  const std::string name = '"' + table.space + "\".\"" + table.name + '"';
+  if (const auto other = topics->add(name, topic)) {
+    warn("The tables " + *other + " and " + name + " share the topic " + topic +
+         ", so rows with equal keys replace each other in a sink or by compaction. Capture one of them with another "
+         "connector and topic.prefix");
+  }
+  return topic;
+}
+
 captured_table::captured_table(table_description description, const capture_setup& setup)
     : description_(std::move(description)),
       setup_(setup),
       is_signal_table_(setup.options.is_signal_table(id())),
       space_(id().space),
       name_(id().name),
-      topic_(topic_name(join({setup.options.prefix, id().space, id().name}, setup.options.delimiter))),
+      topic_(setup.register_topic(id())),
       is_needed_(columns().size(), is_signal_table_ ? 1 : 0) {}
 
 result<std::shared_ptr<captured_table>> captured_table::make(table_description description,
@@ -119,7 +131,13 @@ result<void> captured_table::choose_key() {
     }
     key_columns_.push_back(static_cast<std::size_t>(found - columns().begin()));
   }
-  for (const std::size_t column : key_columns_) is_needed_[column] = 1;
+  std::set<std::string> names;
+  for (const std::size_t column : key_columns_) {
+    is_needed_[column] = 1;
+    if (names.insert(adjusted_name(columns()[column].name, setup_.options.field_names, false)).second) continue;
+    return fatal("The key column " + id().text() + "." + columns()[column].name +
+                 " would get another column's name. Set field.name.adjustment.mode=avro_unicode");
+  }
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "cdc/core/options.hpp"
+#include "common/name_collisions.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -31,7 +32,11 @@ struct capture_setup {
   const connect::source_context& context;
   /// The schema of the envelope's `source`.
   const schema& source_schema;
+  /// The topics of the tables that the task has seen; may be null.
+  name_collisions* topics = nullptr;
 
+  /// Returns a captured table's topic. Warns if another table has it too.
+  std::string register_topic(const table_id& table) const;
   void warn(const std::string& line) const { context.log(severity::warning, line); }
   /// Fails because a change can't become records, or only warns if the settings allow that.
   [[nodiscard]] result<void> unprocessable(const std::string& why) const;

@@ -7,6 +7,7 @@ namespace moldau::connectors::cdc {
 namespace {
 
 constexpr std::uint32_t bpchar_oid = 1042;
+constexpr std::uint32_t varbit_oid = 1562;
 
 struct named_type {
   std::string_view name;
@@ -67,9 +68,12 @@ value padded_default(const value& given, std::size_t length) {
 }
 
 result<text_rows> query_attributes(postgres_session& session, std::uint32_t oid) {
+  // Django adds a required column with a default, and then drops the default. The field keeps the value that the
+  // earlier rows got, so that its schema stays compatible and a sink can add the column.
   return session.query(
-      "SELECT attname, atttypid, atttypmod, attnotnull, CASE attgenerated WHEN '' THEN pg_get_expr(adbin, adrelid) "
-      "END, "
+      "SELECT attname, atttypid, atttypmod, attnotnull, CASE attgenerated WHEN '' THEN coalesce(pg_get_expr(adbin, "
+      "adrelid), CASE WHEN attnotnull AND cardinality(attmissingval::text::text[]) = 1 THEN chr(39) || "
+      "replace((attmissingval::text::text[])[1], chr(39), repeat(chr(39), 2)) || chr(39) END) END, "
       "attgenerated <> '' FROM pg_catalog.pg_attribute LEFT JOIN pg_catalog.pg_attrdef ON adrelid = attrelid AND adnum "
       "= attnum WHERE attrelid = " +
       std::to_string(oid) + " AND attnum > 0 AND NOT attisdropped ORDER BY attnum");
@@ -243,6 +247,10 @@ result<postgres_table> postgres_catalog::describe(relation described, std::vecto
     out.forms.push_back(resolved.form);
   }
   MOLDAU_TRY_ASSIGN(out.captured, captured_table::make(std::move(description), setup_));
+  for (std::size_t i = 0; i < described.columns.size(); ++i) {
+    if (described.columns[i].type_oid != varbit_oid || !out.captured->needs(i)) continue;
+    out.captured->warn_of_replacement(i, "is a varbit, and is sent as a number without its length: 0010 equals 10");
+  }
   out.described = std::move(described);
   return out;
 }

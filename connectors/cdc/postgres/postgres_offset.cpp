@@ -13,6 +13,8 @@ result<postgres_offset> postgres_offset::from(const value& offset) {
   // Without a type, it is a snapshot's offset, or one that a person has written.
   out.committed = type.empty() && position("lsn_commit") == 0 ? position("lsn") : position("lsn_commit");
   out.time_us = offset["ts_usec"].integer();
+  out.log_identity = offset["moldau_log"];
+  out.table_shapes = offset["moldau_tables"];
   for (std::string_view rest = offset[new_tables_key].text(); !rest.empty();) {
     const auto oid = parse<std::uint32_t>(take_until(rest, ','));
     if (!oid) return fatal("The connector's stored offset has a malformed " + std::string(new_tables_key));
@@ -35,19 +37,23 @@ result<postgres_offset> postgres_offset::from(const value& offset) {
 }
 
 value postgres_offset::to_value() const {
-  static const value keys[] = {"lsn",         "lsn_proc", "lsn_commit",           "ts_usec",
-                               "messageType", "txId",     "lsn_events_processed", "moldau_step"};
+  static const value keys[] = {"lsn",         "lsn_proc",     "lsn_commit",           "ts_usec",
+                               "messageType", "txId",         "lsn_events_processed", "moldau_step",
+                               "moldau_log",  "moldau_tables"};
   static const value commit_type = "COMMIT";
   const auto position = static_cast<std::int64_t>(xid ? change : committed);
-  const value::entry entries[] = {{keys[0], position},
-                                  {keys[1], position},
-                                  {keys[2], static_cast<std::int64_t>(committed)},
-                                  {keys[3], time_us},
-                                  {keys[4], xid ? message_type : commit_type},
-                                  {keys[5], std::int64_t{xid.value_or(0)}},
-                                  {keys[6], count},
-                                  {keys[7], static_cast<std::int64_t>(step)}};
-  return value::map(std::span(entries).first(!xid ? 5 : step == change_step::none ? 7 : 8));
+  value::entry entries[std::size(keys)] = {{keys[0], position},
+                                           {keys[1], position},
+                                           {keys[2], static_cast<std::int64_t>(committed)},
+                                           {keys[3], time_us},
+                                           {keys[4], xid ? message_type : commit_type},
+                                           {keys[5], std::int64_t{xid.value_or(0)}},
+                                           {keys[6], count},
+                                           {keys[7], static_cast<std::int64_t>(step)}};
+  std::size_t size = !xid ? 5 : step == change_step::none ? 7 : 8;
+  if (!log_identity.is_null()) entries[size++] = {keys[8], log_identity};
+  if (!table_shapes.is_null()) entries[size++] = {keys[9], table_shapes};
+  return value::map(std::span(entries).first(size));
 }
 
 value postgres_offset::to_snapshot_value(bool is_complete) const {

@@ -24,6 +24,10 @@ struct postgres_offset {
   std::int64_t time_us = 0;
   /// In a snapshot's offset: the tables that it adds to the publication and reads. Empty: it reads all tables.
   std::vector<std::uint32_t> new_tables = {};
+  /// Names the log that the positions point into; see `check_log_identity`. Null: unknown.
+  value log_identity = {};
+  /// The captured tables at the last `check_migrations`. Null: unknown.
+  value table_shapes = {};
 
   /// Errors: `offset` isn't null, and has no position.
   [[nodiscard]] static result<postgres_offset> from(const value& offset);

@@ -203,6 +203,7 @@ result<std::vector<published_table>> prepare_publication(postgres_session& sessi
   }
   MOLDAU_TRY_ASSIGN(auto captured, streamed_tables(all, is_via_root));
   if (captured.empty()) setup.warn("No table matches the connector's filters yet");
+  for (const published_table& one : captured) setup.register_topic(one.id);
   const auto is_signal_table = [&](const catalog_table& one) { return setup.options.is_signal_table(one.id); };
   if (!setup.options.signal_table.empty() && std::ranges::none_of(all, is_signal_table)) {
     setup.warn("signal.data.collection: there is no table " + setup.options.signal_table);

@@ -2,6 +2,8 @@
 
 #include "cdc/postgres/postgres_attachments.hpp"
 #include "cdc/postgres/postgres_catalog.hpp"
+#include "cdc/postgres/postgres_identity.hpp"
+#include "cdc/postgres/postgres_migrations.hpp"
 #include "cdc/postgres/postgres_readers.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
 
@@ -22,7 +24,9 @@ class postgres_snapshot final : public snapshot_reader {
   result<void> open(const value& offset, bool is_passive, record_writer& writer) {
     MOLDAU_TRY_ASSIGN(position_, postgres_offset::from(offset));
     std::optional<slot_state> slot;
+    bool is_same_log = true;
     if (!is_passive) {
+      MOLDAU_TRY_ASSIGN(is_same_log, check_log_identity(*session_, setup_, position_));
       MOLDAU_TRY_ASSIGN(slot, check_slot(*session_, setup_, offset.is_null() ? nullptr : &position_));
     }
     MOLDAU_TRY_ASSIGN(auto published, prepare_publication(*session_, setup_, !is_passive));
@@ -49,8 +53,12 @@ class postgres_snapshot final : public snapshot_reader {
     if (is_passive) position_.committed = parse_lsn(now.at(0).at(1).value_or("")).value_or(1);
     source_.xid = parse<std::int64_t>(now.at(0).at(0).value_or("")).value_or(0);
     source_.time_us = position_.time_us = wall_time_ns() / 1000;
-    if (!is_passive && new_tables.empty()) MOLDAU_TRY(add_new_tables(published));
-    value attachments = offset[attachments_key];
+    if (!is_passive && new_tables.empty()) {
+      MOLDAU_TRY(add_new_tables(published));
+      MOLDAU_TRY_ASSIGN(const migration_check check, check_migrations(*session_, setup_.options, ""));
+      position_.table_shapes = check.stored_shapes();
+    }
+    value attachments = is_same_log ? offset[attachments_key] : value();
     if (has_new_slot_) {
       // This snapshot has the rows of the tables that are attached so far.
       MOLDAU_TRY_ASSIGN(const attachment_check check, check_attachments(*session_, setup_, ""));

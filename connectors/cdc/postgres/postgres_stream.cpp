@@ -4,7 +4,9 @@
 #include "cdc/postgres/postgres_attachments.hpp"
 #include "cdc/postgres/postgres_catalog.hpp"
 #include "cdc/postgres/postgres_chunks.hpp"
+#include "cdc/postgres/postgres_identity.hpp"
 #include "cdc/postgres/postgres_large_values.hpp"
+#include "cdc/postgres/postgres_migrations.hpp"
 #include "cdc/postgres/postgres_readers.hpp"
 #include "cdc/postgres/postgres_shared_keys.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
@@ -32,10 +34,13 @@ class postgres_stream final : public change_reader, private change_position {
 
   result<void> open(const sql::access& to, const value& offset, record_writer& writer) {
     const settings& with = setup_.options.all;
-    MOLDAU_TRY_ASSIGN(const postgres_offset from, postgres_offset::from(offset));
+    MOLDAU_TRY_ASSIGN(postgres_offset from, postgres_offset::from(offset));
+    MOLDAU_TRY_ASSIGN(replication_, postgres_session::open(to, true, setup_));
+    MOLDAU_TRY_ASSIGN(const bool is_same_log, check_log_identity(*replication_, setup_, from));
     MOLDAU_TRY_ASSIGN(const auto slot, check_slot(*control_, setup_, &from));
     access_ = to;
-    attachments_ = offset[attachments_key].text();
+    if (is_same_log) attachments_ = offset[attachments_key].text();
+    migrations_.shapes = from.table_shapes.text();
     MOLDAU_TRY(find_new_tables(false, writer));
     MOLDAU_TRY(chunks_.open());
     MOLDAU_TRY_ASSIGN(prefixes_.included, pattern_list::compile(with.text("message.prefix.include.list")));
@@ -45,10 +50,11 @@ class postgres_stream final : public change_reader, private change_position {
     end_at_open_ = slot.value().server_end;
     at_.committed = received_ = std::max(from.committed, confirmed_);
     at_.time_us = from.time_us;
+    at_.log_identity = from.log_identity;
+    at_.table_shapes = from.table_shapes;
     source_.last_commit = from.committed;
     if (from.xid) resumed_ = from;
     is_catching_up_ = from.xid.has_value();
-    MOLDAU_TRY_ASSIGN(replication_, postgres_session::open(to, true, setup_));
     MOLDAU_TRY(replication_->query("START_REPLICATION SLOT " + postgres_name(slot_name(setup_)) + " LOGICAL " +
                                    lsn_text(at_.committed) + " (proto_version '1', publication_names " +
                                    postgres_literal(postgres_name(publication_name(setup_))) +
@@ -99,6 +105,8 @@ class postgres_stream final : public change_reader, private change_position {
   void confirm(const value& offset) override {
     const auto stored = postgres_offset::from(offset);
     if (!confirms_ || !stored || stored->committed <= confirmed_ || stored->committed > at_.committed) return;
+    // Until this reader's first offset is stored, the stored one may point into another server's log.
+    if (!stored->log_identity.is_null() && stored->log_identity != at_.log_identity) return;
     confirmed_ = stored->committed;
     status_at_ = {};
   }
@@ -154,8 +162,14 @@ class postgres_stream final : public change_reader, private change_position {
       MOLDAU_TRY_ASSIGN(const auto captured, prepare_publication(*control_, setup_, true));
       MOLDAU_TRY_ASSIGN(attached_rows attached, find_attached_rows(*control_, setup_, check.attached, captured));
       new_tables_ = std::move(attached.tables);
-      attached_parts_ = std::move(attached.parts);
+      parts_to_read_ = std::move(attached.parts);
       MOLDAU_TRY(add_unpublished_tables(captured, is_running));
+    }
+    MOLDAU_TRY_ASSIGN(migrations_, check_migrations(*control_, setup_.options, migrations_.shapes));
+    MOLDAU_TRY_ASSIGN(const auto migrated, handle_migrations(*control_, setup_, migrations_.found));
+    for (const table_id& one : migrated) parts_to_read_.push_back({.table = one.text()});
+    if (!is_running && migrations_.stored_shapes().is_null()) {
+      setup_.warn("There are too many captured tables to notice a migration while the connector is stopped");
     }
     // Until the new state is in the offsets together with the tables to read, a restart must find them again.
     to.set_offset_entry(attachments_key, attachments_.empty() ? value() : value(attachments_));
@@ -167,8 +181,9 @@ class postgres_stream final : public change_reader, private change_position {
 
   /// Call it between transactions, and before `hand_over_to_snapshot`.
   void store_table_check(record_writer& to) {
-    for (snapshot_request& one : std::exchange(attached_parts_, {})) to.observer().request_snapshot(std::move(one));
+    for (snapshot_request& one : std::exchange(parts_to_read_, {})) to.observer().request_snapshot(std::move(one));
     to.set_offset_entry(attachments_key, stores_attachments_ ? value(attachments_) : value());
+    at_.table_shapes = migrations_.stored_shapes();
   }
 
   result<void> add_unpublished_tables(const std::vector<published_table>& captured, bool is_running) {
@@ -233,7 +248,11 @@ class postgres_stream final : public change_reader, private change_position {
         return handle_keepalive();
       case kind::begin:
         if (at_.xid) return fatal("PostgreSQL has begun a transaction inside another one");
-        at_ = {.committed = at_.committed, .xid = message_.xid, .time_us = message_.time_us};
+        at_ = {.committed = at_.committed,
+               .xid = message_.xid,
+               .time_us = message_.time_us,
+               .log_identity = at_.log_identity,
+               .table_shapes = at_.table_shapes};
         source_.xid = std::int64_t{message_.xid};
         source_.time_us = message_.time_us;
         shared_keys_.begin_transaction();
@@ -262,7 +281,10 @@ class postgres_stream final : public change_reader, private change_position {
   }
 
   void pass_commit(lsn end) {
-    at_ = {.committed = std::max(at_.committed, end), .time_us = at_.time_us};
+    at_ = {.committed = std::max(at_.committed, end),
+           .time_us = at_.time_us,
+           .log_identity = at_.log_identity,
+           .table_shapes = at_.table_shapes};
     source_.last_commit = end;
     received_ = std::max(received_, end);
     is_catching_up_ = is_catching_up_ && resumed_ && end < end_at_open_;
@@ -566,10 +588,11 @@ class postgres_stream final : public change_reader, private change_position {
   std::string fingerprint_;
   /// A snapshot of these tables takes over at the next end of a transaction.
   std::vector<std::uint32_t> new_tables_;
-  std::vector<snapshot_request> attached_parts_;
+  std::vector<snapshot_request> parts_to_read_;
   /// `attachment_check::state`.
   std::string attachments_;
   bool stores_attachments_ = false;
+  migration_check migrations_;
   /// The result of `find_new_tables` waits for the end of a transaction.
   bool has_new_check_ = false;
   bool is_finished_ = false;

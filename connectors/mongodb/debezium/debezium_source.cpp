@@ -115,6 +115,7 @@ result<void> debezium_source::read_offset(const value& stored) {
   if (stored.is_null()) return {};
   const bool was_copying = !stored["initsync"].is_null() && stored["initsync"] != value(false);
   MOLDAU_TRY(position_.read_copy_entries(stored));
+  replica_set_id_ = stored[replica_set_key];
   position_.is_copying = (was_copying && position_.is_copying) || debezium_.copies_at_each_start;
   const std::string_view text = stored["resume_token"].text();
   if (text.empty()) {
@@ -131,13 +132,14 @@ result<void> debezium_source::read_offset(const value& stored) {
 }
 
 value debezium_source::make_offset(const bson_view& event) const {
-  static const value keys[] = {"sec", "ord", "resume_token", "initsync"};
+  static const value keys[] = {"sec", "ord", "resume_token", "initsync", replica_set_key};
   const auto [seconds, ordinal] = cluster_time_of(event);
   std::vector<value::entry> entries;
-  entries.reserve(6);
+  entries.reserve(7);
   entries.emplace_back(keys[0], seconds);
   entries.emplace_back(keys[1], ordinal);
   entries.emplace_back(keys[2], data::to_base64(as_bytes(position_.token)));
+  if (!replica_set_id_.is_null()) entries.emplace_back(keys[4], replica_set_id_);
   if (position_.is_copying) {
     entries.emplace_back(keys[3], true);
     position_.add_copy_entries(entries);

@@ -5,6 +5,7 @@
 #include "common/assert.hpp"
 #include "data/backoff.hpp"
 #include "data/base64.hpp"
+#include "mongodb/bson/scalars.hpp"
 #include "mongodb/source/dotted_names.hpp"
 #include "mongodb/source/resume_token.hpp"
 
@@ -103,9 +104,34 @@ result<void> capture_task::read(std::vector<record>& into) {
   }
   if (!connection_) {
     MOLDAU_TRY_ASSIGN(connection_, connection::open(options_.connection));
+    MOLDAU_TRY(check_replica_set());
   }
   if (!position_.is_copying) return read_stream(into);
   return has_begun_copy_ ? read_copy(into) : begin_copy(into);
+}
+
+result<void> capture_task::check_replica_set() {
+  MOLDAU_TRY_ASSIGN(const std::uint32_t server, connection_->select_server());
+  const auto reply = connection_->run("admin", bson_builder().add_int32("replSetGetConfig", 1).finish(), server);
+  if (!reply && reply.error().retriable()) return std::unexpected(reply.error());
+  std::string id;
+  if (reply) append_hex(id, bson_view::of(*reply)["config"]["settings"]["replicaSetId"].bytes);
+  if (id.empty()) {
+    if (!std::exchange(has_reported_unknown_set_, true)) {
+      context_->log(severity::info,
+                    "The replica set's id can't be read, so a move to another deployment may go unnoticed. It needs "
+                    "the privilege replSetGetConfig, and isn't available through mongos");
+    }
+    return {};
+  }
+  if (!replica_set_id_.is_null() && replica_set_id_.text() != id) {
+    const std::string why = "The connector's position is from another replica set, so changes may be missing. ";
+    if (!options_.copies_after_loss) return fatal(why + "To copy the documents again, " + std::string(recopy_advice()));
+    context_->log(severity::warning, why + "The documents are copied again, but deletes of that time stay missing");
+    position_ = {.is_copying = true};
+  }
+  replica_set_id_ = id;
+  return {};
 }
 
 void capture_task::stamp(std::vector<record>& records, std::size_t first, const bson_view& event) {

@@ -75,9 +75,14 @@ class capture_task : public connect::source_task {
   /// Completes the sentence "To copy the documents again, …".
   [[nodiscard]] virtual std::string_view recopy_advice() const = 0;
 
+  /// The offset's entry for `replica_set_id_`.
+  static constexpr std::string_view replica_set_key = "moldau_replica_set";
+
   connect::source_context* context_ = nullptr;
   capture_options options_;
   capture_position position_;
+  /// Of the replica set whose oplog `position_` points into. Null: unknown.
+  value replica_set_id_;
   value partition_;
 
  private:
@@ -93,6 +98,8 @@ class capture_task : public connect::source_task {
   };
 
   result<void> read(std::vector<record>& into);
+  /// A token is little more than a time, so another replica set would accept it, and skip its own earlier changes.
+  result<void> check_replica_set();
   result<void> open_stream(const capture_position& from);
   /// `is_probe`: the stream has every event of the scope, and only their tokens.
   result<void> open_stream_cursor(const capture_position& from, bool is_probe = false);
@@ -112,6 +119,7 @@ class capture_task : public connect::source_task {
   std::unique_ptr<connection> connection_;
   std::optional<cursor> cursor_;
   std::int64_t failure_count_ = 0;
+  bool has_reported_unknown_set_ = false;
   /// The stream has expanded events only for their `disambiguatedPaths`, so their other additions are removed.
   bool hides_expansion_ = false;
   /// The server hasn't found the position's token in the filtered stream.

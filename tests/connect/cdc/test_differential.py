@@ -206,11 +206,15 @@ class Scenario:
         self.replace_server()
         self.sql(self.writes())
 
+    def own_incidents(self):
+        return []
+
     def run(self):
         self.pipeline.create(self.name, self.config())
         self.sql(self.writes())
         self.compare()
         incidents = [self.add_table, self.read_again, self.take_over, self.lose_position, self.be_quiet, self.fail_over]
+        incidents += self.own_incidents()
         self.random.shuffle(incidents)
         for incident in incidents:
             try:
@@ -233,6 +237,34 @@ class PostgresScenario(Scenario):
 
     def own_settings(self):
         return {"publication.autocreate.mode": self.random.choice(("all_tables", "filtered"))}
+
+    def own_incidents(self):
+        return [self.migrate]
+
+    def migrate(self):
+        """A statement gives every row a new value, which the log doesn't have. The task may be stopped meanwhile."""
+        self.stop()
+        is_running = self.random.random() < 0.5
+        reading = {"migration.handling.mode": "snapshot"}
+        if is_running:
+            self.resume(reading)
+        n = self.next_number()
+        migrations = [
+            f"ALTER TABLE early DROP n, ADD n int NOT NULL DEFAULT {n}; ALTER TABLE early ALTER n DROP DEFAULT;",
+            f"ALTER TABLE early ALTER n TYPE int USING {n};",
+            "CREATE TABLE swapped (k varchar(9), id int, n int, PRIMARY KEY (k, id));"
+            f"INSERT INTO swapped SELECT k, id, {n} FROM early; DROP TABLE early; ALTER TABLE swapped RENAME TO early;"]
+        if self.settings["publication.autocreate.mode"] == "all_tables":
+            migrations.append(f"ALTER TABLE early SET UNLOGGED; UPDATE early SET n = {n}; ALTER TABLE early SET LOGGED;")
+        self.sql(f"BEGIN; {self.random.choice(migrations)} COMMIT;")
+        if not is_running:
+            self.resume(reading)
+        self.pipeline.until("the rows are read again", lambda: self.apply_records() or all(
+            value >= n for key, value in self.copy.items() if key[0] == "early"))
+        self.sql(self.writes())
+        self.compare()
+        self.stop()
+        self.resume()
 
     def log_end(self):
         end = int(self.sql("SELECT pg_current_wal_flush_lsn() - '0/0';"))

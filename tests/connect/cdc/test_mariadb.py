@@ -336,6 +336,22 @@ class CaptureTest(unittest.TestCase):
         self.await_row(1)
         self.assertEqual(changes(self.finish()), [("r", 0), ("r", 0), ("r", 1)])
 
+    def test_a_new_server_with_the_same_id_and_gtids_fails_the_task(self) -> None:
+        self.start_streaming()
+        self.stop_connector()
+        other = Server()
+        self.addCleanup(other.remove)
+        # Its own transactions use the stored GTID again, after a row that the connector has never seen.
+        count = int(self.pipeline.offset(self.name)["gtids"].rpartition("-")[2])
+        other.run(f"CREATE DATABASE {self.name}; CREATE TABLE {self.name}.t (id INT PRIMARY KEY, n INT);")
+        other.run("".join(f"INSERT INTO t VALUES ({n}, 0);" for n in range(1, count + 2)), self.name)
+        self.resume_connector(database_port=other.port)
+        if IS_MYSQL:
+            # Its GTIDs have another UUID, so it sends them all.
+            self.await_row(1)
+        else:
+            self.assert_fails("is from another binary log", "snapshot.mode=when_needed")
+
     def test_offset_advances_while_tables_are_quiet(self) -> None:
         self.start_streaming(table_include_list=r".*\.t", status_update_interval_ms=100)
         self.sql("FLUSH BINARY LOGS; CREATE TABLE other (n INT); INSERT INTO other VALUES (1);")

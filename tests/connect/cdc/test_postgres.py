@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import subprocess
 import tempfile
 import unittest
 from pathlib import Path
@@ -151,6 +152,35 @@ class PostgresCapture(unittest.TestCase):
         self.pipeline.create("quiet", self.config())
         why = self.pipeline.until("the task fails", lambda: self.pipeline.failure("quiet"), may_fail=True)
         self.assertIn("The replication slot quiet doesn't exist, so the changes since the stored offset can't be read", why)
+
+    def test_a_restore_to_before_the_offset_skips_no_later_change(self) -> None:
+        self.database = server = Postgres()
+        self.addCleanup(server.remove)
+        topic = self.prepare("restored", 1)
+        self.pipeline.create("restored", self.config())
+        self.await_marker(topic, 2)
+        server.stop()
+        subprocess.run(["cp", "-a", "data", "backup"], cwd=server.folder, check=True)
+        server.start()
+        self.sql("SELECT pg_switch_wal();")
+        end = int(self.sql("SELECT pg_current_wal_lsn() - '0/0';"))
+        self.await_marker(topic, 3)
+        self.pipeline.until("the offset is stored", lambda: self.pipeline.offset("restored")["lsn_commit"] >= end)
+        self.pipeline.delete("restored")
+        server.stop()
+        shutil.rmtree(server.folder / "data")
+        (server.folder / "backup").rename(server.folder / "data")
+        (server.folder / "data" / "standby.signal").touch()
+        server.start()
+        self.sql("SELECT pg_promote(); INSERT INTO t VALUES (4, 0); SELECT pg_switch_wal();"
+                 "INSERT INTO t VALUES (5, 0); SELECT pg_switch_wal();")
+        self.pipeline.create("restored", self.config())
+        why = self.pipeline.until("the task fails", lambda: self.pipeline.failure("restored"), may_fail=True)
+        self.assertIn("is on timeline 1, which this server left at", why)
+        self.pipeline.delete("restored")
+        self.pipeline.create("restored", self.config({"offset.mismatch.strategy": "trust_slot"}))
+        self.await_marker(topic, 6)
+        self.assertEqual(sorted(replay(topic.records())), [1, 2, 3, 4, 5, 6])
 
     def test_it_continues_from_debeziums_slot_and_offset(self) -> None:
         topic = self.prepare("takeover")

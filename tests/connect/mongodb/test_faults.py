@@ -180,6 +180,20 @@ class OneServer(MongoTest):
         self.assertEqual(["insert", "drop", "insert", "insert"],
                          [json.loads(one["value"])["operationType"] for one in self.rig.records("mongo.shop.orders")])
 
+    def test_another_replica_set_fails_the_task_unless_a_new_copy_is_wanted(self):
+        other = self.make_server("other").start().initiate()
+        other.client.shop.orders.insert_one({"_id": 7})
+        connectors = {"source": self.source({"offset.partition.name": "orders"}),
+                      "needed": self.debezium({"snapshot.mode": "when_needed", "topic.prefix": "needed"})}
+        self.rig.start_worker(**connectors)
+        for name in connectors:
+            self.await_position(name)
+        self.assertEqual(0, self.rig.worker.stop())
+        self.rig.start_worker(source=connectors["source"] | {"connection.uri": other.uri},
+                              needed=connectors["needed"] | {"mongodb.connection.string": other.uri})
+        self.assertIn("from another replica set", self.rig.await_failure("source"))
+        self.rig.until("the document is copied", lambda: self.rig.records("needed.shop.orders"), "needed")
+
     def test_a_start_time_is_honoured_and_heartbeats_follow(self):
         self.orders.insert_one({"_id": 1})
         at = self.server.client.shop.command("insert", "orders", documents=[{"_id": 2}])["operationTime"]
