@@ -2,6 +2,7 @@
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
+#include <zlib.h>
 
 #include <algorithm>
 #include <array>
@@ -58,12 +59,27 @@ std::optional<file_position> parse_position(std::string_view text) {
 
 }  // namespace
 
+std::uint32_t extend_checksum(std::uint32_t checksum, std::string_view bytes) {
+  if (bytes.empty()) return checksum;
+  return static_cast<std::uint32_t>(crc32_z(checksum, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size()));
+}
+
 std::size_t file_position::tail_size() const {
   return std::min(static_cast<std::size_t>(bytes), tail_bytes);
 }
 
 void file_position::move_to(std::int64_t to_bytes, std::string_view head, std::string_view before) {
   if (!start || std::cmp_less(std::min(bytes, to_bytes), log_file::head_bytes)) start = head_hash(head, to_bytes);
+  if (bytes == 0 || to_bytes < bytes) {
+    bytes = 0;
+    checksum = 0;
+  }
+  if (checksum && to_bytes >= bytes && to_bytes - bytes <= std::ssize(before)) {
+    checksum = extend_checksum(*checksum, before.substr(before.size() - static_cast<std::size_t>(to_bytes - bytes)));
+  } else {
+    checksum.reset();
+  }
+  open_row_bytes = 0;
   bytes = to_bytes;
   end = tail_hash(before.substr(before.size() - std::min(before.size(), tail_size())), bytes);
 }
@@ -97,15 +113,19 @@ result<bool> file_position::is_in(log_file& file) const {
 }
 
 value to_offset(const file_position& current, const value& others) {
-  static const std::array<value, 7> names = {"position", "inode", "start", "end", "modified", "created", "others"};
+  static const std::array<value, 9> names = {"position", "inode",  "start",    "end",     "modified",
+                                             "created",  "others", "checksum", "open_row"};
   const auto field = [](std::optional<std::int64_t> number) { return number ? value(*number) : value(); };
-  return value::map({{names[0], current.bytes},
-                     {names[1], field(current.inode)},
-                     {names[2], field(current.start)},
-                     {names[3], field(current.end)},
-                     {names[4], current.modified_ms},
-                     {names[5], current.created_ms},
-                     {names[6], others}});
+  const value::entry entries[] = {{names[0], current.bytes},
+                                  {names[1], field(current.inode)},
+                                  {names[2], field(current.start)},
+                                  {names[3], field(current.end)},
+                                  {names[4], current.modified_ms},
+                                  {names[5], current.created_ms},
+                                  {names[6], others},
+                                  {names[7], field(current.checksum)},
+                                  {names[8], current.open_row_bytes}};
+  return value::map(std::span(entries).first(current.open_row_bytes > 0 ? 9 : 8));
 }
 
 value others_text(std::span<const file_position> others) {
@@ -134,6 +154,10 @@ result<stored_log> read_offset(const value& offset) {
   if (current.end && *current.end >> 32 != position_check(current.bytes)) {
     current.start.reset();
     current.end.reset();
+  }
+  if (current.end) {
+    if (!offset["checksum"].is_null()) current.checksum = static_cast<std::uint32_t>(offset["checksum"].integer());
+    current.open_row_bytes = std::clamp<std::int64_t>(offset["open_row"].integer(), 0, current.bytes);
   }
   stored_log out{.files = {current}, .lists_all_files = offset.find("others") != nullptr};
   for (const auto part : std::views::split(offset["others"].text(), ' ')) {

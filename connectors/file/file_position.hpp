@@ -27,6 +27,10 @@ struct file_position {
   std::int64_t modified_ms = 0;
   /// Tells the file from a later one that was given the same inode. 0 if unknown.
   std::int64_t created_ms = 0;
+  /// The CRC-32 of all bytes that were read, if known. `content_check` compares it.
+  std::optional<std::uint32_t> checksum = {};
+  /// The size of the last CSV row, if it was sent without its line end. The file may still continue that row.
+  std::int64_t open_row_bytes = 0;
 
   /// Moves to `to_bytes`. `head` is the start of the file, and `before` ends with the bytes that precede `to_bytes`.
   void move_to(std::int64_t to_bytes, std::string_view head, std::string_view before);
@@ -40,6 +44,8 @@ struct file_position {
   /// Whether `file` holds the bytes that were read, as far as the fingerprint can tell.
   [[nodiscard]] result<bool> is_in(log_file& file) const;
 };
+
+[[nodiscard]] std::uint32_t extend_checksum(std::uint32_t checksum, std::string_view bytes);
 
 /// A log's stored offset: one file's position in fields of its own, and the other files' in the text `others`.
 /// Offsets must be flat, or a Java worker refuses them.

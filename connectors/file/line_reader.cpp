@@ -27,11 +27,50 @@ result<std::optional<csv_reader>> line_reader::open_csv(log_file& file, line_spl
     const bool is_all = head.size() < size;
     auto layout = find_csv_layout(*csv_options_, splitter_, head,
                                   is_all && !file.is_truncated() ? rest : line_splitter::remainder::wait);
+    if (!layout && is_all && rest == line_splitter::remainder::flush) {
+      // The first row may be half-written.
+      warn_of_held_line(0, layout.error().message);
+      layout = find_csv_layout(*csv_options_, splitter_, head, line_splitter::remainder::wait);
+      if (!layout || *layout) warning_.clear();
+    }
     if (!layout) return connect::fatal(file.path() + ": " + layout.error().message);
     if (*layout) return csv_reader(*csv_options_, **std::move(layout));
     if (is_all) return std::nullopt;
   }
   return connect::fatal(file.path() + ": the first " + std::to_string(head.size()) + " bytes hold no row of data");
+}
+
+void line_reader::warn_of_held_line(std::int64_t position, std::string_view problem) {
+  warning_ = "waiting for the rest of the line after byte " + std::to_string(position) + ", because so far " +
+             std::string(problem);
+}
+
+std::optional<line_splitter::line> line_reader::next_line(std::size_t from, line_splitter::remainder rest,
+                                                          std::int64_t position) {
+  const auto line = splitter_.next(chunk_, from, rest);
+  const bool may_grow = line && rest == line_splitter::remainder::flush && line->ending.empty() && !line->is_part;
+  if (!may_grow || !is_complete_line_ || is_complete_line_(line->text)) return line;
+  warn_of_held_line(position, "it is no complete document");
+  return std::nullopt;
+}
+
+std::optional<csv_row> line_reader::next_last_row(const csv_reader& csv, std::size_t from, std::int64_t position) {
+  using remainder = line_splitter::remainder;
+  auto row = csv.next(splitter_, chunk_, from, remainder::flush);
+  if (!row || (row->problem.empty() && !row->value.is_null())) return row;
+  std::size_t last_line = from;
+  while (const auto line = splitter_.next(chunk_, last_line, remainder::wait)) last_line += line->size_bytes;
+  // An open quote may also be a stray one. It mustn't hold back all later rows if bad ones are to be skipped.
+  const bool ends_inside_line = splitter_.next(chunk_, last_line, remainder::flush).has_value();
+  if (last_line > from && (!ends_inside_line || csv_options_->skips_bad_rows)) return row;
+  if (!row->problem.empty()) warn_of_held_line(position, row->problem);
+  return std::nullopt;
+}
+
+bool line_reader::continues_line(std::size_t from) {
+  const std::string_view with_next_unit = std::string_view(chunk_).substr(0, from + splitter_.unit_bytes());
+  return splitter_.next(with_next_unit, from, line_splitter::remainder::finish) &&
+         splitter_.next(chunk_, from, line_splitter::remainder::flush);
 }
 
 result<line_reader::outcome> line_reader::read(log_file& file, file_position& at, std::optional<csv_reader>& csv,
@@ -60,6 +99,14 @@ result<line_reader::outcome> line_reader::read(log_file& file, file_position& at
     }
 
     splitter_.begin_file(head_);
+    if (csv && at.open_row_bytes > 0 && continues_line(tail_size)) {
+      warning_ = "the row before byte " + std::to_string(at.bytes) +
+                 " was sent half-written, and is sent again. Raise last.line.wait.ms, or set it to -1";
+      MOLDAU_TRY(at.move_to(at.bytes - at.open_row_bytes, file));
+      // The layout may have been derived from that row.
+      csv.reset();
+      continue;
+    }
     const bool is_last_chunk = chunk.size() < tail_size + size;
     const auto chunk_rest = is_last_chunk && !file.is_truncated() ? rest : line_splitter::remainder::wait;
     std::size_t used = tail_size;
@@ -70,12 +117,16 @@ result<line_reader::outcome> line_reader::read(log_file& file, file_position& at
     if (const std::size_t hole = hole_size(used); hole > 0) advance(hole);
     for (; lines_left > 0; --lines_left) {
       if (csv) {
-        const auto row = csv->next(splitter_, chunk, used, chunk_rest);
+        const bool may_grow = chunk_rest == line_splitter::remainder::flush;
+        auto row = csv->next(splitter_, chunk, used, may_grow ? line_splitter::remainder::wait : chunk_rest);
+        const bool is_open = !row && may_grow;
+        if (is_open) row = next_last_row(*csv, used, at.bytes);
         if (!row) break;
         advance(row->size_bytes);
+        if (is_open && row->problem.empty()) at.open_row_bytes = static_cast<std::int64_t>(row->size_bytes);
         MOLDAU_TRY(handle({.size_bytes = row->size_bytes, .has_invalid_bytes = row->has_invalid_bytes}, &*row));
       } else {
-        const auto line = splitter_.next(chunk, used, chunk_rest);
+        const auto line = next_line(used, chunk_rest, at.bytes);
         if (!line) break;
         advance(line->size_bytes);
         MOLDAU_TRY(handle(*line, nullptr));

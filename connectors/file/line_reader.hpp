@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "common/text/csv_reader.hpp"
@@ -17,9 +18,12 @@ namespace moldau::connectors::file {
 /// that was truncated and has grown again is never mistaken for its former self.
 class line_reader {
  public:
-  /// With `csv`, it reads rows instead of lines.
-  line_reader(line_splitter splitter, std::optional<csv_options> csv)
-      : splitter_(std::move(splitter)), csv_options_(std::move(csv)) {}
+  using line_check = std::function<bool(std::string_view)>;
+
+  /// With `csv`, it reads rows instead of lines. While a file may still grow, a last line without its end is held back
+  /// if it is a malformed row, or if `is_complete_line` is set and refuses it.
+  line_reader(line_splitter splitter, std::optional<csv_options> csv, line_check is_complete_line)
+      : splitter_(std::move(splitter)), csv_options_(std::move(csv)), is_complete_line_(std::move(is_complete_line)) {}
 
   enum class outcome : std::uint8_t {
     batch_full,
@@ -42,12 +46,24 @@ class line_reader {
   /// Moves `at` past the last line end in a file of `size_bytes`.
   [[nodiscard]] result<void> skip_lines(log_file& file, file_position& at, std::int64_t size_bytes);
 
+  /// Says, once, that the last `read` has held a line back or has repeated a row. Otherwise empty.
+  [[nodiscard]] std::string take_warning() { return std::exchange(warning_, {}); }
+
  private:
+  /// These two return nothing for a last line that is held back.
+  [[nodiscard]] std::optional<line_splitter::line> next_line(std::size_t from, line_splitter::remainder rest,
+                                                             std::int64_t position);
+  [[nodiscard]] std::optional<csv_row> next_last_row(const csv_reader& csv, std::size_t from, std::int64_t position);
+  /// Whether the chunk has more text at `from`, without a line end before it.
+  [[nodiscard]] bool continues_line(std::size_t from);
+  void warn_of_held_line(std::int64_t position, std::string_view problem);
   [[nodiscard]] std::size_t hole_size(std::size_t from) const;
   [[nodiscard]] result<std::optional<csv_reader>> open_csv(log_file& file, line_splitter::remainder rest);
 
   line_splitter splitter_;
   std::optional<csv_options> csv_options_;
+  line_check is_complete_line_;
+  std::string warning_;
   std::string head_;
   std::string chunk_;
 };

@@ -112,6 +112,10 @@ void log_set::attach(followed_file& file, const std::string& path, const file_st
     file.is_drained = false;
     file.changed_at = state.now;
   }
+  if (!file.is_located) {
+    file.check = {};
+    if (file.at.inode == status.inode && file.at.modified_ms == modified_ms(status)) file.check.assume_checked(status);
+  }
   file.is_located = true;
   file.was_searched = true;
   file.path = path;

@@ -17,7 +17,9 @@ constexpr auto moved_file_wait = 5min;
 }  // namespace
 
 log_set::log_set(options chosen, line_splitter splitter, const connect::source_context& context)
-    : options_(std::move(chosen)), reader_(std::move(splitter), options_.csv), context_(&context) {}
+    : options_(std::move(chosen)),
+      reader_(std::move(splitter), options_.csv, options_.is_complete_line),
+      context_(&context) {}
 
 connect::value log_set::positions_except(const log& owner, const followed_file* current) {
   std::vector<file_position> others;
@@ -61,6 +63,15 @@ bool log_set::is_last_line_due(const log& owner, const followed_file& file, time
   return has_waited && (options_.last_line_wait_ms >= 0 || (file.path != owner.path && quiet >= rotation_wait));
 }
 
+result<void> log_set::check_content(log& owner, followed_file& file, time_point now) {
+  MOLDAU_TRY_ASSIGN(const bool is_unchanged, file.check.step(*file.content, file.status, file.at, now));
+  if (is_unchanged) return {};
+  context_->log(connect::severity::warning, file.path + " was changed before byte " + std::to_string(file.at.bytes) +
+                                                "; reading it from its start");
+  owner.needs_checkpoint = true;
+  return file.at.move_to(0, *file.content);
+}
+
 result<void> log_set::read_file(log& owner, followed_file& file, std::size_t& lines_left, time_point now,
                                 const line_handler& handle) {
   if (file.is_finished_archive) return {};
@@ -72,7 +83,8 @@ result<void> log_set::read_file(log& owner, followed_file& file, std::size_t& li
     }
   }
   const bool is_due = is_last_line_due(owner, file, now);
-  if (file.is_drained && !(file.has_unfinished_line && is_due)) {
+  const bool needs_check = file.path == owner.path && !is_gzip_name(file.path) && file.check.is_due(file.status, now);
+  if (file.is_drained && !needs_check && !(file.has_unfinished_line && is_due)) {
     const bool is_abandoned = now - file.changed_at >= (file.status.is_deleted ? rotation_wait : moved_file_wait);
     if (file.path.empty() && is_abandoned) detach(file, now);
     return {};
@@ -87,6 +99,8 @@ result<void> log_set::read_file(log& owner, followed_file& file, std::size_t& li
       return {};
     }
   }
+
+  if (needs_check) MOLDAU_TRY(check_content(owner, file, now));
 
   const bool is_archive = file.content->decompresses();
   using remainder = line_splitter::remainder;
@@ -106,6 +120,7 @@ result<void> log_set::read_file(log& owner, followed_file& file, std::size_t& li
   };
   const bool is_at_start = file.at.bytes == 0;
   MOLDAU_TRY_ASSIGN(const auto outcome, reader_.read(*file.content, file.at, file.csv, rest, lines_left, pass_on));
+  if (const std::string warning = reader_.take_warning(); !warning.empty()) report(file.path + ": " + warning);
   if (is_at_start && file.csv && file.csv->layout().title_lines > 0) {
     context_->log(connect::severity::info,
                   file.path + ": skipped a title of " + std::to_string(file.csv->layout().title_lines) + " lines");

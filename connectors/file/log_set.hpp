@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "content_check.hpp"
 #include "file_listing.hpp"
 #include "file_position.hpp"
 #include "line_reader.hpp"
@@ -37,6 +38,8 @@ class log_set {
     std::int64_t last_line_wait_ms = 10'000;
     /// Set if the files are CSV.
     std::optional<csv_options> csv = {};
+    /// Set if the lines have a syntax that tells a complete last line from a half-written one.
+    line_reader::line_check is_complete_line = {};
   };
   struct found_line {
     const line_splitter::line& line;
@@ -74,6 +77,7 @@ class log_set {
     /// Files that have been read to their end are closed when too many are open.
     std::optional<log_file> content = {};
     std::optional<csv_reader> csv = {};
+    content_check check = {};
     /// An archive that needs no more reading. `at` then refers to its compressed bytes, which are quick to check.
     bool is_finished_archive = false;
     /// It has been read to its end, and `status` hasn't changed since.
@@ -117,6 +121,8 @@ class log_set {
 
   [[nodiscard]] result<void> read_file(log& owner, followed_file& file, std::size_t& lines_left, time_point now,
                                        const line_handler& handle);
+  /// Starts a file over if the bytes that were read of it have changed.
+  [[nodiscard]] result<void> check_content(log& owner, followed_file& file, time_point now);
   [[nodiscard]] bool is_last_line_due(const log& owner, const followed_file& file, time_point now) const;
   [[nodiscard]] result<void> finish_archive(log& owner, followed_file& file);
   void close(followed_file& file);

@@ -20,6 +20,12 @@ using namespace connect;  // NOLINT(google-build-using-namespace)
 
 constexpr std::int64_t idle_wait_ms = 200;
 
+/// A number may get more digits.
+bool is_complete_json(std::string_view line) {
+  const std::string_view text = connect::detail::trim(line);
+  return text.empty() || (text.find_first_of("-0123456789") != 0 && data::parse_record_json(text).has_value());
+}
+
 }  // namespace
 
 config_definition file_source::definition() {
@@ -150,11 +156,14 @@ result<void> file_source_task::start(const settings& with, source_context& conte
     input_splitter_ = std::move(splitter);
     return {};
   }
-  logs_.emplace(log_set::options{.selection = std::move(selection),
-                                 .starts_at_end = with.text("start") == "end",
-                                 .last_line_wait_ms = with.integer("last.line.wait.ms"),
-                                 .csv = std::move(csv)},
-                std::move(splitter), context);
+  logs_.emplace(
+      log_set::options{.selection = std::move(selection),
+                       .starts_at_end = with.text("start") == "end",
+                       .last_line_wait_ms = with.integer("last.line.wait.ms"),
+                       .csv = std::move(csv),
+                       .is_complete_line =
+                           has_json_ && json_errors_ != "text" ? line_reader::line_check(is_complete_json) : nullptr},
+      std::move(splitter), context);
   // The end for start=end is fixed before the task counts as running.
   return logs_->scan(now_());
 }

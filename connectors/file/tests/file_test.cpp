@@ -409,6 +409,66 @@ TEST_F(FileConnector, ACsvFileThatGrowsOrIsReplacedKeepsItsRowsWhole) {
   EXPECT_EQ(read(), "Struct{name=Ada,city=London}|Struct{name=Bob,city=Paris}|");
 }
 
+TEST_F(FileConnector, AFileThatChangesOnlyInItsMiddleIsReadAgain) {
+  const std::string filler = std::string(2000, '.') + "\n";
+  int age = 100;
+  // In place, so that the file is never shorter than the position.
+  const auto export_with = [&](const std::string& middle, const std::string& more = "") {
+    std::fstream(folder_ / "app.log", std::ios::in | std::ios::out) << filler << middle << "\n" << filler << more;
+    set_age("app.log", --age);
+  };
+  const auto read_without_filler = [&] {
+    std::string out = read();
+    std::erase(out, '.');
+    return out;
+  };
+  write("app.log", "");
+  export_with("1");
+  start();
+  EXPECT_EQ(read_without_filler(), "|1||");
+  export_with("2");
+  EXPECT_EQ(read_without_filler(), "|2||");
+  export_with("3", "a\n");
+  start();
+  EXPECT_EQ(read_without_filler(), "|3||a|");
+  export_with("3", "a\nb\n");
+  EXPECT_EQ(read_without_filler(), "b|");
+  export_with("3");
+  start();
+  EXPECT_EQ(read(), "");
+}
+
+TEST_F(FileConnector, AHalfWrittenJsonLineWaitsForItsRest) {
+  start({{"format", "json"}, {"last.line.wait.ms", "0"}});
+  std::string got;
+  for (const char* part : {"{\"a\": 1}\n{\"a\"", ": 2}", "\n1", "2\n"}) {
+    write("app.log", part);
+    got += read();
+  }
+  EXPECT_EQ(got, "{a=1}|{a=2}|12|");
+  EXPECT_THAT(worker_.lines, testing::Contains(testing::HasSubstr("waiting for the rest of the line after byte 9")));
+}
+
+TEST_F(FileConnector, ACsvFileThatPausesAfterAnyByteEndsWithItsWholeRows) {
+  const std::string content = "id,note\r\n1,Ada\r\n2,\"two\nlines\"\r\n3,J\u00f6\r\n";
+  for (std::size_t cut = 1; cut < content.size(); ++cut) {
+    const std::string name = std::to_string(cut) + ".csv";
+    // A pause just after a line end inside quotes looks like a quote that is never closed.
+    if (content.substr(0, cut).ends_with("two\n")) continue;
+    write(name, content.substr(0, cut));
+    start({{"file", (folder_ / name).string()}, {"format", "csv"}, {"last.line.wait.ms", "0"}});
+    std::string got = read();
+    write(name, content.substr(cut));
+    if (cut % 2 == 0) start();
+    got += read();
+    // A row that looked complete may precede its whole form.
+    EXPECT_THAT(got, testing::MatchesRegex("(Struct\\{id=1,note=A?d?\\}\\|)?Struct\\{id=1,note=Ada\\}\\|"
+                                           "(Struct\\{id=2,note=\\}\\|)?Struct\\{id=2,note=two\nlines\\}\\|"
+                                           "(Struct\\{id=3,note=J?\\}\\|)?Struct\\{id=3,note=J\u00f6\\}\\|"))
+        << cut;
+  }
+}
+
 TEST_F(FileConnector, ABadCsvRowOrEncodingStopsTheTaskUnlessItMayBeSkipped) {
   write("app.log", "id,name\n1,Ada\n2\n3,J\xf6rg\n");
   start({{"format", "csv"}});
