@@ -133,6 +133,7 @@ class date_reader {
     rest_.remove_prefix(text.size());
     return true;
   }
+  [[nodiscard]] bool has_more() const { return !detail::trim(rest_).empty(); }
   /// Of the last number, if it had no sign.
   [[nodiscard]] std::size_t digit_count() const { return digit_count_; }
 
@@ -188,6 +189,17 @@ class date_fields {
     constexpr std::string_view synonyms = "LkhuZX";
     if (const auto at = synonyms.find(letter); at != std::string_view::npos) letter = "MHKEzz"[at];
     fields_[static_cast<std::size_t>(letter)] = {number, ++count_};
+  }
+  /// Whether the time has the numbers that were read. It doesn't for 31 April, or a minute of 75.
+  [[nodiscard]] bool match(std::int64_t time_ms) const {
+    const std::int64_t offset_ms = get('z', 0) * 60'000;
+    const std::int64_t local_ms = data::floor_mod(time_ms, data::ms_per_day) + offset_ms;
+    const std::int64_t day = data::floor_div(time_ms, data::ms_per_day) + data::floor_div(local_ms, data::ms_per_day);
+    const data::civil_date date = java_civil(day);
+    return std::ranges::all_of(std::string_view("yMdDHKmsS"), [&](char letter) {
+      return order(letter) == 0 ||
+             get(letter, 0) == field_of(letter, day, date, data::floor_mod(local_ms, data::ms_per_day));
+    });
   }
   void add_century(char letter) { fields_[static_cast<std::size_t>(letter)].first += 100; }
 
@@ -277,7 +289,20 @@ std::string date_format::format(std::int64_t time_ms) const {
   return out;
 }
 
-result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_ms) const {
+std::string_view date_format::pattern_surprise() const {
+  const auto has = [&](std::string_view letters) {
+    return std::ranges::any_of(pieces_, [&](const piece& part) { return letters.contains(part.letter); });
+  };
+  if (has("Y") && !has("w")) return "the format's Y is the year of the week; the calendar's year is y";
+  if (has("D") && has("ML")) return "the format's D is the day of the year; the day of the month is d";
+  if (has("m") && has("d") && !has("ML")) return "the format's m is the minute; the month is M";
+  if (has("hK") && !has("a")) return "the format's hour has no AM or PM; the hour from 0 to 23 is H";
+  const auto is_fraction = [](const piece& part) { return part.letter == 'S' && part.count > 3; };
+  if (std::ranges::any_of(pieces_, is_fraction)) return "the format's S counts milliseconds, however many there are";
+  return {};
+}
+
+result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_ms, std::string_view* surprise) const {
   const auto refuse = [&] {
     return bad_data(fmt::format("Could not parse timestamp: value ({}) does not match pattern ({})",
                                 text.substr(0, 100), pattern_));
@@ -299,6 +324,11 @@ result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_
       number = first_year + data::floor_mod(*number - first_year, 100);
       if (number == first_year) ambiguous_year = part.letter;
     }
+    if (surprise != nullptr && part.letter == 'S' && *number != 0 && reader.digit_count() != 3) {
+      *surprise = "a fraction of a second without three digits was read as a number of milliseconds";
+    } else if (surprise != nullptr && part.letter == 'y' && part.count > 2 && reader.digit_count() <= 2) {
+      *surprise = "a year with two digits was read as one of the first century; use yy";
+    }
     fields.set(part.letter, *number);
   }
   auto time_ms = fields.time_ms();
@@ -309,6 +339,10 @@ result<std::int64_t> date_format::parse(std::string_view text, std::int64_t now_
     time_ms = fields.time_ms();
   }
   if (!time_ms) return refuse();
+  if (surprise != nullptr && surprise->empty()) {
+    if (reader.has_more()) *surprise = "text after the end of the format, such as a time or a zone, was ignored";
+    if (!fields.match(*time_ms)) *surprise = "a number out of range, such as month 13, was carried into another date";
+  }
   return *time_ms;
 }
 

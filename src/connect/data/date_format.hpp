@@ -27,7 +27,11 @@ class date_format {
 
   /// As lenient as Java: the 31st of April is the 1st of May, and text after the last field is ignored. A two-digit
   /// year lies between 80 years before `now_ms` and 20 years after it. Errors: `bad_data`.
-  [[nodiscard]] result<std::int64_t> parse(std::string_view text, std::int64_t now_ms) const;
+  /// `surprise`, if given, is set to a sentence when that leniency has changed the text's meaning.
+  [[nodiscard]] result<std::int64_t> parse(std::string_view text, std::int64_t now_ms,
+                                           std::string_view* surprise = nullptr) const;
+  /// Names a letter that is probably mistaken for another, such as Y for y. Empty if there is none.
+  [[nodiscard]] std::string_view pattern_surprise() const;
 
   [[nodiscard]] bool empty() const { return pieces_.empty(); }
 

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "connect/transforms/surprises.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connect {
@@ -32,6 +33,7 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     made.name = name;
     made.class_name = (*type)->class_name;
     made.change = (*type)->make_transform();
+    made.surprises = dynamic_cast<surprise_warnings*>(made.change.get());
     if (const auto ready = made.change->configure(settings((*type)->definition(), own)); !ready) {
       return refuse(ready.error());
     }
@@ -53,6 +55,13 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
 result<std::optional<record>> transform_chain::link::apply(const record& in, const environment& env) {
   constexpr std::chrono::seconds log_interval{10};
   auto out = change->apply(in);
+  if (surprises != nullptr) {
+    for (const std::string& warning : surprises->take_warnings()) {
+      env.say(severity::warning, fmt::format("transform '{}', topic {}: {}. Kafka's transform does the same. This is "
+                                             "logged once",
+                                             name, in.topic, warning));
+    }
+  }
   if (out || (out.error().code != dropped_with_warning && out.error().code != dropped_with_error)) return out;
   const executor::time_point now = env.now();
   if (++dropped_count == 1 || now - dropped_logged_at >= log_interval) {

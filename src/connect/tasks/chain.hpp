@@ -12,6 +12,8 @@
 
 namespace moldau::connect {
 
+class surprise_warnings;
+
 /// `transforms=a,b` with their predicates, in that order.
 class transform_chain {
  public:
@@ -27,6 +29,8 @@ class transform_chain {
     std::string name;
     std::string class_name;
     std::unique_ptr<transform> change;
+    /// The same transform, if it has such warnings.
+    surprise_warnings* surprises = nullptr;
     std::unique_ptr<predicate> only_if;
     bool is_negated = false;
     /// Of records that the transform dropped with a reason (drop.hpp).

@@ -1,5 +1,8 @@
 #include <gtest/gtest.h>
 
+#include <set>
+#include <tuple>
+
 #include "connect/data/date_format.hpp"
 #include "connect/plugins.hpp"
 #include "connect/tasks/chain.hpp"
@@ -171,6 +174,63 @@ struct warning_lines final : base::log_sink {
   }
   std::vector<std::string> lines;
 };
+
+/// The warnings of a chain of one transform, after it has changed the value twice.
+std::string warnings_of(const std::string& type, const properties& with, const value& given) {
+  properties config = {{"transforms", "a"}, {"transforms.a.type", "org.apache.kafka.connect.transforms." + type}};
+  for (const auto& [name, text] : with) config["transforms.a." + name] = text;
+  auto chain = transform_chain::make(stock(), config).value();
+  warning_lines log;
+  environment env;
+  env.log = base::logger(log, "connect");
+  env.hide_secrets = [](std::string line) { return line; };
+  task_status status(env);
+  error_handler errors(env, status);
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(chain.apply(plain(value::map({{"v", given}})), errors, {}).value());
+  std::string out;
+  for (const std::string& line : log.lines) out += line + "\n";
+  EXPECT_EQ(std::set(log.lines.begin(), log.lines.end()).size(), log.lines.size()) << out;
+  return out;
+}
+
+TEST(TransformChain, WarnsOnceOfACastThatChangesAValuesMeaning) {
+  const std::tuple<value, std::string, std::string> cases[] = {{"yes", "boolean", "became false"},
+                                                               {"1", "boolean", "became false"},
+                                                               {0.5, "boolean", "became false"},
+                                                               {"FALSE", "boolean", ""},
+                                                               {0, "boolean", ""},
+                                                               {19.99, "int32", "fraction"},
+                                                               {20.0, "int32", ""},
+                                                               {"007", "int32", "leading zeros"},
+                                                               {"-7", "int8", ""},
+                                                               {16'777'217, "float32", "rounded"},
+                                                               {"9007199254740993", "float64", "rounded"},
+                                                               {"0.1", "float32", ""},
+                                                               {0.1, "float32", ""},
+                                                               {0.1F, "float64", ""},
+                                                               {parse_decimal("1.50").value(), "float64", ""},
+                                                               {parse_decimal("1.50").value(), "int64", "fraction"}};
+  for (const auto& [given, type, expected] : cases) {
+    const std::string got = warnings_of("Cast$Value", {{"spec", "v:" + type}}, given);
+    EXPECT_TRUE(expected.empty() ? got.empty() : got.contains(expected) && got.contains("field v"))
+        << data::java_text(given) << " as " << type << ": " << got;
+  }
+}
+
+TEST(TransformChain, WarnsOnceOfATimeThatIsReadLeniently) {
+  const std::tuple<value, std::string, std::string> cases[] = {
+      {"13/02/2024", "MM/dd/yyyy", "out of range"},     {"13/02/24", "dd/MM/yy", ""},
+      {"13/02/24", "dd/MM/yyyy", "two digits"},         {"2024-02-01 10:30+02", "yyyy-MM-dd HH:mm", "was ignored"},
+      {"2024-02-01 00:30+02", "yyyy-MM-dd HH:mmX", ""}, {"10:30:00.5", "HH:mm:ss.SSS", "three digits"},
+      {"12:30:00.005 AM", "hh:mm:ss.SSS a", ""},        {"12:30", "hh:mm", "no AM or PM"},
+      {"2024-02-01", "YYYY-MM-dd", "year of the week"}, {std::int64_t{1'700'000'000}, "", "unix.precision"},
+      {std::int64_t{1'700'000'000'000}, "", ""}};
+  for (const auto& [given, format, expected] : cases) {
+    const std::string got = warnings_of("TimestampConverter$Value",
+                                        {{"field", "v"}, {"target.type", "Timestamp"}, {"format", format}}, given);
+    EXPECT_TRUE(expected.empty() ? got.empty() : got.contains(expected)) << format << ": " << got;
+  }
+}
 
 TEST(TransformChain, LogsRecordsThatALibrarysTransformDropsWithAWarning) {
   library offered = library().transform<drop_nulls>({.class_name = "org.example.DropNulls"});

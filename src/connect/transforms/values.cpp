@@ -4,6 +4,8 @@
 
 #include <array>
 #include <chrono>
+#include <cmath>
+#include <cstdlib>
 #include <utility>
 
 #include "connect/data/date_format.hpp"
@@ -11,6 +13,7 @@
 #include "connect/data/numbers.hpp"
 #include "connect/data/quick_json.hpp"
 #include "data/calendar.hpp"
+#include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -44,6 +47,40 @@ result<value> cast_value(const value& from, schema_type to) {
     return value(!is_below_one(from));
   }
   return is_text ? parse_number(from.text(), to) : convert_number(from, to);
+}
+
+/// A number as it was written. Unlike a double, a long double holds every int64.
+long double written_number(const value& number) {
+  const std::string text = number.kind() == value_kind::decimal ? decimal_text(number) : plain_text(number);
+  return std::strtold(text.c_str(), nullptr);
+}
+
+/// Empty if the cast has kept the value's meaning.
+std::string_view cast_surprise(const value& from, const value& to) {
+  const auto is_floating = [](const value& one) {
+    return one.kind() == value_kind::float32 || one.kind() == value_kind::float64;
+  };
+  if (from.is_null() || to.kind() == value_kind::string || from.kind() == to.kind()) return {};
+  const bool is_text = from.kind() == value_kind::string;
+  const bool is_decimal = from.kind() == value_kind::decimal;
+  const bool has_lost_fraction =
+      !is_floating(to) &&
+      (is_decimal ? has_fraction(from) : is_floating(from) && from.number() != std::trunc(from.number()));
+  if (to.kind() == value_kind::boolean) {
+    if (to.boolean()) return {};
+    if (has_lost_fraction) return "a number between -1 and 1 became false";
+    const bool is_false = !is_text || from.text() == "0" || detail::equals_without_case(from.text(), "false");
+    return is_false ? "" : "a text such as 1 or yes became false; only the text true becomes true";
+  }
+  if (has_lost_fraction) return "a number's fraction was cut off";
+  if (is_text) {
+    const std::string_view digits = from.text().substr(from.text().starts_with('-') ? 1 : 0);
+    if (digits.starts_with('0') && digits.find_first_of("0123456789", 1) == 1) return "a text lost its leading zeros";
+  }
+  if (!is_floating(to) || std::isnan(to.number()) || (is_floating(from) && from.number() == to.number())) return {};
+  const bool is_whole = !is_text && !is_decimal && !is_floating(from);
+  const long double given = is_whole ? static_cast<long double>(from.integer()) : written_number(from);
+  return given == static_cast<long double>(to.number()) || given == written_number(to) ? "" : "a number was rounded";
 }
 
 /// `parts` with the type `to`, and with the optionality and the default of `from`.
@@ -98,10 +135,15 @@ result<void> cast::configure(const settings& with) {
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
+result<value> cast::cast_field(std::string_view name, const value& from, schema_type to) {
+  MOLDAU_TRY_ASSIGN(value out, cast_value(from, to));
+  warn_once(name, cast_surprise(from, out));
+  return out;
+}
 result<typed_value> cast::change(typed_value part, record&) {
   if (part.value.is_null()) return part;
   if (whole_) {
-    MOLDAU_TRY_ASSIGN(value changed, cast_value(part.value, *whole_));
+    MOLDAU_TRY_ASSIGN(value changed, cast_field("", part.value, *whole_));
     if (!part.schema) return typed_value{{}, std::move(changed)};
     const auto make_schema = [&] {
       // A logical type's name would no longer be true.
@@ -115,7 +157,7 @@ result<typed_value> cast::change(typed_value part, record&) {
   if (!part.schema) {
     std::vector<value::entry> entries = entries_of(part.value);
     for (const auto& [name, type] : fields_) {
-      MOLDAU_TRY_ASSIGN(value changed, cast_value(part.value[name], type));
+      MOLDAU_TRY_ASSIGN(value changed, cast_field(name, part.value[name], type));
       put_entry(entries, name, std::move(changed));
     }
     return typed_value{{}, value::map(entries)};
@@ -136,7 +178,7 @@ result<typed_value> cast::change(typed_value part, record&) {
   for (std::size_t i = 0; i < part.schema.field_count(); ++i) {
     value field = field_value(part.value, i, replaces_null_);
     if (const auto wanted = fields_.find(part.schema.field_name(i)); wanted != fields_.end()) {
-      MOLDAU_TRY_ASSIGN(field, cast_value(field, wanted->second));
+      MOLDAU_TRY_ASSIGN(field, cast_field(wanted->first, field, wanted->second));
     }
     fields.push_back(std::move(field));
   }
@@ -167,6 +209,7 @@ result<void> timestamp_converter::configure(const settings& with) {
                 "TimestampConverter requires format option to be specified when using string "
                 "timestamps");
   }
+  warn_once(field_, format_.pattern_surprise());
   configured_at_ms_ = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
   const std::string_view precision = with.text("unix.precision");
   units_ = precision == "seconds"        ? -1000
@@ -176,7 +219,7 @@ result<void> timestamp_converter::configure(const settings& with) {
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
 }
-result<std::int64_t> timestamp_converter::to_ms(const value& from) const {
+result<std::int64_t> timestamp_converter::to_ms(const value& from) {
   switch (from.kind()) {
     case value_kind::date:
       return from.integer() * data::ms_per_day;
@@ -184,10 +227,19 @@ result<std::int64_t> timestamp_converter::to_ms(const value& from) const {
     case value_kind::timestamp:
       return from.integer();
     case value_kind::int64:
+      if (units_ == 1 && from.integer() >= 1'000'000'000 && from.integer() < 3'000'000'000) {
+        warn_once(field_, "a number became a time in early 1970; if it counts seconds, set unix.precision");
+      } else if (units_ > 1 && from.integer() % units_ != 0 && target_ != "Date") {
+        warn_once(field_, "a time lost its digits below a millisecond");
+      }
       return units_ < 0 ? scaled_time(from.integer(), -units_) : from.integer() / units_;
-    case value_kind::string:
+    case value_kind::string: {
       if (format_.empty()) return bad_data("TimestampConverter needs a format to read text");
-      return format_.parse(from.text(), configured_at_ms_);
+      std::string_view surprise;
+      auto parsed = format_.parse(from.text(), configured_at_ms_, &surprise);
+      warn_once(field_, surprise);
+      return parsed;
+    }
     default:
       return bad_data("TimestampConverter does not support this type; numbers have to be int64");
   }
@@ -205,7 +257,7 @@ result<value> timestamp_converter::from_ms(std::int64_t ms) const {
   MOLDAU_TRY_ASSIGN(const std::int64_t count, scaled_time(ms, units_));
   return value(count);
 }
-result<value> timestamp_converter::converted(const value& from) const {
+result<value> timestamp_converter::converted(const value& from) {
   if (from.is_null()) return from;
   MOLDAU_TRY_ASSIGN(const std::int64_t ms, to_ms(from));
   return from_ms(ms);
@@ -218,7 +270,7 @@ schema timestamp_converter::target_schema(bool is_optional) const {
                                                 : schema::int64();
   return plain.optional(is_optional);
 }
-result<value> timestamp_converter::converted_structure(const value& from, const schema& type) const {
+result<value> timestamp_converter::converted_structure(const value& from, const schema& type) {
   if (from.is_null()) return from;
   MOLDAU_TRY(check_structure(type, from));
   std::vector<value> fields;

@@ -4,11 +4,12 @@
 
 #include "connect/data/date_format.hpp"
 #include "connect/transforms/part.hpp"
+#include "connect/transforms/surprises.hpp"
 
 /// Transforms that change values into others.
 namespace moldau::connect {
 
-class cast : public part_transform {
+class cast : public part_transform, public surprise_warnings {
  public:
   [[nodiscard]] static config_definition definition();
   result<void> configure(const settings& with) override;
@@ -17,13 +18,15 @@ class cast : public part_transform {
   result<typed_value> change(typed_value part, record& whole) override;
 
  private:
+  [[nodiscard]] result<value> cast_field(std::string_view name, const value& from, schema_type to);
+
   std::map<std::string, schema_type, std::less<>> fields_;
   std::optional<schema_type> whole_;
   bool replaces_null_ = true;
   schema_memory schemas_;
 };
 
-class timestamp_converter : public part_transform {
+class timestamp_converter : public part_transform, public surprise_warnings {
  public:
   [[nodiscard]] static config_definition definition();
   result<void> configure(const settings& with) override;
@@ -32,10 +35,10 @@ class timestamp_converter : public part_transform {
   result<typed_value> change(typed_value part, record& whole) override;
 
  private:
-  [[nodiscard]] result<std::int64_t> to_ms(const value& from) const;
-  [[nodiscard]] result<value> converted_structure(const value& from, const schema& type) const;
+  [[nodiscard]] result<std::int64_t> to_ms(const value& from);
+  [[nodiscard]] result<value> converted_structure(const value& from, const schema& type);
   [[nodiscard]] result<value> from_ms(std::int64_t ms) const;
-  [[nodiscard]] result<value> converted(const value& from) const;
+  [[nodiscard]] result<value> converted(const value& from);
   [[nodiscard]] schema target_schema(bool is_optional) const;
 
   std::string field_;

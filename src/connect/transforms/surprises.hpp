@@ -1,0 +1,31 @@
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace moldau::connect {
+
+/// A base of built-in transforms that give Kafka's result even where it is surprising. The chain logs their warnings.
+class surprise_warnings {
+ public:
+  virtual ~surprise_warnings() = default;
+
+  [[nodiscard]] std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
+
+ protected:
+  /// Warns once for each field and kind of surprise. An empty `field` is the whole key or value; an empty `surprise` is
+  /// none.
+  void warn_once(std::string_view field, std::string_view surprise) {
+    if (surprise.empty() || !reported_.emplace(field, surprise).second) return;
+    warnings_.push_back((field.empty() ? "" : "field " + std::string(field) + ": ") + std::string(surprise));
+  }
+
+ private:
+  std::set<std::pair<std::string, std::string>> reported_;
+  std::vector<std::string> warnings_;
+};
+
+}  // namespace moldau::connect
