@@ -88,6 +88,14 @@ struct group_arguments {
   std::optional<std::string> dead_letter_topic;
   /// The most dead letters to send back.
   std::optional<std::uint64_t> count;
+  /// These three choose dead letters: by "partition:offset" or "partition:first-last", and by their time.
+  std::vector<std::string> letters;
+  std::optional<std::string> since;
+  std::optional<std::string> until;
+  /// Also the letters that were sent or discarded before.
+  bool again = false;
+  /// The chosen letters are given up instead of sent.
+  bool discard = false;
 };
 int group_list(const context& in);
 int group_describe(const context& in, const group_arguments& told);

@@ -86,7 +86,7 @@ class Consume(WithFolder):
         self.assertEqual([process.stdout.readline() for _ in range(2)], ["b\n", "c\n"])
         self.assertEqual((process.wait(60), process.stderr.read()), (0, ""))
 
-    def test_commits_past_an_end_that_holds_no_record(self):
+    def test_commits_past_and_counts_back_from_an_end_that_holds_no_record(self):
         self.ok("topic", "create", "plain", "-p", 1)
         self.broker.stop()
         for path in (self.broker.data / "plain-0").glob("0*"):
@@ -100,6 +100,31 @@ class Consume(WithFolder):
         self.ok("consume", "plain", "-g", "readers", "-o", "beginning", "-e")
         group, = self.ok("--output", "json", "group", "describe", "readers").json
         self.assertEqual([(p["committed"], p["end"]) for p in group["partitions"]], [(28, 28)])
+        for isolation in ((), ("--committed",)):
+            words = ("consume", "plain", "-e", "-f", "%o\\n", *isolation)
+            offsets = self.ok(*words).lines
+            for count in (1, 2, 7, 27, 99):
+                self.assertEqual(self.ok(*words, "-o", -count).lines, offsets[-count:])
+
+    def test_a_group_continues_with_the_records_that_a_deletion_has_left(self):
+        words = ("consume", "read", "-g", "readers", "-e")
+        self.assertEqual(self.ok(*words).lines, [])
+        self.ok("produce", "read", stdin="c\nd\ne\n")
+        self.ok("topic", "delete-records", "read", "0:3")
+        done = self.ok(*words)
+        self.assertEqual(done.lines, ["d", "e"])
+        self.assertIn("offsets 2 to 2 were deleted before they were read", done.err)
+        self.ok("produce", "read", stdin="f\n")
+        self.ok("topic", "delete-records", "read", "0:end")
+        self.assertIn("offsets 5 to 5 were deleted", self.ok(*words).err)
+        self.assertEqual(self.ok(*words).err, "")
+
+    def test_a_member_without_a_partition_does_not_wait_for_an_end(self):
+        # The range assignor gives the partition to the member whose id sorts first.
+        self.reader("-g", "readers", "-o", "beginning", "-X", "client.id=a", "-X", "heartbeat.interval.ms=100")
+        done = tool.run("--timeout", 3000, "consume", "read", "-g", "readers", "-e", bootstrap=self.broker.bootstrap)
+        self.assertEqual(done.code, 1, done.err)
+        self.assertIn("the other members of group 'readers' have all partitions", done.err)
 
     def test_a_second_interrupt_ends_it_at_once(self):
         process = self.reader("-g", "readers", "-o", "beginning")

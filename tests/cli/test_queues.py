@@ -1,5 +1,6 @@
 """The tool's commands for job queues."""
 
+import json
 import os
 import subprocess
 
@@ -35,7 +36,9 @@ class Worker:
 
 
 class Queues(WithBroker):
-    properties = {"group.share.min.record.lock.duration.ms": 1000, "share.coordinator.state.topic.num.partitions": 1}
+    properties = {"group.share.min.record.lock.duration.ms": 1000, "share.coordinator.state.topic.num.partitions": 1,
+                  "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                  "allow.everyone.if.no.acl.found": "true"}
 
     def setUp(self):
         self.name = self.id().rsplit(".", 1)[1].removeprefix("test_")
@@ -96,8 +99,73 @@ class Queues(WithBroker):
         done = self.fails(1, "group", "redrive", self.name, "-c", 1, "--execute")
         self.assertIn(f"offset 0 of dlq.{self.name}-0 is skipped: it has no copy of its job", done.err)
         self.assertEqual(self.new_jobs(), ["c 3 h=1"])
-        self.assertEqual(self.redrive("--execute"), 1)
+        self.assertIn("offset 0 of", self.fails(1, "group", "redrive", self.name, "--execute").err)
+        self.assertEqual(self.redrive("--discard", "--letter", "0:0", "--execute"), 1)
+        self.assertEqual(self.redrive("--execute"), 0)
         self.assertEqual(self.new_jobs(), ["c 3 h=1", "d 4 h=1"])
+
+    def test_progress_outlives_the_consumer_groups_offsets(self):
+        self.reject_three_jobs()
+        self.assertEqual(self.redrive("-c", 2, "--execute"), 2)
+        self.ok("group", "delete", f"moldau-redrive-{self.name}")
+        self.assertEqual(self.redrive("--execute"), 1)
+        self.assertEqual(self.new_jobs(), ["a 1 h=1", "c 3 h=1", "d 4 h=1"])
+
+    def test_continues_from_the_offsets_of_an_earlier_release(self):
+        self.reject_three_jobs()
+        self.ok("group", "reset", f"moldau-redrive-{self.name}", "--topic", f"dlq.{self.name}", "--to", 2, "--execute")
+        self.assertEqual(self.redrive("--execute"), 1)
+        self.assertEqual(self.new_jobs(), ["d 4 h=1"])
+
+    def test_a_letter_that_the_queue_refuses_is_sent_once_the_queue_takes_it(self):
+        self.reject_three_jobs()
+        self.ok("config", "set", "topic", self.name, "max.message.bytes=10")
+        self.assertEqual(self.fails(1, "group", "redrive", self.name, "--execute").err.count("is skipped"), 3)
+        self.ok("config", "delete", "topic", self.name, "max.message.bytes")
+        self.assertEqual(self.redrive("--execute"), 3)
+
+    def test_sends_chosen_letters_and_keeps_the_others(self):
+        self.reject_three_jobs()
+        self.assertEqual([self.redrive(option, "2001-01-01") for option in ("--since", "--until")], [3, 0])
+        self.assertEqual(self.redrive("--letter", "0:1", "--execute"), 1)
+        wrong = self.fails(1, "group", "redrive", self.name, "--letter", "0:0", "--letter", "0:1", "--execute")
+        self.assertIn("--letter 0:1 names no unsent letter", wrong.err)
+        self.assertEqual(self.redrive("--execute"), 2)
+        self.assertEqual(self.redrive("--again", "--letter", "0:2-9", "--execute"), 1)
+        self.assertEqual(self.new_jobs(), ["c 3 h=1", "a 1 h=1", "d 4 h=1", "d 4 h=1"])
+
+    def test_a_recreated_letter_topic_is_read_from_its_start(self):
+        self.reject_three_jobs()
+        self.assertEqual(self.redrive("--execute"), 3)
+        self.ok("topic", "delete", f"dlq.{self.name}")
+        self.ok("topic", "create", f"dlq.{self.name}", "-p", 1)
+        place = {"topic": self.name, "partition": 0, "offset": 0, "group": self.name}
+        self.ok("produce", f"dlq.{self.name}", *(f"-H__dlq.errors.{name}={text}" for name, text in place.items()),
+                stdin="1\n2\n3\n4\n")
+        self.assertEqual([self.redrive("--execute") for _ in range(2)], [4, 0])
+
+    def test_a_letter_does_not_take_another_job_from_a_recreated_queue(self):
+        self.reject_three_jobs()
+        self.ok("topic", "delete", self.name)
+        self.ok("topic", "create", self.name, "-p", 1)
+        self.ok("produce", self.name, stdin="w\nx\ny\nz\n")
+        self.ok("consume", self.name, "-g", self.name, "--share", "-c", 4)
+        self.assertEqual(self.fails(1, "group", "redrive", self.name, "--execute").err.count("re-created since"), 3)
+        self.assertEqual(self.new_jobs(), [])
+
+    def test_a_job_with_a_future_timestamp_is_found(self):
+        self.ok("topic", "create", f"dlq.{self.name}", "-p", 1, "-c", "errors.deadletterqueue.group.enable=true")
+        self.ok("config", "set", "topic", self.name, "message.timestamp.after.max.ms=9000000000000")
+        self.ok("produce", self.name, "--json", stdin=json.dumps({"value": "later", "timestamp": 4_000_000_000_000}))
+        self.configure(f"errors.deadletterqueue.topic.name=dlq.{self.name}")
+        self.worker_with_all_jobs().acknowledge(ACCEPT, ACCEPT, ACCEPT, ACCEPT, REJECT)
+        self.assertEqual(self.redrive("--execute"), 1)
+
+    def test_sends_nothing_without_the_right_to_store_its_progress(self):
+        self.reject_three_jobs()
+        self.ok("acl", "add", "ANONYMOUS", "--operation", "Describe", "-g", f"moldau-redrive-{self.name}")
+        self.assertIn("allowed", self.fails(1, "group", "redrive", self.name, "--execute").err)
+        self.assertEqual(self.new_jobs(), [])
 
     def test_keeps_its_locks_while_the_pipe_is_full(self):
         self.configure("share.record.lock.duration.ms=2000")

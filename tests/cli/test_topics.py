@@ -59,6 +59,17 @@ class Topics(WithBroker):
         self.assertIn("did you mean 'retention.ms'?", done.err)
         self.assertIn(["unaltered", "1", "1"], self.ok("topic", "list").rows)
 
+    def test_a_refused_part_of_a_command_stops_the_part_that_cannot_be_undone(self):
+        self.ok("topic", "create", "checked", "-p", 2)
+        self.ok("produce", "checked", "-p", 0, stdin="a\n")
+        self.assertIn("retention.ms", self.fails(1, "topic", "alter", "checked", "-p", 3, "-c", "retention.ms=soon").err)
+        self.fails(1, "topic", "alter", "checked", "-p", 1, "-c", "retention.ms=1")
+        described, = self.ok("--output", "json", "topic", "describe", "checked").json
+        self.assertEqual((len(described["partitions"]), described["configs"].get("retention.ms")), (2, None))
+        self.assertIn("nothing was deleted", self.fails(1, "topic", "delete-records", "checked", "0:1", "1:5").err)
+        self.fails(2, "topic", "delete-records", "checked", "0:0", "0:1")
+        self.assertEqual(self.ok("consume", "checked", "-e").lines, ["a"])
+
     def test_internal_topics_are_shown_when_asked_for(self):
         self.ok("topic", "create", "read", "-p", 1)
         self.ok("consume", "read", "-g", "readers", "-o", "beginning", "-e")

@@ -5,6 +5,8 @@ A worker program responds to each command with "result" and "ok", an error, or e
 Each group reads the topic of its own name.
 """
 
+import re
+
 from access_cases import new_topic
 from testbed import install
 from testbed.java import java_command
@@ -91,7 +93,8 @@ def write_dead_letters(queues, worker):
     work(worker, "failing", "b/2", "RELEASE")
     letters = queues.tool("console-consumer", "--topic", "dlq.jobs", "--partition", "0", "--offset", "earliest",
                           "--max-messages", "2", "--formatter-property", "print.headers=true").replace("__dlq.errors.", "")
-    queues.report.check("share groups: dead letters", letters.splitlines() == [
+    letters, topic_ids = re.subn(r",topic\.id:[\w-]{22}\t", "\t", letters)
+    queues.report.check("share groups: dead letters", topic_ids == 2 and letters.splitlines() == [
         "topic:failing,partition:0,offset:0,group:failing,delivery.count:1,message:Offset rejected by client.\ta",
         "topic:failing,partition:0,offset:1,group:failing,delivery.count:2,message:Offset reached the delivery limit.\tb",
     ], letters)

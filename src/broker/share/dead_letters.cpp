@@ -46,7 +46,7 @@ class letter_batch {
   /// Without `copy` the letter has only its headers, and `remark` is added to their message. False if it doesn't fit.
   bool add(offset at, const record_view* copy, std::string_view remark = {}) {
     if (large_letter_) return false;
-    const std::array<std::pair<std::string_view, std::string>, 6> facts{{
+    const std::array<std::pair<std::string_view, std::string>, 7> facts{{
         {"__dlq.errors.topic", topic_},
         {"__dlq.errors.partition", std::to_string(key_.id.partition.value())},
         {"__dlq.errors.offset", std::to_string(at.value())},
@@ -55,6 +55,7 @@ class letter_batch {
         {"__dlq.errors.message",
          fmt::format("{}{}", range_.was_rejected ? "Offset rejected by client." : "Offset reached the delivery limit.",
                      remark)},
+        {"__dlq.errors.topic.id", key_.id.topic.to_string()},
     }};
     const record_view empty;
     const record_view& source = copy == nullptr ? empty : *copy;

@@ -1,5 +1,7 @@
 #include "cli/admin/dead_letter.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <chrono>
@@ -55,11 +57,29 @@ std::vector<header_view> job_headers(const record_view& record) {
   return out;
 }
 
-result<record_view> original_job_reader::read(const job_origin& origin, std::int64_t letter_timestamp_ms) {
-  if (find_in_last_poll(origin) == nullptr) MOLDAU_TRY(poll_from(origin));
-  const record_view* job = find_in_last_poll(origin);
+std::string_view queue_id_of_dead_letter(const record_view& letter) {
+  return letter_header(letter, "topic.id");
+}
+
+result<const record_view*> record_finder::find(const job_origin& origin) {
+  if (const record_view* const known = find_in_last_poll(origin)) return known;
+  MOLDAU_TRY(assign(origin.partition));
+  MOLDAU_TRY(consumer_->seek(origin.partition, origin.at).get());
+  if (const auto polled = poll(origin.partition); !polled && polled.error().code != errc::offset_out_of_range) {
+    return std::unexpected(polled.error());
+  }
+  return find_in_last_poll(origin);
+}
+
+result<record_view> record_finder::find_job(const record_view& letter, const job_origin& origin,
+                                            const topic_id& queue) {
+  const std::string_view named_queue = queue_id_of_dead_letter(letter);
+  if (!named_queue.empty() && named_queue != queue.to_string()) {
+    return fail(errc::not_found, "it has no copy of its job, and its queue has been re-created since");
+  }
+  MOLDAU_TRY_ASSIGN(const record_view* const job, find(origin));
   if (job == nullptr) return fail(errc::not_found, "it has no copy of its job, and the queue no longer has the job");
-  if (job->timestamp_ms > letter_timestamp_ms + letter_clock_skew_ms) {
+  if (named_queue.empty() && job->timestamp_ms > letter.timestamp_ms + letter_clock_skew_ms) {
     return fail(errc::not_found,
                 "it has no copy of its job, and the record at that offset is newer than the dead letter, as in a "
                 "re-created topic");
@@ -67,7 +87,18 @@ result<record_view> original_job_reader::read(const job_origin& origin, std::int
   return *job;
 }
 
-const record_view* original_job_reader::find_in_last_poll(const job_origin& origin) const {
+result<void> record_finder::read_all(const topic_partition& partition,
+                                     const std::function<void(const record_view&)>& visit) {
+  MOLDAU_TRY(assign(partition));
+  MOLDAU_TRY(consumer_->seek_to_beginning({partition}).get());
+  do {
+    MOLDAU_TRY(poll(partition));
+    for (const client::record_batch& batch : last_poll_.batches) std::ranges::for_each(batch.records(), visit);
+  } while (last_poll_.ends.empty());
+  return {};
+}
+
+const record_view* record_finder::find_in_last_poll(const job_origin& origin) const {
   for (const client::record_batch& batch : last_poll_.batches) {
     if (batch.topic() != origin.partition.topic || batch.partition() != origin.partition.partition) continue;
     const auto found = std::ranges::lower_bound(batch.records(), origin.at, {}, &record_view::offset);
@@ -76,20 +107,19 @@ const record_view* original_job_reader::find_in_last_poll(const job_origin& orig
   return nullptr;
 }
 
-result<void> original_job_reader::poll_from(const job_origin& origin) {
-  last_poll_ = {};
+result<void> record_finder::assign(const topic_partition& partition) {
   if (!consumer_) {
     MOLDAU_TRY_ASSIGN(auto made, client::consumer::make(options_));
     consumer_.emplace(std::move(made));
   }
-  MOLDAU_TRY(consumer_->assign(std::vector{origin.partition}).get());
-  MOLDAU_TRY(consumer_->seek(origin.partition, origin.at).get());
-  auto polled = consumer_->poll(std::chrono::milliseconds(options_.client.api_timeout_ms)).get();
-  if (!polled && polled.error().code == errc::offset_out_of_range) return {};
-  MOLDAU_TRY(polled);
-  if (polled->empty()) return fail(errc::timed_out, "the queue of a dead letter can't be read");
-  last_poll_ = *std::move(polled);
-  return {};
+  return consumer_->assign(std::vector{partition}).get();
+}
+
+result<void> record_finder::poll(const topic_partition& partition) {
+  last_poll_ = {};
+  MOLDAU_TRY_ASSIGN(last_poll_, consumer_->poll(std::chrono::milliseconds(options_.client.api_timeout_ms)).get());
+  if (!last_poll_.empty()) return {};
+  return fail(errc::timed_out, fmt::format("{}-{} can't be read", partition.topic, partition.partition.value()));
 }
 
 }  // namespace moldau::cli

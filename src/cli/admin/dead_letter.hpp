@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -27,17 +28,29 @@ struct job_origin {
 /// Without those that a dead letter adds.
 [[nodiscard]] std::vector<header_view> job_headers(const record_view& record);
 
-/// Reads the jobs of dead letters without a copy from their queues.
-class original_job_reader {
- public:
-  explicit original_job_reader(client::consumer_options options) : options_(std::move(options)) {}
+/// Empty for the letters of Apache Kafka, and of moldau 0.5 and earlier.
+[[nodiscard]] std::string_view queue_id_of_dead_letter(const record_view& letter);
 
-  /// The record is valid until the next call. Errors: `not_found` if the queue no longer has the job; the consumer's.
-  [[nodiscard]] result<record_view> read(const job_origin& origin, std::int64_t letter_timestamp_ms);
+/// Reads records by their place.
+class record_finder {
+ public:
+  /// `options` must have `offset_reset::none`.
+  explicit record_finder(client::consumer_options options) : options_(std::move(options)) {}
+
+  /// Null if the partition has no record there. The record is valid until the next call.
+  [[nodiscard]] result<const record_view*> find(const job_origin& origin);
+  /// Reads the job of a dead letter without a copy. `queue` is the id that the job's topic has now.
+  /// Errors: `not_found` if the queue no longer has the job; the consumer's.
+  [[nodiscard]] result<record_view> find_job(const record_view& letter, const job_origin& origin,
+                                             const topic_id& queue);
+  /// Passes each of a partition's records to `visit`.
+  [[nodiscard]] result<void> read_all(const topic_partition& partition,
+                                      const std::function<void(const record_view&)>& visit);
 
  private:
   [[nodiscard]] const record_view* find_in_last_poll(const job_origin& origin) const;
-  [[nodiscard]] result<void> poll_from(const job_origin& origin);
+  [[nodiscard]] result<void> assign(const topic_partition& partition);
+  [[nodiscard]] result<void> poll(const topic_partition& partition);
 
   client::consumer_options options_;
   std::optional<client::consumer> consumer_;

@@ -391,6 +391,11 @@ int group_reset(const context& in, const group_arguments& told) {
     return report_usage(
         fmt::format("group '{}' has no committed offset there, which {} would count from", id, told.to));
   }
+  for (const topic_partition& partition : *partitions) {
+    if (to->contains(partition)) continue;
+    io::note(fmt::format("partition {} of '{}' is left out: it has no committed offset to count from",
+                         partition.partition.value(), partition.topic));
+  }
   int code = exit_ok;
   std::set<topic_partition> failed;
   if (told.execute) {

@@ -78,6 +78,28 @@ std::map<std::string, std::vector<client::config_entry>> own_configs(client::adm
   return out;
 }
 
+client::outcomes<std::string> by_topic_name(const client::outcomes<client::config_resource>& all) {
+  client::outcomes<std::string> out;
+  for (const auto& [resource, outcome] : all) out[resource.name] = outcome;
+  return out;
+}
+
+/// Errors: a partition can't be reached, or ends before its offset.
+result<void> check_deletions(client::admin& admin, const std::map<topic_partition, offset>& ends) {
+  std::map<topic_partition, client::offset_spec> wanted;
+  for (const auto& [partition, end] : ends) wanted[partition] = client::offset_spec::latest();
+  MOLDAU_TRY_ASSIGN(const auto found, admin.list_offsets(std::move(wanted)).get());
+  for (const auto& [partition, latest] : found) {
+    MOLDAU_TRY(latest);
+    if (const offset end = ends.at(partition); end < offset(-1) || end > latest->offset) {
+      return fail(errc::offset_out_of_range,
+                  fmt::format("partition {} of '{}' has no offset {}: it ends at {}", partition.partition.value(),
+                              partition.topic, end.value(), latest->offset.value()));
+    }
+  }
+  return {};
+}
+
 /// Names that aren't there get the nearest one that is.
 void suggest_topic(client::admin& admin, const std::string& name) {
   const auto all = admin.list_topics().get();
@@ -274,9 +296,27 @@ int topic_alter(const context& in, const topic_arguments& told) {
       if (auto& known = all[name]; known) known = outcome;
     }
   };
+  std::map<std::string, client::new_partitions> totals;
   if (told.partitions) {
-    std::map<std::string, client::new_partitions> totals;
     for (const std::string& name : told.names) totals[name] = {.total = *told.partitions, .assignments = {}};
+  }
+  if (told.partitions && !changes.empty() && !told.validate_only) {
+    // Partitions can't be removed again, so a topic gets either both changes or none.
+    auto checked = admin->create_partitions(totals, true).get();
+    if (!checked) return report(in, checked.error(), "adding partitions");
+    const auto settings = admin->alter_configs(changes, true).get();
+    if (!settings) return report(in, settings.error(), "altering configs");
+    for (const auto& [name, outcome] : by_topic_name(*settings)) {
+      if ((*checked)[name]) (*checked)[name] = outcome;
+    }
+    std::erase_if(*checked, [](const auto& entry) { return entry.second.has_value(); });
+    for (const auto& [name, refusal] : *checked) {
+      totals.erase(name);
+      changes.erase({client::resource_type::topic, name});
+    }
+    show(*checked, {});
+  }
+  if (!totals.empty()) {
     auto warnings = service_topic_warnings(in, *admin, told.names);
     const auto done = admin->create_partitions(std::move(totals), told.validate_only).get();
     if (!done) return report(in, done.error(), "adding partitions");
@@ -292,8 +332,7 @@ int topic_alter(const context& in, const topic_arguments& told) {
     for (const auto& [topic, list] : changes) warnings[topic.name] = config_warnings(in, *admin, topic, list);
     const auto done = admin->alter_configs(std::move(changes), told.validate_only).get();
     if (!done) return report(in, done.error(), "altering configs");
-    client::outcomes<std::string> by_name;
-    for (const auto& [resource, outcome] : *done) by_name[resource.name] = outcome;
+    const client::outcomes<std::string> by_name = by_topic_name(*done);
     for (const std::string& name : changed_topics(by_name, false)) print_warnings(warnings[name]);
     show(by_name, told.validate_only ? "would configure" : "configured");
   }
@@ -315,10 +354,16 @@ int topic_delete_records(const context& in, const std::string& topic, const std:
         second.ptr != last) {
       return report_usage(fmt::format("'{}' should be partition:offset, or partition:end for everything", text));
     }
-    ends[{topic, partition_id(partition)}] = offset(end);
+    if (ends.try_emplace({topic, partition_id(partition)}, offset(end)).first->second != offset(end)) {
+      return report_usage(fmt::format("partition {} is given with two offsets", partition));
+    }
   }
   auto admin = connect(in);
   if (!admin) return report(admin.error());
+  // The brokers treat each partition by itself, so a mistake in one wouldn't stop the deletion in the others.
+  if (const auto checked = ends.size() > 1 ? check_deletions(*admin, ends) : result<void>(); !checked) {
+    return report(in, checked.error(), "nothing was deleted");
+  }
   auto warnings = service_topic_warnings(in, *admin, {topic});
   const auto done = admin->delete_records(std::move(ends)).get();
   if (!done) return report(in, done.error(), "deleting records");

@@ -118,6 +118,12 @@ void tree::add_group() {
   redrive.add_option("name", group_.names, "Share group")->required()->expected(1);
   redrive.add_option("--from", group_.dead_letter_topic, "The topic with the dead letters; by default the group's");
   redrive.add_option("-c,--count", group_.count, "Stop after this many dead letters")->check(CLI::PositiveNumber);
+  redrive.add_option("--letter", group_.letters, "Only these dead letters: partition:offset or partition:first-last")
+      ->allow_extra_args(false);
+  redrive.add_option("--since", group_.since, "Only the dead letters from this time on");
+  redrive.add_option("--until", group_.until, "Only the dead letters before this time");
+  CLI::Option* const again = redrive.add_flag("--again", group_.again, "Include those that were sent or discarded");
+  redrive.add_flag("--discard", group_.discard, "Give them up instead of sending them")->excludes(again);
   redrive.add_flag("--execute", group_.execute, "Apply the changes");
 }
 

@@ -15,6 +15,8 @@
 #include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
+#include "cli/records/consume_last.hpp"
+#include "cli/records/consume_watch.hpp"
 #include "cli/records/record_text.hpp"
 #include "cli/records/share_consume.hpp"
 #include "cli/text/timestamps.hpp"
@@ -25,7 +27,8 @@ namespace moldau::cli {
 namespace {
 
 /// Where `-o` says to begin, for each partition.
-result<std::map<topic_partition, offset>> positions(client::consumer& consumer, const std::string& from,
+result<std::map<topic_partition, offset>> positions(client::consumer& consumer, const client::consumer_options& options,
+                                                    const std::string& from,
                                                     const std::vector<topic_partition>& partitions) {
   if (from == "beginning" || from == "earliest") return consumer.beginning_offsets(partitions).get();
   if (from == "end" || from == "latest") return consumer.end_offsets(partitions).get();
@@ -47,10 +50,11 @@ result<std::map<topic_partition, offset>> positions(client::consumer& consumer, 
   std::map<topic_partition, offset> out;
   MOLDAU_TRY_ASSIGN(out, consumer.end_offsets(partitions).get());
   MOLDAU_TRY_ASSIGN(const auto begins, consumer.beginning_offsets(partitions).get());
+  if (number < 0) return find_last_records(options, begins, out, -std::max(number, -INT64_MAX));
   std::vector<std::string> moved;
   for (auto& [partition, at] : out) {
-    at = std::max(begins.at(partition), number < 0 ? at + number : std::min(at, offset(number)));
-    if (number < 0 || at == offset(number)) continue;
+    at = std::max(begins.at(partition), std::min(at, offset(number)));
+    if (at == offset(number)) continue;
     moved.push_back(
         fmt::format("partition {} of '{}' from {}", partition.partition.value(), partition.topic, at.value()));
   }
@@ -188,7 +192,8 @@ result<std::vector<topic_partition>> chosen_partitions(client::consumer& consume
 }
 
 /// A member waits for its topics and its coordinator for ever: here they must answer once.
-result<void> join(client::consumer& consumer, const consume_arguments& told, bool starts_at_end_by_default) {
+result<void> join(client::consumer& consumer, const consume_arguments& told, bool starts_at_end_by_default,
+                  member_watch& member) {
   MOLDAU_TRY_ASSIGN(const auto partitions, chosen_partitions(consumer, told));
   // Only a person needs the note, and scripts may check that standard error is empty.
   const bool may_note = starts_at_end_by_default && io::is_terminal();
@@ -199,7 +204,7 @@ result<void> join(client::consumer& consumer, const consume_arguments& told, boo
                     "the earlier ones, use a new group with -o beginning",
                     *told.group, partitions.size() - committed.size(), partitions.size()));
   }
-  return consumer.subscribe(told.topics).get();
+  return consumer.subscribe(told.topics, member.listener(consumer)).get();
 }
 
 /// Finds out why nothing comes: the client goes on trying without a word.
@@ -271,7 +276,8 @@ result<std::set<topic_partition>> leaderless_partitions(client::consumer& consum
 /// Reports partitions without a leader, and keeps them from holding the others back.
 class leader_watch {
  public:
-  leader_watch(std::string from, std::int64_t timeout_ms) : from_(std::move(from)), timeout_ms_(timeout_ms) {}
+  leader_watch(client::consumer_options options, std::string from, std::int64_t timeout_ms, skip_watch& skips)
+      : options_(std::move(options)), from_(std::move(from)), timeout_ms_(timeout_ms), skips_(skips) {}
 
   /// Assigns the partitions. Each stays paused until it has a leader that can tell where `-o` begins.
   result<void> assign(client::consumer& consumer, const std::vector<topic_partition>& partitions) {
@@ -332,30 +338,37 @@ class leader_watch {
   result<void> start_all_but(client::consumer& consumer, const std::set<topic_partition>& leaderless) {
     std::vector<topic_partition> led;
     std::ranges::set_difference(paused_, leaderless, std::back_inserter(led));
-    MOLDAU_TRY_ASSIGN(const auto begins, positions(consumer, from_, led));
+    MOLDAU_TRY_ASSIGN(const auto begins, positions(consumer, options_, from_, led));
     std::vector<async<void>> seeks;
     seeks.reserve(begins.size());
-    for (const auto& [partition, at] : begins) seeks.push_back(consumer.seek(partition, at));
+    for (const auto& [partition, at] : begins) {
+      seeks.push_back(consumer.seek(partition, at));
+      skips_.expect(partition, at);
+    }
     for (async<void>& seek : seeks) MOLDAU_TRY(std::move(seek).get());
     for (const topic_partition& partition : led) paused_.erase(partition);
     return consumer.resume(std::move(led)).get();
   }
 
+  client::consumer_options options_;
   std::string from_;
   std::int64_t timeout_ms_;
+  skip_watch& skips_;
   std::set<topic_partition> paused_;
   std::map<topic_partition, outage> missing_;
   std::int64_t due_ns_ = io::steady_ns() + interval_ns;
 };
 
 result<void> read_on(client::consumer& consumer, const consume_arguments& told, bool commits, printer& out,
-                     leader_watch& leaders, const std::atomic<bool>& interrupted) {
+                     leader_watch& leaders, member_watch& member, skip_watch& skips,
+                     const std::atomic<bool>& interrupted) {
   lookout watch;
   added_partitions added;
   std::set<topic_partition> ended;
   std::vector<topic_partition> assigned;
   while (!interrupted) {
     MOLDAU_TRY_ASSIGN(const auto got, consumer.poll(std::chrono::milliseconds(1000)).get());
+    skips.check(consumer, got);
     for (const client::record_batch& batch : got.batches) {
       MOLDAU_TRY_ASSIGN(const bool more, out.print(batch));
       if (!more) {
@@ -375,6 +388,13 @@ result<void> read_on(client::consumer& consumer, const consume_arguments& told, 
       MOLDAU_TRY(out.commit_if_it_can(consumer));
     }
     if (got.empty() && !interrupted) MOLDAU_TRY(watch.look(consumer, told.topics));
+    if (told.group && !interrupted) {
+      // The partitions stay paused while the coordinator is away.
+      if (const auto started = member.start_partitions(consumer, skips); !started && !is_passing(started.error())) {
+        return started;
+      }
+      if (got.empty()) MOLDAU_TRY(member.check_assignment(consumer, told.exit_at_end));
+    }
     if (!told.group && told.partitions.empty()) MOLDAU_TRY(added.take_up(consumer, told.topics));
     ended.insert(got.ends.begin(), got.ends.end());
     MOLDAU_TRY(leaders.check(consumer));
@@ -421,10 +441,10 @@ int consume(const context& in, const consume_arguments& told) {
           "with --group, -o must be beginning or end: it says where to start if the group has no committed offset");
     }
   }
-  // Without a group it counts only where retention has overtaken a slow reader, who goes on with what is left.
-  const bool from_end = told.group && (from == "end" || from == "latest");
-  const bool starts_at_end_by_default = !told.from && !properties->contains("auto.offset.reset");
-  properties->try_emplace("auto.offset.reset", from_end ? "latest" : "earliest");
+  const bool has_own_reset = properties->contains("auto.offset.reset");
+  const bool starts_at_end_by_default = !told.from && !has_own_reset;
+  // A reader that retention has overtaken goes on with what is left. `member_watch` finds a new group's start.
+  properties->try_emplace("auto.offset.reset", "earliest");
   auto options = client::consumer_options::from_properties(*properties);
   if (!options) return report(options.error());
   note_silence(options->client, options->client.api_timeout_ms);
@@ -442,19 +462,22 @@ int consume(const context& in, const consume_arguments& told) {
     wake.call();
   });
   if (auto opened = text.open_schemas(in); !opened) return report(opened.error());
-  auto consumer = client::consumer::make(*std::move(options));
+  auto consumer = client::consumer::make(*options);
   if (!consumer) return report(consumer.error());
   const waker::scope woken(wake, *consumer);
-  leader_watch leaders(from, in.timeout_ms);
+  skip_watch skips;
+  leader_watch leaders(*std::move(options), from, in.timeout_ms, skips);
+  member_watch member(told.group.value_or(""), !has_own_reset && (from == "end" || from == "latest"), in.timeout_ms);
   if (told.group) {
-    if (auto joined = join(*consumer, told, starts_at_end_by_default); !joined) return report(in, joined.error());
+    if (auto joined = join(*consumer, told, starts_at_end_by_default, member); !joined)
+      return report(in, joined.error());
   } else {
     const auto partitions = chosen_partitions(*consumer, told);
     if (!partitions) return report(in, partitions.error());
     if (auto assigned = leaders.assign(*consumer, *partitions); !assigned) return report(in, assigned.error());
   }
   begun = true;
-  const auto done = read_on(*consumer, told, commits, out, leaders, interrupted);
+  const auto done = read_on(*consumer, told, commits, out, leaders, member, skips, interrupted);
   static_cast<void>(io::flush_out());
   // A reader such as `head` that has seen enough is no failure.
   if (!done && done.error().code != errc::closed) return report(in, done.error(), "consuming");

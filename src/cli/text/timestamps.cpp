@@ -4,9 +4,71 @@
 
 #include <charconv>
 #include <chrono>
-#include <cstdio>
+#include <optional>
 
 namespace moldau::cli {
+
+namespace {
+
+/// Takes the parts of an ISO 8601 time from the front of a text.
+class iso_time_reader {
+ public:
+  explicit iso_time_reader(std::string_view text) : rest_(text) {}
+
+  /// Nothing unless the whole text is a time.
+  std::optional<std::int64_t> read_ms() {
+    const int year = number(4, 9999);
+    const auto month = static_cast<unsigned>(take("-") ? number(2, 12) : 0);
+    const auto day = static_cast<unsigned>(take("-") ? number(2, 31) : 0);
+    const std::chrono::year_month_day date{std::chrono::year(year), std::chrono::month(month), std::chrono::day(day)};
+    if (!date.ok()) return std::nullopt;
+    std::int64_t ms = std::chrono::milliseconds(std::chrono::sys_days(date).time_since_epoch()).count();
+    if (take("Tt ")) {
+      ms += time_of_day_ms();
+      ms -= zone_offset_ms();
+    }
+    return is_valid_ && rest_.empty() ? std::optional(ms) : std::nullopt;
+  }
+
+ private:
+  bool take(std::string_view one_of) {
+    if (rest_.empty() || !one_of.contains(rest_.front())) return false;
+    rest_.remove_prefix(1);
+    return true;
+  }
+  [[nodiscard]] bool has_digit() const { return !rest_.empty() && rest_.front() >= '0' && rest_.front() <= '9'; }
+  int number(int digits_max, int value_max) {
+    is_valid_ = is_valid_ && has_digit();
+    int out = 0;
+    for (; digits_max > 0 && has_digit(); --digits_max, rest_.remove_prefix(1)) out = out * 10 + (rest_.front() - '0');
+    is_valid_ = is_valid_ && out <= value_max;
+    return out;
+  }
+  std::int64_t time_of_day_ms() {
+    std::int64_t ms = std::int64_t{number(2, 23)} * 3'600'000;
+    if (!take(":")) return ms;
+    ms += std::int64_t{number(2, 59)} * 60'000;
+    if (!take(":")) return ms;
+    ms += std::int64_t{number(2, 60)} * 1000;
+    if (!take(".,")) return ms;
+    is_valid_ = is_valid_ && has_digit();
+    for (std::int64_t unit = 100; has_digit(); unit /= 10) ms += number(1, 9) * unit;
+    return ms;
+  }
+  std::int64_t zone_offset_ms() {
+    if (take("Zz")) return 0;
+    const bool is_west = rest_.starts_with('-');
+    if (!take("+-")) return 0;
+    std::int64_t minutes = std::int64_t{number(2, 23)} * 60;
+    if (take(":") || has_digit()) minutes += number(2, 59);
+    return (is_west ? -minutes : minutes) * 60'000;
+  }
+
+  std::string_view rest_;
+  bool is_valid_ = true;
+};
+
+}  // namespace
 
 result<std::int64_t> parse_timestamp(std::string_view text) {
   std::int64_t number = 0;
@@ -14,39 +76,9 @@ result<std::int64_t> parse_timestamp(std::string_view text) {
   if (const auto [end, code] = std::from_chars(text.data(), last, number); code == std::errc() && end == last) {
     return number;
   }
-  const auto wrong = [&] {
-    return fail(errc::invalid_argument,
-                fmt::format("'{}' isn't a time: write milliseconds since 1970, or 2026-01-31T12:00:00Z", text));
-  };
-  int year = 0;
-  unsigned month = 0;
-  unsigned day = 0;
-  unsigned hour = 0;
-  unsigned minute = 0;
-  unsigned second = 0;
-  unsigned milli = 0;
-  int date_size = 0;
-  int time_size = 0;
-  int milli_size = 0;
-  const std::string copy(text);
-  if (std::sscanf(copy.c_str(), "%4d-%2u-%2u%n", &year, &month, &day, &date_size) != 3) return wrong();
-  auto rest = std::string_view(copy).substr(static_cast<std::size_t>(date_size));
-  if (!rest.empty()) {
-    if (rest.front() != 'T' && rest.front() != ' ') return wrong();
-    if (std::sscanf(rest.data() + 1, "%2u:%2u:%2u%n", &hour, &minute, &second, &time_size) != 3) return wrong();
-    rest.remove_prefix(static_cast<std::size_t>(time_size) + 1);
-    if (rest.starts_with('.')) {
-      if (std::sscanf(rest.data(), ".%3u%n", &milli, &milli_size) != 1) return wrong();
-      for (int digits = milli_size - 1; digits < 3; ++digits) milli *= 10;
-      rest.remove_prefix(static_cast<std::size_t>(milli_size));
-    }
-    if (!rest.empty() && rest != "Z") return wrong();
-  }
-  const std::chrono::year_month_day date{std::chrono::year(year), std::chrono::month(month), std::chrono::day(day)};
-  if (!date.ok() || hour > 23 || minute > 59 || second > 60) return wrong();
-  const auto days = std::chrono::sys_days(date).time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(days).count() +
-         ((static_cast<std::int64_t>(hour) * 60 + minute) * 60 + second) * 1000 + milli;
+  if (const auto ms = iso_time_reader(text).read_ms()) return *ms;
+  return fail(errc::invalid_argument,
+              fmt::format("'{}' isn't a time: write milliseconds since 1970, or 2026-01-31T12:00:00Z", text));
 }
 
 std::string show_timestamp(std::int64_t ms) {

@@ -1,0 +1,197 @@
+#include "cli/admin/redrive_progress.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "cli/io/io_progress.hpp"
+#include "cli/text/json_text.hpp"
+
+namespace moldau::cli {
+namespace {
+
+/// Keeps a partition's record well below a megabyte.
+constexpr std::size_t redrive_ranges_max = 20'000;
+
+std::unexpected<error> progress_failure(const error& why) {
+  return fail(why.code, fmt::format("the topic {}, which remembers the letters that were sent, can't be used: {}",
+                                    redrive_progress::topic_name, why.message));
+}
+
+}  // namespace
+
+redrive_progress::redrive_progress(std::string group, const client::described_topic& letter_topic, client::admin& admin,
+                                   client::consumer& letters, client::producer& producer, record_finder& records)
+    : group_(std::move(group)),
+      letter_topic_id_(letter_topic.id.to_string()),
+      admin_(admin),
+      letters_(letters),
+      producer_(producer),
+      records_(records) {
+  for (const auto& one : letter_topic.partitions) states_[{letter_topic.name, one.id}];
+}
+
+std::string redrive_progress::key_of(const topic_partition& partition) const {
+  return fmt::format("{}:{}:{}", partition.topic, partition.partition.value(), group_);
+}
+
+result<void> redrive_progress::read_stored_states() {
+  const std::string name(topic_name);
+  MOLDAU_TRY_ASSIGN(const auto described, admin_.describe_topics({name}).get());
+  const auto& topic = described.at(name);
+  if (!topic && topic.error().code == errc::unknown_topic_or_partition) return {};
+  MOLDAU_TRY(topic);
+  has_topic_ = true;
+  std::map<std::string, std::optional<std::string>, std::less<>> texts;
+  for (const auto& [partition, state] : states_) texts[key_of(partition)];
+  MOLDAU_TRY(records_.read_all({name, partition_id(0)}, [&](const record_view& record) {
+    const auto found = texts.find(as_text(record.key.value_or(bytes_view())));
+    if (found == texts.end()) return;
+    found->second = record.value.transform([](bytes_view value) { return std::string(as_text(value)); });
+  }));
+  for (auto& [partition, state] : states_) {
+    const std::optional<std::string>& text = texts.at(key_of(partition));
+    if (!text) continue;
+    try {
+      const json stored = json::parse(*text);
+      for (const json& range : stored.at("handled")) {
+        state.handled.add(range.at(0).get<std::int64_t>(), range.at(1).get<std::int64_t>());
+      }
+      state.letter_topic_id = stored.at("topic_id").get<std::string>();
+      if (stored.contains("last_timestamp_ms"))
+        state.last_timestamp_ms = stored["last_timestamp_ms"].get<std::int64_t>();
+    } catch (const json::exception&) {
+      return fail(errc::malformed, fmt::format("its record with the key '{}' is malformed", key_of(partition)));
+    }
+  }
+  return {};
+}
+
+result<std::optional<std::int64_t>> redrive_progress::find_timestamp(const topic_partition& partition,
+                                                                     std::int64_t at) {
+  if (at < starts_.at(partition).value() || at >= ends_.at(partition).value()) return std::nullopt;
+  MOLDAU_TRY_ASSIGN(const record_view* const record, records_.find({partition, offset(at)}));
+  if (record == nullptr) return std::nullopt;
+  return record->timestamp_ms;
+}
+
+result<bool> redrive_progress::drop_replaced_offsets(const topic_partition& partition, partition_state& state) {
+  if (state.handled.end() == 0) return false;
+  const offset end = ends_.at(partition);
+  MOLDAU_TRY_ASSIGN(const auto timestamp_ms, find_timestamp(partition, state.handled.end() - 1));
+  const bool is_same_log = timestamp_ms && state.last_timestamp_ms
+                               ? timestamp_ms == state.last_timestamp_ms
+                               : state.letter_topic_id == letter_topic_id_ && state.handled.end() <= end.value();
+  if (is_same_log) return false;
+  offset first_new(0);
+  if (state.last_timestamp_ms) {
+    MOLDAU_TRY_ASSIGN(const auto newer, letters_.offsets_for_times({{partition, *state.last_timestamp_ms + 1}}).get());
+    first_new = newer.contains(partition) ? newer.at(partition) : end;
+  }
+  io::note(fmt::format("{}-{} was re-created or restored: its letters from offset {} on count as new", partition.topic,
+                       partition.partition.value(), first_new.value()));
+  state.handled.truncate(first_new.value());
+  return true;
+}
+
+result<void> redrive_progress::load() {
+  std::vector<topic_partition> partitions;
+  for (const auto& [partition, state] : states_) partitions.push_back(partition);
+  // Before the ends, which no stored progress can then exceed.
+  if (const auto read = read_stored_states(); !read) return progress_failure(read.error());
+  MOLDAU_TRY_ASSIGN(const auto committed, letters_.committed(partitions).get());
+  MOLDAU_TRY_ASSIGN(starts_, letters_.beginning_offsets(partitions).get());
+  MOLDAU_TRY_ASSIGN(ends_, letters_.end_offsets(partitions).get());
+  for (auto& [partition, state] : states_) {
+    MOLDAU_TRY_ASSIGN(const bool was_replaced, drop_replaced_offsets(partition, state));
+    const auto found = committed.find(partition);
+    if (!was_replaced && found != committed.end() && found->second.offset <= ends_.at(partition)) {
+      state.handled.add(0, found->second.offset.value());
+    }
+    const std::int64_t start = starts_.at(partition).value();
+    if (state.handled.end() > 0 && state.handled.first_missing(0) < start) {
+      io::note(fmt::format("the records of {}-{} before offset {} are deleted, with any unsent letters among them",
+                           partition.topic, partition.partition.value(), start));
+    }
+    state.handled.add(0, start);
+    MOLDAU_TRY_ASSIGN(state.last_timestamp_ms, find_timestamp(partition, state.handled.end() - 1));
+    state.letter_topic_id = letter_topic_id_;
+  }
+  return {};
+}
+
+result<void> redrive_progress::check_retention() {
+  const client::config_resource resource{.type = client::resource_type::topic, .name = std::string(topic_name)};
+  MOLDAU_TRY_ASSIGN(const auto described, admin_.describe_configs({resource}).get());
+  const auto& entries = described.at(resource);
+  // Sending letters needs no right to describe settings.
+  if (!entries) return {};
+  const auto policy = std::ranges::find(*entries, "cleanup.policy", &client::config_entry::name);
+  if (policy == entries->end() || policy->value == "compact") return {};
+  return fail(errc::invalid_config, "it needs cleanup.policy=compact, or its records would expire");
+}
+
+result<void> redrive_progress::prepare_to_save() {
+  if (has_topic_) {
+    if (const auto checked = check_retention(); !checked) return progress_failure(checked.error());
+  } else {
+    const client::new_topic topic{
+        .name = std::string(topic_name), .partitions = 1, .configs = {{"cleanup.policy", "compact"}}};
+    MOLDAU_TRY_ASSIGN(const auto created, admin_.create_topics({topic}).get());
+    const auto& outcome = created.at(topic.name);
+    if (!outcome && outcome.error().code != errc::topic_already_exists) return progress_failure(outcome.error());
+  }
+  for (const auto& [partition, state] : states_) unsaved_.insert(partition);
+  return save();
+}
+
+result<void> redrive_progress::save() {
+  std::vector<async<client::delivery>> writes;
+  std::map<topic_partition, client::committed_offset> offsets;
+  for (const topic_partition& partition : unsaved_) {
+    const partition_state& state = states_.at(partition);
+    json stored = {{"topic_id", state.letter_topic_id}, {"handled", json::array()}};
+    for (const auto& [first, end] : state.handled.ranges()) stored["handled"].push_back(json::array({first, end}));
+    if (state.last_timestamp_ms) stored["last_timestamp_ms"] = *state.last_timestamp_ms;
+    const std::string key = key_of(partition);
+    const std::string value = to_line(stored);
+    writes.push_back(producer_.send(
+        {.topic = topic_name, .partition = partition_id(0), .key = as_bytes(key), .value = as_bytes(value)}));
+    offsets[partition] = {.offset = first_unhandled(partition)};
+  }
+  for (async<client::delivery>& write : writes) {
+    if (const auto written = std::move(write).get(); !written) return progress_failure(written.error());
+  }
+  unsaved_.clear();
+  return offsets.empty() ? result<void>() : letters_.commit(std::move(offsets)).get();
+}
+
+result<void> redrive_progress::check_gaps() const {
+  for (const auto& [partition, state] : states_) {
+    if (state.handled.ranges().size() < redrive_ranges_max) continue;
+    return fail(errc::invalid_argument,
+                fmt::format("{}-{} has too many unsent letters between sent ones: give up some with --discard",
+                            partition.topic, partition.partition.value()));
+  }
+  return {};
+}
+
+offset redrive_progress::first_unhandled(const topic_partition& partition) const {
+  return offset(states_.at(partition).handled.first_missing(0));
+}
+
+bool redrive_progress::is_handled(const topic_partition& partition, offset at) const {
+  return states_.at(partition).handled.contains(at.value());
+}
+
+void redrive_progress::mark_handled(const topic_partition& partition, offset first, offset last,
+                                    std::int64_t timestamp_ms) {
+  partition_state& state = states_.at(partition);
+  if (last.value() >= state.handled.end()) state.last_timestamp_ms = timestamp_ms;
+  state.handled.add(first.value(), last.value() + 1);
+  unsaved_.insert(partition);
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,71 @@
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "cli/admin/dead_letter.hpp"
+#include "cli/admin/offset_ranges.hpp"
+#include "moldau/client/admin.hpp"
+#include "moldau/client/producer.hpp"
+
+namespace moldau::cli {
+
+/// Remembers which dead letters of a share group have been sent back or discarded.
+///
+/// A consumer group's offsets expire, and can't express a gap. So the progress is a record for each partition in a
+/// compacted topic. The consumer group `moldau-redrive-GROUP` follows it up to the first gap: earlier releases kept
+/// their progress there, and its lag shows that letters are waiting.
+class redrive_progress {
+ public:
+  static constexpr std::string_view topic_name = "moldau-redrive-progress";
+  static constexpr std::string_view group_prefix = "moldau-redrive-";
+
+  /// `letters` has that consumer group's id. The clients outlive this object.
+  redrive_progress(std::string group, const client::described_topic& letter_topic, client::admin& admin,
+                   client::consumer& letters, client::producer& producer, record_finder& records);
+
+  [[nodiscard]] result<void> load();
+  /// Creates the topic and stores the progress as it is, which shows a missing right before any job is sent.
+  [[nodiscard]] result<void> prepare_to_save();
+  [[nodiscard]] result<void> save();
+  /// Errors: further gaps might not fit into a record.
+  [[nodiscard]] result<void> check_gaps() const;
+
+  /// Each partition's end when the progress was loaded.
+  [[nodiscard]] const std::map<topic_partition, offset>& ends() const { return ends_; }
+  [[nodiscard]] offset first_unhandled(const topic_partition& partition) const;
+  [[nodiscard]] bool is_handled(const topic_partition& partition, offset at) const;
+  /// Marks the offsets from `first` to `last`. `timestamp_ms` is that of the record at `last`.
+  void mark_handled(const topic_partition& partition, offset first, offset last, std::int64_t timestamp_ms);
+
+ private:
+  struct partition_state {
+    offset_ranges handled = {};
+    /// Of the last handled record. It recognises the log after a restore, which may keep or change the topic's id.
+    std::optional<std::int64_t> last_timestamp_ms = {};
+    std::string letter_topic_id = {};
+  };
+
+  [[nodiscard]] std::string key_of(const topic_partition& partition) const;
+  [[nodiscard]] result<void> read_stored_states();
+  [[nodiscard]] result<std::optional<std::int64_t>> find_timestamp(const topic_partition& partition, std::int64_t at);
+  /// Forgets the offsets that now belong to other letters. Returns whether there were any.
+  [[nodiscard]] result<bool> drop_replaced_offsets(const topic_partition& partition, partition_state& state);
+  [[nodiscard]] result<void> check_retention();
+
+  std::string group_;
+  std::string letter_topic_id_;
+  client::admin& admin_;
+  client::consumer& letters_;
+  client::producer& producer_;
+  record_finder& records_;
+  bool has_topic_ = false;
+  std::map<topic_partition, partition_state> states_;
+  std::map<topic_partition, offset> starts_;
+  std::map<topic_partition, offset> ends_;
+  std::set<topic_partition> unsaved_;
+};
+
+}  // namespace moldau::cli
