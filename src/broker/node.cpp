@@ -34,6 +34,7 @@
 #include "broker/wiring/producer_ids.hpp"
 #include "config/memory_plan.hpp"
 #include "config/mirror_marker.hpp"
+#include "config/topic_origin.hpp"
 #include "metadata/changes.hpp"
 #include "metadata/image.hpp"
 #include "metadata/loader.hpp"
@@ -142,6 +143,7 @@ void warn_of_unknown_topic_properties(const metadata::image& image, const metada
   for (const auto& [type, topic] : changes.configs) {
     if (type != metadata::config_resource_type::topic) continue;
     for (const auto& [name, value] : image.config_of(type, topic)) {
+      if (name == config::origin_property) continue;
       if (name == config::mirror_property || config::find_topic_definition(name) != nullptr) continue;
       topics_by_property[name].push_back(topic);
     }

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <string>
@@ -14,6 +15,8 @@
 #include "broker/wiring/controller_channel.hpp"
 #include "broker/wiring/disk_watchdog.hpp"
 #include "broker/wiring/metadata_service.hpp"
+#include "broker/wiring/producer_id_range.hpp"
+#include "bytes/endian.hpp"
 #include "metadata/changes.hpp"
 #include "metadata/image.hpp"
 #include "metadata/loader.hpp"
@@ -23,6 +26,7 @@
 #include "storage/log.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/log_recovery.hpp"
+#include "wire/producer_id_floor.hpp"
 #include "wire/protocol/allocate_producer_ids_request.hpp"
 #include "wire/protocol/allocate_producer_ids_response.hpp"
 
@@ -212,6 +216,11 @@ rt::task<result<producer_ids::block>> node::allocate_producer_ids() {
   wire::protocol::allocate_producer_ids_request wanted;
   wanted.broker_id = id();
   wanted.broker_epoch = broker_epoch_;
+  producer_id lowest = choose_producer_id_floor(*view_.image, main_world().random());
+  if (applied_->accepts_older()) lowest = std::max(lowest, applied_->next_producer_id());
+  std::array<std::byte, sizeof(std::int64_t)> field{};
+  bytes::store_be(field.data(), lowest.value());
+  if (lowest > producer_id(0)) wanted.unknown_tags.push_back({.tag = wire::producer_id_floor_tag, .data = field});
   MOLDAU_CO_TRY_ASSIGN(const auto got,
                        co_await controllers_->ask<wire::protocol::allocate_producer_ids_response>(wanted));
   if (got->error_code != errc::none) co_return fail(got->error_code);

@@ -30,6 +30,13 @@ rt::task<result<std::optional<storage::timestamp_offset>>> search_all_tiers(shar
 
 }  // namespace
 
+bool may_be_unlisted(shard& at, const replica::partition& partition, offset wanted) {
+  const storage::log& log = partition.log();
+  if (wanted >= log.log_start() || !log.options().is_tiered) return false;
+  if (partition.has_remote_segments() && wanted < partition.remote()->end()) return false;
+  return at.has_remote() && at.remote().is_searching(partition);
+}
+
 rt::task<result<storage::read_result>> read_remote_records(shard& at, replica::partition& partition,
                                                            storage::read_options wanted) {
   return at.remote().read(partition, wanted, remote_fetch_deadline(at));

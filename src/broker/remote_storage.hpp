@@ -31,6 +31,8 @@ class remote_storage {
   virtual void update(replica::partition& partition) = 0;
   /// Nothing unless the partition is tiered. A follower reports only its error.
   [[nodiscard]] virtual std::optional<wire::tiering_status> status(const replica::partition& partition) const = 0;
+  /// Whether the leader has a gap between its tiers, and hasn't searched the store for its segments yet.
+  [[nodiscard]] virtual bool is_searching(const replica::partition& partition) const = 0;
 
   /// Returns whole batches in memory, from the one that holds `wanted.from`. Needs `partition.is_remote(wanted.from)`.
   [[nodiscard]] virtual rt::task<result<storage::read_result>> read(replica::partition& partition,
@@ -49,6 +51,9 @@ class remote_storage {
   /// Cancels the store's requests, and returns when no task is left.
   [[nodiscard]] virtual rt::task<void> stop() = 0;
 };
+
+/// Whether neither tier has that offset, but the store may have it in a segment that older metadata doesn't list.
+[[nodiscard]] bool may_be_unlisted(shard& at, const replica::partition& partition, offset wanted);
 
 /// These read whichever tier has the records. They wait up to `remote.fetch.max.wait.ms` for the store.
 [[nodiscard]] rt::task<result<storage::read_result>> read_remote_records(shard& at, replica::partition& partition,

@@ -7,6 +7,7 @@
 
 #include "config/mirror_marker.hpp"
 #include "config/schema_validation.hpp"
+#include "config/topic_origin.hpp"
 
 namespace moldau::config {
 namespace {
@@ -128,12 +129,14 @@ topic_config effective_topic_config(const broker_config& broker, const settings&
 
 result<void> validate_topic_config(const broker_config& broker, const settings& overrides) {
   for (const auto& [name, text] : overrides) {
-    if (find_topic_definition(name) == nullptr && name != mirror_property) {
+    if (find_topic_definition(name) == nullptr && name != mirror_property && name != origin_property) {
       return fail(errc::invalid_config, fmt::format("Unknown topic config name: {}", name));
     }
   }
   for (const auto& [name, text] : overrides) {
-    if (name != mirror_property) MOLDAU_TRY(parse_value(*find_topic_definition(name), text));
+    if (name == origin_property && !topic_origin::parse(text))
+      return fail(errc::invalid_config, "Only 'moldau mirror' and 'moldau restore' set moldau.origin.");
+    if (const definition* known = find_topic_definition(name)) MOLDAU_TRY(parse_value(*known, text));
   }
   MOLDAU_TRY(check_schema_validation_names(overrides));
   const reader in{broker, overrides};
@@ -178,13 +181,14 @@ std::vector<described_config> describe_topic(const broker_config& broker, const 
     // Kept from a newer Kafka: its type isn't known, so its value might be a secret.
     described_config entry;
     entry.name = name;
-    entry.sensitive = name != mirror_property;
+    entry.sensitive = name != mirror_property && name != origin_property;
     if (!entry.sensitive) {
       entry.value = text;
       entry.type = static_cast<std::int8_t>(value_type::string);
     }
-    entry.source = config_source::dynamic_topic;
-    entry.synonyms.push_back({name, entry.value, config_source::dynamic_topic});
+    entry.read_only = name == origin_property;
+    entry.source = entry.read_only ? config_source::default_value : config_source::dynamic_topic;
+    entry.synonyms.push_back({name, entry.value, entry.source});
     out.push_back(std::move(entry));
   }
   return out;

@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "bytes/endian.hpp"
 #include "metadata/controller.hpp"
 #include "metadata/records.hpp"
 #include "wire/arena.hpp"
@@ -16,6 +17,7 @@
 #include "wire/metadata/unfence_broker_record.hpp"
 #include "wire/metadata/unregister_broker_record.hpp"
 #include "wire/metadata/unregister_controller_record.hpp"
+#include "wire/producer_id_floor.hpp"
 #include "wire/protocol/allocate_producer_ids_request.hpp"
 #include "wire/protocol/allocate_producer_ids_response.hpp"
 #include "wire/protocol/broker_heartbeat_request.hpp"
@@ -483,7 +485,11 @@ outcome<wire::protocol::allocate_producer_ids_response> controller::allocate_pro
   wire::protocol::allocate_producer_ids_response response;
   record_list out;
   const broker_registration* broker = latest_.find_broker(request.broker_id);
-  const std::int64_t next = latest_.next_producer_id.value_or(producer_id(0)).value();
+  std::int64_t next = latest_.next_producer_id.value_or(producer_id(0)).value();
+  for (const wire::unknown_tag& field : request.unknown_tags) {
+    if (field.tag == wire::producer_id_floor_tag && field.data.size() == sizeof(next))
+      next = std::max(next, bytes::load_be<std::int64_t>(field.data.data()));
+  }
   if (broker == nullptr || broker->epoch != request.broker_epoch) {
     response.error_code = errc::stale_broker_epoch;
   } else if (next > std::numeric_limits<std::int64_t>::max() - producer_id_block) {

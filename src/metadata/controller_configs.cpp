@@ -10,6 +10,7 @@
 #include "config/definition.hpp"
 #include "config/mirror_marker.hpp"
 #include "config/topic_config.hpp"
+#include "config/topic_origin.hpp"
 #include "metadata/controller.hpp"
 #include "metadata/records.hpp"
 #include "metadata/resource_config.hpp"
@@ -249,7 +250,7 @@ outcome<Response> controller::alter_each(const Request& request, std::int64_t no
     if constexpr (std::is_same_v<Request, wire::protocol::alter_configs_request>) {
       // The older request replaces the whole set.
       for (const auto& [name, value] : latest_.config_of(resource.type, resource.name)) {
-        if (!keys.contains(name) && name != config::mirror_property)
+        if (!keys.contains(name) && name != config::mirror_property && name != config::origin_property)
           changes.push_back({.name = name, .value = std::nullopt});
       }
     }

@@ -34,6 +34,7 @@ class partition_jobs : public std::enable_shared_from_this<partition_jobs> {
   /// Starts the jobs that have something to do, or has the running ones check again.
   void start();
   [[nodiscard]] wire::tiering_status status() const;
+  [[nodiscard]] bool has_searched_in(leader_epoch epoch) const { return checked_in_ == epoch; }
 
  private:
   /// A step returns whether to go on at once.

@@ -6,6 +6,7 @@
 
 #include "broker/node.hpp"
 #include "config/memory_plan.hpp"
+#include "tiering/forgotten_segments.hpp"
 #include "tiering/garbage.hpp"
 #include "tiering/partition_jobs.hpp"
 #include "tiering/remote_reader.hpp"
@@ -40,6 +41,12 @@ class core_service final : public broker::remote_storage {
     wire::tiering_status out = found->second->status();
     if (out.error.empty()) out.error = cache_.last_error(partition.id());
     return out;
+  }
+
+  [[nodiscard]] bool is_searching(const replica::partition& partition) const override {
+    const auto found = jobs_.find(partition.id());
+    return partition.leads() && has_gap_between_tiers(partition) &&
+           (found == jobs_.end() || !found->second->has_searched_in(partition.epoch()));
   }
 
   rt::task<result<storage::read_result>> read(replica::partition& partition, storage::read_options wanted,

@@ -9,6 +9,7 @@
 #include "broker/access/authorize.hpp"
 #include "broker/access/request_quota.hpp"
 #include "broker/access/throttle.hpp"
+#include "broker/fetch_placeholders.hpp"
 #include "broker/fetch_session.hpp"
 #include "broker/fetch_watch.hpp"
 #include "broker/handlers.hpp"
@@ -22,6 +23,7 @@
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/transactions/read_end.hpp"
+#include "config/mirror_marker.hpp"
 #include "replica/partition.hpp"
 #include "rt/callback_list.hpp"
 #include "storage/log.hpp"
@@ -187,6 +189,12 @@ class fetch_call {
   /// Never waits for the object store: a download wakes the fetch when it ends.
   rt::task<void> read_remote(shard& there, replica::partition& partition, fetched_partition& one,
                              storage::read_options wanted);
+  /// Followers and a mirror's own destination client need the log as it is.
+  [[nodiscard]] bool needs_markers(shard& there, const replica::partition& partition,
+                                   const fetched_partition& one) const {
+    return !is_from_follower() && may_have_placeholders(one.records, there.image(), partition.topic()) &&
+           config::mirror_owner_of(what_.client_id).empty();
+  }
   [[nodiscard]] offset start_of(const replica::partition& partition) const {
     return is_from_follower() ? partition.intended_start() : partition.log_start();
   }
@@ -426,6 +434,11 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       .min_one_batch = ahead_bytes == 0 && allowance_bytes_ > 0,
       .upper_bound = one.seen_end,
       .may_hold_memory = may_hold_memory_};
+  if (!is_from_follower() && may_be_unlisted(there, *partition, one.fetch_offset)) {
+    // The offset is neither skipped nor out of range: the consumer waits for the search, as for a download.
+    if (level_ == replica::isolation::read_committed) one.aborted.emplace();
+    co_return;
+  }
   const bool has_remote = partition->remote() != nullptr;
   if (has_remote) {
     if (one.fetch_offset < partition->log_start()) {
@@ -489,6 +502,7 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       one.aborted = *std::move(aborted);
     }
   }
+  if (needs_markers(there, *partition, one)) one.has_more |= co_await replace_placeholders(log, one.records, wanted);
 }
 
 rt::task<void> fetch_call::read_remote(shard& there, replica::partition& partition, fetched_partition& one,
@@ -519,6 +533,8 @@ rt::task<void> fetch_call::read_remote(shard& there, replica::partition& partiti
   }
   one.records = *std::move(records);
   if (one.records.size_bytes > 0) one.has_more = true;
+  if (needs_markers(there, partition, one))
+    static_cast<void>(co_await replace_placeholders(partition.log(), one.records, wanted));
 }
 
 bool fetch_call::must_answer_now() const {

@@ -4,7 +4,7 @@
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
-#include "broker/wiring/producer_ids.hpp"
+#include "broker/wiring/producer_id_range.hpp"
 #include "wire/protocol/init_producer_id_request.hpp"
 #include "wire/protocol/init_producer_id_response.hpp"
 
@@ -45,7 +45,7 @@ rt::task<init_producer_id_response> answer_init_producer_id(shard& at, request& 
     co_return out;
   }
   node& owner = at.owner();
-  auto id = co_await at.world().call_on(0, [&] { return owner.ids().next(); });
+  auto id = co_await at.world().call_on(0, [&] { return take_producer_id(owner); });
   if (id) {
     out.producer_id = *id;
     out.producer_epoch = producer_epoch(0);

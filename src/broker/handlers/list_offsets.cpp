@@ -105,6 +105,10 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
       }
       co_return;
     case earliest:
+      if (!reader.follows && !partition->has_remote_segments() && may_be_unlisted(there, *partition, offset(0))) {
+        what.answer->error_code = unknown_yet;
+        co_return;
+      }
       found(*what.answer, partition->log_start(), -1, epoch_at(partition->log_start()));
       co_return;
     case earliest_local:

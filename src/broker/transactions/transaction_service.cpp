@@ -3,7 +3,7 @@
 #include "broker/node.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
-#include "broker/wiring/producer_ids.hpp"
+#include "broker/wiring/producer_id_range.hpp"
 #include "metadata/image.hpp"
 
 namespace moldau::broker {
@@ -94,7 +94,8 @@ rt::task<void> transaction_service::reserve_in_background() {
 rt::task<result<void>> transaction_service::reserve_producer_id() {
   if (!spare_ids_.empty()) co_return result<void>{};
   node& owner = shard_.owner();
-  MOLDAU_CO_TRY_ASSIGN(const producer_id id, co_await world_.call_on(0, [&owner] { return owner.ids().next(); }));
+  MOLDAU_CO_TRY_ASSIGN(const producer_id id,
+                       co_await world_.call_on(0, [&owner] { return broker::take_producer_id(owner); }));
   spare_ids_.push_back(id);
   co_return result<void>{};
 }

@@ -67,6 +67,8 @@ bool shows_change(const config_resource& of, const std::vector<config_entry>& en
                                                             : config_source::broker;
   if (change.what == config_change::operation::remove) return entry->source != own;
   const bool is_subtracted = change.what == config_change::operation::subtract;
+  // A copied topic's origin is described as a read-only default.
+  if (entry->is_read_only && entry->value == change.value) return true;
   if (entry->source != own && !is_subtracted) return false;
   if (!entry->value) return true;
   const std::set<std::string> shown = list_items(*entry->value);

@@ -15,6 +15,7 @@
 /// The brokers drop a group's offsets with the topic, but a sink may keep offsets in its target: in an offsets table,
 /// or as document versions. These would make it skip the new topic's first records. So the worker stores the id of the
 /// topic that each partition was last read from. When the id differs, the connector is asked to forget its offset.
+/// A mirrored or restored topic has the same records at the same offsets, so it goes by the id of its original.
 namespace moldau::connect {
 
 /// Added to the properties of `connector::alter_offsets` when the cause is a re-created topic, and not a REST request.
