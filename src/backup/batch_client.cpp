@@ -5,13 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/current_settings.hpp"
 #include "bytes/endian.hpp"
 #include "client/cluster/leader_calls.hpp"
 #include "client/runtime.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
-#include "wire/protocol/metadata_request.hpp"
-#include "wire/protocol/metadata_response.hpp"
 #include "wire/protocol/produce_request.hpp"
 #include "wire/protocol/produce_response.hpp"
 #include "wire/restored_batches.hpp"
@@ -28,6 +27,7 @@ struct batch_call {
   offset at{0};
   std::int32_t max_bytes = 0;
   shared_bytes field = {};
+  topic_id topic = {};
 };
 using call_outcomes = client::outcomes<topic_partition, fetched_batches>;
 
@@ -106,37 +106,21 @@ struct batch_client::state {
       return call.field.empty() ? send_fetch(to, of, call) : send_append(to, of, call, timeout_ms);
     };
     auto all = co_await client::ask_leaders<fetched_batches, batch_call>(cluster, {{of, call}}, send, std::move(token));
+    const client::topic_view* known = cluster->view().topic(of.topic);
+    if (all.at(of) && known != nullptr && !known->id.is_zero() && !call.topic.is_zero() && known->id != call.topic) {
+      cluster->view().drop(of.topic);
+      co_return fail(errc::unknown_topic_or_partition,
+                     fmt::format("'{}' was created again, or a broker has outdated metadata about it", of.topic));
+    }
     co_return std::move(all.at(of));
   }
-  /// Returns false if the broker doesn't respond.
-  rt::task<bool> add_topics_of(broker_id broker, topic_survey& to) {
-    const auto link = co_await cluster->broker(broker);
-    if (!link) co_return false;
-    wire::protocol::metadata_request request{.allow_auto_topic_creation = false};
-    request.topics.reset();
-    const auto response = co_await (*link)->call<wire::protocol::metadata_response>(request, {.version_min = 4});
-    if (!response) co_return false;
-    for (const auto& topic : (*response)->topics) {
-      if (!topic.name) continue;
-      topic_survey::description seen{.broker = broker, .id = topic.topic_id, .is_internal = topic.is_internal};
-      for (const auto& one : topic.partitions) seen.epochs[one.partition_index] = one.leader_epoch;
-      to.topics[std::string(*topic.name)].push_back(std::move(seen));
-    }
-    co_return true;
-  }
   rt::task<result<topic_survey>> survey_topics() {
-    topic_survey out;
     client::retry_timer timer(*cluster, options.api_timeout_ms);
     while (true) {
-      const auto listed = co_await cluster->refresh({});
-      if (listed) break;
-      if (!client::may_retry(listed.error().code) || !co_await timer.wait()) co_return std::unexpected(listed.error());
+      auto out = co_await backup::survey_topics(*cluster);
+      if (out || !client::may_retry(out.error().code)) co_return out;
+      if (!co_await timer.wait()) co_return out;
     }
-    const auto nodes = cluster->view().nodes();
-    co_await client::for_each_concurrently(nodes, [&](const auto& node) -> rt::task<void> {
-      if (!co_await add_topics_of(node.first, out)) out.silent.push_back(node.first);
-    });
-    co_return out;
   }
   result<fetched_batches> run(const topic_partition& of, const batch_call& call) {
     return time.wait(home.start<fetched_batches>([&](call_token token) { return ask(of, call, std::move(token)); }));
@@ -160,12 +144,23 @@ batch_client::~batch_client() {
   state_->home.stop();
 }
 
-result<fetched_batches> batch_client::fetch(const topic_partition& from, offset at, std::int32_t max_bytes) {
-  return state_->run(from, {.at = at, .max_bytes = max_bytes});
+result<fetched_batches> batch_client::fetch(const topic_partition& from, offset at, std::int32_t max_bytes,
+                                            topic_id topic) {
+  return state_->run(from, {.at = at, .max_bytes = max_bytes, .topic = topic});
 }
 
 result<topic_survey> batch_client::survey_topics() {
   return state_->time.wait(state_->home.start<topic_survey>([this] { return state_->survey_topics(); }));
+}
+
+result<std::vector<client::acl_binding>> batch_client::describe_acls() {
+  return state_->time.wait(state_->home.start<std::vector<client::acl_binding>>(
+      [this] { return describe_current_acls(*state_->cluster, client::persistence::until_timeout); }));
+}
+
+result<described_settings> batch_client::describe_settings(std::vector<std::string> topics) {
+  return state_->time.wait(state_->home.start<described_settings>(
+      [&] { return describe_current_settings(*state_->cluster, topics, client::persistence::until_timeout); }));
 }
 
 result<void> batch_client::append(const topic_partition& to, offset expected_end, bytes_view batches) {

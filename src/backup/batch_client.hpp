@@ -1,6 +1,8 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "backup/batches.hpp"
 #include "backup/timing.hpp"
@@ -18,12 +20,18 @@ class batch_client {
   batch_client& operator=(const batch_client&) = delete;
   ~batch_client();
 
-  /// With `read_committed`; returns at least one batch. Errors: `offset_out_of_range`; `timed_out` if none comes.
-  [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes);
+  /// With `read_committed`; returns at least one batch. Errors: `offset_out_of_range`; `timed_out` if none comes;
+  /// `unknown_topic_or_partition` if `topic` is given, and the leader that was found is that of another topic.
+  [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes,
+                                              topic_id topic = {});
   /// As wire/restored_batches.hpp says. Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
   [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
   /// Requests the metadata from every broker.
   [[nodiscard]] result<topic_survey> survey_topics();
+  /// As backup/current_settings.hpp says.
+  [[nodiscard]] result<std::vector<client::acl_binding>> describe_acls();
+  [[nodiscard]] result<client::outcomes<std::string, std::vector<client::config_entry>>> describe_settings(
+      std::vector<std::string> topics);
 
  private:
   struct state;

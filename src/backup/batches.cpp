@@ -12,8 +12,12 @@ batch_mark mark_of(const wire::batch_view& batch) {
   return {.base = batch.base_offset(), .end = batch.next_offset(), .crc = batch.crc()};
 }
 
+bool is_placeholder(const wire::batch_view& batch) {
+  return !batch.has_producer_id() && (batch.is_control() || batch.record_count() == 0);
+}
+
 bool has_lost_records(const wire::batch_view& batch) {
-  return !batch.is_legacy() && batch.record_count() <= batch.last_offset_delta();
+  return is_placeholder(batch) || (!batch.is_legacy() && batch.record_count() <= batch.last_offset_delta());
 }
 
 result<void> for_each_record(bytes_view batches, wire::codec_context& codecs,

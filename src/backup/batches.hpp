@@ -32,6 +32,9 @@ struct read_position {
 };
 
 [[nodiscard]] batch_mark mark_of(const wire::batch_view& batch);
+/// Whether a mirror or a restore wrote it in the place of dropped batches. Brokers serve such a batch as a marker
+/// without a producer id.
+[[nodiscard]] bool is_placeholder(const wire::batch_view& batch);
 /// Whether the batch has fewer records than offsets.
 [[nodiscard]] bool has_lost_records(const wire::batch_view& batch);
 

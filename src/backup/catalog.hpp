@@ -53,9 +53,11 @@ struct saved_topic {
   std::int16_t replication_factor = 1;
   /// The topic's own settings.
   std::map<std::string, std::string> settings;
-  /// The settings that decide which records are kept, also where the broker's defaults gave them.
+  /// The settings that decide which records are taken and kept, also where the broker's defaults gave them.
   std::map<std::string, std::string> retention;
   std::vector<saved_partition> partitions;
+  /// The topics that this one was copied from (config/topic_origin.hpp).
+  std::vector<topic_id> ancestors = {};
 
   /// Whether `cleanup.policy` has this word.
   [[nodiscard]] bool has_policy(std::string_view policy) const;
@@ -86,6 +88,8 @@ struct catalog {
   std::vector<client::acl_binding> acls;
   std::map<std::string, std::map<std::string, std::string>> group_settings;
   std::map<client::quota_entity, client::quota_values> quotas;
+  /// The brokers' `moldau.topic.rules.*`.
+  std::map<std::string, std::string> topic_rules;
   /// The SCRAM users with their mechanisms. No cluster gives out their keys.
   std::map<std::string, std::string> users;
   /// The things that the cluster had and the backup lacks, in words.
@@ -105,6 +109,12 @@ struct catalog {
   [[nodiscard]] const saved_partition& partition(const topic_partition& of) const;
   friend bool operator==(const catalog&, const catalog&) = default;
 };
+
+/// In `left_out`, of a backup that says nothing about the cluster's ACLs.
+inline constexpr std::string_view acls_left_out = "the ACLs (--no-acls)";
+
+/// Whether a copy gets this setting also where its source only inherits it.
+[[nodiscard]] bool is_inherited_by_copies(std::string_view setting);
 
 [[nodiscard]] std::vector<topic_partition> partitions_of(const std::map<std::string, saved_topic>& topics);
 

@@ -103,7 +103,10 @@ json topic_to_json(const saved_topic& topic) {
       partitions.back()["last_batch"] = {
           {"base", last->base.value()}, {"end", last->end.value()}, {"crc32c", last->crc}};
   }
+  json ancestors = json::array();
+  for (const topic_id& id : topic.ancestors) ancestors.push_back(id.to_string());
   return {{"id", topic.id.to_string()},
+          {"ancestors", std::move(ancestors)},
           {"replication_factor", topic.replication_factor},
           {"settings", settings_to_json(topic.settings)},
           {"retention", settings_to_json(topic.retention)},
@@ -115,6 +118,8 @@ saved_topic topic_from_json(const json& in) {
                   .replication_factor = cast_at<std::int16_t>(in, "replication_factor"),
                   .settings = settings_from_json(in.at("settings")),
                   .retention = settings_from_json(in.at("retention"))};
+  for (const json& id : list_at(in, "ancestors"))
+    out.ancestors.push_back(topic_id::parse(id.get<std::string>()).value_or(topic_id()));
   for (const json& partition : in.at("partitions")) {
     out.partitions.push_back({.start = offset(number_at(partition, "start")),
                               .end = offset(number_at(partition, "end")),
@@ -150,6 +155,7 @@ void add_settings_to_json(const catalog& from, json& to) {
     for (const auto& [kind, value] : values) texts[kind] = fmt::format("{}", value);
     to["quotas"].push_back({{"entity", std::move(parts)}, {"values", settings_to_json(texts)}});
   }
+  to["topic_rules"] = settings_to_json(from.topic_rules);
   to["users"] = settings_to_json(from.users);
   to["left_out"] = texts_to_json(from.left_out);
 }
@@ -167,6 +173,7 @@ void add_settings_from_json(const json& in, catalog& to) {
     for (const auto& [kind, text] : settings_from_json(one.at("values")))
       values[kind] = std::strtod(text.c_str(), nullptr);
   }
+  to.topic_rules = settings_from_json(list_at(in, "topic_rules"));
   to.users = settings_from_json(list_at(in, "users"));
   to.left_out = texts_at<std::vector<std::string>>(in, "left_out");
 }

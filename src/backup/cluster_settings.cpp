@@ -3,12 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
+
+#include "config/topic_rules.hpp"
 
 namespace moldau::backup {
 namespace {
 
 using client::resource_type;
+
+constexpr std::chrono::seconds single_broker_timeout(10);
 
 /// Turns a refusal, as for a lack of rights or by an old broker, into a line of `left_out`. An outage stays an error.
 result<void> note_refusal(const error& why, std::string_view part, catalog& into) {
@@ -82,10 +87,41 @@ result<void> name_broker_settings(const surroundings& with, catalog& into) {
     for (const client::config_entry& one : *entries) {
       // The controller sets this one by itself.
       if (one.name == "min.insync.replicas" && one.value == "1") continue;
+      if (one.name.starts_with(config::topic_rules_prefix)) continue;
       if (one.source == client::config_source::cluster) named.push_back(one.name);
     }
   }
   if (!named.empty()) into.left_out.push_back("the cluster-wide broker settings " + join_some(named));
+  return {};
+}
+
+/// Those that are set for the cluster, or else for one of its brokers, which may be in its file.
+result<std::map<std::string, std::string>> describe_topic_rules(const surroundings& with) {
+  MOLDAU_TRY_ASSIGN(const auto cluster, with.time.wait(with.admin.describe_cluster()));
+  MOLDAU_TRY_ASSIGN(auto described, with.wait_for_all(with.admin.describe_configs({{resource_type::broker, ""}})));
+  for (const client::cluster_node& node : cluster.nodes) {
+    const client::config_resource broker{resource_type::broker, std::to_string(node.id.value())};
+    auto own = with.wait_for_all(with.admin.describe_configs({broker}).within(single_broker_timeout));
+    // That broker may have just died.
+    if (!own && own.error().retriable() && node.id != cluster.nodes.back().id) continue;
+    MOLDAU_TRY(own);
+    described.merge(*own);
+    break;
+  }
+  std::map<std::string, std::string> out;
+  for (const auto& [resource, entries] : described) {
+    for (const client::config_entry& one : *entries) {
+      const bool is_set = one.value && one.source != client::config_source::default_value;
+      if (is_set && one.name.starts_with(config::topic_rules_prefix)) out.emplace(one.name, *one.value);
+    }
+  }
+  return out;
+}
+
+result<void> save_topic_rules(const surroundings& with, catalog& into) {
+  auto rules = describe_topic_rules(with);
+  if (!rules) return note_refusal(rules.error(), "the rules for topics", into);
+  into.topic_rules = *std::move(rules);
   return {};
 }
 
@@ -117,7 +153,51 @@ result<void> save_settings(const surroundings& with, catalog& into) {
   MOLDAU_TRY(save_group_settings(with, into));
   MOLDAU_TRY(save_quotas(with, into));
   MOLDAU_TRY(name_users(with, into));
+  MOLDAU_TRY(save_topic_rules(with, into));
   return name_broker_settings(with, into);
+}
+
+result<void> restore_topic_rules(const surroundings& with, const catalog& from) {
+  if (from.topic_rules.empty()) return {};
+  MOLDAU_TRY_ASSIGN(const auto present, describe_topic_rules(with));
+  if (present == from.topic_rules) return {};
+  std::vector<client::config_change> changes;
+  std::vector<std::string> named;
+  for (const auto& [name, value] : from.topic_rules) {
+    changes.push_back({.name = name, .value = value});
+    named.push_back(fmt::format("{}={}", name, value));
+  }
+  if (!present.empty()) {
+    with.note("this cluster keeps its own rules for topics. The backup has " + join_some(named));
+    return {};
+  }
+  const auto done = with.wait_for_all(with.admin.alter_configs({{{resource_type::broker, ""}, std::move(changes)}}));
+  if (!done) return fail(done.error().code, "the rules for topics are refused: " + done.error().message);
+  with.note("the rules for topics now apply here too: " + join_some(named));
+  return {};
+}
+
+result<void> note_extra_settings(const surroundings& with, const catalog& backup) {
+  catalog present;
+  MOLDAU_TRY(save_group_settings(with, present));
+  MOLDAU_TRY(save_quotas(with, present));
+  std::vector<std::string> extra;
+  for (const auto& [group, settings] : present.group_settings) {
+    const auto saved = backup.group_settings.find(group);
+    for (const auto& [name, value] : settings) {
+      if (saved == backup.group_settings.end() || !saved->second.contains(name))
+        extra.push_back(fmt::format("{} of the group '{}'", name, group));
+    }
+  }
+  for (const auto& [entity, values] : present.quotas) {
+    const auto saved = backup.quotas.find(entity);
+    for (const auto& [kind, value] : values) {
+      if (saved == backup.quotas.end() || !saved->second.contains(kind))
+        extra.push_back(fmt::format("the quota {} of {}", kind, describe_entity(entity)));
+    }
+  }
+  for (const std::string& one : extra) with.note(one + " stays, although the backup lacks it");
+  return {};
 }
 
 result<void> restore_group_settings(const surroundings& with, const catalog& from, bool keeps_present) {

@@ -8,6 +8,7 @@
 
 #include "backup/group_listing.hpp"
 #include "config/mirror_marker.hpp"
+#include "config/topic_origin.hpp"
 
 namespace moldau::backup {
 namespace {
@@ -15,11 +16,6 @@ namespace {
 constexpr std::chrono::seconds controller_timeout(5);
 constexpr int transaction_polls_max = 25;
 constexpr std::int64_t transaction_poll_ms = 200;
-
-bool is_retention_setting(std::string_view name) {
-  return name == "cleanup.policy" || name == "retention.ms" || name == "retention.bytes" ||
-         name == "delete.retention.ms";
-}
 
 class state_reader {
  public:
@@ -54,26 +50,33 @@ class state_reader {
   }
 
   result<void> describe_topics(const std::vector<client::listed_topic>& listed, const topic_choice& chosen) {
-    std::vector<client::config_resource> resources;
+    std::vector<std::string> names;
     for (const client::listed_topic& one : listed) {
       MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(one.name));
       if (one.is_internal || one.name == config::mirror_state_topic || !is_chosen) continue;
       out_.topics[one.name] = {.id = one.id,
                                .replication_factor = static_cast<std::int16_t>(one.replication_factor),
                                .partitions = std::vector<saved_partition>(one.partitions)};
-      resources.push_back({.name = one.name});
+      names.push_back(one.name);
     }
-    if (resources.empty()) return {};
-    MOLDAU_TRY_ASSIGN(const auto described, with_.wait_for_all(with_.admin.describe_configs(std::move(resources))));
-    for (const auto& [resource, entries] : described) {
-      saved_topic& topic = out_.topics.at(resource.name);
+    if (names.empty()) return {};
+    client::outcomes<std::string, std::vector<client::config_entry>> described;
+    MOLDAU_TRY(with_.run_each(1, [&](worker& by, std::size_t) -> result<void> {
+      MOLDAU_TRY_ASSIGN(described, by.cluster.describe_settings(names));
+      return {};
+    }));
+    for (const auto& [name, entries] : described) {
+      MOLDAU_TRY(entries);
+      saved_topic& topic = out_.topics.at(name);
       for (const client::config_entry& one : *entries) {
         // A throttle names the brokers of this cluster.
         if (!one.value || one.name.ends_with(".throttled.replicas")) continue;
         // A restored topic is no mirror.
         if (one.name == config::mirror_property) continue;
+        if (one.name == config::origin_property)
+          topic.ancestors = config::topic_origin::parse(*one.value).value_or(config::topic_origin()).ancestors;
         if (one.source == client::config_source::topic) topic.settings[one.name] = *one.value;
-        if (is_retention_setting(one.name)) topic.retention[one.name] = *one.value;
+        if (is_inherited_by_copies(one.name)) topic.retention[one.name] = *one.value;
       }
     }
     return subtract_moving_replicas();

@@ -59,14 +59,17 @@ class backup_run {
 
   result<void> describe_acls() {
     if (!options_.has_acls) {
-      out_.left_out.emplace_back("the ACLs (--no-acls)");
+      out_.left_out.emplace_back(acls_left_out);
       return {};
     }
-    auto acls = with_.time.wait(with_.admin.describe_acls());
+    const auto acls = with_.time.wait(with_.admin.describe_acls());
     if (!acls && acls.error().code == errc::security_disabled) return {};
     if (!acls) return fail(acls.error().code, acls.error().message + "; --no-acls leaves the ACLs out");
-    out_.acls = *std::move(acls);
-    return {};
+    // That broker may be cut off from its cluster.
+    return with_.run_each(1, [&](worker& by, std::size_t) -> result<void> {
+      MOLDAU_TRY_ASSIGN(out_.acls, by.cluster.describe_acls());
+      return {};
+    });
   }
 
   result<void> copy_and_commit() {

@@ -85,7 +85,7 @@ class partition_copier {
 
   /// Empty if the offset is outside the log.
   result<std::optional<fetched_batches>> fetch(offset at, std::int32_t max_bytes) {
-    auto got = by_.cluster.fetch(request_.of, at, max_bytes);
+    auto got = by_.cluster.fetch(request_.of, at, max_bytes, copy_.topic);
     if (!got && got.error().code == errc::offset_out_of_range) return std::nullopt;
     MOLDAU_TRY(got);
     has_changed_leader_ = has_changed_leader_ || (!leader_.empty() && leader_ != got->leader);

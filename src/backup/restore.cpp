@@ -5,13 +5,17 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "backup/cluster_settings.hpp"
+#include "backup/restore_acls.hpp"
 #include "backup/restore_check.hpp"
 #include "backup/restore_groups.hpp"
+#include "backup/restore_settings.hpp"
 #include "backup/topic_choice.hpp"
 #include "config/definition.hpp"
+#include "config/mirror_marker.hpp"
 #include "config/text.hpp"
 #include "config/topic_rules.hpp"
 #include "wire/record_batch.hpp"
@@ -24,26 +28,38 @@ constexpr std::size_t restore_request_bytes = 2U << 20U;
 constexpr std::int64_t full_disk_timeout_ms = 30 * 60'000;
 constexpr std::int64_t full_disk_retry_ms = 1000;
 
+void replace_setting(saved_topic& topic, const std::string& name, const std::string& value) {
+  topic.settings[name] = value;
+  if (topic.retention.contains(name)) topic.retention[name] = value;
+}
+
 class restore_run {
  public:
   restore_run(const surroundings& with, const restore_options& options) : with_(with), options_(options) {}
 
   result<catalog> run() {
     MOLDAU_TRY(choose());
-    choose_settings();
+    MOLDAU_TRY(rename_topic());
+    MOLDAU_TRY(choose_settings());
+    MOLDAU_TRY(check_rights());
     MOLDAU_TRY(check_existing_topics());
+    MOLDAU_TRY(find_unfinished_topics());
+    MOLDAU_TRY(check_group_members(with_, backup_, older_, unfinished_));
     MOLDAU_TRY(create_topics(true));
     // The ACLs come first, so that no record is ever open to more clients than it was.
-    if (!backup_.acls.empty()) MOLDAU_TRY(create_acls());
+    if (restores_acls()) MOLDAU_TRY(restore_acls(with_, backup_, older_));
     MOLDAU_TRY(create_topics(false));
-    MOLDAU_TRY(apply_settings());
+    for (const auto& [name, topic] : backup_.topics) {
+      MOLDAU_TRY(restore_topic_settings(with_, backup_, name, older_));
+      MOLDAU_TRY(record_origin(name));
+    }
     // Tiered topics may fill the disks for a while, so the others come first.
     std::ranges::sort(partitions_, {},
                       [&](const topic_partition& one) { return std::pair(is_tiered(one.topic), one); });
     MOLDAU_TRY(with_.run_each(partitions_.size(), [&](worker& by, std::size_t i) { return copy(by, partitions_[i]); }));
     // A failure of one doesn't keep the others from being restored. Quotas are last, because they slow the restore.
-    const std::array steps{restore_group_settings(with_, backup_, !options_.topics.empty()),
-                           restore_offsets(with_, backup_, older_), restore_quotas(with_, backup_)};
+    const std::array steps{restore_group_settings(with_, backup_, !options_.topics.empty()), finish_groups(),
+                           restore_topic_rules(with_, backup_), note_leftovers(), restore_quotas(with_, backup_)};
     for (const std::string& part : backup_.left_out) with_.note("not in this backup: " + part);
     std::optional<error> failure;
     for (const result<void>& step : steps) {
@@ -75,17 +91,17 @@ class restore_run {
         backup_.topics[name] = std::move(topic);
         continue;
       }
+      excluded_.insert(name);
       for (auto& [id, group] : backup_.groups) group.remove_topic(name);
     }
     std::erase_if(backup_.groups, [](const auto& one) { return one.second.topics.empty(); });
     if (!options_.has_acls || !options_.topics.empty()) backup_.acls.clear();
     if (!options_.topics.empty()) {
       backup_.quotas.clear();
+      backup_.topic_rules.clear();
       backup_.left_out.clear();
       std::erase_if(backup_.group_settings, [&](const auto& one) { return !backup_.groups.contains(one.first); });
     }
-    partitions_ = partitions_of(backup_.topics);
-    for (const topic_partition& one : partitions_) ends_[one] = offset(0);
     MOLDAU_TRY_ASSIGN(const auto stored, with_.store.list_pieces());
     for (const piece& one : backup_.pieces()) {
       if (!stored.contains(one.key))
@@ -94,7 +110,20 @@ class restore_run {
     return {};
   }
 
-  void choose_settings() {
+  result<void> rename_topic() {
+    if (options_.new_name.empty()) return {};
+    if (options_.topics.size() != 1) return fail(errc::invalid_argument, "--as needs exactly one --topic");
+    saved_topic topic = std::move(backup_.topics.begin()->second);
+    // Sinks and groups know nothing of the new name.
+    topic.id = {};
+    topic.ancestors.clear();
+    backup_.topics = {{options_.new_name, std::move(topic)}};
+    backup_.groups.clear();
+    backup_.group_settings.clear();
+    return {};
+  }
+
+  result<void> choose_settings() {
     // Such as message.format.version, which topics of Kafka 3 may have. Brokers refuse a setting that they don't know.
     std::map<std::string, std::vector<std::string>> unknown;
     for (auto& [name, topic] : backup_.topics) {
@@ -106,12 +135,35 @@ class restore_run {
         }
       }
       for (const auto& [key, value] : options_.settings) {
-        topic.settings[key] = value;
-        if (topic.retention.contains(key)) topic.retention[key] = value;
+        if (!key.contains(':')) replace_setting(topic, key, value);
       }
+    }
+    for (const auto& [key, value] : options_.settings) {
+      const std::size_t colon = key.find(':');
+      if (colon == std::string::npos) continue;
+      const auto topic = backup_.topics.find(key.substr(0, colon));
+      if (topic == backup_.topics.end())
+        return fail(errc::invalid_argument, fmt::format("--config {} names a topic that isn't restored", key));
+      replace_setting(topic->second, key.substr(colon + 1), value);
     }
     for (const auto& [key, topics] : unknown)
       with_.note(fmt::format("{} is left out of {}: Kafka 4 has no such setting", key, join_some(topics)));
+    return {};
+  }
+
+  [[nodiscard]] bool restores_acls() const {
+    return options_.has_acls && options_.topics.empty() && std::ranges::count(backup_.left_out, acls_left_out) == 0;
+  }
+
+  /// Without this check, a user who may create topics would leave empty ones behind.
+  result<void> check_rights() {
+    MOLDAU_TRY_ASSIGN(const auto cluster,
+                      with_.time.wait(with_.admin.describe_cluster({.authorized_operations = true})));
+    const auto& allowed = cluster.authorized_operations;
+    // A user who may not describe the cluster learns nothing. Alter includes that right.
+    if (std::ranges::count(allowed, client::acl_operation::alter) > 0) return {};
+    return fail(errc::cluster_authorization_failed,
+                "nothing was changed, because a restore needs the right Alter on the cluster. Run it as a super user");
   }
 
   [[nodiscard]] bool is_tiered(const std::string& topic) const {
@@ -121,11 +173,17 @@ class restore_run {
   }
 
   result<void> check_existing_topics() {
+    partitions_ = partitions_of(backup_.topics);
+    for (const topic_partition& one : partitions_) ends_[one] = offset(0);
     MOLDAU_TRY_ASSIGN(const auto listed, with_.time.wait(with_.admin.list_topics()));
     std::vector<topic_partition> present;
     for (const client::listed_topic& one : listed) {
       const auto wanted = backup_.topics.find(one.name);
-      if (wanted == backup_.topics.end()) continue;
+      if (wanted == backup_.topics.end()) {
+        const bool is_internal = one.is_internal || one.name == config::mirror_state_topic;
+        if (!is_internal && !excluded_.contains(one.name)) other_topics_.push_back(one.name);
+        continue;
+      }
       if (one.partitions > wanted->second.partitions.size()) {
         return fail(errc::topic_already_exists,
                     fmt::format("'{}' exists with {} partitions, and the backup has {}: delete the topic first",
@@ -156,11 +214,49 @@ class restore_run {
     return {};
   }
 
-  result<void> create_acls() {
-    const auto done = with_.wait_for_all(with_.admin.create_acls(backup_.acls));
-    if (done) return {};
-    return fail(done.error().code,
-                fmt::format("the backup's ACLs can't be created: {}. --no-acls leaves them out", done.error().message));
+  result<void> find_unfinished_topics() {
+    std::set<std::string> filled;
+    for (const auto& [partition, end] : ends_) {
+      if (end > offset(0)) filled.insert(partition.topic);
+    }
+    is_repeated_ = !filled.empty();
+    for (const auto& [name, group] : backup_.groups) unfinished_.insert(group.topics.begin(), group.topics.end());
+    for (const std::string& name : filled) {
+      if (!unfinished_.contains(name)) continue;
+      MOLDAU_TRY_ASSIGN(const auto origin, read_origin(with_, name));
+      if (!origin || !origin->is_unfinished) unfinished_.erase(name);
+    }
+    return {};
+  }
+
+  result<void> record_origin(const std::string& name) {
+    if (!takes_origins_) return {};
+    const saved_topic& topic = backup_.topics.at(name);
+    config::topic_origin origin{
+        .ancestors = topic.ancestors, .copied_ms = with_.time.wall_ms(), .is_unfinished = unfinished_.contains(name)};
+    origin.add_ancestor(topic.id);
+    MOLDAU_TRY_ASSIGN(takes_origins_, write_origin(with_, name, origin));
+    if (!takes_origins_) with_.note(std::string(origin_refusal_note));
+    return {};
+  }
+
+  result<void> finish_groups() {
+    const std::set<std::string> marked = unfinished_;
+    auto done = restore_offsets(with_, backup_, older_, unfinished_);
+    for (const std::string& name : marked) {
+      if (!unfinished_.contains(name)) MOLDAU_TRY(record_origin(name));
+    }
+    return done;
+  }
+
+  /// A repeated restore deletes no topics, quotas or settings of groups.
+  result<void> note_leftovers() {
+    if (!is_repeated_ || !options_.topics.empty()) return {};
+    if (backup_.selection.empty()) {
+      for (const std::string& name : other_topics_)
+        with_.note(fmt::format("the topic '{}' stays, although the backup lacks it", name));
+    }
+    return note_extra_settings(with_, backup_);
   }
 
   result<void> create_topics(bool validate_only) {
@@ -188,38 +284,6 @@ class restore_run {
                                           ? " --config replaces a setting, as in --config remote.storage.enable=false."
                                           : "";
       return fail(code, fmt::format("'{}' can't be created: {}{}", name, done.error().message, advice));
-    }
-    return {};
-  }
-
-  /// This cluster's defaults must not delete or compact records that the saved cluster kept.
-  result<void> apply_settings() {
-    for (const auto& [name, topic] : backup_.topics) {
-      // A broker knows a topic once it serves its offsets.
-      MOLDAU_TRY(list_offsets(with_, {{name, partition_id(0)}}, client::offset_spec::earliest()));
-      const client::config_resource resource{.name = name};
-      MOLDAU_TRY_ASSIGN(const auto described, with_.wait_for_all(with_.admin.describe_configs({resource})));
-      std::map<std::string, std::string> wanted = topic.retention;
-      wanted.insert(topic.settings.begin(), topic.settings.end());
-      std::vector<client::config_change> changes;
-      for (const client::config_entry& one : *described.at(resource)) {
-        const auto value = wanted.find(one.name);
-        if (value != wanted.end() && one.value != value->second)
-          changes.push_back({.name = one.name, .value = value->second});
-      }
-      if (!changes.empty()) MOLDAU_TRY(with_.wait_for_all(with_.admin.alter_configs({{resource, std::move(changes)}})));
-      const std::int64_t retention_ms = std::strtoll(wanted["retention.ms"].c_str(), nullptr, 10);
-      const auto has_expired = [&](const saved_partition& one) {
-        return !one.pieces.empty() && one.pieces.front().max_timestamp_ms >= 0 &&
-               with_.time.wall_ms() - one.pieces.front().max_timestamp_ms > retention_ms;
-      };
-      if (wanted["cleanup.policy"].contains("delete") && retention_ms >= 0 &&
-          std::ranges::any_of(topic.partitions, has_expired)) {
-        with_.note(
-            fmt::format("'{}' has records older than its retention.ms, which the brokers will delete. To keep them, "
-                        "delete the topic and restore it with --config retention.ms=-1",
-                        name));
-      }
     }
     return {};
   }
@@ -285,6 +349,14 @@ class restore_run {
   /// With their numbers of partitions.
   std::map<std::string, std::size_t> existing_;
   std::map<topic_partition, offset> ends_;
+  /// The backup's topics that weren't chosen, and the cluster's topics that the backup lacks.
+  std::set<std::string> excluded_;
+  std::vector<std::string> other_topics_;
+  /// The topics whose groups haven't got their offsets from any restore yet.
+  std::set<std::string> unfinished_;
+  /// An earlier restore has written records.
+  bool is_repeated_ = false;
+  bool takes_origins_ = true;
 };
 
 }  // namespace

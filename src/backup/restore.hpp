@@ -18,9 +18,11 @@ struct restore_options {
   std::vector<std::string> excluded;
   /// 0: each topic's own.
   std::int16_t replication_factor = 0;
-  /// They replace the saved settings of every topic.
+  /// They replace the saved settings of every topic, or with a name such as "orders:retention.ms" those of one.
   std::map<std::string, std::string> settings;
   bool has_acls = true;
+  /// Restores the only topic of `topics` under this name, without the groups' offsets.
+  std::string new_name = {};
 };
 
 /// Restores topics that are missing or empty, and continues those that an earlier restore has written. It refuses

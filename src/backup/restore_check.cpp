@@ -43,7 +43,7 @@ result<void> walk_log(worker& by, const present_partition& present, offset from,
 result<std::optional<batch_mark>> find_records(worker& by, const present_partition& present, offset from) {
   std::optional<batch_mark> out;
   MOLDAU_TRY(walk_log(by, present, from, 1, [&](const wire::batch_view& batch) {
-    if (batch.record_count() != 0) out = mark_of(batch);
+    if (batch.record_count() != 0 && !is_placeholder(batch)) out = mark_of(batch);
     return !out;
   }));
   return out;

@@ -45,28 +45,53 @@ result<bool> is_restored_offset(const surroundings& with, older_backups& older, 
   });
 }
 
-result<void> restore_group(const surroundings& with, const catalog& backup, older_backups& older,
-                           const std::string& name, const saved_group& group) {
-  auto wanted = plan_offsets(backup, group);
-  MOLDAU_TRY_ASSIGN(const auto present, read_present_offsets(with, name, group.is_share_group));
+struct offset_changes {
+  std::map<topic_partition, client::committed_offset> wanted;
+  /// The offsets that are the backup's already.
+  std::map<topic_partition, client::committed_offset> unchanged;
+  /// Counts the offsets that the group has moved itself.
   std::size_t kept = 0;
+};
+
+result<offset_changes> plan_offset_changes(const surroundings& with, const catalog& backup, older_backups& older,
+                                           const std::string& name, const std::set<std::string>& unfinished) {
+  const saved_group& group = backup.groups.at(name);
+  offset_changes out{.wanted = plan_offsets(backup, group)};
+  MOLDAU_TRY_ASSIGN(const auto present, read_present_offsets(with, name, group.is_share_group));
   for (const auto& [at, own] : present) {
-    const auto found = wanted.find(at);
-    if (found == wanted.end()) continue;
-    if (own != found->second.offset) {
-      MOLDAU_TRY_ASSIGN(const bool is_restored, is_restored_offset(with, older, name, at, own));
-      if (is_restored || own > backup.partition(at).end) continue;
-      if (own < backup.partition(at).start) {
-        found->second = {.offset = backup.partition(at).start};
-        continue;
-      }
-      ++kept;
+    const auto found = out.wanted.find(at);
+    if (found == out.wanted.end()) continue;
+    if (own == found->second.offset) {
+      out.unchanged.insert(out.wanted.extract(found));
+      continue;
     }
-    wanted.erase(found);
+    // A member that joined during a restore may have begun at the partition's end.
+    if (own > found->second.offset && unfinished.contains(at.topic)) continue;
+    MOLDAU_TRY_ASSIGN(const bool is_restored, is_restored_offset(with, older, name, at, own));
+    if (is_restored || own > backup.partition(at).end) continue;
+    if (own < backup.partition(at).start) {
+      found->second = {.offset = backup.partition(at).start};
+      continue;
+    }
+    ++out.kept;
+    out.wanted.erase(found);
   }
-  if (kept > 0) {
+  return out;
+}
+
+result<void> restore_group(const surroundings& with, const catalog& backup, older_backups& older,
+                           const std::string& name, const std::set<std::string>& unfinished) {
+  const saved_group& group = backup.groups.at(name);
+  MOLDAU_TRY_ASSIGN(offset_changes changes, plan_offset_changes(with, backup, older, name, unfinished));
+  auto& wanted = changes.wanted;
+  if (changes.kept > 0) {
     with.note(fmt::format("the group '{}' keeps its own offsets in {} partition(s), which differ from the backup's",
-                          name, kept));
+                          name, changes.kept));
+  }
+  if (!group.is_share_group && !changes.unchanged.empty()) {
+    // They would expire by the earlier restore's time. A group with members refuses this, and doesn't need it.
+    const auto renewed = with.wait_for_all(with.admin.alter_group_offsets(name, std::move(changes.unchanged)));
+    if (!renewed && renewed.error().retriable()) return std::unexpected(renewed.error());
   }
   std::vector<std::string> at_start;
   std::map<topic_partition, offset> starts;
@@ -98,17 +123,38 @@ std::map<topic_partition, client::committed_offset> plan_offsets(const catalog& 
   return out;
 }
 
-result<void> restore_offsets(const surroundings& with, const catalog& backup, older_backups& older) {
+result<void> check_group_members(const surroundings& with, const catalog& backup, older_backups& older,
+                                 const std::set<std::string>& unfinished) {
+  if (backup.groups.empty()) return {};
+  MOLDAU_TRY_ASSIGN(const auto listed, with.time.wait(with.admin.list_groups()));
+  std::vector<std::string> running;
+  for (const client::listed_group& one : listed) {
+    if (!backup.groups.contains(one.id) || one.state == "Empty" || one.state == "Dead") continue;
+    MOLDAU_TRY_ASSIGN(const offset_changes changes, plan_offset_changes(with, backup, older, one.id, unfinished));
+    if (!changes.wanted.empty()) running.push_back(fmt::format("'{}'", one.id));
+  }
+  if (running.empty()) return {};
+  return fail(errc::non_empty_group,
+              fmt::format("nothing was changed, because the offsets of a running group can't be set. Stop the members "
+                          "of {}, and run the restore again",
+                          join_some(running)));
+}
+
+result<void> restore_offsets(const surroundings& with, const catalog& backup, older_backups& older,
+                             std::set<std::string>& unfinished) {
   errc code = errc::none;
   std::vector<std::string> failures;
+  std::set<std::string> left;
   for (const auto& [name, group] : backup.groups) {
-    const auto done = restore_group(with, backup, older, name, group);
+    const auto done = restore_group(with, backup, older, name, unfinished);
     if (done) continue;
+    left.insert(group.topics.begin(), group.topics.end());
     code = done.error().code;
     failures.push_back(fmt::format("the offsets of the group '{}' can't be set: {}", name, done.error().message));
     // Each further group would wait for the same timeout.
     if (done.error().retriable()) return fail(code, join_some(failures, "; ") + ". Run the restore again");
   }
+  std::erase_if(unfinished, [&](const std::string& topic) { return !left.contains(topic); });
   if (failures.empty()) return {};
   return fail(code, join_some(failures, "; ") + ". Stop its members, and run the restore again");
 }

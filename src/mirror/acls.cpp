@@ -9,19 +9,14 @@
 #include <utility>
 #include <vector>
 
+#include "backup/current_settings.hpp"
+#include "backup/restore_acls.hpp"
+#include "mirror/acl_scope.hpp"
+
 namespace moldau::mirror {
 namespace {
 
-using acl_set = std::set<client::acl_binding>;
 using refused_acls = std::map<client::acl_binding, error>;
-
-rt::task<result<void>> store_copied_acls(state_log& log, const std::string& source_cluster, const acl_set& copied) {
-  co_return co_await log.write([&](const stored_state& state, state_changes& changes) -> result<void> {
-    const auto stored = state.copied_acls.find(source_cluster);
-    if (stored == state.copied_acls.end() || stored->second != copied) changes.set_acls(source_cluster, copied);
-    return {};
-  });
-}
 
 bool denies(const client::acl_binding& acl) {
   return acl.permission == client::acl_permission::deny;
@@ -106,26 +101,97 @@ rt::task<result<void>> create_missing_acls(site& at, const std::vector<client::a
 
 }  // namespace
 
-rt::task<result<void>> copy_acls(site& source, site& destination, state_log& log, note_sink note) {
-  const auto listed = co_await source.wait(source.admin().describe_acls());
+rt::task<result<acl_set>> find_withdrawn_acls(site& destination, acl_set copied) {
+  std::erase_if(copied, denies);
+  if (copied.empty()) co_return copied;
+  MOLDAU_CO_TRY_ASSIGN(const auto present, co_await destination.wait(destination.admin().describe_acls()));
+  for (const client::acl_binding& one : present) copied.erase(one);
+  co_return copied;
+}
+
+rt::task<result<void>> acl_copier::store_copied(const acl_set& copied) {
+  co_return co_await log_.write([&](const stored_state& state, state_changes& changes) -> result<void> {
+    if (state.promotions.size() != promotions_)
+      return fail(errc::request_timed_out, "a promotion came between, so the next round copies the ACLs");
+    const auto stored = state.copied_acls.find(source_.id());
+    if (stored == state.copied_acls.end() || stored->second != copied) changes.set_acls(source_.id(), copied);
+    return {};
+  });
+}
+
+rt::task<result<acl_set>> acl_copier::read_source(const scope& copied, client::persistence how) {
+  const auto listed = co_await backup::describe_current_acls(*source_.cluster(), how);
+  if (!listed) co_return std::unexpected(source_.named(listed.error()));
+  MOLDAU_CO_TRY_ASSIGN(const topic_filter principals, topic_filter::make({.excluded = copied.excluded_principals}));
+  acl_set kept;
+  acl_set left_out;
+  for (const client::acl_binding& one : *listed) {
+    MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, principals.includes(one.principal));
+    (is_chosen || denies(one) ? kept : left_out).insert(one);
+  }
+  for (const client::acl_binding& one : make_placeholder_acls(left_out, left_out, kept)) kept.insert(one);
+  co_return kept;
+}
+
+/// The ACLs that a mirror in the other direction keeps at the source.
+rt::task<result<acl_set>> acl_copier::read_reverse_copies() {
+  const auto read = co_await source_log_.catch_up();
+  if (!read && read.error().code == errc::topic_authorization_failed) co_return acl_set();
+  MOLDAU_CO_TRY(read);
+  const stored_state& state = source_log_.state();
+  const std::string& origin = destination_.id();
+  if (!state.links.contains(origin) || state.links.at(origin).is_promoted || !state.copied_acls.contains(origin))
+    co_return acl_set();
+  const acl_scope reverse({}, {}, state, origin, source_.id());
+  acl_set out = state.copied_acls.at(origin);
+  std::erase_if(out, [&](const auto& one) { return reverse.role_of(one) == acl_scope::role::handed_over; });
+  co_return out;
+}
+
+rt::task<result<void>> acl_copier::copy(link_record link, const topic_table& sources, client::persistence how) {
+  // Without an authorizer, there is no need to reach every broker.
+  const auto listed = co_await source_.wait(source_.admin().describe_acls());
   if (!listed && listed.error().code == errc::security_disabled) co_return result<void>();
   MOLDAU_CO_TRY(listed);
-  const acl_set wanted(listed->begin(), listed->end());
-  const auto stored = log.state().copied_acls.find(source.id());
-  acl_set copied = stored == log.state().copied_acls.end() ? acl_set() : stored->second;
-  if (wanted.empty() && copied.empty()) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await destination.wait(destination.admin().describe_acls()));
-  acl_set present(described.begin(), described.end());
+  // A reverse mirror records an ACL before it creates it, and forgets it after it has deleted it. So one of the two
+  // reads has each that the list between them has.
+  MOLDAU_CO_TRY_ASSIGN(acl_set never_created, co_await read_reverse_copies());
+  MOLDAU_CO_TRY_ASSIGN(const acl_set wanted, co_await read_source(link.copied, how));
+  MOLDAU_CO_TRY_ASSIGN(acl_set reverse_copies, co_await read_reverse_copies());
+  never_created.merge(reverse_copies);
+  never_created.merge(link.withdrawn_acls);
+
+  MOLDAU_CO_TRY(co_await log_.catch_up());
+  promotions_ = log_.state().promotions.size();
+  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(link.copied));
+  const acl_scope in_charge(std::move(chosen), sources, log_.state(), source_.id(), destination_.id());
+  const auto stored = log_.state().copied_acls.find(source_.id());
+  acl_set copied = stored == log_.state().copied_acls.end() ? acl_set() : stored->second;
   std::vector<client::acl_binding> missing;
-  std::ranges::set_difference(wanted, present, std::back_inserter(missing));
+  for (const client::acl_binding& one : wanted) {
+    MOLDAU_CO_TRY_ASSIGN(const acl_scope::role role, in_charge.role_of(one));
+    if (role == acl_scope::role::followed && !never_created.contains(one)) missing.push_back(one);
+  }
   acl_set revoked;
-  std::ranges::set_difference(copied, wanted, std::inserter(revoked, revoked.end()));
+  for (const client::acl_binding& one : copied) {
+    MOLDAU_CO_TRY_ASSIGN(const acl_scope::role role, in_charge.role_of(one));
+    if (role != acl_scope::role::handed_over && !wanted.contains(one)) revoked.insert(one);
+  }
   if (missing.empty() && revoked.empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await destination_.wait(destination_.admin().describe_acls()));
+  acl_set present(described.begin(), described.end());
+  std::erase_if(missing, [&](const auto& one) { return present.contains(one); });
+  if (missing.empty() && revoked.empty()) co_return result<void>();
+  co_return co_await apply(std::move(copied), std::move(present), wanted, std::move(missing), std::move(revoked));
+}
+
+rt::task<result<void>> acl_copier::apply(acl_set copied, acl_set present, const acl_set& wanted,
+                                         std::vector<client::acl_binding> missing, acl_set revoked) {
   // The record comes first: an ACL without one would never be revoked. The write also fences a replaced mirror.
   copied.insert(missing.begin(), missing.end());
-  MOLDAU_CO_TRY(co_await store_copied_acls(log, source.id(), copied));
+  MOLDAU_CO_TRY(co_await store_copied(copied));
   for (const client::acl_binding& one : revoked) present.erase(one);
-  const auto created = co_await create_missing_acls(destination, missing, present, note);
+  const auto created = co_await create_missing_acls(destination_, missing, present, note_);
   // A denial stays until its replacement exists. A grant is revoked in any case.
   if (!created) {
     std::ranges::copy_if(revoked, std::inserter(present, present.end()), denies);
@@ -134,16 +200,16 @@ rt::task<result<void>> copy_acls(site& source, site& destination, state_log& log
   if (revoked.empty()) co_return created;
   if (auto placeholders = make_placeholder_acls(revoked, wanted, present); !created && !placeholders.empty()) {
     copied.insert(placeholders.begin(), placeholders.end());
-    MOLDAU_CO_TRY(co_await store_copied_acls(log, source.id(), copied));
-    MOLDAU_CO_TRY(co_await destination.wait_for_all(destination.admin().create_acls(std::move(placeholders))));
+    MOLDAU_CO_TRY(co_await store_copied(copied));
+    MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().create_acls(std::move(placeholders))));
   }
   std::vector<client::acl_filter> filters;
   for (const client::acl_binding& one : revoked) {
-    filters.push_back({one.resource, one.name, one.pattern, one.principal, one.host, one.operation, one.permission});
+    filters.push_back(backup::filter_for(one));
     copied.erase(one);
   }
-  MOLDAU_CO_TRY(co_await destination.wait_for_all(destination.admin().delete_acls(std::move(filters))));
-  MOLDAU_CO_TRY(co_await store_copied_acls(log, source.id(), copied));
+  MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().delete_acls(std::move(filters))));
+  MOLDAU_CO_TRY(co_await store_copied(copied));
   co_return created;
 }
 

@@ -137,6 +137,7 @@ rt::task<void> copier::read_missing_tails() {
       if (found && owned.at(copy->name)) {
         copy->set_tail(*found, source_.world().wall_ms());
       } else {
+        if (found && owned.at(copy->name).error().code == errc::kafka_storage_error) copy->lacks_space = true;
         note_failure(*copy, found ? owned.at(copy->name).error() : found.error());
       }
     }
@@ -254,6 +255,8 @@ rt::task<std::size_t> copier::append(fetch_round& round) {
     appended_bytes += slot.field.size() - wire::restored_batches_at;
     if (!done->second) {
       copy.tail.reset();
+      copy.progress.source_end = slot.data->high_watermark;
+      copy.lacks_space = done->second.error().code == errc::kafka_storage_error;
       note_failure(copy, done->second.error());
       continue;
     }

@@ -40,7 +40,7 @@ rt::task<result<std::int64_t>> count_common(site& source, site& destination, mat
   };
   range.stops_at_difference = false;
   const auto matched = co_await match_logs(source, destination, std::move(range), count);
-  // The records behind an open transaction aren't counted as lost either.
+  // The records behind an open transaction then count as lost.
   if (!matched && matched.error().code != errc::offset_not_available) co_return std::unexpected(matched.error());
   co_return common;
 }
@@ -51,11 +51,13 @@ rt::task<result<std::optional<divergence>>> count_losses(site& destination, cons
   const auto count = [&](const record_view&) { ++out.records; };
   MOLDAU_CO_TRY_ASSIGN(const offset reached,
                        co_await scan_records(destination, of.name, std::max(from, of.now.start), count, of.now.end));
-  out.records = std::max<std::int64_t>(out.records - common, 0);
+  MOLDAU_CO_TRY_ASSIGN(const std::int64_t unstable,
+                       co_await count_all_records(destination, of.name, reached, of.now.end));
+  out.records = std::max<std::int64_t>(out.records - common, 0) + unstable;
   out.description =
       fmt::format("{} has the offsets {} to {}, {}: {} {}{} would be lost", backup::name_of(of.name), from.value(),
                   of.now.end.value() - 1, reason, out.records, out.records == 1 ? "record" : "records",
-                  reached < of.now.end ? ", and those from an open transaction on," : "");
+                  reached < of.now.end ? ", counting all from an open transaction on," : "");
   co_return out;
 }
 

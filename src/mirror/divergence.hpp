@@ -20,7 +20,7 @@ struct rejoined_partition {
 };
 
 struct divergence {
-  /// The destination's committed records from the first difference on.
+  /// The destination's committed records from the first difference on, and all from an open transaction on.
   std::int64_t records = 0;
   /// Names the partition, the offset and that count.
   std::string description;

@@ -19,7 +19,7 @@ constexpr std::size_t remembered_offsets_max = 4;
 /// A day longer than the default of `offsets.retention.minutes`.
 constexpr std::int64_t group_record_retention_ms = 8LL * 24 * 60 * 60 * 1000;
 
-rt::task<result<offset_map>> fetch_group_offsets(site& at, const std::string& group, bool is_share, bool is_stable) {
+rt::task<result<offset_map>> fetch_group_offsets(site& at, const std::string& group, bool is_share) {
   result<offset_map> out;
   if (is_share) {
     const auto starts = co_await at.wait_for_all(at.admin().share_group_offsets(group));
@@ -28,11 +28,21 @@ rt::task<result<offset_map>> fetch_group_offsets(site& at, const std::string& gr
       if (one->start) (*out)[partition] = {.offset = *one->start};
     }
   } else {
-    out = co_await client::fetch_committed(at.cluster(), group, std::nullopt, is_stable);
+    out = co_await client::fetch_committed(at.cluster(), group, std::nullopt);
     if (!out) out = std::unexpected(at.named(out.error()));
   }
   if (!out && out.error().code == errc::group_id_not_found) co_return offset_map();
   if (out) std::erase_if(*out, [](const auto& one) { return one.second.offset < offset(0); });
+  co_return out;
+}
+
+/// Waits for the group's open transactions, but only for those with offsets in these partitions.
+rt::task<result<offset_map>> fetch_stable_offsets(site& at, const std::string& group, offset_map unstable) {
+  std::vector<topic_partition> partitions;
+  for (const auto& [partition, position] : unstable) partitions.push_back(partition);
+  auto out = co_await client::fetch_committed(at.cluster(), group, std::move(partitions), true);
+  if (!out) co_return std::unexpected(at.named(out.error()));
+  std::erase_if(*out, [](const auto& one) { return one.second.offset < offset(0); });
   co_return out;
 }
 
@@ -146,16 +156,22 @@ result<void> check_unread_offsets(const group_snapshot& groups, const std::map<t
   return {};
 }
 
-rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final) {
+rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final,
+                                             topic_filter chosen_groups) {
   if (is_final) MOLDAU_CO_TRY(co_await check_coordinators(at));
   MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_groups()));
   if (is_final) MOLDAU_CO_TRY(co_await check_coordinators(at));
   group_snapshot out;
   co_await client::for_each_concurrently(listed, [&](const client::listed_group& group) -> rt::task<void> {
     const bool is_share = group.protocol_type == "share";
-    auto offsets = co_await fetch_group_offsets(at, group.id, is_share, is_final);
+    const result<bool> is_chosen = chosen_groups.includes(group.id);
+    if (!is_chosen) out.failures.push_back(is_chosen.error().message);
+    if (!is_chosen.value_or(false)) co_return;
+    auto offsets = co_await fetch_group_offsets(at, group.id, is_share);
+    if (offsets) std::erase_if(*offsets, [&](const auto& one) { return !topics.contains(one.first.topic); });
+    if (offsets && !offsets->empty() && is_final && !is_share)
+      offsets = co_await fetch_stable_offsets(at, group.id, *offsets);
     if (offsets) {
-      std::erase_if(*offsets, [&](const auto& one) { return !topics.contains(one.first.topic); });
       if (auto fitted = co_await drop_epochs(at, *offsets); !fitted) offsets = std::unexpected(fitted.error());
     }
     if (!offsets) {
@@ -166,6 +182,28 @@ rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> top
     }
   });
   co_return out;
+}
+
+rt::task<std::size_t> renew_offsets(site& destination, std::set<std::string> topics, note_sink note) {
+  if (topics.empty()) co_return 0;
+  auto read = co_await read_groups(destination, std::move(topics), false);
+  group_snapshot present = read ? *std::move(read) : group_snapshot{.failures = {read.error().message}};
+  co_await client::for_each_concurrently(present.groups, [&](const auto& group) -> rt::task<void> {
+    // The offsets of these don't expire.
+    if (group.second.is_share_group || group.second.has_members) co_return;
+    const group_plan plan{.commits = group.second.offsets};
+    client::retry_timer timer(*destination.cluster(), destination.cluster()->options().api_timeout_ms);
+    auto done = co_await commit_plan(destination, group.first, plan);
+    // A coordinator refuses the offsets until it has seen the seal.
+    while (!done && done.error().code == errc::policy_violation) {
+      if (!co_await timer.wait()) break;
+      done = co_await commit_plan(destination, group.first, plan);
+    }
+    if (!done) present.failures.push_back(fmt::format("'{}': {}", group.first, done.error().message));
+  });
+  if (!present.failures.empty())
+    note("the offsets of idle groups may expire early: " + backup::join_some(present.failures, "; "));
+  co_return present.groups.size();
 }
 
 rt::task<result<group_outcome>> write_groups(site& destination, state_log& log, const group_snapshot& from,
@@ -181,7 +219,7 @@ rt::task<result<group_outcome>> write_groups(site& destination, state_log& log, 
   };
   std::map<std::string, group_plan> plans;
   co_await client::for_each_concurrently(from.groups, [&](const auto& group) -> rt::task<void> {
-    auto present = co_await fetch_group_offsets(destination, group.first, group.second.is_share_group, false);
+    auto present = co_await fetch_group_offsets(destination, group.first, group.second.is_share_group);
     if (!present) co_return note_failure(group.first, present.error());
     offset_map wanted = group.second.offsets;
     std::erase_if(wanted, [&](const auto& one) { return !ends.contains(one.first); });

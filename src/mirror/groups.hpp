@@ -7,6 +7,7 @@
 
 #include "mirror/site.hpp"
 #include "mirror/state_log.hpp"
+#include "mirror/topics.hpp"
 
 namespace moldau::mirror {
 
@@ -23,8 +24,13 @@ struct group_snapshot {
 };
 
 /// The offsets of all consumer and share groups in these topics, without leader epochs. With `is_final`, it waits for
-/// offsets in open transactions, and fails if a coordinator is offline.
-[[nodiscard]] rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final);
+/// offsets of these topics in open transactions, and fails if a coordinator is offline.
+[[nodiscard]] rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final,
+                                                           topic_filter chosen_groups = {});
+
+/// Commits the destination's offsets in these sealed topics again, so that they expire no sooner than new ones. Returns
+/// the number of groups that have any. `note` gets a line for those that it fails for.
+[[nodiscard]] rt::task<std::size_t> renew_offsets(site& destination, std::set<std::string> topics, note_sink note);
 
 struct group_outcome {
   /// These are in use at the destination, and were left as they are.

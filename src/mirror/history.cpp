@@ -16,7 +16,7 @@ fingerprint fingerprint::of_source(const wire::batch_view& batch) {
           .max_timestamp_ms = batch.max_timestamp_ms(),
           .crc = batch.is_legacy() ? batch.crc() : bytes::crc32c(batch.payload()),
           .has_records = !batch.is_control() && batch.record_count() != 0,
-          .is_marker = batch.is_control(),
+          .is_marker = batch.is_control() && !backup::is_placeholder(batch),
           .is_whole = !is_rewritten};
 }
 

@@ -24,11 +24,14 @@ struct fetched_part {
   offset stable_end;
 };
 
-rt::task<result<fetched_part>> fetch_one(peer::connection& to, topic_partition from, offset at, bool is_scan) {
+rt::task<result<fetched_part>> fetch_one(peer::connection& to, topic_partition from, offset at, bool is_scan,
+                                         bool is_committed) {
   const std::int32_t max_bytes = is_scan ? scan_fetch_bytes : 1;
   // A tiered partition returns nothing before its download has ended.
-  wire::protocol::fetch_request request{
-      .max_wait_ms = scan_wait_ms, .min_bytes = 1, .max_bytes = max_bytes, .isolation_level = std::int8_t{is_scan}};
+  wire::protocol::fetch_request request{.max_wait_ms = scan_wait_ms,
+                                        .min_bytes = 1,
+                                        .max_bytes = max_bytes,
+                                        .isolation_level = std::int8_t{is_committed}};
   request.topics.emplace_back().topic = from.topic;
   request.topics.back().partitions.push_back(
       {.partition = from.partition, .fetch_offset = at, .partition_max_bytes = max_bytes});
@@ -39,7 +42,7 @@ rt::task<result<fetched_part>> fetch_one(peer::connection& to, topic_partition f
     co_return fail(errc::request_timed_out, "the broker has throttled a fetch");
   const auto& data = response->responses.front().partitions.front();
   if (data.error_code != errc::none) co_return std::unexpected(client::partition_error(data.error_code, from));
-  fetched_part out{batches_of(response.bytes, data), is_scan ? data.last_stable_offset : data.high_watermark};
+  fetched_part out{batches_of(response.bytes, data), is_committed ? data.last_stable_offset : data.high_watermark};
   if (!out.batches.bytes.empty() || (is_scan && at >= out.stable_end)) co_return out;
   co_return fail(errc::leader_not_available, fmt::format("partition {} of '{}' returns no records at offset {}",
                                                          from.partition.value(), from.topic, at.value()));
@@ -49,7 +52,7 @@ rt::task<result<partition_outcomes<log_tail>>> fetch_last_batches(peer::connecti
                                                                   std::map<topic_partition, log_tail> of) {
   partition_outcomes<log_tail> out;
   for (auto& [partition, tail] : of) {
-    const auto got = co_await fetch_one(to, partition, tail.end - 1, false);
+    const auto got = co_await fetch_one(to, partition, tail.end - 1, false, false);
     const auto batch = got ? wire::first_batch(got->batches.bytes) : std::unexpected(got.error());
     if (!batch) {
       out[partition] = std::unexpected(batch.error());
@@ -88,6 +91,29 @@ rt::task<result<partition_outcomes<void>>> send_appends(peer::connection& to,
     }
   }
   co_return out;
+}
+
+rt::task<result<scan_step>> scan_fetch(site& at, topic_partition of, offset from,
+                                       std::function<void(const record_view&)> visit, offset until, bool is_committed) {
+  const auto fetch =
+      [&](peer::connection& leader,
+          const std::map<topic_partition, offset>& part) -> rt::task<result<partition_outcomes<fetched_part>>> {
+    partition_outcomes<fetched_part> out;
+    out[of] = co_await fetch_one(leader, of, part.at(of), true, is_committed);
+    co_return out;
+  };
+  std::map<topic_partition, offset> asked{{of, from}};
+  const auto fetched = co_await client::ask_leaders<fetched_part, offset>(at.cluster(), std::move(asked), fetch, {});
+  const result<fetched_part>& got = fetched.at(of);
+  if (!got) co_return std::unexpected(at.named(got.error()));
+  backup::read_position position{.next = from};
+  std::vector<std::byte> batches;
+  MOLDAU_CO_TRY(backup::take_committed(got->batches, position, until, batches));
+  wire::codec_context codecs;
+  MOLDAU_CO_TRY(backup::for_each_record(batches, codecs, [&](const record_view& record) {
+    if (record.offset >= from) visit(record);
+  }));
+  co_return scan_step{.next = position.next, .is_at_end = position.next >= got->stable_end};
 }
 
 }  // namespace
@@ -175,25 +201,16 @@ backup::fetched_batches batches_of(const shared_bytes& body,
 
 rt::task<result<scan_step>> scan_once(site& at, topic_partition of, offset from,
                                       std::function<void(const record_view&)> visit, offset until) {
-  const auto fetch =
-      [&](peer::connection& leader,
-          const std::map<topic_partition, offset>& part) -> rt::task<result<partition_outcomes<fetched_part>>> {
-    partition_outcomes<fetched_part> out;
-    out[of] = co_await fetch_one(leader, of, part.at(of), true);
-    co_return out;
-  };
-  std::map<topic_partition, offset> asked{{of, from}};
-  const auto fetched = co_await client::ask_leaders<fetched_part, offset>(at.cluster(), std::move(asked), fetch, {});
-  const result<fetched_part>& got = fetched.at(of);
-  if (!got) co_return std::unexpected(at.named(got.error()));
-  backup::read_position position{.next = from};
-  std::vector<std::byte> batches;
-  MOLDAU_CO_TRY(backup::take_committed(got->batches, position, until, batches));
-  wire::codec_context codecs;
-  MOLDAU_CO_TRY(backup::for_each_record(batches, codecs, [&](const record_view& record) {
-    if (record.offset >= from) visit(record);
-  }));
-  co_return scan_step{.next = position.next, .is_at_end = position.next >= got->stable_end};
+  return scan_fetch(at, std::move(of), from, std::move(visit), until, true);
+}
+
+rt::task<result<std::int64_t>> count_all_records(site& at, topic_partition of, offset from, offset until) {
+  std::int64_t out = 0;
+  const auto count = [&out](const record_view&) { ++out; };
+  for (scan_step step{.next = from}; step.next < until && !step.is_at_end;) {
+    MOLDAU_CO_TRY_ASSIGN(step, co_await scan_fetch(at, of, step.next, count, until, false));
+  }
+  co_return out;
 }
 
 rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,

@@ -34,7 +34,8 @@ std::string format_metrics(const copier& records, const link_record& link, std::
     topic_lag& lag = topics[name.topic];
     const auto behind =
         static_cast<double>(std::max<std::int64_t>(progress.source_end.value() - progress.end.value(), 0));
-    lag.records += progress.source_end == no_offset ? unknown_lag : behind;
+    const bool is_known = progress.source_end != no_offset && (behind > 0 || progress.problem.empty());
+    lag.records += is_known ? behind : unknown_lag;
     lag.seconds = std::max(lag.seconds, seconds_since(progress.caught_up_ms, now_ms));
     lag.stuck_partitions += progress.problem.empty() ? 0 : 1;
   }

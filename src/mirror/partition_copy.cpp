@@ -55,6 +55,7 @@ void partition_copy::note_success(offset source_end, std::int64_t sent_ms) {
   progress.source_end = source_end;
   if (!progress.is_stopped) progress.problem.clear();
   failing_since_.reset();
+  lacks_space = false;
   if (goal_ && progress.end >= goal_->first) progress.caught_up_ms = std::exchange(goal_, std::nullopt)->second;
   if (progress.end >= source_end) {
     progress.caught_up_ms = sent_ms;

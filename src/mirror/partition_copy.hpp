@@ -61,11 +61,14 @@ struct partition_copy {
   bool awaits_report = false;
   /// A fetch or its append is under way.
   bool is_busy = false;
+  /// The destination has refused the last append with a storage error, as when its disk is full.
+  bool lacks_space = false;
   /// The mirror has let go of the topic.
   bool is_dropped = false;
   rt::time_point retry_at;
 
   [[nodiscard]] bool is_active() const { return !is_dropped && !progress.is_stopped; }
+  [[nodiscard]] bool is_failing() const { return failing_since_.has_value(); }
   [[nodiscard]] bool awaits_check() const { return check != nullptr && !check->has_passed; }
   /// Takes the destination's log as it was read.
   void set_tail(const log_tail& found, std::int64_t now_ms);

@@ -7,10 +7,11 @@
 #include <set>
 #include <utility>
 
+#include "backup/restore_acls.hpp"
 #include "backup/workers.hpp"
 #include "client/concurrently.hpp"
+#include "mirror/acl_scope.hpp"
 #include "mirror/acls.hpp"
-#include "mirror/current_metadata.hpp"
 #include "mirror/groups.hpp"
 #include "mirror/seal.hpp"
 #include "mirror/state_log.hpp"
@@ -26,6 +27,17 @@ std::unexpected<error> obstacle(std::string why) {
   return fail(errc::operation_not_attempted, std::move(why));
 }
 
+std::string describe_writes(const std::map<topic_partition, offset>& before,
+                            const std::map<topic_partition, offset>& now) {
+  std::vector<std::string> topics;
+  for (const auto& [partition, end] : now) {
+    const std::string name = fmt::format("'{}'", partition.topic);
+    const bool has_grown = !before.contains(partition) || before.at(partition) != end;
+    if (has_grown && (topics.empty() || topics.back() != name)) topics.push_back(name);
+  }
+  return "producers still write to the source" + (topics.empty() ? "" : ": to " + backup::join_some(topics));
+}
+
 class promotion_run {
  public:
   promotion_run(site* source, site& destination, promote_options options)
@@ -34,12 +46,15 @@ class promotion_run {
   rt::task<result<promotion_report>> run() {
     if (source_ != nullptr) options_.source_cluster = source_->id();
     MOLDAU_CO_TRY(co_await choose_topics());
+    if (!log_.exists()) MOLDAU_CO_TRY(co_await log_.create());
     if (source_ != nullptr) {
       MOLDAU_CO_TRY(co_await seal_without_lag());
     } else {
       MOLDAU_CO_TRY(co_await seal_topics(chosen_));
       tails_ = co_await sealed_.read_final_tails();
     }
+    MOLDAU_CO_TRY(co_await record_origins());
+    report_.groups = co_await renew_offsets(site_, chosen_names(), options_.note);
     MOLDAU_CO_TRY(co_await log_.write([this](const stored_state& state, state_changes& changes) -> result<void> {
       record_promotions(state, changes);
       return {};
@@ -47,6 +62,7 @@ class promotion_run {
     MOLDAU_CO_TRY(co_await seal_topics(recorded_));
     MOLDAU_CO_TRY(co_await sealed_.open());
     for (const auto& [name, topic] : recorded_) report_.topics.try_emplace(name);
+    note_shared_acls();
     co_return std::move(report_);
   }
 
@@ -54,7 +70,42 @@ class promotion_run {
   [[nodiscard]] bool is_all() const { return options_.topics.empty(); }
   [[nodiscard]] link_record link() const {
     const auto found = log_.state().links.find(options_.source_cluster);
-    return found == log_.state().links.end() ? link_record() : found->second;
+    if (found != log_.state().links.end()) return found->second;
+    // The state topic was lost, so only the markers tell what was mirrored.
+    link_record out;
+    for (const auto& [name, topic] : chosen_) out.copied.topics.push_back(name);
+    return out;
+  }
+
+  rt::task<result<void>> record_origins() {
+    result<void> out;
+    bool has_noted = false;
+    const note_sink note_once = [&](const std::string& line) {
+      if (!std::exchange(has_noted, true)) options_.note(line);
+    };
+    co_await client::for_each_concurrently(chosen_, [&](const auto& topic) -> rt::task<void> {
+      config::topic_origin origin = topic.second.origin.value_or(config::topic_origin());
+      origin.add_ancestor(topic.second.marker->source_topic);
+      origin.copied_ms = site_.world().wall_ms();
+      if (auto done = co_await write_origin(site_, topic.first, std::move(origin), note_once); !done)
+        out = std::move(done);
+    });
+    co_return out;
+  }
+
+  void note_shared_acls() const {
+    const auto copied = log_.state().copied_acls.find(options_.source_cluster);
+    if (is_all() || copied == log_.state().copied_acls.end()) return;
+    const std::set<std::string> promoted = chosen_names();
+    std::vector<std::string> shared;
+    for (const client::acl_binding& one : copied->second) {
+      const bool is_for_many = one.pattern == client::acl_pattern::prefixed || one.name == "*";
+      if (one.resource == client::acl_resource::topic && is_for_many && covers_any(one, promoted))
+        shared.push_back(backup::describe_acl(one));
+    }
+    if (shared.empty()) return;
+    options_.note("these ACLs cover promoted topics, but follow the source while they also cover a mirrored one: " +
+                  backup::join_some(shared, "; "));
   }
 
   result<void> choose_source_cluster(const topic_table& topics) {
@@ -83,7 +134,9 @@ class promotion_run {
     const stored_state& state = log_.state();
     const bool is_known =
         options_.source_cluster.empty() ? !state.links.empty() : state.links.contains(options_.source_cluster);
-    if (!is_known) co_return fail(errc::not_found, "the destination is no mirror of that cluster");
+    const auto is_copy = [this](const auto& topic) { return topic.second.mirrors(options_.source_cluster); };
+    if (!is_known && std::ranges::none_of(topics, is_copy))
+      co_return fail(errc::not_found, "the destination is no mirror of that cluster");
     chosen_.clear();
     recorded_.clear();
     for (const auto& [name, topic] : topics) {
@@ -130,7 +183,7 @@ class promotion_run {
       result<void> done;
       if (!ends) done = std::unexpected(ends.error());
       const bool is_first_look = ends && !earlier_ends;
-      if (ends && *ends != earlier_ends) done = obstacle("producers still write to the source");
+      if (ends && *ends != earlier_ends) done = obstacle(describe_writes(earlier_ends.value_or(*ends), *ends));
       earlier_ends = ends ? std::optional(*ends) : std::nullopt;
       if (done) {
         done = co_await seal_and_finish(*ends);
@@ -244,7 +297,9 @@ class promotion_run {
   }
 
   rt::task<result<void>> copy_groups(const std::map<topic_partition, offset>& ends) {
-    MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(*source_, chosen_names(), true));
+    MOLDAU_CO_TRY_ASSIGN(const topic_filter chosen_groups, topic_filter::of_groups(link().copied));
+    MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups,
+                         co_await read_groups(*source_, chosen_names(), true, chosen_groups));
     if (!groups.failures.empty()) co_return obstacle(backup::join_some(groups.failures, "; "));
     std::map<topic_partition, missing_head> heads;
     for (const auto& [partition, tail] : tails_) heads[partition] = {source_starts_.at(partition), tail->start};
@@ -266,16 +321,33 @@ class promotion_run {
     co_return result<void>();
   }
 
+  rt::task<result<void>> copy_settings() {
+    topic_table current;
+    for (const auto& [name, copy] : chosen_) current[name] = sources_.at(name);
+    MOLDAU_CO_TRY(co_await confirm_settings(*source_, current, persistence::until_timeout));
+    for (const auto& [name, topic] : current) {
+      if (topic.failure) co_return std::unexpected(*topic.failure);
+      settings_plan plan = plan_settings(topic, chosen_.at(name), log_.state().find_layout(name, source_->id()));
+      if (!plan.changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(plan.changes)));
+    }
+    co_return result<void>();
+  }
+
+  rt::task<result<void>> copy_acls() {
+    MOLDAU_CO_TRY_ASSIGN(const topic_filter mirrored, topic_filter::make(link().copied));
+    MOLDAU_CO_TRY_ASSIGN(topic_table sources, co_await describe_topics(*source_, mirrored));
+    sources.insert(sources_.begin(), sources_.end());
+    acl_copier acls(*source_, site_, log_, options_.note);
+    co_return co_await acls.copy(link(), sources, persistence::until_timeout);
+  }
+
   rt::task<result<void>> seal_and_finish(const std::map<topic_partition, offset>& ends) {
     MOLDAU_CO_TRY(co_await seal_topics(chosen_));
     tails_ = co_await sealed_.read_final_tails();
     MOLDAU_CO_TRY(client::first_failure(tails_));
-    for (const auto& [name, copy] : chosen_) {
-      settings_plan plan = plan_settings(sources_.at(name), copy);
-      if (!plan.changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(plan.changes)));
-    }
+    MOLDAU_CO_TRY(co_await copy_settings());
     const scope copied = link().copied;
-    if (copied.has_acls && !link().is_promoted) MOLDAU_CO_TRY(co_await copy_acls(*source_, site_, log_, options_.note));
+    if (copied.has_acls && !link().is_promoted) MOLDAU_CO_TRY(co_await copy_acls());
     if (copied.has_groups) MOLDAU_CO_TRY(co_await copy_groups(ends));
     std::map<topic_partition, offset> starts = source_starts_;
     std::erase_if(starts, [&](const auto& one) {
@@ -306,6 +378,7 @@ class promotion_run {
         partitions[record.partitions.size() - 1].end = record.partitions.back().end;
       }
       changes.set_promotion(name, record);
+      if (state.layouts.contains(name)) changes.set_layout(name, std::nullopt);
     }
     report_.link = link();
     if (!is_all() || options_.source_cluster.empty()) return;

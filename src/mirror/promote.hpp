@@ -25,6 +25,8 @@ struct promotion_report {
   std::map<std::string, std::vector<partition_progress>> topics;
   /// The mirror's last report.
   link_record link;
+  /// The groups that have offsets in the promoted topics.
+  std::size_t groups = 0;
 };
 
 /// Opens mirrored topics for producers. With a source, it first waits until the copies lack nothing, and copies the

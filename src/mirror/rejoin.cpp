@@ -61,6 +61,11 @@ class rejoin_run {
     for (const auto& [name, shared] : promotions_) topics.insert(name);
     MOLDAU_CO_TRY_ASSIGN(const group_snapshot groups, co_await read_groups(site_, std::move(topics), true));
     if (!groups.failures.empty()) co_return fail(errc::timed_out, backup::join_some(groups.failures, "; "));
+    MOLDAU_CO_TRY(co_await log_.write([this](const stored_state&, state_changes& changes) -> result<void> {
+      for (const auto& [name, shared] : promotions_)
+        changes.set_layout(name, layout_of(copies_.at(name), source_.id()));
+      return {};
+    }));
     std::vector<topic_id> discarded;
     for (const auto& [name, differences] : plan_.discarded) {
       discarded.push_back(copies_.at(name).id);
@@ -181,6 +186,7 @@ class rejoin_run {
       claim_offsets(name, group.offsets, site_.world().wall_ms(), state, changes);
     link_record link = state.links.contains(source_.id()) ? state.links.at(source_.id()) : link_record();
     link.is_promoted = false;
+    link.withdrawn_acls.clear();
     changes.set_link(source_.id(), link);
     // The ACLs that the source once got from here now follow it, so those that it has revoked since are deleted.
     if (const auto& theirs = source_log_.state().copied_acls; theirs.contains(site_.id())) {

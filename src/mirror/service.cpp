@@ -12,7 +12,6 @@
 #include "http/server.hpp"
 #include "mirror/acls.hpp"
 #include "mirror/copier.hpp"
-#include "mirror/current_metadata.hpp"
 #include "mirror/groups.hpp"
 #include "mirror/key_check.hpp"
 #include "mirror/metrics.hpp"
@@ -38,7 +37,8 @@ std::vector<topic_partition> names_of(const std::vector<partition_ptr>& copies) 
 
 class mirror_service {
  public:
-  mirror_service(site& source, site& destination, service_options options, topic_filter chosen)
+  mirror_service(site& source, site& destination, service_options options, topic_filter chosen,
+                 topic_filter chosen_groups)
       : source_(source),
         destination_(destination),
         options_(std::move(options)),
@@ -46,6 +46,11 @@ class mirror_service {
         copier_(source, destination, options_.bytes_per_second, options_.has_strict_history, options_.note),
         follower_(source, destination, log_, copier_,
                   {std::move(chosen), options_.copied.topics, options_.replication_factor}, options_.note),
+        acls_(source, destination, log_,
+              [this](const std::string& line) {
+                if (noted_acls_.insert(line).second) options_.note(line);
+              }),
+        chosen_groups_(std::move(chosen_groups)),
         server_(source.world(), {}),
         checkpoint_at_(source.world().now()) {}
 
@@ -53,7 +58,7 @@ class mirror_service {
     auto done = co_await start();
     if (done) done = co_await run_loops();
     if (is_listening_) co_await server_.stop();
-    if (!done && done.error().code == errc::cancelled) {
+    if (!done && done.error().code == errc::cancelled && !options_.runs_once) {
       options_.note(done.error().message);
       co_return result<void>();
     }
@@ -65,11 +70,22 @@ class mirror_service {
     // Before the claim, which ends another mirror.
     if (options_.metrics_listener) MOLDAU_CO_TRY(listen(*options_.metrics_listener));
     MOLDAU_CO_TRY(co_await log_.create());
+    MOLDAU_CO_TRY(co_await log_.catch_up());
+    MOLDAU_CO_TRY_ASSIGN(const bool is_next_wave, co_await adds_topics_to_promotion());
+    acl_set withdrawn;
+    if (is_next_wave && log_.state().copied_acls.contains(source_.id())) {
+      MOLDAU_CO_TRY_ASSIGN(withdrawn,
+                           co_await find_withdrawn_acls(destination_, log_.state().copied_acls.at(source_.id())));
+    }
     MOLDAU_CO_TRY(co_await log_.write([&](const stored_state& state, state_changes& changes) -> result<void> {
-      MOLDAU_TRY(check_link(state, false));
+      if (!is_next_wave) MOLDAU_TRY(check_link(state, false));
       const auto before = state.links.find(source_.id());
       link_ = {.owner = destination_.owner(), .copied = options_.copied, .reported_ms = source_.world().wall_ms()};
-      if (before != state.links.end()) link_.offsets_ms = before->second.offsets_ms;
+      link_.report_interval_ms = options_.commit_interval_ms;
+      if (before != state.links.end()) {
+        link_.offsets_ms = before->second.offsets_ms;
+        link_.withdrawn_acls = is_next_wave ? withdrawn : before->second.withdrawn_acls;
+      }
       changes.set_link(source_.id(), link_);
       return {};
     }));
@@ -79,7 +95,10 @@ class mirror_service {
       return allowed;
     });
     if (options_.copied.has_acls) {
-      const auto copied = co_await follow_acls();
+      // A failure to describe the topics is the first round's to report.
+      const auto sources = co_await describe_topics(source_, follower_.chosen());
+      result<void> copied;
+      if (sources) copied = co_await follow_acls(*sources);
       if (!copied && !client::may_retry(copied.error().code)) {
         co_return fail(copied.error().code,
                        fmt::format("the ACLs can't be copied: {}. --no-acls leaves them out", copied.error().message));
@@ -89,10 +108,28 @@ class mirror_service {
     co_return result<void>();
   }
 
-  rt::task<result<void>> follow_acls() {
-    return copy_acls(source_, destination_, log_, [this](const std::string& line) {
-      if (noted_acls_.insert(line).second) options_.note(line);
-    });
+  /// Whether all was promoted, and this mirror has a topic to move that the promoted one hadn't chosen or named. A
+  /// mirror that is only restarted has none.
+  rt::task<result<bool>> adds_topics_to_promotion() {
+    const auto link = log_.state().links.find(source_.id());
+    if (link == log_.state().links.end() || !link->second.is_promoted) co_return false;
+    const scope earlier = link->second.copied;
+    const scope& now = options_.copied;
+    if (now.topics == earlier.topics && now.patterns == earlier.patterns && now.excluded == earlier.excluded)
+      co_return false;
+    MOLDAU_CO_TRY_ASSIGN(const topic_filter chosen_earlier, topic_filter::make(earlier));
+    MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe_topics(source_, follower_.chosen()));
+    for (const auto& [name, topic] : sources) {
+      if (log_.state().is_promoted(name, source_.id()) || topic.mirrors(destination_.id())) continue;
+      MOLDAU_CO_TRY_ASSIGN(const bool was_chosen, chosen_earlier.includes(name));
+      if (!was_chosen || std::ranges::count(now.topics, name) > std::ranges::count(earlier.topics, name))
+        co_return true;
+    }
+    co_return false;
+  }
+
+  rt::task<result<void>> follow_acls(const topic_table& sources) {
+    return acls_.copy(link_, sources, options_.runs_once ? persistence::until_timeout : persistence::once);
   }
 
   result<void> listen(const rt::endpoint& at) {
@@ -114,7 +151,8 @@ class mirror_service {
     if (link == state.links.end()) return {};
     if (link->second.is_promoted) {
       return fail(errc::cancelled,
-                  "the destination was promoted, so this mirror writes nothing. 'moldau mirror rejoin' undoes that");
+                  "the destination was promoted, so this mirror writes nothing. 'moldau mirror rejoin' undoes that. To "
+                  "move further topics, name them with --topic");
     }
     if (!must_own || link->second.owner == destination_.owner()) return {};
     return fail(errc::fenced_instance_id, "another mirror of the same source has started, and has taken over");
@@ -130,6 +168,7 @@ class mirror_service {
     loops.spawn(follow_topics());
     loops.spawn(make_checkpoints());
     loops.spawn(report_progress());
+    loops.spawn(follow_ranges());
     loops.spawn(check_keys());
     while (!outcome_ && !options_.should_stop()) co_await source_.sleep_ms(service_poll_ms);
     end_with(options_.runs_once ? fail(errc::timed_out, "it was stopped before the copy was complete")
@@ -163,13 +202,15 @@ class mirror_service {
       if (!same && same.error().code == errc::inconsistent_cluster_id) end_with(same);
       MOLDAU_CO_TRY(same);
     }
-    result<void> acls;
-    if (options_.copied.has_acls) acls = co_await follow_acls();
-    set_problem("ACLs", acls);
     // A single run has no later round that would find the topics that a broker hides.
     const auto describe = options_.runs_once && !knows_topics_ ? describe_confirmed_topics : describe_topics;
     MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe(source_, follower_.chosen()));
+    result<void> acls;
+    if (options_.copied.has_acls) acls = co_await follow_acls(sources);
+    set_problem("ACLs", acls);
+    const auto is_promoted = [this](const auto& topic) { return log_.state().is_promoted(topic.first, source_.id()); };
     MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(sources, acls.has_value()));
+    has_only_promoted_topics_ = !sources.empty() && std::ranges::all_of(sources, is_promoted);
     for (const auto& [subject, problem] : std::map(link_.problems)) {
       if (subject.starts_with(topic_subject) && !followed.problems.contains(subject.substr(topic_subject.size())))
         set_problem(subject, {});
@@ -230,7 +271,7 @@ class mirror_service {
     const std::int64_t began_ms = source_.world().wall_ms();
     group_snapshot groups;
     if (options_.copied.has_groups) {
-      MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(source_, topics, false));
+      MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(source_, topics, false, chosen_groups_));
     }
     set_problem("brokers", co_await find_newest_leaders(source_, std::move(topics)));
     const auto source_ends =
@@ -284,18 +325,44 @@ class mirror_service {
     for (const auto& [name, copy] : copier_.partitions()) {
       if (copy->progress.is_stopped) problems.push_back(fmt::format("{} is stopped", backup::name_of(name)));
     }
+    if (has_only_promoted_topics_) problems.emplace_back("all chosen topics were promoted, so nothing was copied");
     if (problems.empty()) co_return result<void>();
     co_return fail(errc::unknown_server_error, "the copy is incomplete: " + backup::join_some(problems, "; "));
   }
 
+  /// A checkpoint needs writes, so a full destination can't wait for one.
+  [[nodiscard]] bool are_starts_overdue() const {
+    return source_.world().now() - checkpoint_at_ > trim_delay_max ||
+           std::ranges::any_of(copier_.active_partitions(),
+                               [](const partition_ptr& copy) { return copy->lacks_space; });
+  }
+
+  /// A failing copy may send no fetches, which would show the source's range.
+  rt::task<void> read_ranges_of_failing_copies() {
+    std::vector<partition_ptr> copies = copier_.active_partitions();
+    std::erase_if(copies, [](const partition_ptr& copy) { return !copy->is_failing() || copy->tail; });
+    if (copies.empty()) co_return;
+    const auto starts =
+        co_await list_offsets(source_, names_of(copies), client::offset_spec::earliest(), persistence::once);
+    const auto ends =
+        co_await list_offsets(source_, names_of(copies), client::offset_spec::latest(), persistence::once);
+    for (const partition_ptr& copy : copies) {
+      if (copy->tail) continue;
+      copy->source_start = starts.at(copy->name).value_or(copy->source_start);
+      copy->progress.source_end = ends.at(copy->name).value_or(copy->progress.source_end);
+    }
+  }
+
   rt::task<result<void>> move_starts() {
-    const bool is_overdue = source_.world().now() - checkpoint_at_ > trim_delay_max;
+    const bool is_overdue = are_starts_overdue();
     const std::vector<partition_ptr> copies = copier_.active_partitions();
     std::map<topic_partition, offset> starts;
     for (const partition_ptr& copy : copies) {
-      if (!copy->tail) continue;
-      const offset start = std::min(is_overdue ? copy->source_start : copy->wanted_start, copy->tail->end);
-      if (start > copy->tail->start) starts[copy->name] = start;
+      // A copy whose appends fail has no tail.
+      if (!copy->tail && !is_overdue) continue;
+      const log_tail known = copy->tail.value_or(log_tail{.end = copy->progress.end});
+      const offset start = std::min(is_overdue ? copy->source_start : copy->wanted_start, known.end);
+      if (start > known.start) starts[copy->name] = start;
     }
     if (starts.empty()) co_return result<void>();
     MOLDAU_CO_TRY_ASSIGN(auto moved, co_await destination_.wait(destination_.admin().delete_records(starts)));
@@ -349,7 +416,18 @@ class mirror_service {
 
   rt::task<void> report_progress() {
     while (co_await source_.sleep_ms(options_.commit_interval_ms)) {
-      set_problem("reports", co_await report());
+      const auto reported = co_await report();
+      set_problem("reports", reported);
+      // The copies' markers and logs hold what the mirror needs to go on.
+      if (!reported && reported.error().code == errc::unknown_topic_or_partition)
+        static_cast<void>(co_await log_.create());
+    }
+  }
+
+  /// Apart from the reports, which wait while the destination takes no writes.
+  rt::task<void> follow_ranges() {
+    while (co_await source_.sleep_ms(options_.commit_interval_ms)) {
+      co_await read_ranges_of_failing_copies();
       set_problem("start offsets", co_await move_starts());
       co_await check_ends();
     }
@@ -382,6 +460,8 @@ class mirror_service {
   state_log log_;
   copier copier_;
   topic_follower follower_;
+  acl_copier acls_;
+  topic_filter chosen_groups_;
   http::server server_;
   link_record link_;
   std::set<std::string> noted_acls_;
@@ -390,6 +470,7 @@ class mirror_service {
   std::optional<result<void>> outcome_;
   int new_topic_rounds_ = 0;
   bool knows_topics_ = false;
+  bool has_only_promoted_topics_ = false;
   bool is_listening_ = false;
 };
 
@@ -397,7 +478,8 @@ class mirror_service {
 
 rt::task<result<void>> run_service(site& source, site& destination, service_options options) {
   MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(options.copied));
-  mirror_service service(source, destination, std::move(options), std::move(chosen));
+  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen_groups, topic_filter::of_groups(options.copied));
+  mirror_service service(source, destination, std::move(options), std::move(chosen), std::move(chosen_groups));
   co_return co_await service.run();
 }
 

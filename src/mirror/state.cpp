@@ -49,14 +49,16 @@ void from_json(const nlohmann::json& from, log_tail& tail) {
   if (from.contains("last")) tail.last = from.at("last").get<fingerprint>();
 }
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, excluded, has_groups, has_acls)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, excluded, has_groups, has_acls, groups,
+                                                excluded_groups, excluded_principals)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(link_record, owner, copied, is_promoted, reported_ms, offsets_ms,
-                                                problems, kept_groups)
+                                                problems, kept_groups, report_interval_ms, withdrawn_acls)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(partition_progress, end, source_end, caught_up_ms, needs_key_check,
                                                 is_stopped, problem, is_unconfirmed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_progress, id, partitions)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(promotion, source_cluster, source_topic, id, time_ms, partitions)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(written_offsets, time_ms, by_partition)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_layout, source_cluster, replicas, settings)
 
 namespace {
 
@@ -85,6 +87,7 @@ result<void> stored_state::apply(std::string_view key, std::optional<std::string
     if (kind == "acls") apply_state_value(copied_acls, name, value);
     if (kind == "topic") apply_state_value(topics, name, value);
     if (kind == "promoted") apply_state_value(promotions, name, value);
+    if (kind == "layout") apply_state_value(layouts, name, value);
     if (kind == "group") apply_state_value(groups, name, value);
   } catch (const std::exception& why) {
     return fail(errc::corrupt_message, fmt::format("the mirror's record '{}' can't be read: {}", key, why.what()));
@@ -100,6 +103,15 @@ const topic_progress* stored_state::find_progress(const std::string& topic, topi
 bool stored_state::is_promoted(const std::string& topic, const std::string& source_cluster) const {
   const auto found = promotions.find(topic);
   return found != promotions.end() && found->second.source_cluster == source_cluster;
+}
+
+const topic_layout* stored_state::find_layout(const std::string& topic, const std::string& source_cluster) const {
+  const auto found = layouts.find(topic);
+  return found != layouts.end() && found->second.source_cluster == source_cluster ? &found->second : nullptr;
+}
+
+void state_changes::set_layout(const std::string& topic, const std::optional<topic_layout>& value) {
+  records["layout/" + topic] = value ? std::optional(encode_state_value(*value)) : std::nullopt;
 }
 
 void state_changes::set_link(const std::string& source_cluster, const link_record& value) {

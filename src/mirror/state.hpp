@@ -21,6 +21,11 @@ struct scope {
   std::vector<std::string> excluded = {};
   bool has_groups = true;
   bool has_acls = true;
+  /// Patterns. Without any that choose, it takes all groups.
+  std::vector<std::string> groups = {};
+  std::vector<std::string> excluded_groups = {};
+  /// Patterns of principals whose grants are left out. Their denials are copied.
+  std::vector<std::string> excluded_principals = {};
 };
 
 /// The mirror from one source cluster. Times are milliseconds since 1970, or -1 for never.
@@ -37,6 +42,9 @@ struct link_record {
   std::map<std::string, std::string> problems;
   /// The groups that are in use at the destination, and keep their own offsets.
   std::set<std::string> kept_groups;
+  std::int64_t report_interval_ms = 0;
+  /// Grants that the destination revoked after a promotion of all topics. A later mirror doesn't create them again.
+  std::set<client::acl_binding> withdrawn_acls = {};
 };
 
 struct partition_progress {
@@ -80,6 +88,14 @@ struct written_offsets {
   std::map<std::int32_t, std::vector<offset>> by_partition;
 };
 
+/// How the destination stored a topic before a rejoin. A smaller source can't tell, so the copy keeps these.
+struct topic_layout {
+  std::string source_cluster;
+  std::size_t replicas = 0;
+  /// Its own `min.insync.replicas`, and its settings for tiered storage.
+  std::map<std::string, std::string> settings = {};
+};
+
 /// The content of the state topic.
 struct stored_state {
   /// By source cluster.
@@ -88,6 +104,7 @@ struct stored_state {
   /// By topic.
   std::map<std::string, topic_progress> topics;
   std::map<std::string, promotion> promotions;
+  std::map<std::string, topic_layout> layouts;
   /// By `group_key`.
   std::map<std::string, written_offsets> groups;
 
@@ -96,6 +113,8 @@ struct stored_state {
   /// Null unless the record is about the topic with this id.
   [[nodiscard]] const topic_progress* find_progress(const std::string& topic, topic_id id) const;
   [[nodiscard]] bool is_promoted(const std::string& topic, const std::string& source_cluster) const;
+  /// Null unless a rejoin to that cluster has recorded one.
+  [[nodiscard]] const topic_layout* find_layout(const std::string& topic, const std::string& source_cluster) const;
 };
 
 [[nodiscard]] inline std::string group_key(const std::string& topic, const std::string& group) {
@@ -110,6 +129,7 @@ struct state_changes {
   void set_acls(const std::string& source_cluster, const std::set<client::acl_binding>& value);
   void set_progress(const std::string& topic, const topic_progress& value);
   void set_promotion(const std::string& topic, const std::optional<promotion>& value);
+  void set_layout(const std::string& topic, const std::optional<topic_layout>& value);
   void set_group(const std::string& key, const std::optional<written_offsets>& value);
 };
 

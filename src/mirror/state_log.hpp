@@ -14,6 +14,8 @@ class state_log {
   explicit state_log(site& at) : site_(at) {}
 
   [[nodiscard]] const stored_state& state() const { return state_; }
+  /// As the last `create` or `catch_up` found it.
+  [[nodiscard]] bool exists() const { return exists_; }
   /// Creates the topic unless it exists. Errors: `unsupported_version` if the cluster can't hold mirrored topics.
   [[nodiscard]] rt::task<result<void>> create();
   /// Reads up to the end. Without the topic, the state is empty.

@@ -8,6 +8,18 @@
 #include "mirror/topics.hpp"
 
 namespace moldau::mirror {
+namespace {
+
+bool is_failing_partition(const partition_progress& one) {
+  return !one.problem.empty();
+}
+
+bool has_missed_reports(const link_record& link, std::int64_t now_ms) {
+  constexpr std::int64_t margin_ms = 60'000;
+  return now_ms - link.reported_ms > link.report_interval_ms + margin_ms;
+}
+
+}  // namespace
 
 std::optional<std::int64_t> topic_status::lag_records() const {
   if (partitions.empty()) return std::nullopt;
@@ -16,6 +28,9 @@ std::optional<std::int64_t> topic_status::lag_records() const {
     if (one.source_end == no_offset) return std::nullopt;
     sum += std::max<std::int64_t>(one.source_end.value() - one.end.value(), 0);
   }
+  const bool is_current =
+      is_followed && !is_outdated && !has_problem && std::ranges::none_of(partitions, is_failing_partition);
+  if (sum == 0 && !is_current) return std::nullopt;
   return sum;
 }
 
@@ -26,8 +41,8 @@ std::int64_t topic_status::caught_up_ms() const {
 std::string topic_status::state_name() const {
   if (state != stage::mirroring) return state == stage::sealed ? "sealed" : "promoted";
   if (std::ranges::any_of(partitions, &partition_progress::is_stopped)) return "stopped";
-  const auto is_failing = [](const partition_progress& one) { return !one.problem.empty(); };
-  return has_problem || std::ranges::any_of(partitions, is_failing) ? "stuck" : "mirroring";
+  if (!is_followed) return "unfollowed";
+  return has_problem || std::ranges::any_of(partitions, is_failing_partition) ? "stuck" : "mirroring";
 }
 
 std::vector<std::string> status::list_problems() const {
@@ -42,6 +57,8 @@ std::vector<std::string> status::list_problems() const {
     if (topic.state == topic_status::stage::sealed)
       out.push_back(
           fmt::format("topic {}: a promote or a rejoin is under way. If it was interrupted, run it again", name));
+    if (topic.state == topic_status::stage::mirroring && !topic.is_followed)
+      out.push_back(fmt::format("topic {}: no mirror follows it. Start one, promote the topic, or delete it", name));
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
       if (!topic.partitions[i].problem.empty())
         out.push_back(fmt::format("{}-{}: {}", name, i, topic.partitions[i].problem));
@@ -57,6 +74,10 @@ rt::task<result<status>> read_status(site& destination) {
   MOLDAU_CO_TRY(co_await log.catch_up());
   const stored_state& state = log.state();
   status out{.links = state.links};
+  std::map<std::string, topic_filter> filters;
+  for (const auto& [cluster, link] : state.links) {
+    MOLDAU_CO_TRY_ASSIGN(filters[cluster], topic_filter::make(link.copied));
+  }
   for (const auto& [name, topic] : topics) {
     const topic_progress* progress = state.find_progress(name, topic.id);
     if (topic.failure && progress != nullptr)
@@ -69,7 +90,11 @@ rt::task<result<status>> read_status(site& destination) {
       if (progress != nullptr) one.partitions = progress->partitions;
       one.partitions.resize(topic.partitions);
       const auto link = state.links.find(one.source_cluster);
-      one.has_problem = link != state.links.end() && link->second.problems.contains("topic " + name);
+      one.is_followed = link != state.links.end() && !link->second.is_promoted;
+      if (!one.is_followed) continue;
+      MOLDAU_CO_TRY_ASSIGN(one.is_followed, filters.at(one.source_cluster).includes(name));
+      one.has_problem = link->second.problems.contains("topic " + name);
+      one.is_outdated = has_missed_reports(link->second, destination.world().wall_ms());
     } else if (promoted != state.promotions.end() && promoted->second.id == topic.id) {
       out.topics[name] = {topic_status::stage::promoted, promoted->second.source_cluster};
     }

@@ -20,12 +20,16 @@ struct topic_status {
   std::vector<partition_progress> partitions = {};
   /// The mirror has reported a problem of the whole topic.
   bool has_problem = false;
+  /// The last mirror of its source has chosen it, and hasn't ended with a promotion.
+  bool is_followed = true;
+  /// That mirror has missed its reports.
+  bool is_outdated = false;
 
-  /// The sum of the partitions. Empty while one of them is unknown.
+  /// The sum of the partitions. Empty while one of them is unknown, and instead of a 0 that may no longer be true.
   [[nodiscard]] std::optional<std::int64_t> lag_records() const;
   /// The earliest of the partitions; -1 if one of them has never caught up.
   [[nodiscard]] std::int64_t caught_up_ms() const;
-  /// The stage, or "stopped" or "stuck" instead of "mirroring".
+  /// The stage, or "unfollowed", "stopped" or "stuck" instead of "mirroring".
   [[nodiscard]] std::string state_name() const;
 };
 

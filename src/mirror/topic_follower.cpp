@@ -11,12 +11,13 @@
 
 namespace moldau::mirror {
 
-rt::task<result<topic_follower::outcome>> topic_follower::follow(const topic_table& sources, bool may_add_topics) {
+rt::task<result<topic_follower::outcome>> topic_follower::follow(topic_table sources, bool may_add_topics) {
   may_add_topics_ = may_add_topics;
   has_new_topics_ = false;
   MOLDAU_CO_TRY_ASSIGN(const topic_table copies, co_await describe_topics(destination_, options_.chosen));
   // After the topics: a promotion is recorded before its marker is removed.
   MOLDAU_CO_TRY(co_await log_.write([](const stored_state&, state_changes&) { return result<void>(); }));
+  co_await confirm_changed_settings(sources, copies);
   outcome out;
   co_await client::for_each_concurrently(sources, [&](const auto& topic) -> rt::task<void> {
     const auto copy = copies.find(topic.first);
@@ -38,11 +39,52 @@ rt::task<result<topic_follower::outcome>> topic_follower::follow(const topic_tab
   co_return out;
 }
 
+rt::task<void> topic_follower::confirm_changed_settings(topic_table& sources, const topic_table& copies) {
+  unconfirmed_.clear();
+  topic_table changed;
+  for (const auto& [name, copy] : copies) {
+    const auto source = sources.find(name);
+    if (source == sources.end() || source->second.failure || !copy.mirrors(source_.id())) continue;
+    if (!plan_changes(name, source->second, copy).empty()) changed.insert(*source);
+  }
+  const auto confirmed = co_await confirm_settings(source_, changed, persistence::once);
+  for (auto& [name, topic] : changed) {
+    if (confirmed) {
+      sources.at(name) = std::move(topic);
+    } else {
+      unconfirmed_.emplace(name, confirmed.error());
+    }
+  }
+}
+
+/// A promotion is about one topic of the source, and not about a later one of the same name.
+rt::task<result<bool>> topic_follower::is_promoted(const std::string& name, const topic_facts& source,
+                                                   const topic_facts* copy) {
+  if (!log_.state().is_promoted(name, source_.id())) co_return false;
+  if (!are_different_topics(log_.state().promotions.at(name).source_topic, source.id)) co_return true;
+  copier_.drop_topic(name);
+  if (copy != nullptr) {
+    co_return fail(errc::topic_already_exists,
+                   "it was promoted, and the source has since created a new topic of that name, which isn't copied. "
+                   "Delete that one, or exclude it");
+  }
+  MOLDAU_CO_TRY(co_await log_.write([&](const stored_state&, state_changes& changes) -> result<void> {
+    changes.set_promotion(name, std::nullopt);
+    return {};
+  }));
+  // Its ACLs come first, in the next round.
+  has_new_topics_ = true;
+  co_return true;
+}
+
 rt::task<result<void>> topic_follower::follow_topic(const std::string& name, const topic_facts& source,
                                                     const topic_facts* copy) {
-  const bool is_reverse = source.marker && source.marker->source_cluster == destination_.id();
+  bool is_left_alone = source.mirrors(destination_.id());
+  if (!is_left_alone) {
+    MOLDAU_CO_TRY_ASSIGN(is_left_alone, co_await is_promoted(name, source, copy));
+  }
   const bool is_sealed = copy != nullptr && copy->marker && copy->marker->is_sealed;
-  if (is_reverse || log_.state().is_promoted(name, source_.id())) {
+  if (is_left_alone) {
     copier_.drop_topic(name);
     co_return result<void>();
   }
@@ -71,22 +113,58 @@ rt::task<result<void>> topic_follower::follow_topic(const std::string& name, con
 
 std::vector<client::config_change> topic_follower::plan_changes(const std::string& name, const topic_facts& source,
                                                                 const topic_facts& copy) {
-  settings_plan plan = plan_settings(source, copy);
-  if (!plan.left_out.empty()) {
-    const std::string line = fmt::format("the copy of '{}' doesn't get {}", name, backup::join_some(plan.left_out));
-    if (noted_.insert(line).second) note_(line);
-  }
+  settings_plan plan = plan_settings(source, copy, log_.state().find_layout(name, source_.id()));
+  if (!plan.left_out.empty())
+    note_once(fmt::format("the copy of '{}' doesn't get {}", name, backup::join_some(plan.left_out)));
   return std::move(plan.changes);
 }
 
+void topic_follower::note_once(const std::string& line) {
+  if (noted_.insert(line).second) note_(line);
+}
+
+std::size_t topic_follower::choose_replicas(const std::string& name, const topic_facts& source) const {
+  if (options_.replication_factor > 0) return static_cast<std::size_t>(options_.replication_factor);
+  if (const topic_layout* earlier = log_.state().find_layout(name, source_.id()))
+    return std::max(earlier->replicas, std::min(source.replicas, destination_.broker_count()));
+  std::size_t wanted = source.replicas;
+  if (source.replicas >= source_.broker_count()) {
+    // A topic that was created at a small standby gets as many as most topics had here before the rejoin.
+    std::map<std::size_t, std::size_t> topics_by_replicas;
+    for (const auto& [topic, layout] : log_.state().layouts) {
+      if (layout.source_cluster == source_.id()) ++topics_by_replicas[layout.replicas];
+    }
+    const auto most = std::ranges::max_element(topics_by_replicas, {},
+                                               [](const auto& one) { return std::pair(one.second, one.first); });
+    if (most != topics_by_replicas.end()) wanted = std::max(wanted, most->first);
+  }
+  return std::min(wanted, destination_.broker_count());
+}
+
+rt::task<result<void>> topic_follower::record_origin(const std::string& name, const topic_facts& source,
+                                                     const topic_facts& copy) {
+  config::topic_origin origin;
+  if (source.origin) origin.ancestors = source.origin->ancestors;
+  origin.add_ancestor(source.id);
+  if (copy.origin && copy.origin->ancestors == origin.ancestors) co_return result<void>();
+  // A promotion may have come meanwhile, and its time must not be replaced by none.
+  origin.copied_ms = destination_.world().wall_ms();
+  const note_sink note = [this](const std::string& line) { note_once(line); };
+  co_return co_await write_origin(destination_, name, std::move(origin), note);
+}
+
 rt::task<result<void>> topic_follower::create_copy(const std::string& name, const topic_facts& source) {
-  const std::size_t replicas = options_.replication_factor > 0 ? static_cast<std::size_t>(options_.replication_factor)
-                                                               : std::min(source.replicas, destination_.broker_count());
+  const std::size_t replicas = choose_replicas(name, source);
   client::new_topic topic{.name = name,
                           .partitions = static_cast<std::int32_t>(source.partitions),
                           .replication_factor = static_cast<std::int16_t>(replicas)};
   for (const auto& change : plan_changes(name, source, {.replicas = replicas}))
     topic.configs[change.name] = change.value;
+  if (const topic_layout* earlier = log_.state().find_layout(name, source_.id())) {
+    for (const auto& [setting, value] : earlier->settings) {
+      if (setting != "min.insync.replicas") topic.configs[setting] = value;
+    }
+  }
   topic.configs[std::string(config::mirror_property)] =
       config::mirror_marker{.owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()}
           .to_text();
@@ -153,6 +231,14 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
   const bool grows = copy.partitions < source.partitions;
   // A refused setting or partition is a problem of the topic, but doesn't stop its records.
   result<void> out;
+  if (const auto waiting = unconfirmed_.find(name); waiting != unconfirmed_.end()) {
+    changes.clear();
+    out = std::unexpected(waiting->second);
+    if (copy.is_compacted() && !source.is_compacted()) {
+      copier_.drop_topic(name);
+      co_return out;
+    }
+  }
   if (marker != copy.marker || !changes.empty() || grows) {
     MOLDAU_CO_TRY_ASSIGN(const auto refused, co_await apply_changes(name, std::move(marker), std::move(changes)));
     if (const auto policy = refused.find("cleanup.policy"); policy != refused.end() && copy.is_compacted()) {
@@ -162,6 +248,7 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
     }
     if (!refused.empty()) out = std::unexpected(refused.begin()->second);
   }
+  if (auto recorded = co_await record_origin(name, source, copy); !recorded) out = std::move(recorded);
   topic_facts copied = source;
   if (grows) {
     std::map<std::string, client::new_partitions> totals{

@@ -39,10 +39,16 @@ class topic_follower {
   [[nodiscard]] const topic_filter& chosen() const { return options_.chosen; }
   /// One round, for the source's chosen topics. Errors: those of the log's guard, and a cluster that can't be
   /// described.
-  [[nodiscard]] rt::task<result<outcome>> follow(const topic_table& sources, bool may_add_topics);
+  [[nodiscard]] rt::task<result<outcome>> follow(topic_table sources, bool may_add_topics);
 
  private:
   rt::task<result<void>> follow_topic(const std::string& name, const topic_facts& source, const topic_facts* copy);
+  rt::task<result<bool>> is_promoted(const std::string& name, const topic_facts& source, const topic_facts* copy);
+  /// Reads the settings that are about to change again, since their broker may be cut off from its cluster.
+  rt::task<void> confirm_changed_settings(topic_table& sources, const topic_table& copies);
+  [[nodiscard]] std::size_t choose_replicas(const std::string& name, const topic_facts& source) const;
+  rt::task<result<void>> record_origin(const std::string& name, const topic_facts& source, const topic_facts& copy);
+  void note_once(const std::string& line);
   rt::task<result<void>> create_copy(const std::string& name, const topic_facts& source);
   rt::task<result<void>> check_copy(const std::string& name, const topic_facts& source, const topic_facts& copy);
   rt::task<result<void>> update_copy(const std::string& name, const topic_facts& source, const topic_facts& copy);
@@ -59,6 +65,8 @@ class topic_follower {
   options options_;
   note_sink note_;
   std::set<std::string> noted_;
+  /// By topic: why its changed settings wait for a later round.
+  std::map<std::string, error> unconfirmed_;
   bool may_add_topics_ = true;
   bool has_new_topics_ = false;
 };

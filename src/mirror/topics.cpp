@@ -3,20 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <utility>
 
+#include "backup/current_settings.hpp"
+#include "backup/restore_settings.hpp"
+#include "backup/topic_survey.hpp"
 #include "config/definition.hpp"
 #include "config/value.hpp"
 
 namespace moldau::mirror {
 namespace {
-
-/// These decide which records a topic takes and keeps, so the source's defaults count too.
-constexpr std::array<std::string_view, 7> inherited_settings{
-    "cleanup.policy",    "retention.ms",          "retention.bytes",       "delete.retention.ms",
-    "max.message.bytes", "min.compaction.lag.ms", "message.timestamp.type"};
 
 /// Throttles name brokers, and tiering depends on the cluster's object store.
 bool belongs_to_cluster(std::string_view setting) {
@@ -36,10 +33,19 @@ void add_settings(const std::vector<client::config_entry>& entries, topic_facts&
     if (one.name == config::mirror_property) {
       to.marker = config::mirror_marker::parse(one.value.value_or(""));
       if (!to.marker) to.failure = {errc::unsupported_version, "its moldau.mirror is of another version of moldau"};
+    } else if (one.name == config::origin_property) {
+      to.origin = config::topic_origin::parse(one.value.value_or(""));
     } else if (one.value) {
       to.settings[one.name] = {*one.value, one.source == client::config_source::topic};
     }
   }
+}
+
+/// A source with few replicas has had `min.insync.replicas` lowered to their number.
+void restore_lowered_minimum(const topic_facts& source, const topic_layout& earlier, std::string& minimum) {
+  const auto before = earlier.settings.find("min.insync.replicas");
+  if (before == earlier.settings.end() || minimum != std::to_string(source.replicas)) return;
+  if (std::cmp_greater(std::strtoll(before->second.c_str(), nullptr, 10), source.replicas)) minimum = before->second;
 }
 
 }  // namespace
@@ -99,11 +105,82 @@ rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chos
   co_return out;
 }
 
-settings_plan plan_settings(const topic_facts& source, const topic_facts& copy) {
+rt::task<result<void>> confirm_topics(site& at, const topic_filter& chosen, const topic_table& known) {
+  const auto survey = co_await backup::survey_topics(*at.cluster());
+  if (!survey) co_return std::unexpected(at.named(survey.error()));
+  std::vector<client::listed_topic> listed;
+  for (const auto& [name, topic] : known)
+    listed.push_back({.name = name, .id = topic.id, .partitions = topic.partitions});
+  const auto is_chosen = [&](const std::string& name) -> result<bool> {
+    if (is_never_mirrored(name)) return false;
+    return chosen.includes(name);
+  };
+  auto confirmed = survey->require_all_brokers();
+  if (confirmed) confirmed = survey->confirm_topics(listed, is_chosen);
+  if (!confirmed) co_return std::unexpected(at.named(confirmed.error()));
+  co_return confirmed;
+}
+
+rt::task<result<topic_table>> describe_confirmed_topics(site& at, const topic_filter& chosen) {
+  client::retry_timer timer(*at.cluster(), at.cluster()->options().api_timeout_ms);
+  while (true) {
+    MOLDAU_CO_TRY_ASSIGN(topic_table topics, co_await describe_topics(at, chosen));
+    const auto confirmed = co_await confirm_topics(at, chosen, topics);
+    if (confirmed) co_return topics;
+    if (!client::may_retry(confirmed.error().code) || !co_await timer.wait())
+      co_return std::unexpected(confirmed.error());
+  }
+}
+
+rt::task<result<void>> find_newest_leaders(site& at, std::set<std::string> topics) {
+  if (topics.empty()) co_return result<void>();
+  const auto survey = co_await backup::survey_leaders(*at.cluster(), std::move(topics));
+  if (!survey) co_return std::unexpected(at.named(survey.error()));
+  if (const auto all = survey->require_all_brokers(); !all) co_return std::unexpected(at.named(all.error()));
+  co_return result<void>();
+}
+
+rt::task<result<void>> confirm_settings(site& at, topic_table& topics, client::persistence how) {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : topics) names.push_back(name);
+  const auto described = co_await backup::describe_current_settings(*at.cluster(), std::move(names), how);
+  if (!described) co_return std::unexpected(at.named(described.error()));
+  for (const auto& [name, entries] : *described) {
+    topic_facts& topic = topics.at(name);
+    if (!entries) {
+      topic.failure = at.named(entries.error());
+      continue;
+    }
+    topic = {.id = topic.id, .partitions = topic.partitions, .replicas = topic.replicas};
+    add_settings(*entries, topic);
+  }
+  co_return result<void>();
+}
+
+topic_layout layout_of(const topic_facts& topic, std::string source_cluster) {
+  topic_layout out{.source_cluster = std::move(source_cluster), .replicas = topic.replicas};
+  for (const auto& [name, setting] : topic.settings) {
+    const bool is_kept = name == "min.insync.replicas" || belongs_to_cluster(name);
+    if (setting.is_own && is_kept && !name.ends_with(".throttled.replicas")) out.settings[name] = setting.value;
+  }
+  return out;
+}
+
+rt::task<result<void>> write_origin(site& at, std::string topic, config::topic_origin origin, note_sink note) {
+  std::map<client::config_resource, std::vector<client::config_change>> request;
+  request[{.name = std::move(topic)}].push_back(
+      {.name = std::string(config::origin_property), .value = origin.to_text()});
+  const auto done = co_await at.wait_for_all(at.admin().alter_configs(std::move(request)));
+  if (!done && done.error().code != errc::invalid_config) co_return std::unexpected(done.error());
+  if (!done) note(std::string(backup::origin_refusal_note));
+  co_return result<void>();
+}
+
+settings_plan plan_settings(const topic_facts& source, const topic_facts& copy, const topic_layout* earlier) {
   settings_plan out;
   std::map<std::string, topic_setting> wanted;
   for (const auto& [name, setting] : source.settings) {
-    if (!setting.is_own && std::ranges::count(inherited_settings, name) == 0) continue;
+    if (!setting.is_own && !backup::is_inherited_by_copies(name)) continue;
     if (name.ends_with(".throttled.replicas")) continue;
     const config::definition* known = config::find_topic_definition(name);
     if (known == nullptr) {
@@ -117,6 +194,7 @@ settings_plan plan_settings(const topic_facts& source, const topic_facts& copy) 
     }
   }
   if (const auto minimum = wanted.find("min.insync.replicas"); minimum != wanted.end()) {
+    if (earlier != nullptr) restore_lowered_minimum(source, *earlier, minimum->second.value);
     if (std::cmp_greater(std::strtoll(minimum->second.value.c_str(), nullptr, 10), copy.replicas))
       minimum->second.value = std::to_string(copy.replicas);
   }

@@ -4,22 +4,28 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "client/cluster/leader_calls.hpp"
 #include "config/mirror_marker.hpp"
+#include "config/topic_origin.hpp"
 #include "data/java_pattern.hpp"
 #include "mirror/site.hpp"
 #include "mirror/state.hpp"
 
 namespace moldau::mirror {
 
-/// The topics of a scope. The default takes all.
+/// The topics of a scope, or its groups. The default takes all.
 class topic_filter {
  public:
   /// Errors: `invalid_argument` for a bad pattern, or for one that excludes a named topic.
   [[nodiscard]] static result<topic_filter> make(const scope& of);
+  [[nodiscard]] static result<topic_filter> of_groups(const scope& of) {
+    return make({.patterns = of.groups, .excluded = of.excluded_groups});
+  }
   /// Errors: `invalid_argument` if a match exceeds its limits.
   [[nodiscard]] result<bool> includes(const std::string& topic) const;
 
@@ -43,7 +49,9 @@ struct topic_facts {
   std::optional<config::mirror_marker> marker = {};
   /// Set if the settings and the marker couldn't be read.
   std::optional<error> failure = {};
+  std::optional<config::topic_origin> origin = {};
 
+  [[nodiscard]] bool mirrors(const std::string& cluster) const { return marker && marker->source_cluster == cluster; }
   [[nodiscard]] std::string setting(const std::string& name) const;
   [[nodiscard]] bool is_compacted() const { return setting("cleanup.policy").contains("compact"); }
 };
@@ -55,6 +63,19 @@ using topic_table = std::map<std::string, topic_facts>;
 /// The chosen topics, without internal ones.
 [[nodiscard]] rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen);
 
+/// A broker that is cut off from its cluster still responds, with old topics, leaders, end offsets and settings. The
+/// next four functions ask every broker, and fail if one doesn't respond.
+///
+/// Fails if a broker has a chosen topic or a partition that `known` lacks.
+[[nodiscard]] rt::task<result<void>> confirm_topics(site& at, const topic_filter& chosen, const topic_table& known);
+/// `describe_topics`, repeated until `confirm_topics` accepts its result or the client's timeout has passed.
+[[nodiscard]] rt::task<result<topic_table>> describe_confirmed_topics(site& at, const topic_filter& chosen);
+/// Directs the site's requests for these topics to the leaders with the highest epochs. Also after a failure, the other
+/// brokers' responses count.
+[[nodiscard]] rt::task<result<void>> find_newest_leaders(site& at, std::set<std::string> topics);
+/// Replaces the topics' settings with those that the unfenced brokers agree on.
+[[nodiscard]] rt::task<result<void>> confirm_settings(site& at, topic_table& topics, client::persistence how);
+
 /// Whether two ids prove that a topic was created again. Clusters before Kafka 2.8 have none.
 [[nodiscard]] inline bool are_different_topics(topic_id one, topic_id other) {
   return !one.is_zero() && !other.is_zero() && one != other;
@@ -65,8 +86,14 @@ struct settings_plan {
   /// The source's settings that the copy doesn't get, each with its reason.
   std::vector<std::string> left_out;
 };
-/// The changes that give `copy` the source's settings.
-[[nodiscard]] settings_plan plan_settings(const topic_facts& source, const topic_facts& copy);
+/// The changes that give `copy` the source's settings. `earlier` may be null.
+[[nodiscard]] settings_plan plan_settings(const topic_facts& source, const topic_facts& copy,
+                                          const topic_layout* earlier = nullptr);
+[[nodiscard]] topic_layout layout_of(const topic_facts& topic, std::string source_cluster);
+
+/// Records where a copy comes from. A destination of an older release refuses that, and `note` then gets a line.
+[[nodiscard]] rt::task<result<void>> write_origin(site& at, std::string topic, config::topic_origin origin,
+                                                  note_sink note);
 
 /// Sets the marker, or removes it, together with `changes`. Errors: `invalid_config`, also if its generation doesn't
 /// follow the present one.

@@ -73,6 +73,14 @@ class Transactions(WithBroker):
         fenced = self.ok("transaction", "fence", "live", "--output", "json").json[0]
         self.assertGreater(fenced["epoch"], described["epoch"])
 
+    def test_a_single_mirror_run_fails_until_it_has_the_records_behind_an_open_transaction(self) -> None:
+        self.open_transaction("held", is_added=True)
+        mirror = ("mirror", self.broker.bootstrap, self.broker.bootstrap, "-t", "held", "--prefix", "copy.", "--once")
+        self.assertIn("holds back the last records of held-0", self.fails(1, "--timeout", 3000, *mirror).err)
+        self.ok("transaction", "abort", "held")
+        self.ok(*mirror)
+        self.assertEqual(self.ok("consume", "copy.held", "-e").lines, ["plain"])
+
     def test_a_hanging_transaction_is_found_and_aborted(self) -> None:
         producer = self.open_transaction("hangs", is_added=False)
         self.assertEqual(self.ok("transaction", "find-hanging").rows, [])

@@ -197,7 +197,7 @@ class Backups(FaultTest):
         self.tool(guarded, "acl", "add", "User:ANONYMOUS", "--cluster",
                   "--operation", "ClusterAction", "--operation", "Create")
         self.assertRegex(self.refusal(guarded, "restore", self.url), "(?i)authoriz|permi|allowed")
-        self.assertEqual(self.records(guarded, "orders"), [])
+        self.assertIn("there is no topic 'orders'", self.refusal(guarded, "topic", "describe", "orders"))
         piece, = self.url.rglob("*.log")
         self.assertEqual(run("log", "dump", piece).code, 0)
         piece.write_bytes(piece.read_bytes().replace(b"saved", b"Saved"))

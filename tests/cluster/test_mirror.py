@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import shutil
+import sqlite3
 import subprocess
 import unittest
 import urllib.request
@@ -16,9 +17,11 @@ from testbed.cases import FaultTest
 from testbed.mirror import Mirror
 from testbed.ports import free_port
 from testbed.process import die_with_parent, write_properties
+from testbed.raw_client import RawClient
 from testbed.secured import SecuredNode, password_of
 from testbed.streams_member import join_streams_group
 from testbed.tool import run
+from testbed.worker import Worker
 
 
 class MirrorTest(FaultTest):
@@ -275,6 +278,28 @@ class SingleRuns(MirrorTest):
         self.assertIn("the group 'app' is in use at the destination", self.once())
         self.assertRegex(self.tool(self.new, "group", "describe", "app").out, r"orders +0 +1 +3 ")
 
+    def test_open_offsets_of_a_group_hold_up_only_the_promotion_of_their_topics(self):
+        self.start_nodes()
+        self.tool(self.old, "topic", "create", "orders", "payments", "-p", 1)
+        for group, topic in (("billing", "orders"), ("refunds", "payments")):
+            self.tool(self.old, "group", "reset", group, "-t", topic, "--to", 0, "--execute")
+        self.once()
+        with RawClient(self.old.port) as raw:
+            def call(name, version, request):
+                return self.until(name, lambda: (got := raw.call(name, version, request))["error_code"] == 0 and got)
+
+            call("FindCoordinator", 3, {"key": "slow", "key_type": 1})
+            got = call("InitProducerId", 4, {"transactional_id": "slow", "transaction_timeout_ms": 600_000})
+            ids = {"transactional_id": "slow", "group_id": "refunds", "producer_id": got["producer_id"],
+                   "producer_epoch": got["producer_epoch"]}
+            call("AddOffsetsToTxn", 3, ids)
+            partitions = [{"partition_index": 0, "committed_offset": 0}]
+            sent = raw.call("TxnOffsetCommit", 3, {**ids, "topics": [{"name": "payments", "partitions": partitions}]})
+            self.assertEqual(sent["topics"][0]["partitions"][0]["error_code"], 0)
+        promote = ("--timeout", 3000, "mirror", "promote", self.old.bootstrap, self.new.bootstrap, "--wait", 0, "-t")
+        self.assertIn("the group 'refunds' can't be read", run(*promote, "payments").err)
+        self.assertIn("copied the offsets of 1 group", run(*promote, "orders").err)
+
     def test_copies_the_offsets_of_a_streams_group(self):
         self.start_nodes({"group.streams.initial.rebalance.delay.ms": 0})
         self.tool(self.old, "topic", "create", "orders")
@@ -284,6 +309,63 @@ class SingleRuns(MirrorTest):
         self.once()
         join_streams_group(self.new.port, "app", "second", ["orders"])
         self.assertRegex(self.tool(self.new, "group", "describe", "app").out, r"(?s)streams protocol.*orders +0 +2 +3 ")
+
+
+class MovedSink(MirrorTest):
+    """An SQL sink without a key, so a record that it writes twice is in its table twice."""
+
+    def setUp(self):
+        super().setUp()
+        self.database = self.folder / "shop.db"
+        self.query("CREATE TABLE orders (id INTEGER)")
+        self.old = self.broker_on(self.folder / "old", {"moldau.cores": 1}).start()
+        self.tool(self.old, "topic", "create", "orders", "-p", 1)
+        worker = self.start_worker(self.old)
+        worker.create("sink", {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "orders",
+                               "connection.url": f"jdbc:sqlite:{self.database}"})
+        self.write_through(self.old, 0)
+        worker.stop()
+
+    def query(self, statement):
+        with contextlib.closing(sqlite3.connect(self.database, timeout=60)) as database:
+            return [row for row, in database.execute(statement)]
+
+    def start_worker(self, broker):
+        worker = Worker("moldau", self.folder, broker.bootstrap, free_port(), "workers",
+                        {"value.converter.schemas.enable": "false", "scheduled.rebalance.max.delay.ms": 0})
+        self.addCleanup(worker.kill)
+        return worker.start()
+
+    def write_through(self, broker, number):
+        self.tool(broker, "produce", "orders", stdin=json.dumps({"id": number}))
+        self.until("the sink has the record", lambda: number in self.query("SELECT id FROM orders"))
+        self.assertEqual(self.query("SELECT id FROM orders"), list(range(number + 1)))
+
+    def move_to(self, new):
+        self.tool(new, "mirror", self.old.bootstrap, new.bootstrap, "--keep-offsets", "--once", "--no-acls")
+        self.tool(new, "mirror", "promote", self.old.bootstrap, new.bootstrap, "--all")
+
+    def test_goes_on_after_a_move_and_then_after_a_restore(self):
+        moved, restored = (self.broker_on(self.folder / name, {"moldau.cores": 1}).start() for name in ("moved", "restored"))
+        self.move_to(moved)
+        worker = self.start_worker(moved)
+        self.write_through(moved, 1)
+        worker.stop()
+        self.tool(moved, "backup", "create", self.folder / "backups")
+        self.tool(restored, "restore", self.folder / "backups")
+        self.start_worker(restored)
+        self.write_through(restored, 2)
+
+    def test_fails_until_it_may_read_the_origin_of_its_topic(self):
+        new = self.broker_on(self.folder / "new", {**AUTHORIZER, "super.users": "User:admin", "moldau.cores": 1,
+                                                   "allow.everyone.if.no.acl.found": "true"}).start()
+        self.move_to(new)
+        self.tool(new, "acl", "add", "User:ANONYMOUS", "-t", "orders", "--operation", "Read", "--operation", "Write")
+        worker = self.start_worker(new)
+        self.until("the task fails", lambda: "DescribeConfigs" in str(worker.ask("GET", "/connectors/sink/status").json))
+        self.tool(new, "acl", "add", "User:ANONYMOUS", "-t", "orders", "--operation", "DescribeConfigs")
+        worker.ask("POST", "/connectors/sink/tasks/0/restart")
+        self.write_through(new, 1)
 
 
 class Console(MirrorTest):
@@ -306,7 +388,7 @@ class Console(MirrorTest):
         shown = self.until("the console responds", ask)
         self.assertEqual([source["cluster"] for source in shown["sources"]], [old.cluster_id()])
         self.assertEqual([(topic["name"], topic["state"], topic["lag"]) for topic in shown["topics"]],
-                         [("gone", "stuck", 0), ("orders", "mirroring", 0)])
+                         [("gone", "stuck", None), ("orders", "mirroring", 0)])
         self.assertRegex(*shown["problems"], "^topic gone: the source no longer has it")
 
 

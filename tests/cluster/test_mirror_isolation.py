@@ -7,6 +7,7 @@ import threading
 import unittest
 
 from testbed.cluster import ClusterTest
+from testbed.ports import free_port
 from testbed.tool import run
 
 
@@ -90,6 +91,21 @@ class IsolatedSourceBroker(ClusterTest):
         self.tool(self.main, "produce", "refunds", stdin="after\n")
         self.check_whole_copy_or_refusal("'refunds'")
         self.assertEqual(self.copied("refunds"), ["after"])
+
+
+class UnreachableSourceBroker(ClusterTest):
+    def test_a_single_run_fails_and_names_it(self):
+        main, = self.nodes(1, {"offsets.topic.replication.factor": 1})
+        main.start()
+        self.create_topic(main, "orders", "-r", 1)
+        hidden = self.broker_only(2)
+        hidden.properties["advertised.listeners"] = f"PLAINTEXT://127.0.0.1:{free_port()}"
+        hidden.write_config()
+        hidden.launch()
+        self.until("the broker is listed", lambda: set(main.metadata()) == {1, 2})
+        done = run("--timeout", 3000, "mirror", main.bootstrap, main.bootstrap, "-t", "orders", "--prefix", "copy.", "--once")
+        self.assertEqual(done.code, 1, done.err)
+        self.assertIn("broker 2 doesn't respond", done.err)
 
 
 if __name__ == "__main__":

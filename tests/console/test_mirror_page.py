@@ -21,6 +21,6 @@ class MirrorPageTest(BrowserTest):
         self.connect(console)
         self.open("mirror")
         expect(self.cells("Mirrored topics", "orders")).to_have_text(["orders", "mirroring", "0", ANY])
-        expect(self.cells("Mirrored topics", "gone")).to_have_text(["gone", "stuck", "0", ANY])
+        expect(self.cells("Mirrored topics", "gone")).to_have_text(["gone", "stuck", "–", ANY])
         expect(self.figure("Source cluster")).to_have_text(source.broker.cluster_id())
         expect(self.page.get_by_text("topic gone: the source no longer has it")).to_be_visible()

@@ -187,7 +187,8 @@ int backup_restore(const context& in, const backup_arguments& told) {
                                          .excluded = told.excluded,
                                          .replication_factor = told.replication_factor,
                                          .settings = *settings,
-                                         .has_acls = !told.leaves_acls_out});
+                                         .has_acls = !told.leaves_acls_out,
+                                         .new_name = told.new_name});
   });
   return done ? print_backup(in, "restored", *done, session.copied_bytes())
               : report(done.error(), "the restore stopped");

@@ -19,6 +19,7 @@ struct backup_arguments {
   std::vector<std::string> topics;
   std::vector<std::string> excluded;
   std::vector<std::string> topic_settings;
+  std::string new_name;
   std::int16_t replication_factor = 0;
   std::size_t keep = 0;
   bool is_full = false;

@@ -6,6 +6,7 @@
 #include <atomic>
 #include <memory>
 
+#include "backup/workers.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
@@ -57,8 +58,10 @@ class copier {
         MOLDAU_TRY(refresh());
         refreshed = io::steady_ns();
       }
+      if (told_.once) MOLDAU_TRY(check_held_lanes());
     }
-    return {};
+    if (!told_.once || !interrupted || is_done()) return {};
+    return fail(errc::cancelled, "it was stopped before the copy was complete");
   }
 
   /// Sends what waits and keeps how far it came, also when something has failed.
@@ -113,6 +116,8 @@ class copier {
   result<void> keep_beginnings(std::map<topic_partition, resume_point> begun);
   result<void> keep_within(lane& of, offset first, offset end);
   result<void> step();
+  result<void> find_finished_lanes();
+  result<void> check_held_lanes() const;
   result<void> forward(const client::record_batch& batch);
   result<void> recover(const error& why);
   result<void> refresh();
@@ -132,6 +137,8 @@ class copier {
   io::progress work_;
   std::map<topic_partition, std::unique_ptr<lane>> lanes_;
   written_points kept_;
+  /// With --once: the partitions whose readable end is below their `stop_at`, and when they reached it.
+  std::map<topic_partition, std::int64_t> held_since_ns_;
   /// What there was at the start is taken up: what comes now is new.
   bool has_begun_ = false;
   /// Of topics that went; their records may still be under way.
@@ -301,15 +308,46 @@ result<void> copier::step() {
   }
   for (const topic_partition& partition : got->ends) {
     const auto found = lanes_.find(partition);
-    if (found != lanes_.end() && found->second->stop_at) found->second->is_done = true;
+    if (found != lanes_.end() && found->second->stop_at) held_since_ns_.try_emplace(partition, io::steady_ns());
+  }
+  return find_finished_lanes();
+}
+
+/// An open transaction ends a partition for a reader of committed records, although later records exist.
+result<void> copier::find_finished_lanes() {
+  std::erase_if(held_since_ns_,
+                [&](const auto& one) { return !lanes_.contains(one.first) || lanes_.at(one.first)->is_done; });
+  for (const auto& [partition, since_ns] : held_since_ns_) {
+    lane& of = *lanes_.at(partition);
+    MOLDAU_TRY_ASSIGN(const offset reached, consumer_->position(partition).get());
+    of.is_done = reached >= *of.stop_at;
   }
   return {};
+}
+
+/// Fails once all other partitions are copied, and the held ones have waited for the client's timeout.
+result<void> copier::check_held_lanes() const {
+  const std::int64_t now_ns = io::steady_ns();
+  std::vector<std::string> held;
+  for (const auto& [partition, of] : lanes_) {
+    if (of->is_done) continue;
+    const auto since = held_since_ns_.find(partition);
+    if (since == held_since_ns_.end() || (now_ns - since->second) / 1'000'000 < source_.reader.client.api_timeout_ms)
+      return {};
+    held.push_back(backup::name_of(partition));
+  }
+  if (held.empty()) return {};
+  return fail(errc::timed_out,
+              fmt::format("the copy is incomplete: an open transaction at the source holds back the last records of "
+                          "{}. Run it again when that has ended; 'moldau transaction list' shows it",
+                          backup::join_some(held)));
 }
 
 result<void> copier::forward(const client::record_batch& batch) {
   const auto found = lanes_.find({batch.topic(), batch.partition()});
   if (found == lanes_.end()) return {};
   lane& of = *found->second;
+  held_since_ns_.erase(of.source());
   const auto tag = static_cast<std::uint64_t>(reinterpret_cast<std::uintptr_t>(&of));
   for (const record_view& record : batch) {
     if (has_failed_) return {};

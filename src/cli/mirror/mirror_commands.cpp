@@ -68,7 +68,7 @@ json mirror_status_json(const mirror::status& of) {
 }
 
 void print_mirror_status(const mirror::status& of) {
-  if (of.links.empty()) return fmt::print("this cluster is no mirror\n");
+  if (of.links.empty() && of.topics.empty()) return fmt::print("this cluster is no mirror\n");
   for (const auto& [cluster, link] : of.links) {
     if (link.is_promoted) {
       fmt::print("source {}: promoted\n", printable(cluster));
@@ -185,11 +185,14 @@ int mirror_promote(const context& in, const mirror_arguments& told, const offset
     for (const auto& [name, partitions] : promoted.topics)
       topics.push_back({{"topic", name}, {"partitions", mirror_partitions_json(partitions)}});
     print_json({{"forced", more.is_forced},
+                {"groups", promoted.groups},
                 {"offsets_ms", mirror_time_or_null(promoted.link.offsets_ms)},
                 {"topics", std::move(topics)}});
     return exit_ok;
   }
   if (more.is_forced && !promoted.topics.empty()) print_possible_losses(promoted);
+  if (promoted.groups > 0) print_mirror_note("copied the offsets of " + counted(promoted.groups, "group", "groups"));
+  if (promoted.groups == 0 && !promoted.topics.empty()) print_mirror_note("no group has offsets in these topics");
   fmt::print("promoted {}\n", counted(promoted.topics.size(), "topic", "topics"));
   return exit_ok;
 }

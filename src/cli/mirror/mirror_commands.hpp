@@ -18,6 +18,9 @@ struct offset_mirror_arguments {
   std::string file;
   bool leaves_acls_out = false;
   bool leaves_groups_out = false;
+  std::vector<std::string> groups;
+  std::vector<std::string> excluded_groups;
+  std::vector<std::string> excluded_principals;
   std::optional<std::int64_t> bytes_per_second;
   std::optional<std::int64_t> commit_ms;
   std::optional<std::int64_t> refresh_ms;

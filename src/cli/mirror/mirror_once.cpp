@@ -1,6 +1,4 @@
 // A single run has no later round that would find the topics and records that an isolated broker hides.
-#include <fmt/format.h>
-
 #include <map>
 #include <string>
 #include <utility>
@@ -9,7 +7,6 @@
 #include "backup/batch_client.hpp"
 #include "cli/backup/real_timing.hpp"
 #include "cli/io/io_clock.hpp"
-#include "cli/io/io_progress.hpp"
 #include "cli/mirror/mirror.hpp"
 #include "config/mirror_marker.hpp"
 
@@ -46,18 +43,13 @@ result<std::vector<copied_topic>> selection::prepare_confirmed(side& source, sid
     std::vector<client::listed_topic> listed;
     for (const copied_topic& one : topics)
       listed.push_back({.name = one.source, .id = one.source_id, .partitions = one.partitions});
-    auto confirmed = survey.confirm_topics(listed, is_copied);
+    auto confirmed = survey.require_all_brokers();
+    if (confirmed) confirmed = survey.confirm_topics(listed, is_copied);
     if (confirmed) confirmed = confirm_source_ends(survey, source.admin, topics);
-    if (confirmed) {
-      for (const broker_id broker : survey.silent) {
-        io::note(fmt::format("broker {} of the source doesn't respond. If it has newer records, this run omits them",
-                             broker.value()));
-      }
-      return topics;
-    }
+    if (confirmed) return topics;
     const bool has_timed_out = (io::steady_ns() - began_ns) / 1'000'000 >= source.reader.client.api_timeout_ms;
-    if (confirmed.error().code != errc::unknown_topic_or_partition || has_timed_out)
-      return std::unexpected(std::move(confirmed).error());
+    const bool may_pass = !survey.silent.empty() || confirmed.error().code == errc::unknown_topic_or_partition;
+    if (!may_pass || has_timed_out) return std::unexpected(std::move(confirmed).error());
     time.sleep_ms(survey_pause_ms);
   }
 }

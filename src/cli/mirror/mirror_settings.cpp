@@ -18,9 +18,10 @@
 namespace moldau::cli {
 namespace {
 
-constexpr std::array<std::string_view, 11> mirror_file_keys{
-    "topics",    "topics.regex",       "topics.exclude",      "replication.factor", "rate.limit.bytes", "copy.groups",
-    "copy.acls", "commit.interval.ms", "refresh.interval.ms", "metrics.listener",   "strict.history"};
+constexpr std::array<std::string_view, 14> mirror_file_keys{
+    "topics",         "topics.regex", "topics.exclude",     "replication.factor",  "rate.limit.bytes",
+    "copy.groups",    "copy.acls",    "commit.interval.ms", "refresh.interval.ms", "metrics.listener",
+    "strict.history", "groups.regex", "groups.exclude",     "principals.exclude"};
 
 struct mirror_file {
   client::properties source;
@@ -107,7 +108,18 @@ result<mirror::scope> make_scope(const mirror_arguments& told, const offset_mirr
   MOLDAU_TRY_ASSIGN(const bool has_acls, file.is_on("copy.acls"));
   out.has_groups = has_groups && !more.leaves_groups_out;
   out.has_acls = has_acls && !more.leaves_acls_out;
+  out.groups = more.groups;
+  out.excluded_groups = more.excluded_groups;
+  out.excluded_principals = more.excluded_principals;
+  const auto add_from_file = [&](std::string_view key, std::vector<std::string>& to) {
+    if (!file.text(key).empty()) to.push_back(file.text(key));
+  };
+  if (out.groups.empty()) add_from_file("groups.regex", out.groups);
+  add_from_file("groups.exclude", out.excluded_groups);
+  add_from_file("principals.exclude", out.excluded_principals);
   MOLDAU_TRY(mirror::topic_filter::make(out));
+  MOLDAU_TRY(mirror::topic_filter::of_groups(out));
+  MOLDAU_TRY(mirror::topic_filter::make({.excluded = out.excluded_principals}));
   return out;
 }
 

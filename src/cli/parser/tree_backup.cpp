@@ -41,7 +41,9 @@ void tree::add_backup() {
   restore
       .add_option("--replication-factor", told->replication_factor, "Replicas of each partition; by default as saved")
       ->check(positive_count());
-  repeated(restore.add_option("-c,--config", told->topic_settings, "A setting for every topic, as name=value"));
+  repeated(restore.add_option("-c,--config", told->topic_settings,
+                              "A setting for every topic, as name=value, or for one, as topic:name=value"));
+  restore.add_option("--as", told->new_name, "Restore the one --topic under this name, without the groups' offsets");
   restore.add_flag("--no-acls", told->leaves_acls_out, "Leave the ACLs out");
 }
 

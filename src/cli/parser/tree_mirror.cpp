@@ -28,7 +28,8 @@ int run_mirror_command(const context& in, const CLI::App& app, const mirror_argu
     if (app.count("--refresh-interval") > 0) more.refresh_ms = told.refresh_ms;
     return mirror_with_offsets(in, told, more);
   }
-  const std::string other = find_given_option(app, {"--no-acls", "--no-groups", "--rate-limit", "--metrics-listener"});
+  const std::string other = find_given_option(app, {"--no-acls", "--no-groups", "--only-groups", "--exclude-groups",
+                                                    "--exclude-principals", "--rate-limit", "--metrics-listener"});
   if (!other.empty()) return report_usage(other + " needs --keep-offsets");
   if (app.count("destination") > 0) return mirror(in, told);
   return report_usage(fmt::format("{} is required\n  'moldau mirror --help' shows the usage",
@@ -90,6 +91,13 @@ void tree::add_mirror() {
       ->check(positive_count())
       ->capture_default_str();
   app.add_flag("--no-groups", more->leaves_groups_out, "With --keep-offsets: leave the groups' offsets out");
+  repeated(app.add_option("--only-groups", more->groups,
+                          "With --keep-offsets: copy only the groups that match this regular expression"));
+  repeated(app.add_option("--exclude-groups", more->excluded_groups,
+                          "With --keep-offsets: leave out groups that match this regular expression"));
+  repeated(app.add_option("--exclude-principals", more->excluded_principals,
+                          "With --keep-offsets: leave out the Allow ACLs of principals that match this regular "
+                          "expression"));
   app.add_flag("--no-acls", more->leaves_acls_out, "With --keep-offsets: leave the ACLs out");
   app.add_option("--rate-limit", more->bytes_per_second, "With --keep-offsets: the most bytes to copy per second")
       ->check(positive_count());

@@ -67,7 +67,7 @@ class BackupIsolatedBroker : public ::testing::TestWithParam<int> {
   const std::vector<broker_id> other_brokers{broker_id(1), broker_id(2)};
   const topic_partition orders{"orders", partition_id(0)};
   testing::sim::simulator world{1};
-  rig sites{world, 5};
+  rig sites{world, 5, authorizer_properties, authorizer_properties};
   std::optional<cluster_client> majority;
 };
 
@@ -120,6 +120,17 @@ TEST_P(BackupIsolatedBroker, DoesNotHideOffsetsOfTheNewCoordinator) {
   majority->commit("billing", orders, 1);
   expect_whole_backup_or_refusal("__consumer_offsets");
   EXPECT_EQ(sites.target->offsets_of("billing"), majority->offsets_of("billing"));
+}
+
+TEST_P(BackupIsolatedBroker, DoesNotHideADenialOrASetting) {
+  create("orders", other_brokers);
+  isolate();
+  majority->add_acls({read_acl("leaver", "orders", false)});
+  majority->all(majority->admin().alter_configs({{{.name = "orders"}, {{.name = "retention.ms", .value = "-1"}}}}));
+  must(sites.back_up());
+  must(sites.restore());
+  EXPECT_EQ(sites.target->acls(), majority->acls());
+  EXPECT_EQ(sites.target->setting("orders", "retention.ms"), "-1");
 }
 
 TEST_P(BackupIsolatedBroker, DoesNotPreventABackupThroughTheOtherBrokers) {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <ostream>
 
+#include "backup/restore_acls.hpp"
 #include "moldau/client/transaction.hpp"
 
 namespace moldau::backup {
@@ -70,6 +71,13 @@ class rig_store final : public object_store::client {
 };
 
 }  // namespace
+
+testing::sim::disk_image::node copy_tree(const testing::sim::inode& of) {
+  auto out = std::make_shared<testing::sim::inode>(of);
+  for (auto& [name, entry] : out->entries) entry = copy_tree(*entry);
+  out->durable_entries = out->entries;
+  return out;
+}
 
 void PrintTo(const plain_record& record, std::ostream* to) {
   *to << record.key << '=' << record.value.value_or("null").substr(0, 20);
@@ -148,6 +156,51 @@ std::map<topic_partition, std::int64_t> cluster_client::offsets_of(const std::st
   }
   for (const auto& [at, one] : must(time_.wait(admin_.group_offsets(group)))) out[at] = one.offset.value();
   return out;
+}
+
+std::string cluster_client::setting(const std::string& topic, const std::string& name) {
+  const client::config_resource resource{.name = topic};
+  const auto described = all(admin_.describe_configs({resource}));
+  for (const client::config_entry& one : *described.at(resource)) {
+    if (one.name == name) return one.value.value_or("null");
+  }
+  return "absent";
+}
+
+std::vector<topic_id> cluster_client::ancestors_of(const std::string& topic) {
+  return config::topic_origin::parse(setting(topic, "moldau.origin")).value_or(config::topic_origin()).ancestors;
+}
+
+std::set<client::acl_binding> cluster_client::acls() {
+  const auto listed = must(time_.wait(admin_.describe_acls()));
+  return {listed.begin(), listed.end()};
+}
+
+void cluster_client::add_acls(std::vector<client::acl_binding> acls) {
+  all(admin_.create_acls(std::move(acls)));
+}
+
+void cluster_client::remove_acl(const client::acl_binding& acl) {
+  all(admin_.delete_acls({filter_for(acl)}));
+}
+
+bool cluster_client::serves_empty_batches(const topic_partition& of) {
+  batch_client reader(options_, time_);
+  const offset end(end_of(of));
+  for (offset at(start_of(of)); at < end; ++at) {
+    const fetched_batches got = must(reader.fetch(of, at, 1 << 20));
+    wire::batch_iterator walk(got.bytes);
+    while (const auto batch = must(walk.next())) {
+      if (batch->record_count() == 0) return true;
+    }
+  }
+  return false;
+}
+
+producer_id cluster_client::write_with_new_producer(const topic_partition& to) {
+  const offset at(write(to, {{"key", "value"}}).begin()->first);
+  const fetched_batches got = must(batch_client(options_, time_).fetch(to, at, 1));
+  return must(wire::first_batch(got.bytes)).producer_id();
 }
 
 rig::rig(testing::sim::simulator& simulation, std::size_t brokers, const std::string& source_properties,

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <source_location>
 #include <stdexcept>
 #include <string>
@@ -12,6 +13,7 @@
 
 #include "backup/create.hpp"
 #include "backup/restore.hpp"
+#include "config/topic_origin.hpp"
 #include "moldau/client/producer.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/memory_store.hpp"
@@ -34,6 +36,19 @@ T must(std::expected<T, Error> outcome, std::source_location where = std::source
     throw std::runtime_error(fmt::format("{}:{}: {}", where.file_name(), where.line(), outcome.error().message));
   if constexpr (!std::is_void_v<T>) return *std::move(outcome);
 }
+
+inline constexpr const char* authorizer_properties =
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nsuper.users=User:ANONYMOUS\n";
+
+[[nodiscard]] inline client::acl_binding read_acl(const std::string& user, std::string topic, bool allows = true) {
+  return {.name = std::move(topic),
+          .principal = "User:" + user,
+          .operation = client::acl_operation::read,
+          .permission = allows ? client::acl_permission::allow : client::acl_permission::deny};
+}
+
+/// A deep copy of a folder of a simulated disk, with all entries durable.
+[[nodiscard]] testing::sim::disk_image::node copy_tree(const testing::sim::inode& of);
 
 /// One cluster as its clients see it. Each call runs the simulation to its end, and throws if it fails.
 class cluster_client {
@@ -60,6 +75,16 @@ class cluster_client {
   /// Groups whose names begin with "queue" are share groups.
   void commit(const std::string& group, const topic_partition& at, std::int64_t position);
   [[nodiscard]] std::map<topic_partition, std::int64_t> offsets_of(const std::string& group);
+  /// "absent" if the topic has no such setting.
+  [[nodiscard]] std::string setting(const std::string& topic, const std::string& name);
+  [[nodiscard]] std::vector<topic_id> ancestors_of(const std::string& topic);
+  [[nodiscard]] std::set<client::acl_binding> acls();
+  void add_acls(std::vector<client::acl_binding> acls);
+  void remove_acl(const client::acl_binding& acl);
+  /// Whether a fetch from any of the partition's offsets returns a batch without records.
+  [[nodiscard]] bool serves_empty_batches(const topic_partition& of);
+  /// Writes a record with a new producer, and returns that producer's id.
+  [[nodiscard]] producer_id write_with_new_producer(const topic_partition& to);
 
  private:
   const timing& time_;

@@ -36,14 +36,6 @@ class MirrorCases : public ::testing::Test {
     const client::config_resource resource{.name = topic};
     return must(sites.time.wait(at.admin().alter_configs({{resource, {std::move(change)}}}))).at(resource);
   }
-  std::string setting(backup::cluster_client& at, const std::string& topic, const std::string& name) {
-    const client::config_resource resource{.name = topic};
-    const auto described = at.all(at.admin().describe_configs({resource}));
-    for (const client::config_entry& one : *described.at(resource)) {
-      if (one.name == name) return one.value.value_or("null");
-    }
-    return "absent";
-  }
   /// Writes until compaction has removed the record at that offset from the source.
   void compact_away(std::int64_t at) {
     sites.await("compaction", [&] {
@@ -87,11 +79,11 @@ TEST_F(MirrorCases, AMirroredTopicRefusesEveryOtherWriter) {
   EXPECT_THAT(produce_to_west(orders).error().message, HasSubstr("read-only mirror"));
   EXPECT_EQ(must(sites.time.wait(west.admin().delete_records({{orders, offset(1)}}))).at(orders).error().code,
             errc::policy_violation);
-  const std::string marker = setting(west, "orders", "moldau.mirror");
+  const std::string marker = west.setting("orders", "moldau.mirror");
   EXPECT_FALSE(produce_to_west(orders, "a@moldau-mirror-" + config::mirror_marker::parse(marker).value().owner));
   EXPECT_FALSE(alter(west, "orders", {"moldau.mirror", client::config_change::operation::remove}));
   EXPECT_FALSE(alter(west, "orders", {.name = "moldau.mirror", .value = config::mirror_marker().to_text()}));
-  EXPECT_EQ(setting(west, "orders", "moldau.mirror"), marker);
+  EXPECT_EQ(west.setting("orders", "moldau.mirror"), marker);
 
   // The abort's marker must not take an offset.
   client::producer producer = must(client::producer::make({.client = west.options(), .transactional_id = "early"}));
@@ -105,7 +97,7 @@ TEST_F(MirrorCases, AMirroredTopicRefusesEveryOtherWriter) {
 
   must(sites.promote(&sites.east, sites.west));
   EXPECT_EQ(must(produce_to_west(orders)).offset, offset(1));
-  EXPECT_EQ(setting(west, "orders", "moldau.mirror"), "absent");
+  EXPECT_EQ(west.setting("orders", "moldau.mirror"), "absent");
 }
 
 rt::task<result<void>> write_as_former_mirror(site& at, topic_partition to, std::vector<errc>& codes) {
@@ -300,7 +292,7 @@ TEST_F(MirrorCases, FollowsTopicsPartitionsAndSettings) {
   east.create("orders", 1, {{"retention.bytes", "1000000"}, {"min.insync.replicas", "1"}});
   sites.start_mirror(sites.east, sites.west, {.copied = {.excluded = {"scratch.*"}}});
   sites.time.sleep_ms(3000);
-  EXPECT_EQ(setting(west, "orders", "retention.bytes"), "1000000");
+  EXPECT_EQ(west.setting("orders", "retention.bytes"), "1000000");
   east.create("table", 1, compacted);
   east.create("scratch-1", 1);
   east.all(east.admin().create_partitions({{"orders", {.total = 2}}}));
@@ -310,9 +302,9 @@ TEST_F(MirrorCases, FollowsTopicsPartitionsAndSettings) {
   const backup::record_map written = east.write(added, {{"a", "1"}});
   sites.time.sleep_ms(6000);
   EXPECT_EQ(west.read(added), written);
-  EXPECT_EQ(setting(west, "orders", "retention.bytes"), "-1");
-  EXPECT_EQ(setting(west, "orders", "segment.ms"), "60000");
-  EXPECT_EQ(setting(west, "table", "cleanup.policy"), "compact");
+  EXPECT_EQ(west.setting("orders", "retention.bytes"), "-1");
+  EXPECT_EQ(west.setting("orders", "segment.ms"), "60000");
+  EXPECT_EQ(west.setting("table", "cleanup.policy"), "compact");
   EXPECT_EQ(sites.status_of(sites.west).topics.size(), 2U);
 }
 

@@ -50,13 +50,6 @@ rt::task<void> run_mirror_process(rt::world& world, site_options sites, service_
       world, sites, [&](site* source, site& destination) { return run_service(*source, destination, options); });
 }
 
-testing::sim::disk_image::node copy_tree(const testing::sim::inode& of) {
-  auto out = std::make_shared<testing::sim::inode>(of);
-  for (auto& [name, entry] : out->entries) entry = copy_tree(*entry);
-  out->durable_entries = out->entries;
-  return out;
-}
-
 }  // namespace
 
 std::map<std::string, std::string> last_values(const backup::record_map& records) {
@@ -127,7 +120,7 @@ std::function<void()> two_sites::snapshot(simulated_site& of) {
     broker.host().disk().image().sync_all();
   };
   stop();
-  const auto image = copy_tree(*broker.host().disk().image().root());
+  const auto image = backup::copy_tree(*broker.host().disk().image().root());
   revive(of);
   return [this, &of, &broker, stop, image] {
     stop();

@@ -1,0 +1,109 @@
+#include "backup/restore_acls.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace moldau::backup {
+namespace {
+
+using acl_list = std::vector<client::acl_binding>;
+
+acl_list select_acls(acl_list all, bool wants_denials) {
+  std::erase_if(all,
+                [&](const auto& one) { return (one.permission == client::acl_permission::deny) != wants_denials; });
+  return all;
+}
+
+result<void> create_saved_acls(const surroundings& with, const acl_list& acls) {
+  for (const bool are_denials : {true, false}) {
+    acl_list part = select_acls(acls, are_denials);
+    if (part.empty()) continue;
+    const auto done = with.wait_for_all(with.admin.create_acls(std::move(part)));
+    if (done) continue;
+    return fail(done.error().code,
+                fmt::format("the backup's ACLs can't be created: {}. {}--no-acls leaves them out; then add those that "
+                            "deny before any that allow, and before the clients start",
+                            done.error().message, are_denials ? "No ACL that allows was created. " : ""));
+  }
+  return {};
+}
+
+result<void> delete_revoked_acls(const surroundings& with, const acl_list& acls) {
+  for (const bool are_denials : {false, true}) {
+    const acl_list part = select_acls(acls, are_denials);
+    if (part.empty()) continue;
+    std::vector<client::acl_filter> filters;
+    std::ranges::transform(part, std::back_inserter(filters), filter_for);
+    MOLDAU_TRY(with.wait_for_all(with.admin.delete_acls(std::move(filters))));
+    for (const client::acl_binding& one : part) with.note("deleted, because it was revoked: " + describe_acl(one));
+  }
+  return {};
+}
+
+template <typename Enum, std::size_t Count>
+std::string_view name_in(const std::array<std::string_view, Count>& names, Enum value) {
+  const auto index = static_cast<std::size_t>(std::to_underlying(value));
+  return index < Count ? names.at(index) : names.front();
+}
+
+}  // namespace
+
+std::string describe_acl(const client::acl_binding& acl) {
+  constexpr std::array<std::string_view, 8> resources{"resource", "resource",         "topic", "group",
+                                                      "cluster",  "transactional id", "token", "user"};
+  constexpr std::array<std::string_view, 16> operations{"Unknown",
+                                                        "Any",
+                                                        "All",
+                                                        "Read",
+                                                        "Write",
+                                                        "Create",
+                                                        "Delete",
+                                                        "Alter",
+                                                        "Describe",
+                                                        "ClusterAction",
+                                                        "DescribeConfigs",
+                                                        "AlterConfigs",
+                                                        "IdempotentWrite",
+                                                        "CreateTokens",
+                                                        "DescribeTokens",
+                                                        "TwoPhaseCommit"};
+  return fmt::format("{} {} {} from {} on the {} {}'{}'",
+                     acl.permission == client::acl_permission::deny ? "Deny" : "Allow", acl.principal,
+                     name_in(operations, acl.operation), acl.host, name_in(resources, acl.resource),
+                     acl.pattern == client::acl_pattern::prefixed ? "prefix " : "", acl.name);
+}
+
+client::acl_filter filter_for(const client::acl_binding& acl) {
+  return {acl.resource, acl.name, acl.pattern, acl.principal, acl.host, acl.operation, acl.permission};
+}
+
+result<void> restore_acls(const surroundings& with, const catalog& backup, older_backups& older) {
+  MOLDAU_TRY(create_saved_acls(with, backup.acls));
+  auto extra = with.time.wait(with.admin.describe_acls());
+  if (!extra && extra.error().code == errc::security_disabled) return {};
+  MOLDAU_TRY(extra);
+  const std::set<client::acl_binding> saved(backup.acls.begin(), backup.acls.end());
+  std::erase_if(*extra, [&](const auto& one) { return saved.contains(one); });
+  if (extra->empty()) return {};
+  MOLDAU_TRY_ASSIGN(const std::vector<catalog>* all, older.get(with.store));
+  std::set<client::acl_binding> saved_earlier;
+  for (const catalog& one : *all) saved_earlier.insert(one.acls.begin(), one.acls.end());
+  acl_list revoked;
+  for (const client::acl_binding& one : *extra) {
+    if (saved_earlier.contains(one)) {
+      revoked.push_back(one);
+    } else {
+      with.note("this ACL stays, although the backup lacks it: " + describe_acl(one));
+    }
+  }
+  return delete_revoked_acls(with, revoked);
+}
+
+}  // namespace moldau::backup

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+
+#include "backup/older_backups.hpp"
+#include "backup/workers.hpp"
+
+namespace moldau::backup {
+
+/// "Allow User:shop Read from * on the topic 'orders'", for messages.
+[[nodiscard]] std::string describe_acl(const client::acl_binding& acl);
+/// The filter that matches only this ACL.
+[[nodiscard]] client::acl_filter filter_for(const client::acl_binding& acl);
+
+/// Creates the backup's ACLs, and deletes those that only an older backup has. Other ACLs stay, and are named.
+/// Denials are created first and deleted last, so a failure leaves no grant without them.
+[[nodiscard]] result<void> restore_acls(const surroundings& with, const catalog& backup, older_backups& older);
+
+}  // namespace moldau::backup

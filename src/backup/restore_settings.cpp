@@ -1,0 +1,110 @@
+#include "backup/restore_settings.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "config/mirror_marker.hpp"
+
+namespace moldau::backup {
+namespace {
+
+result<std::vector<client::config_entry>> describe_topic_settings(const surroundings& with, const std::string& topic) {
+  const client::config_resource resource{.name = topic};
+  MOLDAU_TRY_ASSIGN(const auto described, with.wait_for_all(with.admin.describe_configs({resource})));
+  return described.at(resource);
+}
+
+result<void> alter_topic_settings(const surroundings& with, const std::string& topic,
+                                  std::vector<client::config_change> changes) {
+  const client::config_resource resource{.name = topic};
+  MOLDAU_TRY(with.wait_for_all(with.admin.alter_configs({{resource, std::move(changes)}})));
+  return {};
+}
+
+result<bool> is_setting_of_older_backup(const surroundings& with, older_backups& older, const std::string& topic,
+                                        const client::config_entry& setting) {
+  MOLDAU_TRY_ASSIGN(const std::vector<catalog>* all, older.get(with.store));
+  return std::ranges::any_of(*all, [&](const catalog& one) {
+    if (!one.topics.contains(topic)) return false;
+    const auto& settings = one.topics.at(topic).settings;
+    return settings.contains(setting.name) && settings.at(setting.name) == setting.value;
+  });
+}
+
+result<void> remove_or_name_setting(const surroundings& with, older_backups& older, const std::string& topic,
+                                    const client::config_entry& setting) {
+  MOLDAU_TRY_ASSIGN(const bool was_restored, is_setting_of_older_backup(with, older, topic, setting));
+  std::string refusal;
+  if (was_restored) {
+    const auto done = alter_topic_settings(with, topic, {{setting.name, client::config_change::operation::remove}});
+    if (done || done.error().retriable()) return done;
+    refusal = ": " + done.error().message;
+  }
+  with.note(fmt::format("'{}' keeps {}={}, which the backup lacks{}", topic, setting.name, setting.value.value_or("?"),
+                        refusal));
+  return {};
+}
+
+void note_expired_records(const surroundings& with, const std::string& name, const saved_topic& topic,
+                          std::map<std::string, std::string> settings) {
+  const std::int64_t retention_ms = std::strtoll(settings["retention.ms"].c_str(), nullptr, 10);
+  const auto has_expired = [&](const saved_partition& one) {
+    return !one.pieces.empty() && one.pieces.front().max_timestamp_ms >= 0 &&
+           with.time.wall_ms() - one.pieces.front().max_timestamp_ms > retention_ms;
+  };
+  if (settings["cleanup.policy"].contains("delete") && retention_ms >= 0 &&
+      std::ranges::any_of(topic.partitions, has_expired)) {
+    with.note(
+        fmt::format("'{}' has records older than its retention.ms, which the brokers will delete. To keep them, "
+                    "delete the topic and restore it with --config retention.ms=-1",
+                    name));
+  }
+}
+
+}  // namespace
+
+result<void> restore_topic_settings(const surroundings& with, const catalog& backup, const std::string& topic,
+                                    older_backups& older) {
+  const saved_topic& saved = backup.topics.at(topic);
+  // A broker knows a topic once it serves its offsets.
+  MOLDAU_TRY(list_offsets(with, {{topic, partition_id(0)}}, client::offset_spec::earliest()));
+  MOLDAU_TRY_ASSIGN(const auto present, describe_topic_settings(with, topic));
+  std::map<std::string, std::string> wanted = saved.retention;
+  wanted.insert(saved.settings.begin(), saved.settings.end());
+  std::vector<client::config_change> changes;
+  for (const client::config_entry& one : present) {
+    const auto value = wanted.find(one.name);
+    if (value != wanted.end() && one.value != value->second)
+      changes.push_back({.name = one.name, .value = value->second});
+  }
+  if (!changes.empty()) MOLDAU_TRY(alter_topic_settings(with, topic, std::move(changes)));
+  for (const client::config_entry& one : present) {
+    const bool is_clusters_own = one.name.ends_with(".throttled.replicas") || one.name == config::mirror_property ||
+                                 one.name == config::origin_property;
+    if (one.source == client::config_source::topic && !is_clusters_own && !wanted.contains(one.name))
+      MOLDAU_TRY(remove_or_name_setting(with, older, topic, one));
+  }
+  note_expired_records(with, topic, saved, std::move(wanted));
+  return {};
+}
+
+result<std::optional<config::topic_origin>> read_origin(const surroundings& with, const std::string& topic) {
+  MOLDAU_TRY_ASSIGN(const auto entries, describe_topic_settings(with, topic));
+  const auto found = std::ranges::find(entries, config::origin_property, &client::config_entry::name);
+  return config::topic_origin::parse(found == entries.end() ? "" : found->value.value_or(""));
+}
+
+result<bool> write_origin(const surroundings& with, const std::string& topic, const config::topic_origin& origin) {
+  const auto done =
+      alter_topic_settings(with, topic, {{.name = std::string(config::origin_property), .value = origin.to_text()}});
+  if (!done && done.error().code == errc::invalid_config) return false;
+  MOLDAU_TRY(done);
+  return true;
+}
+
+}  // namespace moldau::backup

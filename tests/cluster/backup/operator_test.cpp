@@ -1,0 +1,221 @@
+// Backups and restores with an operator's ordinary steps between them.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "moldau/client/consumer.hpp"
+#include "tests/cluster/backup/rig.hpp"
+
+namespace moldau::backup {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::UnorderedElementsAre;
+
+class OperatorSteps : public ::testing::Test {
+ protected:
+  void start(const std::string& source_properties = {}, const std::string& target_properties = {}) {
+    sites.emplace(world, 1, authorizer_properties + source_properties, authorizer_properties + target_properties);
+    orders_id = source().create("orders", 1, {{"segment.ms", "7777777"}});
+    source().write(orders, {{"a", "1"}, {"b", "2"}});
+    source().commit("billing", orders, 1);
+  }
+  cluster_client& source() { return *sites->source; }
+  cluster_client& target() { return *sites->target; }
+  void back_up_and_restore() {
+    must(sites->back_up());
+    must(sites->restore());
+  }
+  client::consumer join_billing() {
+    client::consumer member =
+        must(client::consumer::make({.client = target().options(), .group_id = "billing", .auto_commit = false}));
+    must(sites->time.wait(member.subscribe({"other"})));
+    must(sites->time.wait(member.poll(10s)));
+    return member;
+  }
+  void stop_target() {
+    sites->target_broker.stop();
+    ASSERT_TRUE(world.run_until([&] { return !sites->target_broker.host().running(); }));
+    sites->target_broker.host().disk().image().sync_all();
+  }
+  void start_target() {
+    sites->target_broker.restart();
+    world.run_for(10s);
+    ASSERT_TRUE(sites->target_broker.ready());
+  }
+
+  const topic_partition orders{"orders", partition_id(0)};
+  testing::sim::simulator world{1};
+  std::optional<rig> sites;
+  topic_id orders_id;
+};
+
+TEST_F(OperatorSteps, ARestoredTopicNamesItsOriginalAndSharesNoProducerIdWithIt) {
+  start();
+  for (int i = 0; i < 3; ++i) {
+    source().write(orders, {{"c", "aborted"}}, cluster_client::writing::aborted);
+    back_up_and_restore();
+  }
+  EXPECT_THAT(target().ancestors_of("orders"), ElementsAre(orders_id));
+  stop_target();
+  start_target();
+  EXPECT_FALSE(target().serves_empty_batches(orders));
+  must(sites->restore());
+  EXPECT_GT(target().write_with_new_producer(orders), producer_id(INT32_MAX));
+}
+
+TEST_F(OperatorSteps, ARefusedDenialLeavesNoGrant) {
+  start();
+  catalog made = must(sites->back_up());
+  client::acl_binding denial = read_acl("*", "orders", false);
+  denial.host = "10.0.0.0/8";
+  made.acls = {read_acl("shop", "orders"), denial};
+  must(sites->open_archive().write_catalog(made));
+  const auto done = sites->restore();
+  ASSERT_FALSE(done);
+  EXPECT_THAT(done.error().message, HasSubstr("No ACL that allows was created"));
+  EXPECT_TRUE(target().acls().empty());
+}
+
+TEST_F(OperatorSteps, ANewerRestoreRemovesOrNamesEachThingThatTheBackupLacks) {
+  start();
+  source().create("gone", 1);
+  source().add_acls({read_acl("leaver", "orders"), read_acl("shop", "orders")});
+  const client::quota_entity shop{{"user", "shop"}};
+  source().all(source().admin().alter_client_quotas({{shop, {{"producer_byte_rate", 1000}}}}));
+  back_up_and_restore();
+  target().add_acls({read_acl("local", "orders")});
+  target().all(target().admin().alter_configs({{{.name = "orders"}, {{.name = "flush.ms", .value = "5"}}}}));
+  source().remove_acl(read_acl("leaver", "orders"));
+  source().all(source().admin().delete_topics({"gone"}));
+  source().all(source().admin().alter_client_quotas({{shop, {{"producer_byte_rate", std::nullopt}}}}));
+  source().all(source().admin().alter_configs(
+      {{{.name = "orders"}, {{"segment.ms", client::config_change::operation::remove}}}}));
+
+  // A backup without ACLs says nothing about them.
+  must(sites->back_up({.has_acls = false}));
+  must(sites->restore());
+  EXPECT_EQ(target().acls().size(), 3U);
+  back_up_and_restore();
+  EXPECT_THAT(target().acls(), UnorderedElementsAre(read_acl("shop", "orders"), read_acl("local", "orders")));
+  EXPECT_EQ(target().setting("orders", "segment.ms"), source().setting("orders", "segment.ms"));
+  for (const char* difference : {"User:local", "'gone' stays", "keeps flush.ms=5", "producer_byte_rate of user 'shop'"})
+    EXPECT_TRUE(sites->has_noted(difference)) << difference;
+}
+
+TEST_F(OperatorSteps, ARepeatedRestoreRenewsUnchangedOffsets) {
+  start({}, "offsets.retention.minutes=2\noffsets.retention.check.interval.ms=1000\n");
+  for (int i = 0; i < 2; ++i) {
+    back_up_and_restore();
+    world.run_for(90s);
+  }
+  EXPECT_EQ(target().offsets_of("billing").size(), 1U);
+}
+
+TEST_F(OperatorSteps, ARestoreBringsTheSourcesDefaultsAndItsRulesForTopics) {
+  start("message.max.bytes=5000000\nmoldau.topic.rules.partitions.max=4\n");
+  back_up_and_restore();
+  EXPECT_EQ(target().setting("orders", "max.message.bytes"), "5000000");
+  const auto made = must(sites->time.wait(target().admin().create_topics({{.name = "wide", .partitions = 5}})));
+  ASSERT_FALSE(made.at("wide"));
+  EXPECT_EQ(made.at("wide").error().code, errc::policy_violation);
+}
+
+TEST_F(OperatorSteps, ARunningGroupStopsARestoreBeforeItsFirstWrite) {
+  start();
+  must(sites->back_up());
+  target().create("other", 1);
+  client::consumer member = join_billing();
+  const auto done = sites->restore({.topics = {"orders"}});
+  ASSERT_FALSE(done);
+  EXPECT_THAT(done.error().message, HasSubstr("Stop the members of 'billing'"));
+  EXPECT_FALSE(must(sites->time.wait(target().admin().describe_topics({"orders"}))).at("orders"));
+  must(sites->time.wait(member.close()));
+}
+
+TEST_F(OperatorSteps, AGroupThatJoinsDuringARestoreSkipsNoRecordAfterTheSecondRun) {
+  start();
+  must(sites->back_up());
+  target().create("other", 1);
+  std::optional<client::consumer> member;
+  sites->on_store_request = [&](const object_store::request& what) {
+    if (what.key.ends_with(".log") && !member) member.emplace(join_billing());
+    return result<void>();
+  };
+  ASSERT_FALSE(sites->restore({.topics = {"orders"}}));
+  must(sites->time.wait(member.value().close()));
+  // As a member does that has begun at the end.
+  target().commit("billing", orders, 2);
+  must(sites->restore({.topics = {"orders"}}));
+  EXPECT_EQ(target().offsets_of("billing").at(orders), 1);
+  target().commit("billing", orders, 2);
+  must(sites->restore({.topics = {"orders"}}));
+  EXPECT_EQ(target().offsets_of("billing").at(orders), 2);
+}
+
+TEST_F(OperatorSteps, ATopicIsRestoredUnderAnotherNameOrWithItsOwnSettings) {
+  start();
+  source().create("payments", 1);
+  must(sites->back_up());
+  EXPECT_FALSE(sites->restore({.settings = {{"ordres:retention.ms", "-1"}}}));
+  must(sites->restore({.settings = {{"orders:retention.ms", "-1"}, {"retention.ms", "999999999"}}}));
+  EXPECT_EQ(target().setting("orders", "retention.ms"), "-1");
+  EXPECT_EQ(target().setting("payments", "retention.ms"), "999999999");
+  must(sites->restore({.topics = {"orders"}, .new_name = "yesterday"}));
+  EXPECT_EQ(target().read({"yesterday", partition_id(0)}), source().read(orders));
+  EXPECT_TRUE(target().ancestors_of("yesterday").empty());
+  EXPECT_EQ(target().offsets_of("billing").size(), 1U);
+}
+
+/// The parameter is the number of records that the older metadata knows of.
+class OperatorRollback : public OperatorSteps, public ::testing::WithParamInterface<int> {};
+
+TEST_P(OperatorRollback, ABackupSkipsNoSegmentThatOlderMetadataHasForgotten) {
+  start({},
+        "remote.log.storage.system.enable=true\nmoldau.tiering.url=simulated\n"
+        "remote.log.manager.task.interval.ms=500\nlog.retention.check.interval.ms=500\n");
+  target().create("orders", 1,
+                  {{"remote.storage.enable", "true"}, {"segment.bytes", "1048576"}, {"local.retention.bytes", "1"}});
+  record_map written;
+  const auto fill = [&](int count) {
+    for (int i = 0; i < count; ++i) written.merge(target().write(orders, {{"a", std::string(400'000, 'x')}}));
+    world.run_for(30s);
+  };
+  testing::sim::disk& disk = sites->target_broker.host().disk();
+  const auto metadata = [&] { return disk.image().root()->entries.at("data")->entries.at("__cluster_metadata-0"); };
+  fill(GetParam());
+  stop_target();
+  const auto older = copy_tree(*metadata());
+  start_target();
+  // The producer ids move to a high range, which the rollback must skip too.
+  target().all(
+      target().admin().alter_configs({{{.name = "orders"}, {{.name = "moldau.origin", .value = "copied_ms=0"}}}}));
+  fill(6);
+  stop_target();
+  *metadata() = *older;
+  disk.put("/data/accept-older-metadata", {});
+  sites->tiered_store.set_fault(scenarios::memory_store::fault::down);
+  start_target();
+
+  // Each offset that the store may have is neither skipped nor called deleted.
+  const auto fetched = batch_client(target().options(), sites->time).fetch(orders, offset(GetParam() + 1), 1);
+  ASSERT_FALSE(fetched);
+  EXPECT_NE(fetched.error().code, errc::offset_out_of_range);
+  sites->source.emplace(sites->time, target().options());
+  EXPECT_FALSE(sites->back_up());
+  sites->tiered_store.set_fault(scenarios::memory_store::fault::none);
+  world.run_for(60s);
+  std::uint64_t saved = 0;
+  for (const piece& one : must(sites->back_up()).pieces()) saved += one.records;
+  EXPECT_EQ(saved, written.size());
+}
+
+INSTANTIATE_TEST_SUITE_P(Each, OperatorRollback, ::testing::Values(0, 6));
+
+}  // namespace
+}  // namespace moldau::backup

@@ -1,0 +1,316 @@
+// The things around the records, through moves and failovers: ids, ACLs, groups, settings and the status.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "moldau/client/transaction.hpp"
+#include "tests/cluster/mirror/sites.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+using backup::read_acl;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::UnorderedElementsAre;
+
+class MirrorHandover : public ::testing::Test {
+ protected:
+  using writing = backup::cluster_client::writing;
+
+  void start(std::size_t brokers = 1, const std::string& properties = {}) {
+    sites.emplace(world, brokers, backup::authorizer_properties + properties);
+    orders_id = east().create("orders", 1);
+    east().create("payments", 1);
+  }
+  void TearDown() override {
+    open.reset();
+    if (slow) must(sites->time.wait(slow->close()));
+  }
+  backup::cluster_client& east() { return *sites->east.client; }
+  backup::cluster_client& west() { return *sites->west.client; }
+  result<void> mirror_once(scope copied = {}) {
+    return sites->mirror_once(sites->east, sites->west, {.copied = std::move(copied)});
+  }
+  promotion_report promote(std::vector<std::string> topics = {}) {
+    return must(sites->promote(&sites->east, sites->west, {.topics = std::move(topics), .wait_ms = 10'000}));
+  }
+  topic_status status_of(const std::string& topic) { return sites->status_of(sites->west).topics.at(topic); }
+  void begin_transaction() {
+    slow.emplace(must(client::producer::make(
+        {.client = east().options(), .transactional_id = "slow", .transaction_timeout_ms = 600'000})));
+    must(must(sites->time.wait(slow->init_transactions().nested())));
+    open.emplace(must(slow->begin_transaction()));
+  }
+  /// Without the batches in memory, fetches get ranges of files.
+  void restart(simulated_site& site) { static_cast<void>(sites->snapshot(site)); }
+
+  const topic_partition orders{"orders", partition_id(0)};
+  const topic_partition payments{"payments", partition_id(0)};
+  testing::sim::simulator world{1};
+  std::optional<two_sites> sites;
+  topic_id orders_id;
+  std::optional<client::producer> slow;
+  std::optional<client::transaction> open;
+};
+
+TEST_F(MirrorHandover, ConsumersGetNoBatchWithoutRecords) {
+  start();
+  east().write(orders, {{"a", "1"}}, writing::committed);
+  for (int i = 0; i < 3; ++i) {
+    east().write(orders, {{"b", "aborted"}}, writing::aborted);
+    must(mirror_once());
+  }
+  EXPECT_FALSE(west().serves_empty_batches(orders));
+  promote();
+  // A copy of an older release has no origin.
+  west().all(west().admin().alter_configs(
+      {{{.name = "orders"}, {{"moldau.origin", client::config_change::operation::remove}}}}));
+  restart(sites->west);
+  EXPECT_FALSE(west().serves_empty_batches(orders));
+  EXPECT_EQ(west().read(orders), east().read(orders));
+
+  // After the way back, placeholders follow the topic's own batches.
+  must(sites->rejoin(sites->west, sites->east, false));
+  for (int i = 0; i < 2; ++i) {
+    west().write(orders, {{"c", "aborted"}}, writing::aborted);
+    must(sites->mirror_once(sites->west, sites->east));
+  }
+  must(sites->promote(&sites->west, sites->east));
+  restart(sites->east);
+  EXPECT_FALSE(east().serves_empty_batches(orders));
+}
+
+TEST_F(MirrorHandover, LargeCopiesAreReadWholeFromFiles) {
+  start();
+  for (int i = 0; i < 6; ++i) {
+    east().write(orders, {{"a", std::string(400'000, 'x')}}, i == 4 ? writing::aborted : writing::committed);
+    if (i >= 3) must(mirror_once());
+  }
+  restart(sites->west);
+  backup::batch_client reader(west().options(), sites->time);
+  backup::read_position at;
+  std::vector<std::byte> batches;
+  const offset end(east().end_of(orders));
+  while (at.next < end) must(backup::take_committed(must(reader.fetch(orders, at.next, 8 << 20)), at, end, batches));
+  EXPECT_EQ(batches.size() / 400'000, 5U);
+  EXPECT_FALSE(west().serves_empty_batches(orders));
+}
+
+TEST_F(MirrorHandover, NewProducersGetNoIdOfTheSource) {
+  start();
+  west().create("own", 1);
+  // The standby's broker holds a block of low ids from here on.
+  EXPECT_EQ(west().write_with_new_producer({"own", partition_id(0)}), east().write_with_new_producer(orders));
+  must(mirror_once());
+  must(sites->promote(nullptr, sites->west));
+  const producer_id at_standby = west().write_with_new_producer(orders);
+  EXPECT_GT(at_standby, producer_id(INT32_MAX));
+  must(sites->rejoin(sites->west, sites->east, true));
+  must(sites->mirror_once(sites->west, sites->east));
+  must(sites->promote(&sites->west, sites->east));
+  EXPECT_GT(std::abs(east().write_with_new_producer(orders).value() - at_standby.value()), INT32_MAX);
+}
+
+TEST_F(MirrorHandover, ACopyNamesItsOriginalAlsoAfterTheWayBack) {
+  start();
+  must(mirror_once());
+  EXPECT_THAT(west().ancestors_of("orders"), ElementsAre(orders_id));
+  east().write(orders, {{"a", "never copied"}});
+  must(sites->promote(nullptr, sites->west));
+  must(sites->rejoin(sites->west, sites->east, true));
+  must(sites->mirror_once(sites->west, sites->east));
+  must(sites->promote(&sites->west, sites->east));
+  EXPECT_THAT(east().ancestors_of("orders"), ElementsAre(orders_id, ::testing::Ne(orders_id)));
+}
+
+TEST_F(MirrorHandover, TheAclsOfAPromotedTopicAndItsGroupStopFollowingTheSource) {
+  start();
+  client::acl_binding of_group = read_acl("shop", "billing");
+  of_group.resource = client::acl_resource::group;
+  const client::acl_binding of_all = read_acl("audit", "*");
+  east().add_acls({read_acl("contractor", "orders"), read_acl("shop", "orders"), of_group, of_all});
+  east().commit("billing", orders, 0);
+  must(mirror_once());
+  EXPECT_EQ(promote({"orders"}).groups, 1U);
+  EXPECT_TRUE(sites->has_noted("follow the source while they also cover a mirrored one: Allow User:audit Read"));
+  west().remove_acl(read_acl("contractor", "orders"));
+  for (const auto& one : {read_acl("shop", "orders"), of_group, of_all}) east().remove_acl(one);
+  east().add_acls({read_acl("late", "orders"), read_acl("late", "payments")});
+  must(mirror_once());
+  EXPECT_THAT(west().acls(), UnorderedElementsAre(read_acl("shop", "orders"), of_group, read_acl("late", "payments")));
+}
+
+TEST_F(MirrorHandover, CopiesOnlyTheChosenGroupsAndGrantsButAllTheirDenials) {
+  start();
+  east().add_acls({read_acl("shop", "payments"), read_acl("old-admin", "orders"), read_acl("old-guest", "*", false)});
+  for (const char* group : {"billing", "billing-test", "audit"}) east().commit(group, orders, 0);
+  must(mirror_once({.topics = {"orders"},
+                    .groups = {"billing.*"},
+                    .excluded_groups = {".*-test"},
+                    .excluded_principals = {"User:old-.*"}}));
+  EXPECT_EQ(promote().groups, 1U);
+  EXPECT_EQ(west().offsets_of("billing").size(), 1U);
+  EXPECT_THAT(west().acls(), UnorderedElementsAre(read_acl("old-guest", "*", false),
+                                                  read_acl("moldau-mirror-placeholder", "orders", false)));
+}
+
+TEST_F(MirrorHandover, ARevokedAclDoesNotComeBackThroughTheReverseMirror) {
+  start();
+  west().create("stock", 1);
+  east().add_acls({read_acl("leaver", "*")});
+  must(mirror_once());
+  must(sites->mirror_once(sites->west, sites->east));
+  east().remove_acl(read_acl("leaver", "*"));
+  must(sites->mirror_once(sites->west, sites->east));
+  must(mirror_once());
+  EXPECT_TRUE(east().acls().empty());
+  EXPECT_TRUE(west().acls().empty());
+}
+
+TEST_F(MirrorHandover, AnIsolatedBrokerUndoesNoDenialAndNoSetting) {
+  start(3);
+  sites->start_mirror(sites->east, sites->west);
+  const auto& brokers = sites->east.brokers;
+  sites->time.sleep_ms(5000);
+  world.net().partition(brokers[0]->host(), brokers[1]->host());
+  world.net().partition(brokers[0]->host(), brokers[2]->host());
+  sites->time.sleep_ms(20'000);
+  client::client_options options = east().options();
+  options.bootstrap_servers = {sites->east.addresses[1]};
+  sites->east.client.emplace(sites->time, options);
+  east().add_acls({read_acl("leaver", "orders", false)});
+  east().all(east().admin().alter_configs({{{.name = "orders"}, {{.name = "retention.ms", .value = "-1"}}}}));
+  sites->await("the denial is copied", [&] { return west().acls().size() == 1; });
+  sites->east.addresses.resize(1);
+  promote();
+  EXPECT_THAT(west().acls(), ElementsAre(read_acl("leaver", "orders", false)));
+  EXPECT_EQ(west().setting("orders", "retention.ms"), "-1");
+}
+
+TEST_F(MirrorHandover, OffsetsGetTheirFullRetentionFromThePromotionOn) {
+  start(1, "offsets.retention.minutes=2\noffsets.retention.check.interval.ms=1000\n");
+  east().commit("billing", orders, 0);
+  must(mirror_once());
+  sites->time.sleep_ms(90'000);
+  must(sites->promote(nullptr, sites->west));
+  sites->time.sleep_ms(90'000);
+  EXPECT_EQ(west().offsets_of("billing").size(), 1U);
+  sites->time.sleep_ms(60'000);
+  EXPECT_EQ(west().offsets_of("billing").size(), 0U);
+}
+
+TEST_F(MirrorHandover, GoingBackRestoresTheReplicasAndTheirMinimum) {
+  start(3);
+  for (const char* name : {"orders", "payments"})
+    east().all(east().admin().alter_configs({{{.name = name}, {{.name = "min.insync.replicas", .value = "2"}}}}));
+  must(sites->mirror_once(sites->east, sites->west, {.replication_factor = 1}));
+  ASSERT_EQ(west().setting("orders", "min.insync.replicas"), "1");
+  east().write(orders, {{"a", "never copied"}});
+  must(sites->promote(nullptr, sites->west));
+  EXPECT_THAT(must(sites->rejoin(sites->west, sites->east, true)).kept, ElementsAre("payments"));
+  must(sites->mirror_once(sites->west, sites->east));
+  must(sites->promote(&sites->west, sites->east));
+  for (const char* name : {"orders", "payments"}) {
+    EXPECT_EQ(east().setting(name, "min.insync.replicas"), "2") << name;
+    EXPECT_EQ(east().all(east().admin().describe_topics({name})).at(name)->partitions.at(0).replicas.size(), 3U);
+  }
+}
+
+TEST_F(MirrorHandover, ASecondWaveIsCopiedButARepeatedRunFails) {
+  start();
+  client::acl_binding of_group = read_acl("leaver", "*");
+  of_group.resource = client::acl_resource::group;
+  east().add_acls({of_group});
+  const backup::record_map written = east().write(payments, {{"a", "1"}});
+  must(mirror_once({.topics = {"orders"}}));
+  promote();
+  west().remove_acl(of_group);
+  const auto repeated = mirror_once({.topics = {"orders"}});
+  ASSERT_FALSE(repeated);
+  EXPECT_THAT(repeated.error().message, HasSubstr("was promoted"));
+  must(mirror_once({.topics = {"payments"}}));
+  EXPECT_FALSE(mirror_once({.topics = {"orders"}}));
+  must(mirror_once({.topics = {"payments"}}));
+  EXPECT_EQ(promote().topics.size(), 1U);
+  EXPECT_EQ(west().read(payments), written);
+  EXPECT_TRUE(west().acls().empty());
+}
+
+TEST_F(MirrorHandover, APromotionIsNotAboutALaterTopicOfTheSameName) {
+  start();
+  must(mirror_once());
+  promote({"orders"});
+  east().all(east().admin().delete_topics({"orders"}));
+  east().create("orders", 1);
+  const backup::record_map written = east().write(orders, {{"a", "1"}});
+  const auto refused = mirror_once();
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("a new topic of that name"));
+  west().all(west().admin().delete_topics({"orders"}));
+  must(mirror_once());
+  EXPECT_EQ(west().read(orders), written);
+}
+
+TEST_F(MirrorHandover, ARejoinCountsTheRecordsBehindAnOpenTransaction) {
+  start();
+  must(mirror_once());
+  begin_transaction();
+  must(sites->time.wait(open->send({.topic = "orders", .key = as_bytes("open")})));
+  east().write(orders, {{"a", "1"}, {"b", "2"}});
+  must(sites->promote(nullptr, sites->west));
+  EXPECT_EQ(must(sites->rejoin(sites->west, sites->east, true)).lost_records, 3);
+}
+
+TEST_F(MirrorHandover, AFullStandbyShowsItsLagAndGoesOnWhenTheSourceDeletesRecords) {
+  start();
+  east().all(east().admin().alter_configs({{{.name = "orders"}, {{.name = "segment.bytes", .value = "1048576"}}}}));
+  sites->start_mirror(sites->east, sites->west);
+  sites->time.sleep_ms(5000);
+  testing::sim::disk& disk = sites->west.brokers.front()->host().disk();
+  disk.faults().capacity_bytes = disk.image().allocated() + 8'000'000;
+  sites->time.sleep_ms(2000);
+  for (int i = 0; i < 24; ++i) {
+    east().write(orders, {{"a", std::string(400'000, 'x')}});
+    sites->time.sleep_ms(1000);
+  }
+  sites->time.sleep_ms(90'000);
+  ASSERT_LT(west().end_of(orders), 24);
+  EXPECT_NE(status_of("orders").lag_records(), 0);
+  east().all(east().admin().delete_records({{orders, offset(12)}}));
+  sites->await("the mirror goes on", [&] { return west().end_of(orders) == 24; });
+}
+
+TEST_F(MirrorHandover, TheLagIsUnknownWithoutAMirror) {
+  start();
+  must(mirror_once());
+  must(mirror_once({.topics = {"orders"}}));
+  EXPECT_EQ(status_of("orders").lag_records(), 0);
+  EXPECT_EQ(status_of("payments").state_name(), "unfollowed");
+  EXPECT_EQ(status_of("payments").lag_records(), std::nullopt);
+  sites->time.sleep_ms(70'000);
+  EXPECT_EQ(status_of("orders").lag_records(), std::nullopt);
+}
+
+TEST_F(MirrorHandover, CopiesArePromotedAndMirroredAfterTheStateTopicIsLost) {
+  start();
+  must(mirror_once());
+  west().all(west().admin().delete_topics({"__moldau_mirror"}));
+  promote({"orders"});
+  west().write(orders, {{"a", "own"}});
+
+  sites->start_mirror(sites->east, sites->west, {.copied = {.topics = {"payments"}}});
+  sites->time.sleep_ms(5000);
+  west().all(west().admin().delete_topics({"__moldau_mirror"}));
+  east().write(payments, {{"a", "1"}});
+  east().commit("billing", payments, 1);
+  sites->await("the offsets are copied", [&] { return !west().offsets_of("billing").empty(); });
+  EXPECT_EQ(promote().topics.size(), 1U);
+}
+
+}  // namespace
+}  // namespace moldau::mirror
