@@ -23,6 +23,7 @@
 #include "config/access.hpp"
 #include "config/mirror_marker.hpp"
 #include "config/topic_config.hpp"
+#include "config/topic_origin.hpp"
 #include "metadata/changes.hpp"
 #include "metadata/loader.hpp"
 #include "metadata/remote_log.hpp"
@@ -41,7 +42,8 @@ void warn_of_unknown_topic_properties(const metadata::image& image, const metada
   for (const auto& [type, topic] : changes.configs) {
     if (type != metadata::config_resource_type::topic) continue;
     for (const auto& [name, value] : image.config_of(type, topic)) {
-      if (name == config::mirror_property || config::find_topic_definition(name) != nullptr) continue;
+      const bool is_internal = name == config::mirror_property || name == config::origin_property;
+      if (is_internal || config::find_topic_definition(name) != nullptr) continue;
       topics_by_property[name].push_back(topic);
     }
   }
