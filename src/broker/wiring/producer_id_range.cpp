@@ -1,6 +1,7 @@
 #include "broker/wiring/producer_id_range.hpp"
 
 #include "broker/control_plane.hpp"
+#include "broker/wiring/producer_ids.hpp"
 #include "config/mirror_marker.hpp"
 #include "config/topic_origin.hpp"
 #include "metadata/image.hpp"
