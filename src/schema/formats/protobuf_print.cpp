@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 
 #include "schema/formats/protobuf_file.hpp"
@@ -56,10 +57,13 @@ bool prepare_printing(pb::DescriptorProto& message, bool normalize) {
   return is_changed;
 }
 
+/// Items of equal rank keep their order.
 template <typename Item, typename Rank>
 void sort_by_rank(pb::RepeatedPtrField<Item>& items, Rank rank, int first = 0) {
-  std::stable_sort(items.pointer_begin() + first, items.pointer_end(),
-                   [&](const Item* a, const Item* b) { return rank(*a) < rank(*b); });
+  std::multimap<std::invoke_result_t<Rank, const Item&>, Item*> sorted;
+  for (int i = first; i < items.size(); ++i) sorted.emplace(rank(items.Get(i)), items.Mutable(i));
+  auto place = items.pointer_begin() + first;
+  for (const auto& each : sorted) *place++ = each.second;
 }
 
 /// Makes the entries of `declared` hold their positions, or with `skips_entries` give them up.
