@@ -1,30 +1,12 @@
-"""pydantic's models and numpy's scalars as values."""
+"""pydantic's models and numpy's scalars as values. with_libraries.py runs it."""
 
-import importlib
-import shutil
-import sys
 import unittest
 from datetime import datetime, timezone
 from decimal import Decimal
-from pathlib import Path
 
 import moldau.streams as ms
-from testbed import install
-
-REQUIREMENTS = Path(__file__).with_name("requirements-libraries.txt")
-NAME = f"streams-libraries-{sys.version_info.major}.{sys.version_info.minor}"
-
-
-def install_libraries():
-    shutil.rmtree(install.PEERS / NAME, ignore_errors=True)
-    install.make_environment(install.PEERS / NAME, REQUIREMENTS)
-
-
-def setUpModule():
-    global numpy, pydantic
-    install.step(NAME, [REQUIREMENTS], install_libraries)
-    sys.path.insert(0, str(next((install.PEERS / NAME).glob("lib/python*/site-packages"))))
-    numpy, pydantic = map(importlib.import_module, ("numpy", "pydantic"))
+import numpy
+import pydantic
 
 
 class Libraries(unittest.TestCase):
