@@ -37,7 +37,7 @@ class Expected:
 EXPECTED = [
     Expected(r"POST /connectors$|PUT .*/validate$", "status", "a request that makes no sense is 400, where Kafka has 500"),
     Expected(r"(PUT|POST) /connectors/none/", "status", "a connector that isn't there is 404, where Kafka has 500", True),
-    Expected(r"GET /connectors/source/offsets", r".*/offset/(inode|start|end|modified|created|others)",
+    Expected(r"GET /connectors/source/offsets", r".*/offset/(inode|start|end|modified|created|others|checksum)",
              "the file source stores by what it knows a renamed file again"),
     Expected(r"GET /connector-plugins(\?.*)?$",
              r"/(moldau|io\.confluent|io\.debezium|io\.aiven|com\.clickhouse|com\.mongodb|org\.apache\.iceberg)\..*",
