@@ -346,7 +346,8 @@ class MovedSink(MirrorTest):
         self.tool(new, "mirror", "promote", self.old.bootstrap, new.bootstrap, "--all")
 
     def test_goes_on_after_a_move_and_then_after_a_restore(self):
-        moved, restored = (self.broker_on(self.folder / name, {"moldau.cores": 1}).start() for name in ("moved", "restored"))
+        moved, restored = (self.broker_on(self.folder / name, {"moldau.cores": 1}).start()
+                           for name in ("moved", "restored"))
         self.move_to(moved)
         worker = self.start_worker(moved)
         self.write_through(moved, 1)

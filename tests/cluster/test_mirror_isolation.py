@@ -103,7 +103,8 @@ class UnreachableSourceBroker(ClusterTest):
         hidden.write_config()
         hidden.launch()
         self.until("the broker is listed", lambda: set(main.metadata()) == {1, 2})
-        done = run("--timeout", 3000, "mirror", main.bootstrap, main.bootstrap, "-t", "orders", "--prefix", "copy.", "--once")
+        done = run("--timeout", 3000, "mirror", main.bootstrap, main.bootstrap, "-t", "orders", "--prefix", "copy.",
+                   "--once")
         self.assertEqual(done.code, 1, done.err)
         self.assertIn("broker 2 doesn't respond", done.err)
 
