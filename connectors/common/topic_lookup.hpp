@@ -20,6 +20,14 @@ class topic_lookup : private connect::worker_context {
     return std::string(ask(query("topic_id", topic, partition)).text());
   }
 
+  /// Unlike `topic_id`, this differs between a mirrored or restored topic and its original. It is for a sink that
+  /// can't tell whether the copy has lost records that were written.
+  [[nodiscard]] std::string own_topic_id(std::string_view topic, std::int32_t partition) const {
+    const connect::value id = ask(query("own_topic_id", topic, partition));
+    // Older workers know only the topic's own id.
+    return id.is_null() ? topic_id(topic, partition) : std::string(id.text());
+  }
+
   /// The offset after the last record. This sends a request to the brokers.
   [[nodiscard]] std::optional<std::int64_t> end_offset(std::string_view topic, std::int32_t partition) const {
     return ask_number(query("end_offset", topic, partition));

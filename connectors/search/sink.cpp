@@ -145,7 +145,8 @@ request_function search_sink_task::requests() {
 
 result<void> search_sink_task::check_topic_id(const record& one, const std::string& index) {
   if (claimed_.contains({index, one.original_topic})) return {};
-  const std::string id = topic_lookup(*context_).topic_id(one.original_topic, one.original_partition);
+  // A copy that has lost records reuses their offsets, and the index may hold the only trace of them.
+  const std::string id = topic_lookup(*context_).own_topic_id(one.original_topic, one.original_partition);
   if (const auto claimed = id.empty() ? result<void>() : claim_index(requests(), index, one.original_topic, id);
       !claimed) {
     if (claimed.error().code != errc::invalid_record) return claimed;

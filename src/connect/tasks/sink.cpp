@@ -9,7 +9,6 @@
 #include "connect/converters/json_converter.hpp"
 #include "connect/former_member.hpp"
 #include "connect/tasks/record_lookup.hpp"
-#include "connect/tasks/topic_ids.hpp"
 #include "connect/tasks/topic_rules.hpp"
 
 namespace moldau::connect {
@@ -274,7 +273,10 @@ value sink_runner::describe_partition(const value& query) {
   const topic_partition partition{std::string(query["topic"].text()),
                                   partition_id(static_cast<std::int32_t>(query["partition"].integer()))};
   if (!assigned_.contains(partition)) return {};
-  if (query["query"].text() == "topic_id" && topic_ids_.contains(partition)) return topic_ids_.at(partition);
+  if (const auto known = topic_ids_.find(partition); known != topic_ids_.end()) {
+    if (query["query"].text() == "topic_id") return known->second.id;
+    if (query["query"].text() == "own_topic_id") return known->second.own_id;
+  }
   if (query["query"].text() == "group_offset") {
     const auto found =
         status_.wait(admin_->group_offsets(group_id_, std::vector{partition}), stall::brokers, "the brokers");

@@ -16,6 +16,7 @@
 #include "connect/tasks/loop.hpp"
 #include "connect/tasks/pending.hpp"
 #include "connect/tasks/read_ahead.hpp"
+#include "connect/tasks/topic_ids.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 
@@ -116,7 +117,7 @@ class sink_runner {
 
   std::set<topic_partition> assigned_;
   /// As of the last check. A change closes the partition and opens it again.
-  std::map<topic_partition, std::string> topic_ids_;
+  std::map<topic_partition, topic_identity> topic_ids_;
   std::set<topic_partition> paused_by_task_;
   bool is_paused_ = false;
   /// Polled and not yet taken by the task, with the fetched bytes for dead letters.

@@ -145,7 +145,7 @@ value topic_id_key(const topic_partition& partition) {
 result<std::vector<topic_partition>> check_topic_ids(const environment& env, task_status& status, client::admin& admin,
                                                      const std::vector<topic_partition>& partitions,
                                                      bool is_new_assignment,
-                                                     std::map<topic_partition, std::string>& current_ids) {
+                                                     std::map<topic_partition, topic_identity>& current_ids) {
   std::set<std::string> topics;
   for (const topic_partition& one : partitions) topics.insert(one.topic);
   const int attempts = is_new_assignment ? unknown_topic_attempts : 1;
@@ -162,8 +162,8 @@ result<std::vector<topic_partition>> check_topic_ids(const environment& env, tas
       if (id == ids.end()) continue;
       const value stored = env.stored_topic_id(topic_id_key(one));
       MOLDAU_TRY_ASSIGN(value entry, identities.find_entry(one.topic, id->second, stored));
-      current_ids[one] = entry["topic_id"].text();
-      if (!stored.is_null() && stored["topic_id"].text() != current_ids[one]) recreated.push_back(one);
+      current_ids[one] = {.id = std::string(entry["topic_id"].text()), .own_id = id->second};
+      if (!stored.is_null() && stored["topic_id"].text() != current_ids[one].id) recreated.push_back(one);
       if (entry != stored) changed.emplace_back(topic_id_key(one), std::move(entry));
     }
     return {};
@@ -181,7 +181,7 @@ result<std::vector<topic_partition>> check_topic_ids(const environment& env, tas
   if (stored) return recreated;
   // With the old id in the store, the partition would start over at every check.
   const auto is_stale = [&](const topic_partition& one) {
-    return env.stored_topic_id(topic_id_key(one))["topic_id"].text() != current_ids.at(one);
+    return env.stored_topic_id(topic_id_key(one))["topic_id"].text() != current_ids.at(one).id;
   };
   if (env.wishes->is_stopping() || std::ranges::any_of(recreated, is_stale)) return std::unexpected(stored.error());
   env.say(severity::warning,
