@@ -171,7 +171,7 @@ result<void> restore_topic_rules(const surroundings& with, const catalog& from) 
     with.note("this cluster keeps its own rules for topics. The backup has " + join_some(named));
     return {};
   }
-  const auto done = with.wait_for_all(with.admin.alter_configs({{{resource_type::broker, ""}, std::move(changes)}}));
+  const auto done = with.wait_for_all(with.admin.alter_configs({{{resource_type::broker, ""}, changes}}));
   if (!done) return fail(done.error().code, "the rules for topics are refused: " + done.error().message);
   with.note("the rules for topics now apply here too: " + join_some(named));
   return {};
