@@ -129,6 +129,13 @@ TEST_F(ClientCallbacks, AListenersExceptionFailsThePollOrCloseThatCalledIt) {
   EXPECT_EQ(cluster.group("g").state, "Empty");
 }
 
+TEST_F(ClientCallbacks, AListenersExceptionComesBeforePrefetchedRecords) {
+  subscribe({.on_assigned = [](const auto&) { throw std::runtime_error("no database"); }});
+  while (c->statistics().get().value().prefetched_bytes == 0) std::this_thread::yield();
+  EXPECT_EQ(message_of(c->poll(1h).get()), "the rebalance listener threw an exception: no database");
+  read_the_record();
+}
+
 TEST_F(ClientCallbacks, APartitionerCanNeitherSendNorEndTheProcess) {
   std::optional<producer> p;
   const auto choose = [&](const outgoing_record&, std::int32_t) -> partition_id {

@@ -209,6 +209,7 @@ rt::task<result<void>> consumer::impl::unsubscribe() {
   topics_.clear();
   pattern_.reset();
   failure_.reset();
+  listener_failure_.reset();
   co_return result<void>();
 }
 

@@ -377,6 +377,8 @@ class consumer::impl final : public group_user,
   std::optional<error> failure_;
   /// The first part that was fetched after it.
   std::uint64_t failed_before_part_ = 0;
+  /// An exception of the rebalance listener. The next poll fails with it before it returns any record.
+  std::optional<error> listener_failure_;
   rt::event news_;
   rt::event closing_news_;
   bool woken_ = false;

@@ -119,8 +119,9 @@ void consumer::impl::tell_next() {
 
 void consumer::impl::on_listener_exception(const error& thrown) {
   cluster_->log(log_severity::error, thrown.message);
-  if (!closing_) return fail_with(thrown);
-  if (!close_failure_) close_failure_ = thrown;
+  // Not by `fail_with`, whose error would wait behind prefetched records, or be dropped for an earlier one.
+  std::optional<error>& kept = closing_ ? close_failure_ : listener_failure_;
+  if (!kept) kept = thrown;
 }
 
 /// Nothing is called from here on. False while a call that had begun goes on.

@@ -46,6 +46,8 @@ void consumer::impl::take_back(result<polled> what) {
       is_failure_told_ = false;
     } else if (!failure_) {
       failure_ = std::move(what).error();
+      // It was due already, so no record comes before it.
+      failed_before_part_ = 0;
     }
     return;
   }
@@ -177,6 +179,7 @@ rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
       // may have to wait for this very call.
       if (!is_listener_at_work && (is_over || std::exchange(woken_, false))) co_return out;
     } else {
+      if (listener_failure_) co_return std::unexpected(*std::exchange(listener_failure_, std::nullopt));
       if (auto why = group_error()) co_return std::unexpected(*std::move(why));
       if (is_failure_due()) co_return std::unexpected(*std::exchange(failure_, std::nullopt));
       const std::size_t before = buffered_bytes_;
