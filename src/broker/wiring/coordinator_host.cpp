@@ -27,7 +27,7 @@ std::unexpected<error> not_here() {
 }  // namespace
 
 coordinator_host::coordinator_host(shard& at, options options)
-    : shard_(at), world_(at.world()), options_(options), loading_(world_), on_stop_([this] { resign_all(); }) {
+    : shard_(at), world_(at.world()), options_(options), on_stop_([this] { resign_all(); }) {
   shard_.on_stop(on_stop_);
 }
 
@@ -99,7 +99,8 @@ rt::task<void> coordinator_host::load(std::shared_ptr<slot> one) {
   offset end{0};
   result<void> loaded;
   {
-    const auto turn = co_await loading_.lock();
+    storage::async_mutex& of_disk = loading_.try_emplace(&one->partition->log().disk_world(), world_).first->second;
+    const auto turn = co_await of_disk.lock();
     if (one->closing) co_return;
     end = one->partition->log().log_end();
     loaded = co_await replay(*one);

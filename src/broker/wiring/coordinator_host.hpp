@@ -105,8 +105,8 @@ class coordinator_host {
   void resign_all();
 
   options options_;
-  /// One partition loads at a time, so that a start takes one buffer and not one a partition.
-  storage::async_mutex loading_;
+  /// One partition of a disk loads at a time, so that a start takes few buffers and a hung disk delays no other.
+  std::map<const rt::world*, storage::async_mutex> loading_;
   /// By loads, since the core's other work had its turn.
   std::size_t replayed_bytes_ = 0;
   rt::callback on_stop_;
