@@ -50,6 +50,12 @@ void leadership::update(const assignment& now) {
   if (now.partition_epoch < state_.partition_epoch) return;
   // Whatever was proposed was for the older state: the controller has refused it, or this is its outcome.
   if (now.partition_epoch > state_.partition_epoch) proposed_.reset();
+  // The controller removes a replica whose disk has failed. It isn't about to join until it has fetched again.
+  for (follower& one : followers_) {
+    if (!state_.is_in_sync(one.id) || now.is_in_sync(one.id)) continue;
+    one.caught_up.reset();
+    one.received.reset();
+  }
   state_ = now;
   take_replicas();
 }
@@ -126,9 +132,10 @@ offset leadership::log_start_of(broker_id id) const {
 
 void leadership::fetched_idle(broker_id id, rt::time_point at) {
   const auto one = std::ranges::find(followers_, id, &follower::id);
-  if (one == followers_.end() || one->end == no_offset || one->end < one->leader_end_at_last_fetch) return;
+  if (one == followers_.end() || !one->caught_up || one->end == no_offset || one->end < one->leader_end_at_last_fetch)
+    return;
   one->last_fetch = std::max(one->last_fetch, at);
-  one->caught_up = std::max(one->caught_up.value_or(at), at);
+  one->caught_up = std::max(*one->caught_up, at);
 }
 
 bool leadership::is_caught_up(const follower& one, offset log_end, rt::time_point now) const {
