@@ -58,6 +58,10 @@ constexpr auto throttled_rest = std::chrono::milliseconds(100);
 
 constexpr auto stalled_disk_rest = std::chrono::seconds(1);
 
+/// Partitions on other disks wait at most this long for a disk, which is then checked at the shorter interval.
+constexpr auto slow_disk_wait = std::chrono::milliseconds(200);
+constexpr auto slow_disk_rest = std::chrono::milliseconds(50);
+
 constexpr auto lasting_failure = std::chrono::seconds(5);
 
 constexpr std::int64_t latest_offset = -1;
@@ -286,6 +290,7 @@ bool fetch_lane::add_to_request(fetch_request& out, const topic_id_partition& id
   const bool is_ahead = kept < log.log_end();
   const bool will_be_reported = budget.can_fetch_ahead && !one.is_taking && one.appended_end == log.log_end();
   if (!at || (is_ahead && !will_be_reported)) one.rests_until = now + std::chrono::milliseconds(first_rest_ms);
+  if (std::ranges::count(slow_disks_, &log.disk_world()) > 0) one.rests_until = now + slow_disk_rest;
   if (shard_.owner().watchdog().is_stalled(log.directory())) one.rests_until = now + stalled_disk_rest;
   std::int32_t max_bytes = budget.partition_bytes_max;
   if (one.rests_until <= now && is_throttled(one)) {
@@ -344,6 +349,10 @@ bool fetch_lane::make_request(fetch_request& out, std::int16_t version) {
     const followed& one = known->second;
     return (!one.sent || one.sent->epoch != one.partition->epoch()) && in_session_.contains(id);
   };
+  if (!slow_disks_.empty()) {
+    const std::vector<const rt::world*> busy = busy_disks();
+    std::erase_if(slow_disks_, [&](const rt::world* disk) { return std::ranges::count(busy, disk) == 0; });
+  }
   if (std::ranges::any_of(due_, may_have_ignored_response)) make_all_due();
   out.session_id = session_id_;
   out.session_epoch = session_epoch_;
@@ -429,6 +438,7 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer, rt::duration
         got.diverging = {.epoch = one.diverging_epoch.epoch, .end_offset = one.diverging_epoch.end_offset};
       }
       known->second.is_taking = true;
+      ++known->second.open_responses;
       ++progress->taking;
       ++progress->syncing;
       running_.spawn(take_one(id, *known->second.sent, one.error_code, std::move(got), progress));
@@ -446,23 +456,36 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer, rt::duration
   const auto may_go_ahead = [&] {
     return is_busy && progress->taking == 0 && unsynced_bytes_ <= budgeted_bytes_ / 2 && can_fetch_ahead();
   };
-  rt::time_point check_at = world_.now() + stalled_disk_rest;
+  rt::time_point check_at = world_.now() + slow_disk_wait;
   while (progress->syncing > 0 && !may_go_ahead()) {
     if (world_.now() >= check_at) {
-      if (waits_only_for_stalled_disks()) co_return;
-      check_at = world_.now() + stalled_disk_rest;
+      if (leave_busy_disks_behind()) co_return;
+      check_at = world_.now() + slow_disk_wait;
     }
     co_await sleep_until(check_at);
   }
 }
 
-bool fetch_lane::waits_only_for_stalled_disks() const {
-  return std::ranges::all_of(partitions_, [&](const auto& entry) {
-    // `flush.messages` may demand a sync without `log.flush.ack` too.
-    const storage::log& log = entry.second.partition->log();
-    if (!entry.second.is_taking && log.synced_end() == log.log_end()) return true;
-    return shard_.owner().watchdog().is_stalled(log.directory());
-  });
+std::vector<const rt::world*> fetch_lane::busy_disks() const {
+  std::vector<const rt::world*> out;
+  for (const auto& [id, one] : partitions_) {
+    const rt::world* disk = &one.partition->log().disk_world();
+    if (one.open_responses > 0 && std::ranges::count(out, disk) == 0) out.push_back(disk);
+  }
+  return out;
+}
+
+bool fetch_lane::leave_busy_disks_behind() {
+  std::vector<const rt::world*> busy = busy_disks();
+  const auto is_on_busy_disk = [&](const auto& entry) {
+    return std::ranges::count(busy, &entry.second.partition->log().disk_world()) > 0;
+  };
+  if (!partitions_.empty() && std::ranges::all_of(partitions_, is_on_busy_disk)) return false;
+  for (const auto& entry : partitions_) {
+    if (is_on_busy_disk(entry)) due_.insert(entry.first);
+  }
+  slow_disks_ = std::move(busy);
+  return true;
 }
 
 void fetch_lane::end_taking(const topic_id_partition& id, offset appended_end, response_progress& progress) {
@@ -540,6 +563,8 @@ rt::task<void> fetch_lane::take_one(topic_id_partition id, replica::follower_pos
   if (const auto known = partitions_.find(id); known != partitions_.end()) {
     if (done && !must_move && partition->own_end() >= committed) known->second.caught_up = world_.now();
     note_outcome(known->second, asked, done);
+    // It may also have come back, with a new count.
+    known->second.open_responses = std::max(known->second.open_responses - 1, 0);
   }
   if (!is_appended) end_taking(id, no_offset, *progress);
   end_syncing(*progress);

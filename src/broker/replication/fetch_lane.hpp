@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "base/metrics.hpp"
 #include "broker/fetch_ahead.hpp"
@@ -32,8 +33,8 @@ class shard;
 ///
 /// A fetch from offset N confirms everything below N, so the next one waits until the last one's records are synced.
 /// A busy lane fetches ahead instead, if its leader accepts that (broker/fetch_ahead.hpp): it confirms only the synced
-/// offset, and the `sync_reporter` sends each later one at once. Partitions on a stalled disk are left behind, so that
-/// the lane's others stay in sync.
+/// offset, and the `sync_reporter` sends each later one at once. Partitions on a slow or hung disk are left behind,
+/// so that those on other disks aren't delayed.
 ///
 /// A request looks only at the partitions that the last response named, or that have changed here or are waiting.
 class fetch_lane {
@@ -81,6 +82,8 @@ class fetch_lane {
     std::optional<rt::time_point> caught_up;
     /// Its part of a response is being appended, or the log is being changed for it.
     bool is_taking = false;
+    /// The responses whose part for it isn't yet appended and synced.
+    int open_responses = 0;
     /// Makes it due when the replica changes.
     std::optional<rt::callback> on_change;
 
@@ -112,8 +115,10 @@ class fetch_lane {
   [[nodiscard]] bool can_fetch_ahead() const;
   /// Returns when the next fetch may be sent. `waited` is how long the response took.
   rt::task<void> take(peer::reply<wire::protocol::fetch_response> answer, rt::duration waited);
-  /// Whether the partitions that are still being taken or synced all lie on stalled disks.
-  [[nodiscard]] bool waits_only_for_stalled_disks() const;
+  /// The disks of the partitions that have open responses.
+  [[nodiscard]] std::vector<const rt::world*> busy_disks() const;
+  /// Stops fetching for the busy disks until they are done. False if that would help no other partition.
+  bool leave_busy_disks_behind();
   struct response_progress;
   rt::task<void> take_one(topic_id_partition id, replica::follower_position asked, errc error,
                           replica::fetched_records got, std::shared_ptr<response_progress> progress);
@@ -152,6 +157,8 @@ class fetch_lane {
   std::set<topic_id_partition> in_session_;
   /// For the next request to look at; removed partitions too.
   std::set<topic_id_partition, std::less<>, pool_allocator<topic_id_partition>> due_;
+  /// Left behind, each by its `log::disk_world`.
+  std::vector<const rt::world*> slow_disks_;
   std::int32_t session_id_ = 0;
   std::int32_t session_epoch_ = 0;
   failure_streak failures_;

@@ -87,6 +87,20 @@ TEST_F(HungDataDisk, DelaysNoLeadOnAnotherDisk) {
   EXPECT_TRUE(is_prompt(operator_.write("healthy", "key", "value")));
 }
 
+TEST_F(HungDataDisk, DelaysNoReplicationToAnotherDisk) {
+  disk().set_hung_directory("");
+  // Some of these share a core and a connection to their leader with "healthy".
+  const std::vector<std::string> followed{"a", "b", "c", "d", "e", "f"};
+  for (const std::string& topic : followed) place(topic, {other(1), own_, other(2)}, "/disk-a");
+  disk().set_hung_directory("/disk-a");
+  for (const std::string& topic : followed) {
+    EXPECT_EQ(operator_.perform(operator_.write(topic, "key", "value", 100)), errc::request_timed_out);
+    EXPECT_TRUE(is_prompt(operator_.write("healthy", "key", "value"))) << topic;
+  }
+  disk().set_hung_directory("");
+  for (const std::string& topic : followed) EXPECT_TRUE(is_prompt(operator_.write(topic, "key", "value"))) << topic;
+}
+
 TEST_F(HungDataDisk, GivesUpALeadOnThatDiskAtOnce) {
   EXPECT_TRUE(is_prompt(operator_.reassign({"hung", partition_id(0)}, std::vector{other(1), other(2)})));
   EXPECT_TRUE(brokers_.live_until([&] { return !leads("hung"); }, 500ms));
