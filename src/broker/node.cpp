@@ -363,7 +363,12 @@ rt::task<void> node::shut_down(bool clean) {
   for (unsigned core = 0; core < core_count(); ++core) {
     draining.spawn(main_world().task_on(core, [this, core, deadline] { return shards_[core]->drain(deadline); }));
   }
+  // Requests that wait for a controller would outlast their connections.
+  auto cut_off = main_world().post_at(deadline, [this] {
+    if (controllers_ != nullptr) controllers_->close();
+  });
   co_await draining.drained();
+  cut_off.reset();
 
   life_.enter(node_phase::closing);
   if (membership_ != nullptr) membership_->stop();
