@@ -68,17 +68,17 @@ result<std::vector<std::unique_ptr<rt::file_lock>>> lock_all(rt::file_system& fi
   return out;
 }
 
-/// A disk that can still be read would otherwise fail only after the broker has registered it. A full one passes.
-result<void> check_writable(rt::file_system& files, const std::string& directory) {
+/// Finds the faults that would otherwise end the start, or show only after the broker has registered the directory.
+/// A full disk passes.
+result<void> check_usable(rt::file_system& files, const std::string& directory) {
+  for (const std::string_view name : {storage::names::clean_shutdown, storage::names::incarnations}) {
+    const auto content = files.read_file(rt::join_path(directory, name));
+    if (!content && content.error().code != errc::not_found) return std::unexpected<error>(content.error());
+  }
   const std::string path = rt::join_path(directory, ".moldau-write-test");
-  const auto write = [&]() -> result<void> {
-    MOLDAU_TRY_ASSIGN(const auto file, files.open(path, rt::open_mode::create_empty));
-    MOLDAU_TRY(file->write_at(0, as_bytes(std::string_view("\n"))));
-    return file->sync();
-  };
-  auto done = write();
+  auto done = files.write_file_atomically(path, as_bytes(std::string_view("\n")));
   if (!done && done.error().code != errc::disk_full) return done;
-  return storage::remove_files(files, {path});
+  return storage::remove_files(files, {path, path + ".tmp"});
 }
 
 result<directory_map> read_all(rt::file_system& files, const config::broker_config& config,
@@ -86,7 +86,7 @@ result<directory_map> read_all(rt::file_system& files, const config::broker_conf
   directory_map out;
   for (const std::string& path : all_directories(config)) {
     if (failed.contains(path)) continue;
-    if (const auto writable = path == config.metadata_log_dir() ? result<void>() : check_writable(files, path);
+    if (const auto writable = path == config.metadata_log_dir() ? result<void>() : check_usable(files, path);
         !writable) {
       MOLDAU_TRY(note_failed(config, path, writable.error(), failed));
       continue;

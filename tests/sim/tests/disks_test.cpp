@@ -216,6 +216,17 @@ TEST_F(SeveralDisks, AFailedDiskLosesItsLeadersWhileTheNodeServesTheOthers) {
   EXPECT_EQ(folder(), "/disk-a/t-0");
 }
 
+TEST_F(SeveralDisks, AFollowersFailedDiskDelaysNoWrite) {
+  create("followed", {1, 0, 2});
+  brokers_->live(200ms);
+  ASSERT_EQ(move("/disk-a", "followed"), errc::none);
+  brokers_->live(1s);
+  disk(0).set_dead_directory("/disk-a");
+  const rt::duration begun = world_.now();
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(write("followed"), errc::none);
+  EXPECT_LT(world_.now() - begun, 1s);
+}
+
 TEST_F(SeveralDisks, AHungDiskLosesItsLeadersWhileTheNodeServesTheOthers) {
   disk(0).set_hung_directory("/disk-a");
   EXPECT_NE(write(), errc::none);
@@ -361,6 +372,19 @@ TEST_F(SeveralDisks, AStartWithAFailedDiskLeavesItsReplicasOfflineAndANewDiskIsF
   restart();
   expect_all_in_sync();
   EXPECT_EQ(folder(), "/disk-a/t-0");
+}
+
+TEST_F(SeveralDisks, AStartLeavesOutADiskWithOneUnreadableFile) {
+  for (const std::string file : {".kafka_cleanshutdown", ".moldau-incarnations", "meta.properties"}) {
+    brokers_->at(0).stop();
+    ASSERT_TRUE(brokers_->live_until([&] { return !brokers_->at(0).host().running(); }, 1min));
+    disk(0).set_dead_directory("/disk-a/" + file);
+    ASSERT_TRUE(brokers_->all_ready()) << file;
+    EXPECT_EQ(folder(), "") << file;
+    disk(0).set_dead_directory("");
+    restart();
+    expect_all_in_sync();
+  }
 }
 
 TEST_F(SeveralDisks, TheOnlyReplicaWaitsForItsDisk) {
