@@ -25,6 +25,7 @@
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/transactions/read_end.hpp"
+#include "broker/wiring/stall_guard.hpp"
 #include "config/mirror_marker.hpp"
 #include "replica/partition.hpp"
 #include "rt/callback_list.hpp"
@@ -479,7 +480,12 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       co_return;
     }
     const leader_epoch epoch = partition->epoch();
-    records = co_await log.read(wanted);
+    records = co_await unless_disk_stalls(there, *partition, log.read(wanted));
+    if (!records && records.error().code == errc::would_block) {
+      // The other partitions go on. This one waits until its disk responds or its directory fails.
+      if (level_ == replica::isolation::read_committed) one.aborted.emplace();
+      co_return;
+    }
     // Compaction may have removed records meanwhile whose successors lie beyond the watermarks from before the read.
     // A consumer that stops at those would miss their keys.
     if (records && !is_from_follower() && log.options().cleanup_compact && end_of(*partition) > one.seen_end) {
@@ -515,9 +521,10 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
     one.aborted.emplace();
     if (one.records.size_bytes > 0) {
       const offset end = end_of_read(log, wanted, one.records.size_bytes);
-      auto aborted = co_await log.aborted_transactions(one.fetch_offset, end);
+      auto aborted = co_await unless_disk_stalls(there, *partition, log.aborted_transactions(one.fetch_offset, end));
       if (!aborted) {
-        one.error = aborted.error().code;
+        if (aborted.error().code != errc::would_block) one.error = aborted.error().code;
+        one.has_more = false;
         one.records = {};
         co_return;
       }

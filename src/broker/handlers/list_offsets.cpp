@@ -14,6 +14,7 @@
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
+#include "broker/wiring/stall_guard.hpp"
 #include "metadata/remote_log.hpp"
 #include "replica/partition.hpp"
 #include "storage/log.hpp"
@@ -79,6 +80,11 @@ struct offsets_reader {
   std::int32_t timeout_ms = 0;
 };
 
+rt::task<result<std::string>> find_backlogs(shard& there, replica::partition& partition, shared_bytes asked,
+                                            rt::time_point deadline) {
+  co_return co_await answer_backlog_tag(there, partition, asked.view(), deadline);
+}
+
 rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader) {
   replica::partition* held = there.find_partition(what.id);
   if (held == nullptr) {
@@ -101,7 +107,9 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
       if (reader.follows || partition->knows_end()) {
         found(*what.answer, end, -1, partition->epoch());
         if (what.backlogs_asked.empty()) co_return;
-        what.backlogs = co_await answer_backlog_tag(there, *partition, what.backlogs_asked, reader.backlog_deadline);
+        auto search =
+            find_backlogs(there, *partition, shared_bytes::copy_of(what.backlogs_asked), reader.backlog_deadline);
+        what.backlogs = (co_await unless_disk_stalls(there, *partition, std::move(search))).value_or("");
       } else {
         what.answer->error_code = unknown_yet;
       }
@@ -127,11 +135,12 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
     default:
       break;
   }
-  auto hit = what.timestamp == max_timestamp
-                 ? co_await find_offset_of_max_timestamp(there, *partition, reader.timeout_ms)
-                 : co_await find_offset_for_timestamp(there, *partition, what.timestamp, reader.timeout_ms);
+  auto search = what.timestamp == max_timestamp
+                    ? find_offset_of_max_timestamp(there, *partition, reader.timeout_ms)
+                    : find_offset_for_timestamp(there, *partition, what.timestamp, reader.timeout_ms);
+  auto hit = co_await unless_disk_stalls(there, *partition, std::move(search));
   if (!hit) {
-    what.answer->error_code = hit.error().code;
+    what.answer->error_code = hit.error().code == errc::would_block ? errc::kafka_storage_error : hit.error().code;
     co_return;
   }
   // What consumers can't read yet isn't there for them.

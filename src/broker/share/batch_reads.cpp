@@ -6,6 +6,7 @@
 #include "broker/remote_storage.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/read_log.hpp"
+#include "broker/wiring/stall_guard.hpp"
 #include "replica/partition.hpp"
 #include "wire/record_batch.hpp"
 
@@ -60,7 +61,7 @@ rt::task<result<std::vector<shared_bytes>>> read_batches(shard& at, replica::par
       MOLDAU_CO_TRY_ASSIGN(const bool was_resident, read_resident_batches(log, options, out));
       if (!was_resident) {
         options.is_background = true;
-        const auto bytes = co_await read_log(log, options);
+        const auto bytes = co_await unless_disk_stalls(at, partition, read_log(log, options));
         if (!bytes && partition.is_remote(options.from)) co_return fail(errc::would_block);
         if (!bytes) co_return std::unexpected(bytes.error());
         MOLDAU_CO_TRY(split_batches(*bytes, out));
