@@ -37,9 +37,6 @@ bool may_complete_produces(bytes_view begun) {
          key == api_key::api_versions || key == api_key::add_partitions_to_txn;
 }
 
-/// A length that a peer claims is believed only this far before its bytes arrive.
-constexpr std::size_t trusted_length_bytes = 1024 * 1024;
-
 /// Memory taken for a request that begins while little is left; while there is plenty, as far as its length is
 /// believed.
 constexpr std::size_t first_bytes = 4 * 1024;
@@ -251,7 +248,7 @@ rt::task<std::optional<shared_bytes>> connection::next_frame(memory_budget::shar
   }
   if (closed_) co_return std::nullopt;
   if (guard_ != nullptr && guard_->is_anonymous()) co_return co_await read_anonymous_frame(size);
-  const std::size_t believed = std::min(size, trusted_length_bytes);
+  const std::size_t believed = std::min(size, memory_budget::trusted_length_bytes);
   // The API decides where the memory comes from.
   const std::size_t key_bytes = std::min(size, api_key_bytes);
   if (ahead_to_ - ahead_from_ < key_bytes && !co_await read_ahead(key_bytes)) co_return std::nullopt;

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -31,12 +32,17 @@ class memory_budget {
     /// Of these, what came from the part for small requests.
     std::size_t set_aside_bytes = 0;
     bool borrows = false;
+    /// It borrows as the newest request; see `expect_stalls`.
+    bool overtakes = false;
     /// The budget that `take` has served it from, and that all later calls go to.
     memory_budget* source = nullptr;
     /// Higher for a request that began later.
     std::uint64_t number = 0;
+    std::size_t request_bytes = 0;
   };
   static constexpr std::size_t small_request_bytes = std::size_t{64} * 1024;
+  /// A length that a peer claims is believed only this far before its bytes arrive.
+  static constexpr std::size_t trusted_length_bytes = std::size_t{1024} * 1024;
 
   explicit memory_budget(std::size_t limit_bytes)
       : limit_(static_cast<std::ptrdiff_t>(limit_bytes)), left_(limit_), set_aside_(limit_bytes / 8) {}
@@ -46,12 +52,16 @@ class memory_budget {
     if (reserve_ == nullptr) reserve_ = std::make_unique<memory_budget>(static_cast<std::size_t>(limit_ / 4) + 1);
     return *reserve_;
   }
-  /// While it is on, the large request that began last goes first. So a healthy client doesn't wait behind a line of
-  /// stalled ones, each of which has to be read before its stall shows.
-  void serve_newest_first(bool is_on) {
-    serves_newest_first_ = is_on;
-    if (reserve_ != nullptr) reserve_->serve_newest_first(is_on);
+  /// Turn it on while clients stall in requests. A stall shows only while its request is being read, so a request then
+  /// gets its whole trusted length at once, and doesn't wait again with memory in hand. The newest request may also
+  /// borrow, so that a healthy client needn't wait behind a line of stalled ones.
+  void expect_stalls(bool is_on) {
+    expects_stalls_ = is_on;
+    if (reserve_ != nullptr) reserve_->expect_stalls(is_on);
   }
+
+  /// `listener` is called whenever a request begins to wait.
+  void on_wait(std::function<void()> listener) { on_wait_ = std::move(listener); }
 
   /// For a request of `request_bytes` that begins: waits until something is left, small and large ones in a line each;
   /// then takes `bytes`, all of a small one.
@@ -60,8 +70,9 @@ class memory_budget {
     if (is_small) bytes = request_bytes;
     of.source = this;
     of.number = ++requests_;
+    of.request_bytes = request_bytes;
     if (left_ > 0 && beginning_.empty() && small_.empty()) {
-      charge(bytes, of);
+      grant(bytes, of);
     } else if (is_small && small_.empty() && bytes <= set_aside_) {
       charge_set_aside(bytes, of);
     } else {
@@ -70,11 +81,11 @@ class memory_budget {
   }
   /// For one that has begun: takes `bytes` more at once, if it may.
   [[nodiscard]] bool try_grow(std::size_t bytes, share& of) {
-    if (!of.borrows && (left_ <= 0 || !growing_.empty())) {
+    if (!of.borrows && !of.overtakes && (left_ <= 0 || !growing_.empty())) {
       if (is_borrowed_) return false;
       is_borrowed_ = of.borrows = true;
     }
-    charge(bytes, of);
+    grant(bytes, of);
     return true;
   }
   /// The same, but waits until it may, before those that begin. Nothing may move `of` meanwhile.
@@ -91,10 +102,10 @@ class memory_budget {
     left_ += static_cast<std::ptrdiff_t>(of.bytes - of.set_aside_bytes);
     set_aside_ += of.set_aside_bytes;
     if (of.borrows) is_borrowed_ = false;
+    if (of.overtakes) is_overtaken_ = false;
     // They may give back in their turn: that is left to the outermost call, as there may be thousands of them.
     if (std::exchange(waking_, true)) return;
     while (true) {
-      if (serves_newest_first_ && wake_newest()) continue;
       if (!growing_.empty() && (left_ > 0 || !is_borrowed_)) {
         if (left_ <= 0) is_borrowed_ = growing_.front()->of.borrows = true;
         wake(growing_);
@@ -106,7 +117,7 @@ class memory_budget {
         wake(small_);
       } else if (!small_.empty() && small_.front()->bytes <= set_aside_) {
         wake(small_, true);
-      } else {
+      } else if (!expects_stalls_ || is_overtaken_ || !wake_newest()) {
         break;
       }
     }
@@ -134,7 +145,12 @@ class memory_budget {
   rt::task<void> wait_in(std::deque<waiter*>& line, std::size_t bytes, share& of) {
     waiter self{.bytes = bytes, .of = of, .turn = {}};
     line.push_back(&self);
+    if (on_wait_) on_wait_();
     co_await self.turn;
+  }
+  void grant(std::size_t bytes, share& of) {
+    const std::size_t whole = expects_stalls_ ? std::min(of.request_bytes, trusted_length_bytes) : 0;
+    charge(std::max(bytes, whole - std::min(whole, of.bytes)), of);
   }
   void charge_set_aside(std::size_t bytes, share& of) {
     set_aside_ -= bytes;
@@ -144,12 +160,11 @@ class memory_budget {
   void wake(std::deque<waiter*>& line, bool set_aside = false) {
     waiter& next = *line.front();
     line.pop_front();
-    set_aside ? charge_set_aside(next.bytes, next.of) : charge(next.bytes, next.of);
+    set_aside ? charge_set_aside(next.bytes, next.of) : grant(next.bytes, next.of);
     next.turn.set(true);
   }
-  /// Returns false if no large request can go on.
+  /// Returns false if no large request waits.
   bool wake_newest() {
-    if (is_borrowed_ && left_ <= 0) return false;
     std::deque<waiter*>* line = nullptr;
     std::deque<waiter*>::iterator newest;
     for (std::deque<waiter*>* candidates : {&growing_, &beginning_}) {
@@ -161,8 +176,7 @@ class memory_budget {
     }
     if (line == nullptr) return false;
     std::rotate(line->begin(), newest, std::next(newest));
-    // Otherwise an older request would take the right to borrow, and this one would wait for its stall.
-    if (!is_borrowed_) is_borrowed_ = line->front()->of.borrows = true;
+    is_overtaken_ = line->front()->of.overtakes = true;
     wake(*line);
     return true;
   }
@@ -178,9 +192,11 @@ class memory_budget {
   bool is_large_next_ = false;
   bool is_borrowed_ = false;
   bool waking_ = false;
-  bool serves_newest_first_ = false;
+  bool expects_stalls_ = false;
+  bool is_overtaken_ = false;
   std::uint64_t requests_ = 0;
   std::unique_ptr<memory_budget> reserve_;
+  std::function<void()> on_wait_;
 };
 
 }  // namespace moldau::broker

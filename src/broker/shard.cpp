@@ -305,7 +305,7 @@ rt::task<void> shard::watch_connections() {
   rt::time_point alert_until = rt::time_point::min();
   while (!stopping_) {
     const bool is_alert = world_.now() < alert_until;
-    budget_.serve_newest_first(is_alert);
+    budget_.expect_stalls(is_alert);
     const std::int64_t wait_ms = is_alert ? std::min(every_ms, stall_alert_interval_ms) : every_ms;
     watch_timer_ = world_.post_at(world_.now() + milliseconds(wait_ms), [this] { watch_tick_.notify_all(); });
     co_await watch_tick_.wait();
@@ -319,7 +319,7 @@ rt::task<void> shard::watch_connections() {
           (stalled.in || (is_alert && one.is_silent_after_memory_wait())) && budget_.is_short();
       if (blocks_requests) {
         alert_until = now + stall_alert_time;
-        budget_.serve_newest_first(true);
+        budget_.expect_stalls(true);
       }
       const bool blocks_others = blocks_requests || (stalled.out && answers_.is_short());
       if (blocks_others) {

@@ -14,6 +14,7 @@
 #include "broker/cluster_view.hpp"
 #include "broker/memory_budget.hpp"
 #include "broker/request_handler.hpp"
+#include "broker/waiting_produces.hpp"
 #include "moldau/core/ids.hpp"
 #include "moldau/core/topic_partition.hpp"
 #include "rt/callback_list.hpp"
@@ -94,6 +95,7 @@ class shard final : public request_handler {
   [[nodiscard]] schema_validator& schemas() { return *schemas_; }
   [[nodiscard]] memory_budget& budget() { return budget_; }
   [[nodiscard]] const memory_budget& budget() const { return budget_; }
+  [[nodiscard]] waiting_produces& produces() { return produces_; }
   /// The same again for large answers: what clients ask for and don't take keeps nobody's request from coming in.
   [[nodiscard]] memory_budget& answers() { return answers_; }
   [[nodiscard]] const memory_budget& answers() const { return answers_; }
@@ -195,6 +197,7 @@ class shard final : public request_handler {
   std::unique_ptr<schema_validator> schemas_;
   memory_budget budget_;
   memory_budget answers_;
+  waiting_produces produces_{world_, budget_};
   wire::codec_context codecs_;
   storage::async_mutex unpacking_{world_};
   std::unique_ptr<fetch_sessions> sessions_;

@@ -22,6 +22,7 @@
 #include "broker/topic_view.hpp"
 #include "broker/transactions/transaction_service.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/disk_watchdog.hpp"
 #include "replica/partition.hpp"
 #include "rt/spawn.hpp"
 #include "wire/protocol/produce_request.hpp"
@@ -66,6 +67,8 @@ struct entry {
   /// As the request's core knows the topic.
   bool is_topic_mirrored = false;
   error failure{errc::none, {}};
+  /// Set by the append. Only the partition's core may read it.
+  offset appended_end = no_offset;
 
   void fail(error why) {
     failure = std::move(why);
@@ -126,9 +129,12 @@ class produce_call {
       for (const entry& e : entries_) keys.push_back(e.id);
       co_await await_leads(shard_, std::move(keys));
     }
+    refuses_stalled_disks_ = shard_.produces().has_blocked();
     append_on_every_core();
     note_queued();
+    shard_.produces().add(on_memory_short_);
     co_await running_.drained();
+    if (is_blocked_) shard_.produces().count_blocked(-1);
     for (entry& e : entries_) {
       e.answer->error_code = e.failure.code;
       if (e.failure.code == errc::none) shard_.metrics().produced(e.id.topic, e.records, e.bytes);
@@ -167,6 +173,8 @@ class produce_call {
   /// Runs on the entries' core, and calls `append` for those that their transaction covers.
   rt::task<void> verify(shard& there, const pooled_vector<entry*>& entries, std::function<void(entry*)> append);
   rt::task<void> append_on(unsigned core, pooled_vector<entry*> entries);
+  /// Gives the request's memory back, unless one of its batches is about to be written.
+  rt::task<void> try_to_release();
 
   shard& shard_;
   request& what_;
@@ -181,7 +189,45 @@ class produce_call {
   /// One for the request itself, and one for each core that still verifies batches.
   std::size_t unqueued_ = 1;
   rt::gate running_;
+  bool refuses_stalled_disks_ = false;
+  /// Its memory was released although a stalled disk still holds a batch.
+  bool is_blocked_ = false;
+  rt::callback on_memory_short_{[this] {
+    if (running_.running() > 0) running_.spawn(try_to_release());
+  }};
 };
+
+/// Ordered by how much each stands in the way of releasing a request's memory.
+enum class write_progress : std::uint8_t { done, stalled, under_way };
+
+write_progress progress_of(shard& there, const entry& e) {
+  if (e.appended_end == no_offset)
+    return e.failure.code == errc::none ? write_progress::under_way : write_progress::done;
+  replica::partition* partition = there.find_partition(e.id);
+  if (partition == nullptr || partition->log().written_end() >= e.appended_end) return write_progress::done;
+  const bool is_stalled = there.owner().watchdog().is_stalled(partition->log().directory());
+  return is_stalled ? write_progress::stalled : write_progress::under_way;
+}
+
+rt::task<void> produce_call::try_to_release() {
+  const bool is_overdue = unqueued_ == 0 && shard_.world().now() - what_.received >= waiting_produces::patience;
+  write_progress slowest = is_overdue ? write_progress::done : write_progress::under_way;
+  for (unsigned core = 0; core < shard_.world().core_count() && slowest != write_progress::under_way; ++core) {
+    if (std::ranges::count(entries_, core, &entry::core) == 0) continue;
+    co_await shard_.world().call_on(core, [&]() -> rt::task<void> {
+      for (const entry& e : entries_) {
+        if (e.core == core) slowest = std::max(slowest, progress_of(shard_.on_core(core), e));
+      }
+      co_return;
+    });
+  }
+  if (slowest == write_progress::under_way) co_return shard_.produces().add(on_memory_short_);
+  is_blocked_ = slowest == write_progress::stalled;
+  if (is_blocked_) shard_.produces().count_blocked(1);
+  for (entry& e : entries_) e.batch = {};
+  for (auto& topic : response_.responses) topic.name = what_.arena.store(topic.name);
+  release_request(shard_, what_);
+}
 
 void produce_call::prepare() {
   const bool by_id = what_.api_version >= produce_topic_ids_since;
@@ -425,6 +471,9 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
       if (partition == nullptr) return e->fail({errc::not_leader_or_follower, {}});
       if (auto allowed = check_mirror_fence(there, *partition, *e, what_.client_id); !allowed)
         return e->fail(std::move(allowed).error());
+      if (refuses_stalled_disks_ && partition->leads() &&
+          there.owner().watchdog().is_stalled(partition->log().directory()))
+        return e->fail({errc::kafka_storage_error, "The partition's disk doesn't respond."});
       auto space =
           there.owner().disks().admit(partition->log().directory(), disk_monitor::writer::producer, e->batch.size());
       if (!space) return e->fail(partition->leads() ? space.error() : error{errc::not_leader_or_follower, {}});
@@ -437,6 +486,7 @@ rt::task<void> produce_call::append_on(unsigned core, pooled_vector<entry*> entr
         info = std::unexpected(std::move(end).error());
       }
       if (!info) return e->fail(std::move(info).error());
+      e->appended_end = info->last_offset + 1;
       e->answer->base_offset = info->first_offset;
       e->answer->log_append_time_ms = info->log_append_time_ms;
       e->answer->log_start_offset = partition->log_start();

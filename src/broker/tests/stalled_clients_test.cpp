@@ -23,7 +23,7 @@ class StalledClients : public testing::broker_fixture {
     ASSERT_EQ(create_topic("t"), errc::none);
   }
   /// Each sends half of a produce of 1 MB, and then waits until the broker disconnects it.
-  void stall(int count) {
+  void start_stalling(int count) {
     shared_bytes half = shared_bytes::copy_of(as_bytes(std::string(500'000, '\0')));
     bytes::store_be(half.writable().data(), std::int32_t{1'000'000});
     for (int i = 0; i < count; ++i) {
@@ -34,7 +34,16 @@ class StalledClients : public testing::broker_fixture {
         ++disconnected;
       }(client_.core(), half, disconnected_));
     }
+  }
+  void stall(int count) {
+    start_stalling(count);
     world_.run_for(200ms);
+  }
+  rt::task<void> keep_stalling() {
+    for (int i = 0; i < 1'200; ++i) {
+      start_stalling(1);
+      co_await client_.core().sleep_for(25ms);
+    }
   }
   rt::duration time_large_produce() {
     const rt::duration begun = world_.now();
@@ -50,6 +59,15 @@ TEST_F(StalledClients, DelayALaterProducerOnlyUntilTheFirstStallIsFound) {
   EXPECT_LT(time_large_produce(), 5s);
   // The other core has found its first stall by then too.
   for (int i = 0; i < 10; ++i) EXPECT_LT(time_large_produce(), 1s) << i;
+}
+
+TEST_F(StalledClients, StarveNoProducerWhileMoreOfThemArrive) {
+  stall(stalled_count / 2);
+  client_.spawn(keep_stalling());
+  for (const rt::duration until = world_.now() + 20s; world_.now() < until;) {
+    ASSERT_LT(time_large_produce(), 10s);
+    world_.run_for(1s);
+  }
 }
 
 TEST_F(StalledClients, AreDisconnectedUntilNobodyWaits) {
