@@ -68,10 +68,11 @@ class Run:
         self.lock = threading.Lock()
         self.stopping = False
 
-    def earlier_results(self) -> dict[str, Result]:
+    def earlier_results(self) -> list[tuple[str, Result]]:
+        """Every result of this program and harness, oldest first."""
         lines = self.file.read_text().splitlines() if self.file.exists() else []
         entries = [json.loads(line) for line in lines]
-        return {entry["test"]: Result(**entry["result"]) for entry in entries if entry["version"] == self.version}
+        return [(entry["test"], Result(**entry["result"])) for entry in entries if entry["version"] == self.version]
 
     def run_pending(self, worker: Worker) -> None:
         while not self.stopping:
@@ -123,14 +124,17 @@ def main() -> int:
         return 0
     rows = table.parse(table.TABLE.read_text()) if arguments.broker == "moldau" else {}
     run = Run(arguments, tests)
+    earlier = run.earlier_results()
     if not arguments.again:
-        run.results = {name: result for name, result in run.earlier_results().items()
+        run.results = {name: result for name, result in dict(earlier).items()
                        if name in chosen and not table.find_problems(rows, {*tests, *rows}, {name: result})}
     print(f"{len(chosen)} tests, of which {len(run.results)} have run before. Logs of failures: {run.folder}", flush=True)
     run.run_tests([name for name in chosen if name not in run.results])
     problems = [f"{name} has no result" for name in chosen if name not in run.results]
     problems += table.find_problems(rows, tests, run.results)
     print("", *(problem[:1000] for problem in problems), table.summarize(rows, run.results), sep="\n")
+    if retried := table.find_second_tries(rows, earlier, run.results):
+        print(f"{len(retried)} passed only on a second try: {', '.join(retried)}")
     return 1 if problems else 0
 
 

@@ -1,6 +1,6 @@
 """Reads known_failures.table, and compares results with it."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -44,6 +44,14 @@ def find_problems(rows: Mapping[str, Row], tests: Collection[str], results: Mapp
         elif name in rows and not rows[name].allows(result):
             problems.append(f"{name} passes: remove it from the table")
     return problems
+
+
+def find_second_tries(rows: Mapping[str, Row], earlier: Iterable[tuple[str, Result]],
+                      results: Mapping[str, Result]) -> list[str]:
+    """Returns the unlisted tests that pass now, but have failed with the same program."""
+    failed = {name for name, result in earlier if result.failures or result.crashes}
+    return sorted(name for name, result in results.items()
+                  if name in failed and name not in rows and not result.failures and not result.crashes)
 
 
 def summarize(rows: Mapping[str, Row], results: Mapping[str, Result]) -> str:

@@ -38,6 +38,11 @@ class TableTest(unittest.TestCase):
             self.assertEqual(table.summarize(rows, {"A.plain": result}),
                              "0 of the 1 tests that can run from outside pass. Failures: 1 chance.")
 
+    def test_a_pass_after_a_failure_is_a_second_try(self):
+        earlier = [("A.plain", FAILED), ("A.plain", PASSED), ("A.quota", FAILED), ("A.steady", PASSED), ("A.broken", FAILED)]
+        results = {"A.plain": PASSED, "A.quota": PASSED, "A.steady": PASSED, "A.broken": FAILED}
+        self.assertEqual(table.find_second_tries(ROWS, earlier, results), ["A.plain"])
+
     def test_no_row_excuses_a_crash(self):
         crashed = Result(["timeout"], ["Node 1 ended with status 134"], 1)
         self.assertEqual(table.find_problems(ROWS, TESTS, {"A.quota": crashed}),
