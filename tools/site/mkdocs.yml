@@ -56,6 +56,7 @@ nav:
       - guide/metrics.md
       - guide/transactions.md
       - guide/upgrading.md
+      - guide/upgrading-older.md
       - guide/log-verify.md
       - guide/perf.md
       - guide/performance.md
