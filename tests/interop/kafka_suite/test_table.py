@@ -39,7 +39,7 @@ class TableTest(unittest.TestCase):
                              "0 of the 1 tests that can run from outside pass. Failures: 1 chance.")
 
     def test_a_pass_after_a_failure_is_a_second_try(self):
-        earlier = [("A.plain", FAILED), ("A.plain", PASSED), ("A.quota", FAILED), ("A.steady", PASSED), ("A.broken", FAILED)]
+        earlier = [("A.plain", FAILED), ("A.plain", PASSED), ("A.quota", FAILED), ("A.broken", FAILED)]
         results = {"A.plain": PASSED, "A.quota": PASSED, "A.steady": PASSED, "A.broken": FAILED}
         self.assertEqual(table.find_second_tries(ROWS, earlier, results), ["A.plain"])
 
