@@ -9,8 +9,6 @@
 #include "backup/workers.hpp"
 #include "mirror/copier.hpp"
 #include "mirror/key_check.hpp"
-#include "wire/protocol/offset_for_leader_epoch_request.hpp"
-#include "wire/protocol/offset_for_leader_epoch_response.hpp"
 #include "wire/restored_batches.hpp"
 
 namespace moldau::mirror {
@@ -39,19 +37,8 @@ std::unexpected<error> copier::refuse_history(fetch_slot& slot, const std::strin
 rt::task<result<void>> copier::check_epoch(fetch_round& round, fetch_slot& slot) {
   const fingerprint last = *slot.copy->tail->last;
   if (last.epoch == no_leader_epoch) co_return result<void>();
-  const topic_partition& name = slot.copy->name;
-  wire::protocol::offset_for_leader_epoch_request request{.replica_id = no_broker};
-  request.topics.push_back({.topic = name.topic});
-  request.topics.back().partitions.push_back(
-      {.partition = name.partition, .current_leader_epoch = slot.epoch, .leader_epoch = last.epoch});
-  const auto response =
-      co_await round.connection->call<wire::protocol::offset_for_leader_epoch_response>(std::move(request));
-  if (!response) co_return std::unexpected(source_.named(response.error()));
-  if ((*response)->topics.empty() || (*response)->topics.front().partitions.empty()) co_return fail(errc::malformed);
-  const auto& found = (*response)->topics.front().partitions.front();
-  if (found.error_code != errc::none)
-    co_return std::unexpected(source_.named(client::partition_error(found.error_code, name)));
-  if (found.leader_epoch == last.epoch && found.end_offset >= last.end) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const epoch_end found, co_await find_epoch_end(round, slot, last.epoch));
+  if (found.epoch == last.epoch && found.end >= last.end) co_return result<void>();
   // A former leader doesn't know the later epochs.
   co_return refuse_history(
       slot, fmt::format("its leader epoch {} doesn't reach the copy's end, {}", last.epoch.value(), last.end.value()),
@@ -105,7 +92,7 @@ rt::task<void> copier::run_history_check(partition_copy& copy) {
   if (copy.check != check || !copy.is_active()) co_return;
   if (!found) {
     copy.check.reset();
-    co_return note_failure(copy, found.error());
+    co_return note_failure(copy, found.error(), true);
   }
   if (found->difference) co_return stop_partition(copy, *found->difference);
   std::string outcome = "the source has confirmed its records";
@@ -157,18 +144,9 @@ rt::task<result<void>> copier::handle_out_of_range(fetch_round& round, fetch_slo
 
 rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
   partition_copy& copy = *slot.copy;
-  if (slot.data == nullptr || !copy.is_active()) co_return result<void>();
   const auto& data = *slot.data;
   if (data.error_code == errc::offset_out_of_range) co_return co_await handle_out_of_range(round, slot);
-  if (data.error_code != errc::none)
-    co_return std::unexpected(source_.named(client::partition_error(data.error_code, copy.name)));
   const backup::fetched_batches fetched = batches_of(round.response.bytes, data);
-  const bool may_be_starved = std::exchange(round.has_records, round.has_records || !fetched.bytes.empty());
-  const auto note_no_records = [&] {
-    if (may_be_starved) return;
-    note_failure(copy, {errc::timed_out, fmt::format("the source returns no batch at offset {}", slot.from.value())},
-                 false);
-  };
   if (slot.is_check) {
     MOLDAU_CO_TRY_ASSIGN(const bool is_proven, co_await check_last_batch(round, slot, fetched.bytes));
     if (!is_proven) {
@@ -176,7 +154,7 @@ rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
         copy.progress.source_end = data.high_watermark;
         copy.retry_at = source_.world().now() + fetch_interval_during_check;
       } else {
-        note_no_records();
+        note_no_records(round, slot);
       }
       co_return result<void>();
     }
@@ -186,22 +164,17 @@ rt::task<result<void>> copier::take(fetch_round& round, fetch_slot& slot) {
   copy.source_start = std::max(data.log_start_offset, offset(0));
 
   const std::optional<wire::batch_view> last_fetched = find_last_batch(fetched.bytes);
-  if (last_fetched) copy.served_turn = ++turns_;
   std::vector<std::byte> field = begin_append(copy.tail->end);
   field.reserve(field.size() + fetched.bytes.size() + wire::batch_layout::header_size);
   backup::read_position position{.next = copy.next};
   MOLDAU_CO_TRY(backup::take_committed(fetched, position, offset(INT64_MAX), field, backup::source_epochs::kept));
-  copy.note_fetch(round.leader, position.has_gap, round.sent_ms);
+  copy.note_fetch(round.broker, position.has_gap, round.sent_ms);
+  track_open_transaction(slot);
   const bool has_advanced = position.next > copy.next;
   if (!has_advanced && data.last_stable_offset > copy.next) {
     copy.progress.source_end = data.high_watermark;
-    note_no_records();
+    note_no_records(round, slot);
     co_return result<void>();
-  }
-  const bool is_held_back = data.last_stable_offset == copy.next && data.high_watermark > copy.next;
-  if (is_held_back && copy.note_open_transaction(copy.next, source_.world().now())) {
-    note_(fmt::format("{} waits for a transaction at the source that is open at offset {}. {}",
-                      backup::name_of(copy.name), copy.next.value(), open_transaction_advice));
   }
   if (position.next == copy.tail->end) {
     // A leader whose high watermark is below the copy's end proves nothing about the lag.

@@ -52,7 +52,11 @@ rt::task<result<void>> drop_epochs(site& at, offset_map& offsets) {
   for (auto& [partition, position] : offsets) {
     const leader_epoch epoch = std::exchange(position.leader_epoch, no_leader_epoch);
     const client::partition_view* now = at.cluster()->view().partition(partition.topic, partition.partition);
-    if (epoch != no_leader_epoch && now != nullptr && epoch < now->leader_epoch) older[partition] = epoch;
+    if (epoch == no_leader_epoch || now == nullptr || epoch >= now->leader_epoch) continue;
+    // Retries would delay all other groups.
+    if (now->leader == no_broker)
+      co_return std::unexpected(at.named(client::partition_error(errc::leader_not_available, partition)));
+    older[partition] = epoch;
   }
   if (older.empty()) co_return result<void>();
   MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await at.wait_for_all(at.admin().epoch_ends(std::move(older))));
@@ -168,6 +172,7 @@ rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> top
     if (!is_chosen) out.failures.push_back(is_chosen.error().message);
     if (!is_chosen.value_or(false)) co_return;
     auto offsets = co_await fetch_group_offsets(at, group.id, is_share);
+    if (!offsets || !offsets->empty()) out.started.insert(group.id);
     if (offsets) std::erase_if(*offsets, [&](const auto& one) { return !topics.contains(one.first.topic); });
     if (offsets && !offsets->empty() && is_final && !is_share)
       offsets = co_await fetch_stable_offsets(at, group.id, *offsets);
@@ -178,7 +183,8 @@ rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> top
       out.failures.push_back(fmt::format("the group '{}' can't be read at {}", group.id, offsets.error().message));
     } else if (!offsets->empty()) {
       const bool has_members = !group.state.empty() && group.state != "Empty" && group.state != "Dead";
-      out.groups[group.id] = {is_share, has_members, *std::move(offsets)};
+      const bool is_classic = group.type.empty() || group.type == "classic" || group.type == "Classic";
+      out.groups[group.id] = {is_share, has_members, *std::move(offsets), !is_classic};
     }
   });
   co_return out;

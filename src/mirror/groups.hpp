@@ -15,12 +15,16 @@ struct group_offsets {
   bool is_share_group = false;
   bool has_members = false;
   std::map<topic_partition, client::committed_offset> offsets;
+  /// Classic groups have none, and old brokers refuse the request.
+  bool may_have_settings = false;
 };
 
 struct group_snapshot {
   std::map<std::string, group_offsets> groups;
   /// A line for each group that couldn't be read.
   std::vector<std::string> failures;
+  /// The groups that have offsets in any topic, or may have.
+  std::set<std::string> started = {};
 };
 
 /// The offsets of all consumer and share groups in these topics, without leader epochs. With `is_final`, it waits for

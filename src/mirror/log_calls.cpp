@@ -204,12 +204,18 @@ rt::task<result<scan_step>> scan_once(site& at, topic_partition of, offset from,
   return scan_fetch(at, std::move(of), from, std::move(visit), until, true);
 }
 
+rt::task<result<void>> scan_all_records(site& at, topic_partition of, offset from, offset until,
+                                        std::function<void(const record_view&)> visit) {
+  for (scan_step step{.next = from}; step.next < until && !step.is_at_end;) {
+    MOLDAU_CO_TRY_ASSIGN(step, co_await scan_fetch(at, of, step.next, visit, until, false));
+  }
+  co_return result<void>();
+}
+
 rt::task<result<std::int64_t>> count_all_records(site& at, topic_partition of, offset from, offset until) {
   std::int64_t out = 0;
   const auto count = [&out](const record_view&) { ++out; };
-  for (scan_step step{.next = from}; step.next < until && !step.is_at_end;) {
-    MOLDAU_CO_TRY_ASSIGN(step, co_await scan_fetch(at, of, step.next, count, until, false));
-  }
+  MOLDAU_CO_TRY(co_await scan_all_records(at, std::move(of), from, until, count));
   co_return out;
 }
 

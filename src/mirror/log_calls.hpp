@@ -53,7 +53,10 @@ constexpr std::string_view open_transaction_advice =
                                                     std::function<void(const record_view&)> visit,
                                                     offset until = offset(INT64_MAX));
 
-/// Counts the records from `from` up to `until`, whether they are committed, aborted or in an open transaction.
+/// Visits the records from `from` up to `until`, whether they are committed, aborted or in an open transaction.
+[[nodiscard]] rt::task<result<void>> scan_all_records(site& at, topic_partition of, offset from, offset until,
+                                                      std::function<void(const record_view&)> visit);
+/// Counts them.
 [[nodiscard]] rt::task<result<std::int64_t>> count_all_records(site& at, topic_partition of, offset from, offset until);
 
 struct scan_step {

@@ -1,8 +1,12 @@
 #include "mirror/partition_copy.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
+
+#include "backup/workers.hpp"
 
 namespace moldau::mirror {
 namespace {
@@ -66,16 +70,37 @@ void partition_copy::note_success(offset source_end, std::int64_t sent_ms) {
 
 bool partition_copy::note_failure(const std::string& message, rt::time_point now) {
   if (!failing_since_) failing_since_ = now;
+  last_failure_ = message;
   if (!is_active() || now - *failing_since_ < tolerated_failure_time) return false;
   return std::exchange(progress.problem, message).empty();
 }
 
 bool partition_copy::note_open_transaction(offset stable_end, rt::time_point now) {
-  if (std::exchange(open_transaction_, stable_end) != stable_end)
-    report_transaction_at_ = now + tolerated_transaction_time;
-  if (!report_transaction_at_ || now < *report_transaction_at_) return false;
-  report_transaction_at_.reset();
-  return true;
+  if (std::exchange(open_transaction_, stable_end) != stable_end) {
+    held_since_ = now;
+    has_reported_transaction_ = false;
+  }
+  if (stable_end == no_offset || now - held_since_ < tolerated_transaction_time) return false;
+  return !std::exchange(has_reported_transaction_, true);
+}
+
+void partition_copy::note_offline(bool is_offline, rt::time_point now) {
+  offline_since_ = is_offline ? std::optional(offline_since_.value_or(now)) : std::nullopt;
+}
+
+std::optional<std::string> partition_copy::find_blocker(rt::duration time, rt::time_point now) const {
+  if (offline_since_ && now - *offline_since_ >= time) return backup::name_of(name) + " has no leader at the source";
+  // A failing copy no longer sees whether the transaction has ended.
+  if (open_transaction_ == no_offset || is_failing() || now - held_since_ < time) return std::nullopt;
+  return fmt::format(
+      "an open transaction at the source holds back the last records of {}, from offset {} ('moldau transaction list' "
+      "shows it)",
+      backup::name_of(name), open_transaction_.value());
+}
+
+std::optional<std::string> partition_copy::find_lasting_failure(rt::duration time, rt::time_point now) const {
+  if (!failing_since_ || now - *failing_since_ < time) return std::nullopt;
+  return last_failure_;
 }
 
 }  // namespace moldau::mirror

@@ -32,6 +32,13 @@ struct partition_copy {
     bool has_passed = false;
   };
 
+  /// A follower that the leader has named for the client's rack (KIP-392).
+  struct replica_lease {
+    broker_id broker;
+    leader_epoch epoch;
+    rt::time_point until;
+  };
+
   topic_partition name;
   topic_id source_id;
   topic_id id;
@@ -44,6 +51,7 @@ struct partition_copy {
   /// The next offset to fetch. It is beyond the tail's end only if the source has deleted the records between.
   offset next{0};
   proof proven;
+  std::optional<replica_lease> read_replica;
   /// Null while none is needed. A check that was replaced here counts for nothing.
   std::shared_ptr<history_check> check;
   offset source_start{0};
@@ -69,6 +77,7 @@ struct partition_copy {
 
   [[nodiscard]] bool is_active() const { return !is_dropped && !progress.is_stopped; }
   [[nodiscard]] bool is_failing() const { return failing_since_.has_value(); }
+  [[nodiscard]] bool is_offline() const { return offline_since_.has_value(); }
   [[nodiscard]] bool awaits_check() const { return check != nullptr && !check->has_passed; }
   /// Takes the destination's log as it was read.
   void set_tail(const log_tail& found, std::int64_t now_ms);
@@ -81,7 +90,14 @@ struct partition_copy {
   /// Returns true when failures have lasted long enough to become the partition's problem.
   bool note_failure(const std::string& message, rt::time_point now);
   /// Returns true, once for each transaction, when the one at `stable_end` has held the copy back for a minute.
+  /// `no_offset` says that none does.
   bool note_open_transaction(offset stable_end, rt::time_point now);
+  /// Whether the source's metadata shows the partition without a leader.
+  void note_offline(bool is_offline, rt::time_point now);
+  /// The open transaction or the missing leader that has kept the source from serving the partition for that long.
+  [[nodiscard]] std::optional<std::string> find_blocker(rt::duration time, rt::time_point now) const;
+  /// The last error, if the partition has been failing for that long.
+  [[nodiscard]] std::optional<std::string> find_lasting_failure(rt::duration time, rt::time_point now) const;
 
  private:
   [[nodiscard]] bool may_miss_tombstones(std::int64_t now_ms) const;
@@ -89,9 +105,12 @@ struct partition_copy {
   /// An end of the source that the copy hasn't reached, with its time.
   std::optional<std::pair<offset, std::int64_t>> goal_;
   std::optional<rt::time_point> failing_since_;
-  /// The start of the last transaction that held the copy back, and the time to report it.
+  std::string last_failure_;
+  std::optional<rt::time_point> offline_since_;
+  /// The start of the transaction that holds the copy back.
   offset open_transaction_ = no_offset;
-  std::optional<rt::time_point> report_transaction_at_;
+  rt::time_point held_since_;
+  bool has_reported_transaction_ = false;
   /// Since when an empty copy has been filled from one leader.
   std::int64_t filling_since_ms_ = -1;
   broker_id leader_ = no_broker;

@@ -12,7 +12,9 @@
 #include "client/concurrently.hpp"
 #include "mirror/acl_scope.hpp"
 #include "mirror/acls.hpp"
+#include "mirror/group_settings.hpp"
 #include "mirror/groups.hpp"
+#include "mirror/schema_ids.hpp"
 #include "mirror/seal.hpp"
 #include "mirror/state_log.hpp"
 
@@ -60,6 +62,7 @@ class promotion_run {
       return {};
     }));
     MOLDAU_CO_TRY(co_await seal_topics(recorded_));
+    co_await separate_schema_ids();
     MOLDAU_CO_TRY(co_await sealed_.open());
     for (const auto& [name, topic] : recorded_) report_.topics.try_emplace(name);
     note_shared_acls();
@@ -91,6 +94,15 @@ class promotion_run {
         out = std::move(done);
     });
     co_return out;
+  }
+
+  /// A failure doesn't keep the topics closed after a disaster.
+  rt::task<void> separate_schema_ids() {
+    const std::string name(schemas_topic);
+    if (!chosen_.contains(name) && !recorded_.contains(name)) co_return;
+    if (!log_.state().promotions.at(name).reserves_schema_ids) co_return;
+    const auto done = co_await reserve_schema_ids(site_);
+    if (!done) options_.note("new schemas may get ids that the source has given to others: " + done.error().message);
   }
 
   void note_shared_acls() const {
@@ -285,12 +297,17 @@ class promotion_run {
     const auto sources = co_await read_tails(*source_, chosen_partitions(), persistence::until_timeout);
     MOLDAU_CO_TRY(client::first_failure(sources));
     std::map<topic_partition, offset> ends;
+    for (const auto& [partition, source] : sources) ends[partition] = source->end;
+    const auto earlier = std::exchange(source_ends_, ends);
     for (const auto& [partition, source] : sources) {
       const log_tail& copy = *copies.at(partition);
       bool is_held = false;
       if (source->end > copy.end) is_held = co_await is_held_back(partition, copy.end);
-      MOLDAU_CO_TRY(check_partition(partition, *source, copy, is_held));
-      ends[partition] = source->end;
+      const auto checked = check_partition(partition, *source, copy, is_held);
+      // A busy topic's copy always lags a little, so the writes come first.
+      if (!checked && earlier && *earlier != ends)
+        co_return obstacle(fmt::format("{}. {}", describe_writes(*earlier, ends), checked.error().message));
+      MOLDAU_CO_TRY(checked);
       source_starts_[partition] = source->start;
     }
     co_return ends;
@@ -311,6 +328,8 @@ class promotion_run {
       MOLDAU_CO_TRY_ASSIGN(written, co_await write_groups(site_, log_, groups, ends));
     } while (!written.failures.empty() && co_await timer.wait());
     if (!written.failures.empty()) co_return obstacle(backup::join_some(written.failures, "; "));
+    group_settings_copier settings(*source_, site_, chosen_groups, options_.note);
+    MOLDAU_CO_TRY(co_await settings.copy(groups, written.kept));
     for (const auto& [name, group] : groups.groups) {
       if (written.kept.contains(name)) {
         options_.note(fmt::format("the group '{}' is in use at the destination, and keeps its own offsets", name));
@@ -377,6 +396,8 @@ class promotion_run {
         record.partitions.push_back(tails_.at(one).value_or(log_tail{.end = no_offset}));
         partitions[record.partitions.size() - 1].end = record.partitions.back().end;
       }
+      // After a planned promotion of all topics, the copy has every schema that a copied record can name.
+      record.reserves_schema_ids = name == schemas_topic && (source_ == nullptr || !is_all());
       changes.set_promotion(name, record);
       if (state.layouts.contains(name)) changes.set_layout(name, std::nullopt);
     }
@@ -398,6 +419,7 @@ class promotion_run {
   topic_filter wanted_;
   topic_table sources_;
   std::map<topic_partition, offset> source_starts_;
+  std::optional<std::map<topic_partition, offset>> source_ends_;
   partition_outcomes<log_tail> tails_;
   promotion_report report_;
   /// Equal ends need a second look, also when the time is up.

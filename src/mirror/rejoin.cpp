@@ -51,7 +51,7 @@ class rejoin_run {
     for (const auto& [name, copy] : copies_) {
       if (sources_.contains(name)) MOLDAU_CO_TRY(co_await plan_topic(name, sources_.at(name), copy));
     }
-    if (!plan_.discarded.empty() && !confirm(plan_)) co_return fail(errc::cancelled, "nothing was changed");
+    if (needs_consent_ && !confirm(plan_)) co_return fail(errc::cancelled, "nothing was changed");
     MOLDAU_CO_TRY(co_await log_.create());
     if (auto held = co_await seal_topics(); !held) {
       MOLDAU_CO_TRY(co_await sealed_.open());
@@ -130,7 +130,10 @@ class rejoin_run {
         co_await list_offsets(source_, originals, client::offset_spec::latest(), persistence::until_timeout);
     MOLDAU_CO_TRY(client::first_failure(ends));
     std::vector<std::string> differences;
-    if (copy.partitions > source.partitions) differences.push_back(fmt::format("'{}' has more partitions", name));
+    if (copy.partitions > source.partitions) {
+      differences.push_back(fmt::format("'{}' has more partitions", name));
+      needs_consent_ = true;
+    }
     for (const auto& [partition, tail] : tails) {
       ends_[partition] = tail->end;
       rejoined_partition compared{
@@ -145,7 +148,13 @@ class rejoin_run {
       MOLDAU_CO_TRY_ASSIGN(const auto found, co_await find_divergence(source_, site_, std::move(compared)));
       if (!found) continue;
       differences.push_back(found->description);
+      // The promotion's own record is no loss.
+      const bool is_reservation = promotions_.at(name).reserves_schema_ids && promotions_.at(name).id == copy.id &&
+                                  found->records == 1 && tail->end == shared.front().end + 1;
+      if (is_reservation) differences.back() = fmt::format("'{}' differs only by the promotion's gap in the ids", name);
+      if (is_reservation) continue;
       plan_.lost_records += found->records;
+      needs_consent_ = true;
     }
     if (differences.empty()) {
       plan_.kept.push_back(name);
@@ -187,6 +196,7 @@ class rejoin_run {
     link_record link = state.links.contains(source_.id()) ? state.links.at(source_.id()) : link_record();
     link.is_promoted = false;
     link.withdrawn_acls.clear();
+    link.passed_partitions.clear();
     changes.set_link(source_.id(), link);
     // The ACLs that the source once got from here now follow it, so those that it has revoked since are deleted.
     if (const auto& theirs = source_log_.state().copied_acls; theirs.contains(site_.id())) {
@@ -210,6 +220,7 @@ class rejoin_run {
   std::map<std::string, promotion> promotions_;
   std::map<topic_partition, offset> ends_;
   rejoin_plan plan_;
+  bool needs_consent_ = false;
 };
 
 }  // namespace

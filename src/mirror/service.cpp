@@ -12,11 +12,15 @@
 #include "http/server.hpp"
 #include "mirror/acls.hpp"
 #include "mirror/copier.hpp"
+#include "mirror/group_settings.hpp"
 #include "mirror/groups.hpp"
 #include "mirror/key_check.hpp"
 #include "mirror/metrics.hpp"
+#include "mirror/plain_service.hpp"
+#include "mirror/problems.hpp"
 #include "mirror/state_log.hpp"
 #include "mirror/topic_follower.hpp"
+#include "mirror/waiting_groups.hpp"
 
 namespace moldau::mirror {
 namespace {
@@ -25,6 +29,8 @@ constexpr std::int64_t service_poll_ms = 100;
 constexpr std::int64_t new_topic_poll_ms = 300;
 constexpr std::int64_t key_check_poll_ms = 1000;
 constexpr std::chrono::minutes slow_checkpoint_time(1);
+/// A partition that is blocked for this long holds back only its own groups. It is the default timeout of transactions.
+constexpr std::chrono::minutes blocked_partition_time(1);
 /// After this time without a checkpoint, the start offsets follow anyway, or the destination's disks would fill up.
 constexpr std::chrono::minutes trim_delay_max(15);
 constexpr std::string_view topic_subject = "topic ";
@@ -46,11 +52,9 @@ class mirror_service {
         copier_(source, destination, options_.bytes_per_second, options_.has_strict_history, options_.note),
         follower_(source, destination, log_, copier_,
                   {std::move(chosen), options_.copied.topics, options_.replication_factor}, options_.note),
-        acls_(source, destination, log_,
-              [this](const std::string& line) {
-                if (noted_acls_.insert(line).second) options_.note(line);
-              }),
+        acls_(source, destination, log_, note_once()),
         chosen_groups_(std::move(chosen_groups)),
+        group_settings_(source, destination, chosen_groups_, note_once()),
         server_(source.world(), {}),
         checkpoint_at_(source.world().now()) {}
 
@@ -66,6 +70,12 @@ class mirror_service {
   }
 
  private:
+  [[nodiscard]] note_sink note_once() {
+    return [this](const std::string& line) {
+      if (noted_.insert(line).second) options_.note(line);
+    };
+  }
+
   rt::task<result<void>> start() {
     // Before the claim, which ends another mirror.
     if (options_.metrics_listener) MOLDAU_CO_TRY(listen(*options_.metrics_listener));
@@ -84,6 +94,7 @@ class mirror_service {
       link_.report_interval_ms = options_.commit_interval_ms;
       if (before != state.links.end()) {
         link_.offsets_ms = before->second.offsets_ms;
+        if (!before->second.is_promoted) link_.passed_partitions = before->second.passed_partitions;
         link_.withdrawn_acls = is_next_wave ? withdrawn : before->second.withdrawn_acls;
       }
       changes.set_link(source_.id(), link_);
@@ -185,14 +196,8 @@ class mirror_service {
     co_return *outcome_;
   }
 
-  /// Logs a problem when it begins or changes, and when it ends.
   void set_problem(const std::string& subject, const result<void>& outcome) {
-    if (outcome_) return;
-    if (outcome) {
-      if (link_.problems.erase(subject) > 0) options_.note(subject + ": the problem is over");
-    } else if (std::exchange(link_.problems[subject], outcome.error().message) != outcome.error().message) {
-      options_.note(fmt::format("{}: {}", subject, outcome.error().message));
-    }
+    if (!outcome_) update_problem(link_.problems, subject, outcome, options_.note);
   }
 
   /// Returns whether new topics wait for the next round.
@@ -234,32 +239,86 @@ class mirror_service {
     }
   }
 
-  rt::task<result<void>> await_copies(const std::vector<partition_ptr>& copies,
-                                      const partition_outcomes<offset>& ends) {
+  [[nodiscard]] std::optional<std::string> find_blocker(const partition_copy& copy) const {
+    const std::chrono::milliseconds timeout(
+        std::min<std::int64_t>(source_.cluster()->options().api_timeout_ms, INT32_MAX));
+    return copy.find_blocker(options_.runs_once ? rt::duration(timeout) : rt::duration(blocked_partition_time),
+                             source_.world().now());
+  }
+
+  /// Waits until each copy has reached the source's present end, or is blocked. Returns the blocked ones.
+  rt::task<result<blocked_partitions>> await_copies(std::vector<partition_ptr> copies) {
+    blocked_partitions out;
+    // A request for the end of an offline partition would last until the timeout.
+    std::erase_if(copies, [&](const partition_ptr& copy) {
+      const auto blocker = find_blocker(*copy);
+      if (blocker && copy->is_offline()) out[copy->name] = *blocker;
+      return out.contains(copy->name);
+    });
+    const auto ends =
+        co_await list_offsets(source_, names_of(copies), client::offset_spec::latest(), persistence::until_timeout);
     const rt::time_point slow_at = source_.world().now() + slow_checkpoint_time;
     // The offsets may belong to another history, until a fetch that was sent after them has continued the copy's.
     std::map<topic_partition, std::uint64_t> successes;
     for (const partition_ptr& copy : copies) successes[copy->name] = copy->successes + 2;
     for (const partition_ptr& copy : copies) {
-      const auto has_arrived = [&] {
-        return copy->successes >= successes.at(copy->name) && copy->progress.end >= *ends.at(copy->name);
-      };
-      while (copy->is_active() && !has_arrived()) {
-        if (options_.copied.has_groups && source_.world().now() > slow_at && link_.offsets_ms >= 0) {
-          set_problem("groups", fail(errc::timed_out, fmt::format("their offsets wait for the records of {}, which "
-                                                                  "lags or has an open transaction",
-                                                                  backup::name_of(copy->name))));
+      const result<offset>& end = ends.at(copy->name);
+      while (copy->is_active()) {
+        const bool is_current = copy->successes >= successes.at(copy->name);
+        if (is_current && end && copy->progress.end >= *end) break;
+        if (const auto blocker = find_blocker(*copy); blocker && (is_current || copy->is_offline())) {
+          out[copy->name] = *blocker;
+          break;
         }
-        if (options_.runs_once && !copy->progress.problem.empty())
+        if (!end && !copy->is_offline()) co_return std::unexpected(end.error());
+        if (options_.copied.has_groups && source_.world().now() > slow_at && link_.offsets_ms >= 0) {
+          set_problem("groups",
+                      fail(errc::timed_out, fmt::format("their offsets wait for the records of {}, which lags",
+                                                        backup::name_of(copy->name))));
+        }
+        if (options_.runs_once && !copy->progress.problem.empty() && !copy->is_offline())
           co_return fail(errc::timed_out, copy->progress.problem);
         if (!co_await source_.sleep_ms(service_poll_ms)) co_return fail(errc::closed);
       }
     }
-    co_return result<void>();
+    co_return out;
+  }
+
+  /// Turns the groups that wait for a blocked partition into failures. The state names those partitions before the
+  /// other groups' offsets pass them, since one of these groups may write there.
+  rt::task<result<void>> hold_back_groups(group_snapshot& groups) {
+    std::map<std::string, std::string> waiting;
+    if (!options_.has_strict_groups) {
+      waiting = co_await find_waiting_groups(source_, groups, blocked_);
+    } else if (!blocked_.empty()) {
+      for (const auto& [name, group] : groups.groups) waiting[name] = blocked_.begin()->second;
+    }
+    for (const auto& [name, cause] : waiting) {
+      groups.groups.erase(name);
+      groups.failures.push_back(fmt::format("the group '{}' waits: {}", name, cause));
+    }
+    std::set<std::string> passed;
+    for (const auto& [partition, cause] : blocked_) {
+      std::string name = backup::name_of(partition);
+      if (!groups.groups.empty() || link_.passed_partitions.contains(name)) passed.insert(std::move(name));
+    }
+    const bool has_changed = std::exchange(link_.passed_partitions, passed) != passed;
+    if (passed.empty()) co_return result<void>();
+    if (has_changed) options_.note("groups: " + *link_.describe_passed_partitions());
+    co_return co_await report();
+  }
+
+  rt::task<void> copy_group_settings(const group_snapshot& groups) {
+    const rt::time_point now = source_.world().now();
+    if (group_settings_at_ && now - *group_settings_at_ < std::chrono::milliseconds(options_.refresh_interval_ms))
+      co_return;
+    const auto done = co_await group_settings_.copy(groups, link_.kept_groups);
+    set_problem("settings of groups", done);
+    if (done) group_settings_at_ = now;
   }
 
   /// The order keeps a pipeline whole. An offset is written only when the results of the input before it are copied,
-  /// in whichever topic, and records are deleted only when the offsets that are beyond them are written.
+  /// in whichever topic that isn't blocked, and records are deleted only when the offsets beyond them are written.
   rt::task<result<void>> make_checkpoint() {
     const std::vector<partition_ptr> copies = copier_.active_partitions();
     std::vector<offset> starts;
@@ -274,10 +333,8 @@ class mirror_service {
       MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(source_, topics, false, chosen_groups_));
     }
     set_problem("brokers", co_await find_newest_leaders(source_, std::move(topics)));
-    const auto source_ends =
-        co_await list_offsets(source_, names_of(copies), client::offset_spec::latest(), persistence::until_timeout);
-    MOLDAU_CO_TRY(client::first_failure(source_ends));
-    MOLDAU_CO_TRY(co_await await_copies(copies, source_ends));
+    MOLDAU_CO_TRY_ASSIGN(blocked_, co_await await_copies(copies));
+    MOLDAU_CO_TRY(co_await hold_back_groups(groups));
     std::map<topic_partition, offset> ends;
     std::map<topic_partition, missing_head> heads;
     for (const partition_ptr& copy : copies) {
@@ -291,6 +348,7 @@ class mirror_service {
         options_.note(fmt::format("the group '{}' is in use at the destination, and keeps its own offsets", group));
     }
     link_.kept_groups = std::move(written.kept);
+    if (options_.copied.has_groups) co_await copy_group_settings(groups);
     written.failures.insert(written.failures.end(), groups.failures.begin(), groups.failures.end());
     if (!written.failures.empty())
       co_return fail(errc::unknown_server_error, backup::join_some(written.failures, "; "));
@@ -312,8 +370,13 @@ class mirror_service {
 
   rt::task<result<void>> finish_once() {
     // The first checkpoint began before the source's start offsets were known.
-    MOLDAU_CO_TRY(co_await make_checkpoint());
-    MOLDAU_CO_TRY(co_await make_checkpoint());
+    for (int i = 0; i < 2; ++i) {
+      const auto done = co_await make_checkpoint();
+      std::vector<std::string> causes;
+      for (const auto& [partition, cause] : blocked_) causes.push_back(cause);
+      if (!causes.empty()) co_return fail_as_incomplete(causes);
+      MOLDAU_CO_TRY(done);
+    }
     set_problem("groups", {});
     MOLDAU_CO_TRY(co_await move_starts());
     const auto awaits_check = [](const partition_ptr& copy) { return copy->progress.needs_key_check; };
@@ -327,7 +390,7 @@ class mirror_service {
     }
     if (has_only_promoted_topics_) problems.emplace_back("all chosen topics were promoted, so nothing was copied");
     if (problems.empty()) co_return result<void>();
-    co_return fail(errc::unknown_server_error, "the copy is incomplete: " + backup::join_some(problems, "; "));
+    co_return fail_as_incomplete(problems);
   }
 
   /// A checkpoint needs writes, so a full destination can't wait for one.
@@ -462,10 +525,14 @@ class mirror_service {
   topic_follower follower_;
   acl_copier acls_;
   topic_filter chosen_groups_;
+  group_settings_copier group_settings_;
   http::server server_;
   link_record link_;
-  std::set<std::string> noted_acls_;
+  std::set<std::string> noted_;
+  /// As the last checkpoint found them.
+  blocked_partitions blocked_;
   rt::time_point checkpoint_at_;
+  std::optional<rt::time_point> group_settings_at_;
   /// Set when the service is to end.
   std::optional<result<void>> outcome_;
   int new_topic_rounds_ = 0;
@@ -477,6 +544,7 @@ class mirror_service {
 }  // namespace
 
 rt::task<result<void>> run_service(site& source, site& destination, service_options options) {
+  if (options.plain) co_return co_await run_plain_service(source, destination, std::move(options));
   MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(options.copied));
   MOLDAU_CO_TRY_ASSIGN(topic_filter chosen_groups, topic_filter::of_groups(options.copied));
   mirror_service service(source, destination, std::move(options), std::move(chosen), std::move(chosen_groups));

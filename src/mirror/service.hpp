@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 
+#include "mirror/plain_options.hpp"
 #include "mirror/site.hpp"
 #include "mirror/state.hpp"
 
@@ -21,13 +22,19 @@ struct service_options {
   std::int64_t commit_interval_ms = 5'000;
   /// Stops a partition whose last copied records the source can't confirm, although no key differs.
   bool has_strict_history = false;
-  /// Ends once the destination has all that the source had at the start.
+  /// Keeps all groups' offsets back while a partition is blocked at the source, and not only those of its own groups.
+  bool has_strict_groups = false;
+  /// Ends once the destination has all that the source had at the start. Fails if a partition is blocked for the
+  /// source's `api_timeout_ms`.
   bool runs_once = false;
   /// Serves /metrics.
   std::optional<rt::endpoint> metrics_listener = {};
   /// Polled on the world's core.
   std::function<bool()> should_stop = [] { return false; };
   note_sink note = [](const std::string&) {};
+  /// Makes it a plain mirror, for sites with `is_plain`. That uses only the topics of `copied`, the replication factor,
+  /// the intervals, `runs_once`, `should_stop` and `note`.
+  std::optional<plain_options> plain = {};
 };
 
 /// Mirrors until it is stopped, or until all topics are promoted. It outlasts outages of either site after its start.

@@ -1,17 +1,21 @@
 #include "mirror/site.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "config/mirror_marker.hpp"
 
 namespace moldau::mirror {
 namespace {
 
-rt::task<result<void>> identify_sites(site* source, site& destination) {
-  MOLDAU_CO_TRY(co_await destination.identify());
-  if (source == nullptr) co_return result<void>();
-  MOLDAU_CO_TRY(co_await source->identify());
-  if (source->id() != destination.id()) co_return result<void>();
+rt::task<result<void>> identify_sites(site* source, site& destination, bool is_plain) {
+  for (site* one : {source, &destination}) {
+    if (one == nullptr) continue;
+    MOLDAU_CO_TRY(co_await one->identify());
+    if (one->id().empty() && !is_plain)
+      co_return std::unexpected(one->named({errc::unsupported_version, "it has no cluster id"}));
+  }
+  if (is_plain || source == nullptr || source->id() != destination.id()) co_return result<void>();
   co_return fail(errc::invalid_argument,
                  fmt::format("the source and the destination have the same cluster id, {}", source->id()));
 }
@@ -30,8 +34,12 @@ result<std::unique_ptr<site>> site::make(rt::world& world, client::client_option
 }
 
 rt::task<result<void>> site::identify() {
-  MOLDAU_CO_TRY_ASSIGN(const auto about, co_await wait(admin_.describe_cluster()));
-  if (about.id.empty()) co_return fail(errc::unsupported_version, role_ + " has no cluster id");
+  const auto described = co_await client::await_on(world(), admin_.describe_cluster());
+  if (!described) {
+    const std::string servers = fmt::format("{}", fmt::join(cluster_->options().bootstrap_servers, ","));
+    co_return std::unexpected(named({described.error().code, servers + ": " + described.error().message}));
+  }
+  const auto& about = *described;
   if (!id_.empty() && id_ != about.id) {
     co_return fail(errc::inconsistent_cluster_id,
                    fmt::format("{} was the cluster {}, and is now the cluster {}", role_, id_, about.id));
@@ -48,12 +56,13 @@ void site::close() {
 
 rt::task<result<void>> with_sites(rt::world& world, site_options options,
                                   std::function<rt::task<result<void>>(site*, site&)> work) {
-  MOLDAU_CO_TRY_ASSIGN(const auto destination, site::make(world, options.destination, "the destination", true));
+  MOLDAU_CO_TRY_ASSIGN(const auto destination,
+                       site::make(world, options.destination, "the destination", !options.is_plain));
   std::unique_ptr<site> source;
   if (options.source) {
     MOLDAU_CO_TRY_ASSIGN(source, site::make(world, *options.source, "the source", false));
   }
-  auto done = co_await identify_sites(source.get(), *destination);
+  auto done = co_await identify_sites(source.get(), *destination, options.is_plain);
   if (done) done = co_await work(source.get(), *destination);
   // The last response may have resumed this task from inside a connection.
   co_await world.sleep_for({});

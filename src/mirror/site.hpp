@@ -12,7 +12,8 @@
 #include "client/cluster/offset_calls.hpp"
 #include "moldau/client/admin.hpp"
 
-/// The mirror that keeps offsets. All of it runs on one core of a `world`. docs/internals/mirror.md has the design.
+/// The mirror, with and without the source's offsets. All of it runs on one core of a `world`. docs/internals/mirror.md
+/// has the design.
 namespace moldau::mirror {
 
 /// Takes a line for the operator.
@@ -72,10 +73,13 @@ struct site_options {
   /// Empty for commands that need only the destination.
   std::optional<client::client_options> source;
   client::client_options destination;
+  /// For a plain mirror. Its destination doesn't fence it, and may be its source.
+  bool is_plain = false;
 };
 
 /// Connects, runs `work`, and closes the connections. The source is null if the options have none.
-/// Errors: `invalid_argument` if both addresses lead to one cluster; those of connecting and of `work`.
+/// Errors: `invalid_argument` if both addresses lead to one cluster, unless `is_plain`; those of connecting and of
+/// `work`.
 [[nodiscard]] rt::task<result<void>> with_sites(rt::world& world, site_options options,
                                                 std::function<rt::task<result<void>>(site*, site&)> work);
 

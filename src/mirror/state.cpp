@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "backup/workers.hpp"
+
 template <typename Tag, typename Rep>
 struct nlohmann::adl_serializer<moldau::strong_id<Tag, Rep>> {
   static void to_json(json& to, const moldau::strong_id<Tag, Rep>& id) { to = id.value(); }
@@ -52,11 +54,13 @@ void from_json(const nlohmann::json& from, log_tail& tail) {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, excluded, has_groups, has_acls, groups,
                                                 excluded_groups, excluded_principals)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(link_record, owner, copied, is_promoted, reported_ms, offsets_ms,
-                                                problems, kept_groups, report_interval_ms, withdrawn_acls)
+                                                problems, kept_groups, report_interval_ms, withdrawn_acls,
+                                                passed_partitions)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(partition_progress, end, source_end, caught_up_ms, needs_key_check,
                                                 is_stopped, problem, is_unconfirmed)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_progress, id, partitions)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(promotion, source_cluster, source_topic, id, time_ms, partitions)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(promotion, source_cluster, source_topic, id, time_ms, partitions,
+                                                reserves_schema_ids)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(written_offsets, time_ms, by_partition)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_layout, source_cluster, replicas, settings)
 
@@ -76,6 +80,14 @@ std::string encode_state_value(const nlohmann::json& value) {
 }
 
 }  // namespace
+
+std::optional<std::string> link_record::describe_passed_partitions() const {
+  if (passed_partitions.empty()) return std::nullopt;
+  return fmt::format(
+      "the groups' offsets are newer than the records of {}. After a forced promotion, reset any group that writes its "
+      "results there, or those results stay missing",
+      backup::join_some({passed_partitions.begin(), passed_partitions.end()}));
+}
 
 result<void> stored_state::apply(std::string_view key, std::optional<std::string_view> value) {
   const std::size_t slash = key.find('/');

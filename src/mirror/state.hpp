@@ -45,6 +45,11 @@ struct link_record {
   std::int64_t report_interval_ms = 0;
   /// Grants that the destination revoked after a promotion of all topics. A later mirror doesn't create them again.
   std::set<client::acl_binding> withdrawn_acls = {};
+  /// Blocked partitions, such as "orders-0", whose last records the copied offsets haven't waited for.
+  std::set<std::string> passed_partitions = {};
+
+  /// A warning if there are such partitions.
+  [[nodiscard]] std::optional<std::string> describe_passed_partitions() const;
 };
 
 struct partition_progress {
@@ -80,6 +85,8 @@ struct promotion {
   std::int64_t time_ms = -1;
   /// The end is `no_offset` if the partition was offline.
   std::vector<log_tail> partitions;
+  /// The promotion appends the record of `reserve_schema_ids` at that end.
+  bool reserves_schema_ids = false;
 };
 
 /// The offsets that the mirror has recently given a group in one topic. Any other offset is the group's own.

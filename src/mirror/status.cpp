@@ -50,6 +50,7 @@ std::vector<std::string> status::list_problems() const {
   for (const auto& [cluster, link] : links) {
     if (link.is_promoted) continue;
     for (const auto& [subject, problem] : link.problems) out.push_back(fmt::format("{}: {}", subject, problem));
+    if (const auto warning = link.describe_passed_partitions()) out.push_back("groups: " + *warning);
     for (const std::string& group : link.kept_groups)
       out.push_back(fmt::format("group {}: it is in use here, and keeps its own offsets", group));
   }

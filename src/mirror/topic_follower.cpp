@@ -160,11 +160,6 @@ rt::task<result<void>> topic_follower::create_copy(const std::string& name, cons
                           .replication_factor = static_cast<std::int16_t>(replicas)};
   for (const auto& change : plan_changes(name, source, {.replicas = replicas}))
     topic.configs[change.name] = change.value;
-  if (const topic_layout* earlier = log_.state().find_layout(name, source_.id())) {
-    for (const auto& [setting, value] : earlier->settings) {
-      if (setting != "min.insync.replicas") topic.configs[setting] = value;
-    }
-  }
   topic.configs[std::string(config::mirror_property)] =
       config::mirror_marker{.owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()}
           .to_text();

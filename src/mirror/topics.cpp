@@ -41,6 +41,21 @@ void add_settings(const std::vector<client::config_entry>& entries, topic_facts&
   }
 }
 
+rt::task<result<topic_table>> with_settings(site& at, topic_table topics) {
+  if (topics.empty()) co_return topics;
+  std::vector<client::config_resource> resources;
+  for (const auto& [name, topic] : topics) resources.push_back({.name = name});
+  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_configs(std::move(resources))));
+  for (const auto& [resource, entries] : described) {
+    if (entries) {
+      add_settings(*entries, topics.at(resource.name));
+    } else {
+      topics.at(resource.name).failure = at.named(entries.error());
+    }
+  }
+  co_return topics;
+}
+
 /// A source with few replicas has had `min.insync.replicas` lowered to their number.
 void restore_lowered_minimum(const topic_facts& source, const topic_layout& earlier, std::string& minimum) {
   const auto before = earlier.settings.find("min.insync.replicas");
@@ -48,9 +63,41 @@ void restore_lowered_minimum(const topic_facts& source, const topic_layout& earl
   if (std::cmp_greater(std::strtoll(before->second.c_str(), nullptr, 10), source.replicas)) minimum = before->second;
 }
 
+/// Gives a copy the tiering that it had before a rejoin, as far as that fits the source's present settings. The brokers
+/// would otherwise refuse those.
+void plan_tiering(const topic_facts& source, const topic_facts& copy, const topic_layout* earlier,
+                  settings_plan& plan) {
+  std::map<std::string, std::string> changes;
+  if (earlier != nullptr) {
+    for (const auto& [name, value] : earlier->settings) {
+      const auto present = copy.settings.find(name);
+      if (belongs_to_cluster(name) && (present == copy.settings.end() || !present->second.is_own))
+        changes[name] = value;
+    }
+  }
+  const auto planned = [&](const std::string& name) {
+    return changes.contains(name) ? changes.at(name) : copy.setting(name);
+  };
+  if (source.is_compacted() && changes.erase("remote.storage.enable") > 0)
+    plan.left_out.emplace_back("its earlier tiering (the source is compacted)");
+  for (const char* name : {"retention.ms", "retention.bytes"}) {
+    const std::string local_name = fmt::format("local.{}", name);
+    if (planned("remote.storage.enable") != "true" || planned(local_name).empty() || source.setting(name).empty())
+      continue;
+    const std::int64_t total = std::strtoll(source.setting(name).c_str(), nullptr, 10);
+    const std::int64_t local = std::strtoll(planned(local_name).c_str(), nullptr, 10);
+    // The value -2 stands for the total retention.
+    const bool is_longer = total >= 0 && (local == -1 || local > total);
+    if (local == -2 || local == total || (!is_longer && planned("remote.log.copy.disable") != "true")) continue;
+    plan.left_out.push_back(fmt::format("its earlier {} (it follows the source's {} of {})", local_name, name, total));
+    changes[local_name] = "-2";
+  }
+  for (const auto& [name, value] : changes) plan.changes.push_back({.name = name, .value = value});
+}
+
 }  // namespace
 
-result<topic_filter> topic_filter::make(const scope& of) {
+result<topic_filter> topic_filter::make_preferring_names(const scope& of) {
   topic_filter out;
   out.names_ = of.topics;
   for (const std::string& pattern : of.patterns) {
@@ -59,17 +106,23 @@ result<topic_filter> topic_filter::make(const scope& of) {
   for (const std::string& pattern : of.excluded) {
     MOLDAU_TRY_ASSIGN(out.excluded_.emplace_back(), data::java_pattern::compile(pattern));
   }
+  return out;
+}
+
+result<topic_filter> topic_filter::make(const scope& of) {
+  MOLDAU_TRY_ASSIGN(topic_filter out, make_preferring_names(of));
   for (const std::string& name : of.topics) {
-    MOLDAU_TRY_ASSIGN(const bool is_included, out.includes(name));
-    if (!is_included) return fail(errc::invalid_argument, fmt::format("'{}' is both named and excluded", name));
+    MOLDAU_TRY_ASSIGN(const bool is_excluded, matches_any(out.excluded_, name));
+    if (is_excluded) return fail(errc::invalid_argument, fmt::format("'{}' is both named and excluded", name));
   }
   return out;
 }
 
 result<bool> topic_filter::includes(const std::string& topic) const {
+  if (std::ranges::count(names_, topic) > 0) return true;
   MOLDAU_TRY_ASSIGN(const bool is_excluded, matches_any(excluded_, topic));
-  if (is_excluded) return false;
-  if ((names_.empty() && patterns_.empty()) || std::ranges::count(names_, topic) > 0) return true;
+  if (is_excluded || (!excluded_prefix_.empty() && topic.starts_with(excluded_prefix_))) return false;
+  if (names_.empty() && patterns_.empty()) return true;
   return matches_any(patterns_, topic);
 }
 
@@ -82,27 +135,21 @@ bool is_never_mirrored(std::string_view topic) {
   return topic == config::mirror_state_topic || topic == "__remote_log_metadata";
 }
 
-rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen) {
+rt::task<result<topic_table>> list_topics(site& at, const topic_filter& chosen) {
   MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
   topic_table out;
-  std::vector<client::config_resource> resources;
   for (const client::listed_topic& one : listed) {
     MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, chosen.includes(one.name));
     if (!is_chosen || one.is_internal || is_never_mirrored(one.name)) continue;
     out[one.name] = {.id = one.id, .partitions = one.partitions, .replicas = one.replication_factor};
     if (one.partitions == 0) out[one.name].failure = at.named({errc::leader_not_available, "it has no partitions yet"});
-    resources.push_back({.name = one.name});
-  }
-  if (resources.empty()) co_return out;
-  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_configs(std::move(resources))));
-  for (const auto& [resource, entries] : described) {
-    if (entries) {
-      add_settings(*entries, out.at(resource.name));
-    } else {
-      out.at(resource.name).failure = at.named(entries.error());
-    }
   }
   co_return out;
+}
+
+rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen) {
+  MOLDAU_CO_TRY_ASSIGN(topic_table topics, co_await list_topics(at, chosen));
+  co_return co_await with_settings(at, std::move(topics));
 }
 
 rt::task<result<void>> confirm_topics(site& at, const topic_filter& chosen, const topic_table& known) {
@@ -121,15 +168,20 @@ rt::task<result<void>> confirm_topics(site& at, const topic_filter& chosen, cons
   co_return confirmed;
 }
 
-rt::task<result<topic_table>> describe_confirmed_topics(site& at, const topic_filter& chosen) {
+rt::task<result<topic_table>> list_confirmed_topics(site& at, const topic_filter& chosen) {
   client::retry_timer timer(*at.cluster(), at.cluster()->options().api_timeout_ms);
   while (true) {
-    MOLDAU_CO_TRY_ASSIGN(topic_table topics, co_await describe_topics(at, chosen));
+    MOLDAU_CO_TRY_ASSIGN(topic_table topics, co_await list_topics(at, chosen));
     const auto confirmed = co_await confirm_topics(at, chosen, topics);
     if (confirmed) co_return topics;
     if (!client::may_retry(confirmed.error().code) || !co_await timer.wait())
       co_return std::unexpected(confirmed.error());
   }
+}
+
+rt::task<result<topic_table>> describe_confirmed_topics(site& at, const topic_filter& chosen) {
+  MOLDAU_CO_TRY_ASSIGN(topic_table topics, co_await list_confirmed_topics(at, chosen));
+  co_return co_await with_settings(at, std::move(topics));
 }
 
 rt::task<result<void>> find_newest_leaders(site& at, std::set<std::string> topics) {
@@ -210,6 +262,7 @@ settings_plan plan_settings(const topic_facts& source, const topic_facts& copy, 
     if (setting.is_own && !wanted.contains(name) && !belongs_to_cluster(name))
       out.changes.push_back({.name = name, .what = client::config_change::operation::remove});
   }
+  plan_tiering(source, copy, earlier, out);
   return out;
 }
 

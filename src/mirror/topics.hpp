@@ -23,9 +23,13 @@ class topic_filter {
  public:
   /// Errors: `invalid_argument` for a bad pattern, or for one that excludes a named topic.
   [[nodiscard]] static result<topic_filter> make(const scope& of);
+  /// The same, but a named topic is taken although a pattern excludes it.
+  [[nodiscard]] static result<topic_filter> make_preferring_names(const scope& of);
   [[nodiscard]] static result<topic_filter> of_groups(const scope& of) {
     return make({.patterns = of.groups, .excluded = of.excluded_groups});
   }
+  /// Leaves out the topics that begin with this, unless they are named.
+  void exclude_prefix(std::string prefix) { excluded_prefix_ = std::move(prefix); }
   /// Errors: `invalid_argument` if a match exceeds its limits.
   [[nodiscard]] result<bool> includes(const std::string& topic) const;
 
@@ -33,6 +37,7 @@ class topic_filter {
   std::vector<std::string> names_;
   std::vector<data::java_pattern> patterns_;
   std::vector<data::java_pattern> excluded_;
+  std::string excluded_prefix_;
 };
 
 struct topic_setting {
@@ -60,15 +65,19 @@ using topic_table = std::map<std::string, topic_facts>;
 /// Whether a topic is internal although brokers don't mark it so: the mirror's state, and Kafka's for tiered storage.
 [[nodiscard]] bool is_never_mirrored(std::string_view topic);
 
-/// The chosen topics, without internal ones.
+/// The chosen topics, without internal ones and without settings.
+[[nodiscard]] rt::task<result<topic_table>> list_topics(site& at, const topic_filter& chosen);
+/// The same with their settings.
 [[nodiscard]] rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen);
 
 /// A broker that is cut off from its cluster still responds, with old topics, leaders, end offsets and settings. The
-/// next four functions ask every broker, and fail if one doesn't respond.
+/// next five functions ask every broker, and fail if one doesn't respond.
 ///
 /// Fails if a broker has a chosen topic or a partition that `known` lacks.
 [[nodiscard]] rt::task<result<void>> confirm_topics(site& at, const topic_filter& chosen, const topic_table& known);
-/// `describe_topics`, repeated until `confirm_topics` accepts its result or the client's timeout has passed.
+/// `list_topics`, repeated until `confirm_topics` accepts its result or the client's timeout has passed.
+[[nodiscard]] rt::task<result<topic_table>> list_confirmed_topics(site& at, const topic_filter& chosen);
+/// The same with their settings.
 [[nodiscard]] rt::task<result<topic_table>> describe_confirmed_topics(site& at, const topic_filter& chosen);
 /// Directs the site's requests for these topics to the leaders with the highest epochs. Also after a failure, the other
 /// brokers' responses count.

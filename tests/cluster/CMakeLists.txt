@@ -6,6 +6,9 @@ endforeach()
 moldau_test(cluster.audit KIND faults SLOW UNITTEST test_audit ${common})
 moldau_test(cluster.kerberos KIND faults SLOW UNITTEST test_kerberos PACKAGES test_kerberos ${common})
 moldau_test(cluster.mirror KIND faults SLOW UNITTEST test_mirror ${common})
+moldau_test(cluster.installation KIND faults SLOW PROGRAM UNITTEST test_installation PACKAGES test_databases TIMEOUT 600
+            ENVIRONMENT MOLDAU_COUNTED_RECORDS=$<TARGET_FILE:streams_counted_records>
+                        MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
 
 # With other clients, or Apache Kafka itself, which tests/interop installs.
 foreach(suite groups clients formatted beside_kafka kafka_4_4 leaving_kafka moves disks backup mirror_kafka)
@@ -20,7 +23,7 @@ moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_
 if(TARGET moldau_scenarios)
   file(GLOB backup_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/backup/*.cpp)
   moldau_test_program(backup_model SOURCES ${backup_tests} DEPS moldau_backup moldau_scenarios moldau_client_factory)
-  # The same for two clusters and the mirror that keeps offsets.
+  # The same for two clusters and their mirrors.
   file(GLOB mirror_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/mirror/*.cpp)
   moldau_test_program(mirror_model SOURCES ${mirror_tests} backup/rig.cpp
                       DEPS moldau_mirror moldau_scenarios moldau_client_factory)

@@ -15,7 +15,8 @@ from testbed import ROOT
 from testbed.acls import ALLOW, AUTHORIZER, DENY, add_read_acl
 from testbed.cases import FaultTest
 from testbed.mirror import Mirror
-from testbed.ports import free_port
+from testbed.node import Node
+from testbed.ports import free_port, free_ports
 from testbed.process import die_with_parent, write_properties
 from testbed.raw_client import RawClient
 from testbed.secured import SecuredNode, password_of
@@ -254,6 +255,26 @@ class SingleRuns(MirrorTest):
         self.assertEqual(done.code, 1)
         self.assertIn("it goes on with strict.history=false", done.err)
         self.assertIn("table-0 goes on: no key differs", self.once())
+
+    def test_a_new_schema_does_not_get_the_id_of_one_that_was_never_copied(self):
+        ports = free_ports(6)
+        urls = [f"http://127.0.0.1:{port}" for port in ports[4:]]
+        self.old, self.new = (
+            self.enterContext(Node("moldau", self.folder / name, {"moldau.cores": 1, "moldau.schema.registry.listener": url}, own))
+            for name, url, own in zip(("old", "new"), urls, (ports[:2], ports[2:4])))
+
+        def register(url, name):
+            schema = json.dumps({"type": "record", "name": name, "fields": []})
+            request = urllib.request.Request(f"{url}/subjects/{name}/versions", json.dumps({"schema": schema}).encode(),
+                                             {"Content-Type": "application/json"})
+            with urllib.request.urlopen(request, timeout=60) as response:
+                return json.load(response)["id"]
+
+        self.assertEqual(register(urls[0], "copied"), 1)
+        self.once()
+        self.assertEqual(register(urls[0], "lost"), 2)
+        self.tool(self.new, "mirror", "promote", self.new.bootstrap, "--all", "--force")
+        self.assertEqual([register(urls[1], name) for name in ("copied", "later")], [1, 100_002])
 
     def test_refuses_to_add_partitions_to_a_copy(self):
         self.start_nodes()

@@ -120,6 +120,9 @@ class Move(FaultTest):
             self.assertIn("doesn't get message.format.version", done.err)
         self.tool(new, "mirror", "promote", old.bootstrap, new.bootstrap, "--all")
         self.assertEqual(self.committed(new, "legacy"), self.committed(old, "legacy"))
+        # The plain mirror reads that format too, and writes to this Kafka.
+        self.tool(new, "mirror", old.bootstrap, old.bootstrap, "-t", "legacy", "--prefix", "copy.", "--once")
+        self.assertEqual(self.committed(old, "copy.legacy"), self.committed(old, "legacy"))
         self.tool(new, "produce", "legacy", stdin="d\n")
         self.assertEqual(self.committed(new, "legacy", "%o%s"), [f"{at}{value}" for at, value in enumerate("abcabcabcd")])
 

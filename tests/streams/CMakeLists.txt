@@ -8,7 +8,7 @@ foreach(program word_count seen_numbers store_rows timed_visits)
   list(APPEND applications streams_${program})
 endforeach()
 
-# Only the long run of tests/soak uses it.
+# For the long run of tests/soak, and for cluster.installation.
 add_executable(streams_counted_records counted_records.cpp)
 target_include_directories(streams_counted_records PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(streams_counted_records PRIVATE moldau_streams moldau_client_factory)

@@ -54,7 +54,8 @@ json mirror_status_json(const mirror::status& of) {
                               {"reported_ms", mirror_time_or_null(link.reported_ms)},
                               {"offsets_ms", mirror_time_or_null(link.offsets_ms)},
                               {"problems", link.problems},
-                              {"kept_groups", link.kept_groups}});
+                              {"kept_groups", link.kept_groups},
+                              {"passed_partitions", link.passed_partitions}});
   }
   for (const auto& [name, topic] : of.topics) {
     const auto lag = topic.lag_records();
@@ -113,6 +114,7 @@ void print_possible_losses(const mirror::promotion_report& of) {
     fmt::print("The groups' offsets are those of {} or later.\n", show_timestamp(of.link.offsets_ms));
   }
   for (const auto& [subject, problem] : of.link.problems) problems.push_back(fmt::format("{}: {}", subject, problem));
+  if (const auto warning = of.link.describe_passed_partitions()) problems.push_back("groups: " + *warning);
   for (const std::string& line : problems) fmt::print("{}\n", printable(line));
 }
 
@@ -195,6 +197,7 @@ int mirror_promote(const context& in, const mirror_arguments& told, const offset
     print_json({{"forced", more.is_forced},
                 {"groups", promoted.groups},
                 {"offsets_ms", mirror_time_or_null(promoted.link.offsets_ms)},
+                {"passed_partitions", promoted.link.passed_partitions},
                 {"topics", std::move(topics)}});
     return exit_ok;
   }

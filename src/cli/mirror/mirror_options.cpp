@@ -17,7 +17,6 @@ client::properties for_source(client::properties out) {
   out.erase("group.id");
   // What a transaction hasn't committed can't be taken back at the destination.
   out.try_emplace("isolation.level", "read_committed");
-  out.try_emplace("allow.auto.create.topics", "false");
   return out;
 }
 
@@ -63,15 +62,9 @@ result<mirror_options> mirror_options::make(const context& in, const mirror_argu
   mirror_options out;
   options_reader reader;
   reader.read(for_source(source), out.source, {{"enable.auto.commit", "false"}, {"auto.offset.reset", "none"}});
-  // Reads what the copies hold.
   reader.read(destination, out.destination, {{"enable.auto.commit", "false"}, {"isolation.level", "read_uncommitted"}});
   reader.read(for_producer(destination, in, told), out.producer, {{"enable.idempotence", "true"}, {"acks", "all"}});
   MOLDAU_TRY(reader.finish());
-  // A record that the destination refuses comes with a later run. Copied behind newer ones it would make a key's old
-  // value the newest again.
-  out.producer.stop_at_failure = true;
-  // A topic that has been deleted isn't to be there again because it was asked for.
-  out.source.allow_auto_create_topics = false;
   return out;
 }
 

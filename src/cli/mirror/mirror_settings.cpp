@@ -18,10 +18,10 @@
 namespace moldau::cli {
 namespace {
 
-constexpr std::array<std::string_view, 14> mirror_file_keys{
+constexpr std::array<std::string_view, 15> mirror_file_keys{
     "topics",         "topics.regex", "topics.exclude",     "replication.factor",  "rate.limit.bytes",
     "copy.groups",    "copy.acls",    "commit.interval.ms", "refresh.interval.ms", "metrics.listener",
-    "strict.history", "groups.regex", "groups.exclude",     "principals.exclude"};
+    "strict.history", "groups.regex", "groups.exclude",     "principals.exclude",  "strict.groups"};
 
 struct mirror_file {
   client::properties source;
@@ -129,6 +129,7 @@ result<mirror::service_options> make_service_options(const mirror_arguments& tol
   mirror::service_options out{.runs_once = told.once};
   MOLDAU_TRY_ASSIGN(out.copied, make_scope(told, more, file));
   MOLDAU_TRY_ASSIGN(out.has_strict_history, file.is_on("strict.history", false));
+  MOLDAU_TRY_ASSIGN(out.has_strict_groups, file.is_on("strict.groups", false));
   MOLDAU_TRY_ASSIGN(const std::int64_t replicas, file.number("replication.factor", 0, INT16_MAX));
   MOLDAU_TRY_ASSIGN(const std::int64_t rate, file.number("rate.limit.bytes", 0, INT64_MAX));
   MOLDAU_TRY_ASSIGN(const auto commit_ms, file.number("commit.interval.ms", out.commit_interval_ms, interval_max_ms));

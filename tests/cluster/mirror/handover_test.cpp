@@ -159,6 +159,35 @@ TEST_F(MirrorHandover, CopiesOnlyTheChosenGroupsAndGrantsButAllTheirDenials) {
                                                   read_acl("moldau-mirror-placeholder", "orders", false)));
 }
 
+TEST_F(MirrorHandover, AQueueKeepsItsSettingsAlsoBeforeItsFirstJob) {
+  start();
+  const auto set = [](backup::cluster_client& at, const std::string& group, const std::string& name,
+                      const char* value) {
+    at.all(at.admin().alter_configs({{{client::resource_type::group, group}, {{.name = name, .value = value}}}}));
+  };
+  const auto copied = [&](const std::string& group) {
+    const client::config_resource resource{client::resource_type::group, group};
+    const auto described = west().all(west().admin().describe_configs({resource}));
+    std::vector<std::string> out;
+    for (const client::config_entry& one : *described.at(resource)) {
+      if (one.source == client::config_source::group) out.push_back(*one.value);
+    }
+    return out;
+  };
+  for (const char* group : {"queue", "queue-new", "queue-elsewhere", "queue-excluded"})
+    set(east(), group, "share.auto.offset.reset", "earliest");
+  east().commit("queue", orders, 0);
+  east().commit("queue-elsewhere", payments, 0);
+  set(west(), "queue", "share.delivery.count.limit", "7");
+  must(mirror_once({.topics = {"orders"}, .excluded_groups = {".*-excluded"}}));
+  EXPECT_THAT(copied("queue"), UnorderedElementsAre("earliest", "7"));
+  EXPECT_THAT(copied("queue-new"), ElementsAre("earliest"));
+  for (const char* group : {"queue-elsewhere", "queue-excluded"}) EXPECT_TRUE(copied(group).empty()) << group;
+  set(east(), "queue", "share.auto.offset.reset", "latest");
+  promote();
+  EXPECT_THAT(copied("queue"), UnorderedElementsAre("latest", "7"));
+}
+
 TEST_F(MirrorHandover, ARevokedAclDoesNotComeBackThroughTheReverseMirror) {
   start();
   west().create("stock", 1);
@@ -219,6 +248,87 @@ TEST_F(MirrorHandover, GoingBackRestoresTheReplicasAndTheirMinimum) {
     EXPECT_EQ(east().setting(name, "min.insync.replicas"), "2") << name;
     EXPECT_EQ(east().all(east().admin().describe_topics({name})).at(name)->partitions.at(0).replicas.size(), 3U);
   }
+}
+
+TEST_F(MirrorHandover, GoingBackRestoresTheTiering) {
+  start(
+      1,
+      "remote.log.storage.system.enable=true\nmoldau.tiering.url=simulated\nremote.log.manager.task.interval.ms=500\n");
+  const std::vector<std::string> topics{"kept", "discarded", "kept-shortened", "discarded-shortened", "recreated"};
+  for (const std::string& name : topics) {
+    east().create(name, 1,
+                  {{"remote.storage.enable", "true"},
+                   {"segment.bytes", "1048576"},
+                   {"local.retention.bytes", "1"},
+                   {"local.retention.ms", "86400000"}});
+    for (int i = 0; i < 3; ++i) east().write({name, partition_id(0)}, {{"a", std::string(600'000, 'x')}});
+  }
+  const auto await_upload = [&](const topic_partition& of, std::int64_t local_start) {
+    sites->await("the old records of " + of.topic + " are only in the store", [&] {
+      return east().all(east().admin().list_offsets({{of, client::offset_spec::earliest_local()}})).at(of)->offset >=
+             offset(local_start);
+    });
+  };
+  for (const std::string& name : topics) await_upload({name, partition_id(0)}, 2);
+  must(mirror_once());
+  ASSERT_EQ(west().setting("kept", "remote.storage.enable"), "false");
+  for (const std::string& name : topics) {
+    if (!name.starts_with("kept")) east().write({name, partition_id(0)}, {{"a", "never copied"}});
+  }
+  must(sites->promote(nullptr, sites->west));
+  for (const std::string& name : topics) {
+    for (int i = 0; i < 2; ++i) west().write({name, partition_id(0)}, {{"b", std::string(600'000, 'y')}});
+    if (name.ends_with("shortened"))
+      west().all(west().admin().alter_configs({{{.name = name}, {{.name = "retention.ms", .value = "3600000"}}}}));
+  }
+  EXPECT_EQ(must(sites->rejoin(sites->west, sites->east, true)).discarded.size(), 3U);
+  // As a client does by asking for it.
+  east().create("recreated", 1);
+  must(sites->mirror_once(sites->west, sites->east));
+  // The disks need not hold a whole topic until the promotion.
+  for (const std::string& name : topics) await_upload({name, partition_id(0)}, 4);
+  must(sites->promote(&sites->west, sites->east));
+  for (const std::string& name : topics) {
+    EXPECT_EQ(east().setting(name, "remote.storage.enable"), "true") << name;
+    EXPECT_EQ(east().setting(name, "local.retention.ms"), name.ends_with("shortened") ? "-2" : "86400000") << name;
+    EXPECT_TRUE(east().read({name, partition_id(0)}) == west().read({name, partition_id(0)})) << name;
+  }
+}
+
+TEST_F(MirrorHandover, AForcedPromotionLeavesTheNextSchemaIdsToTheSource) {
+  start();
+  const topic_partition schemas{"_schemas", partition_id(0)};
+  east().create("_schemas", 1, {{"cleanup.policy", "compact"}});
+  east().write(schemas,
+               {{"schema", R"({"id":7})"}, {"noop", R"({"highestId":9})"}, {"other", "no JSON"}, {"gone", {}}});
+  must(mirror_once());
+  must(sites->promote(nullptr, sites->west));
+  EXPECT_EQ(west().read(schemas).at(4).value, R"({"highestId":100009})");
+
+  // The end of a rehearsal needs no consent for that record, but does for a schema behind it.
+  EXPECT_EQ(must(sites->rejoin(sites->east, sites->west, false)).lost_records, 0);
+  must(mirror_once());
+  promote({"_schemas"});
+  west().write(schemas, {{"schema", R"({"id":100010})"}});
+  EXPECT_FALSE(sites->rejoin(sites->east, sites->west, false));
+}
+
+TEST_F(MirrorHandover, APromotionNamesTheTopicsThatStillGetWritesWhileTheCopyLags) {
+  start();
+  must(mirror_once());
+  testing::sim::host& shop = world.add_host("shop");
+  const auto write = [](rt::world& on, std::vector<std::string> servers) -> rt::task<void> {
+    client::producer producer =
+        must(client::producer::make({.client = {.bootstrap_servers = std::move(servers), .world = moldau::world(on)}}));
+    while (true) {
+      static_cast<void>(producer.send({.topic = "payments"}));
+      co_await on.sleep_for(std::chrono::milliseconds(100));
+    }
+  };
+  shop.spawn(write(shop.core(), sites->east.addresses));
+  const auto refused = sites->promote(&sites->east, sites->west, {.wait_ms = 5000});
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("producers still write to the source: to 'payments'."));
 }
 
 TEST_F(MirrorHandover, ASecondWaveIsCopiedButARepeatedRunFails) {

@@ -46,6 +46,11 @@ site_options options_of(const simulated_site* from, const simulated_site& to) {
 }
 
 rt::task<void> run_mirror_process(rt::world& world, site_options sites, service_options options, mirror_process& self) {
+  if (options.plain) {
+    sites.is_plain = true;
+    options.plain->producer.client = sites.destination;
+    options.plain->producer.client.world = moldau::world(world);
+  }
   self.outcome = co_await with_sites(
       world, sites, [&](site* source, site& destination) { return run_service(*source, destination, options); });
 }
@@ -73,6 +78,7 @@ two_sites::two_sites(testing::sim::simulator& simulation, std::size_t brokers, c
       time{.wall_ms = [this] { return home.wall_ms(); },
            .sleep_ms = [this](std::int64_t ms) { world.run_for(std::chrono::milliseconds(ms)); },
            .simulate_until = [this](const std::function<bool()>& holds) { world.run_until(holds); }} {
+  if (properties.contains("moldau.tiering.url")) tiered_store.emplace(world);
   build(east, "east", brokers, properties);
   build(west, "west", brokers, properties);
   revive(east);
@@ -92,9 +98,12 @@ void two_sites::build(simulated_site& site, const std::string& name, std::size_t
   for (std::size_t i = 1; i <= brokers; ++i) voters.push_back(fmt::format("{0}@{1}-{0}:9093", i, name));
   for (std::size_t i = 1; i <= brokers; ++i) {
     const std::string host = fmt::format("{}-{}", name, i);
-    site.brokers.push_back(std::make_unique<scenarios::broker_process>(
-        world.add_host(host, 2), fmt::format(site_properties, i, host, fmt::join(voters, ","), brokers,
-                                             std::min<std::size_t>(brokers, 2), properties)));
+    site.properties.push_back(fmt::format(site_properties, i, host, fmt::join(voters, ","), brokers,
+                                          std::min<std::size_t>(brokers, 2), properties));
+    site.brokers.push_back(
+        std::make_unique<scenarios::broker_process>(world.add_host(host, 2), site.properties.back()));
+    if (tiered_store)
+      site.brokers.back()->set_object_store([this](rt::world& from) { return tiered_store->connect(from); });
     site.brokers.back()->start();
     site.addresses.push_back(host + ":9092");
   }
@@ -110,6 +119,12 @@ void two_sites::revive(simulated_site& at) {
     }
     return std::ranges::all_of(at.brokers, [](const auto& one) { return one->ready(); });
   });
+}
+
+void two_sites::restart_with(simulated_site& at, std::size_t index, const std::string& properties) {
+  at.brokers[index]->reconfigure(at.properties[index] += properties);
+  at.brokers[index]->host().kill();
+  revive(at);
 }
 
 std::function<void()> two_sites::snapshot(simulated_site& of) {

@@ -25,6 +25,8 @@ using backup::must;
 struct simulated_site {
   std::vector<std::unique_ptr<scenarios::broker_process>> brokers;
   std::vector<std::string> addresses;
+  /// Each broker's server.properties.
+  std::vector<std::string> properties;
   std::optional<backup::cluster_client> client;
 
   /// Whether all brokers serve, and have applied the same metadata records.
@@ -60,6 +62,8 @@ class two_sites {
   void await(const std::string& what, const std::function<bool()>& holds, rt::duration limit = std::chrono::minutes(5));
   /// Starts the brokers that don't run, and waits until all serve.
   void revive(simulated_site& at);
+  /// Restarts the broker at that index with further properties.
+  void restart_with(simulated_site& at, std::size_t index, const std::string& properties);
   /// Restarts a site of one broker, and returns a function that puts its disk back to this moment.
   [[nodiscard]] std::function<void()> snapshot(simulated_site& of);
   [[nodiscard]] bool has_noted(std::string_view part) const;
@@ -67,6 +71,8 @@ class two_sites {
   testing::sim::simulator& world;
   testing::sim::host& home;
   backup::timing time;
+  /// Only if the properties switch tiered storage on.
+  std::optional<scenarios::memory_store> tiered_store;
   simulated_site east;
   simulated_site west;
   std::vector<std::string> notes;

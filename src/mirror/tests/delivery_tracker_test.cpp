@@ -2,9 +2,9 @@
 
 #include <chrono>
 
-#include "cli/mirror/mirror.hpp"
+#include "mirror/resume_store.hpp"
 
-namespace moldau::cli::mirroring {
+namespace moldau::mirror {
 namespace {
 
 record_view record(std::int64_t timestamp_ms, std::string_view value) {
@@ -15,8 +15,8 @@ record_view keyed(std::string_view key, std::string_view value) {
   return {.timestamp_ms = 1, .key = as_bytes(key), .value = as_bytes(value)};
 }
 
-lane fresh() {
-  return {{"a", partition_id(0)}, {"b", partition_id(0)}, {.source_next = offset(100), .target_end = offset(7)}};
+delivery_tracker fresh() {
+  return delivery_tracker({.source_next = offset(100), .target_end = offset(7)});
 }
 
 TEST(CopiedTail, FindsARecordAsOftenAsItIsThere) {
@@ -100,8 +100,8 @@ TEST(WrittenPoints, AreDueWhenChangedAndOnceAnHour) {
   EXPECT_TRUE(kept.is_due(target, {.source_next = offset(5), .target_end = offset(8)}, 4));
 }
 
-TEST(Lane, ComesAsFarAsWholeBatchesAreDelivered) {
-  lane of = fresh();
+TEST(DeliveryTracker, ComesAsFarAsWholeBatchesAreDelivered) {
+  delivery_tracker of = fresh();
   of.sent(1);
   of.sent(1);
   of.finished_batch(offset(102));
@@ -113,8 +113,8 @@ TEST(Lane, ComesAsFarAsWholeBatchesAreDelivered) {
   EXPECT_EQ(of.position(), offset(102));
 }
 
-TEST(Lane, NeverTellsACopysEndPastWhatTheSourcesOffsetCovers) {
-  lane of = fresh();
+TEST(DeliveryTracker, NeverTellsACopysEndPastWhatTheSourcesOffsetCovers) {
+  delivery_tracker of = fresh();
   of.sent(1);
   of.finished_batch(offset(101));
   of.sent(1);
@@ -126,8 +126,8 @@ TEST(Lane, NeverTellsACopysEndPastWhatTheSourcesOffsetCovers) {
   EXPECT_EQ(of.reached().target_end, offset(8));
 }
 
-TEST(Lane, NeverComesPastARecordThatFailed) {
-  lane of = fresh();
+TEST(DeliveryTracker, NeverComesPastARecordThatFailed) {
+  delivery_tracker of = fresh();
   of.sent(1);
   of.finished_batch(offset(101));
   of.sent(1);
@@ -144,8 +144,8 @@ TEST(Lane, NeverComesPastARecordThatFailed) {
   EXPECT_EQ(of.reached().target_end, offset(8));
 }
 
-TEST(Lane, AnOffsetThatIsNotToldLeavesTheCopysEndWhereItWas) {
-  lane of = fresh();
+TEST(DeliveryTracker, AnOffsetThatIsNotToldLeavesTheCopysEndWhereItWas) {
+  delivery_tracker of = fresh();
   of.sent(1);
   of.finished_batch(offset(101));
   of.delivered(no_offset);
@@ -153,8 +153,8 @@ TEST(Lane, AnOffsetThatIsNotToldLeavesTheCopysEndWhereItWas) {
   EXPECT_EQ(of.reached().target_end, offset(7));
 }
 
-TEST(Lane, SkipsWhatTheCopyHasAndThenKnowsItsEnd) {
-  lane of = fresh();
+TEST(DeliveryTracker, SkipsWhatTheCopyHasAndThenKnowsItsEnd) {
+  delivery_tracker of = fresh();
   copied_tail tail;
   tail.add(record(1, "x"));
   tail.add(record(2, "y"));
@@ -169,8 +169,8 @@ TEST(Lane, SkipsWhatTheCopyHasAndThenKnowsItsEnd) {
   EXPECT_EQ(of.reached().target_end, offset(9));
 }
 
-TEST(Lane, StaysWhereItWasWhileTheCopysEndHoldsWhatIsStillToCome) {
-  lane of = fresh();
+TEST(DeliveryTracker, StaysWhereItWasWhileTheCopysEndHoldsWhatIsStillToCome) {
+  delivery_tracker of = fresh();
   copied_tail tail;
   tail.add(record(1, "x"));
   tail.add(record(3, "z"));
@@ -178,7 +178,7 @@ TEST(Lane, StaysWhereItWasWhileTheCopysEndHoldsWhatIsStillToCome) {
   EXPECT_TRUE(of.is_copied(record(1, "x")));
   of.finished_batch(offset(101));
   // The source has deleted a record.
-  of.move_to(offset(102));
+  of.finished_batch(offset(102));
   EXPECT_EQ(of.reached().source_next, offset(100));
   EXPECT_EQ(of.reached().target_end, offset(7));
   EXPECT_TRUE(of.is_copied(record(3, "z")));
@@ -189,8 +189,8 @@ TEST(Lane, StaysWhereItWasWhileTheCopysEndHoldsWhatIsStillToCome) {
   EXPECT_EQ(of.reached().target_end, offset(9));
 }
 
-TEST(Lane, ForgetsWhatTheSourceCanNoLongerBring) {
-  lane of = fresh();
+TEST(DeliveryTracker, ForgetsWhatTheSourceCanNoLongerBring) {
+  delivery_tracker of = fresh();
   copied_tail tail;
   tail.add(record(1, "compacted away at the source"));
   of.set_tail(std::move(tail), offset(8), offset(150));
@@ -198,13 +198,13 @@ TEST(Lane, ForgetsWhatTheSourceCanNoLongerBring) {
   EXPECT_FALSE(of.is_copied(record(1, "compacted away at the source")));
 }
 
-TEST(Lane, GapsOfTheSourceArePassed) {
-  lane of = fresh();
+TEST(DeliveryTracker, GapsOfTheSourceArePassed) {
+  delivery_tracker of = fresh();
   of.finished_batch(offset(500));
   EXPECT_EQ(of.reached().source_next, offset(500));
-  of.move_to(offset(600));
+  of.finished_batch(offset(600));
   EXPECT_EQ(of.reached().source_next, offset(600));
 }
 
 }  // namespace
-}  // namespace moldau::cli::mirroring
+}  // namespace moldau::mirror

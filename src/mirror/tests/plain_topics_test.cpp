@@ -1,8 +1,8 @@
+#include "mirror/plain_topics.hpp"
+
 #include <gtest/gtest.h>
 
-#include "cli/mirror/mirror.hpp"
-
-namespace moldau::cli::mirroring {
+namespace moldau::mirror {
 namespace {
 
 TEST(PropertiesOfCopy, AreTheSourcesOwnButForThoseThatWouldBeRefused) {
@@ -14,11 +14,11 @@ TEST(PropertiesOfCopy, AreTheSourcesOwnButForThoseThatWouldBeRefused) {
   of_file.source = client::config_source::file;
   client::config_entry size_of_broker = own("max.message.bytes", "5000000");
   size_of_broker.source = client::config_source::file;
-  testing::internal::CaptureStderr();
-  const auto made =
-      properties_of_copy("orders", {own("retention.ms", "-1"), own("message.format.version", "2.3"),
-                                    own("message.timestamp.type", "LogAppendTime"), of_file, size_of_broker});
-  const std::string told = testing::internal::GetCapturedStderr();
+  std::string told;
+  const auto made = properties_of_copy("orders",
+                                       {own("retention.ms", "-1"), own("message.format.version", "2.3"),
+                                        own("message.timestamp.type", "LogAppendTime"), of_file, size_of_broker},
+                                       [&](const std::string& line) { told += line; });
   EXPECT_EQ(made, (std::map<std::string, std::string>{{"message.timestamp.type", "CreateTime"},
                                                       {"message.timestamp.before.max.ms", "9223372036854775807"},
                                                       {"message.timestamp.after.max.ms", "9223372036854775807"},
@@ -28,4 +28,4 @@ TEST(PropertiesOfCopy, AreTheSourcesOwnButForThoseThatWouldBeRefused) {
 }
 
 }  // namespace
-}  // namespace moldau::cli::mirroring
+}  // namespace moldau::mirror

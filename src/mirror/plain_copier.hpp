@@ -1,0 +1,78 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "mirror/fetcher.hpp"
+#include "mirror/plain_options.hpp"
+#include "mirror/resume_store.hpp"
+#include "wire/compression.hpp"
+
+namespace moldau::mirror {
+
+/// One partition of a plain mirror.
+struct plain_partition : partition_copy {
+  explicit plain_partition(resume_point begin) : tracker(begin) {}
+
+  /// Moves the position over offsets whose records are sent, or don't exist.
+  void advance(offset to);
+
+  topic_partition target;
+  delivery_tracker tracker;
+  /// The end of a single run.
+  offset stop_at{INT64_MAX};
+  /// The epoch of the last batch that was read, and that of the leader which has confirmed the position.
+  leader_epoch last_epoch = no_leader_epoch;
+  leader_epoch confirmed_epoch = no_leader_epoch;
+};
+
+/// Sends the source's records to a producer. Call `close` before it is destroyed.
+class plain_copier final : public fetcher {
+ public:
+  plain_copier(site& source, fetch_options options, note_sink note)
+      : fetcher(source, std::move(options), std::move(note)) {}
+
+  /// Errors: `invalid_argument`.
+  [[nodiscard]] result<void> open(client::producer_options options);
+  /// Starts to copy a partition.
+  void add(std::shared_ptr<plain_partition> partition);
+  /// Fails if the source ends before the position. Skips offsets that the source has deleted, with a note.
+  [[nodiscard]] result<void> fit_position(plain_partition& of, offset start, offset end) const;
+  /// Drops the records that wait for the destination. The next run finds those that have arrived.
+  void purge();
+  /// Waits until each record is acknowledged or has failed. The lanes must have ended.
+  [[nodiscard]] rt::task<void> close();
+
+  /// The first error that a retry can't cure. Nothing is sent after it.
+  [[nodiscard]] std::optional<error> failure() const;
+  [[nodiscard]] resume_points reached() const;
+  [[nodiscard]] plain_counts count() const;
+
+ private:
+  rt::task<result<void>> take(fetch_round& round, fetch_slot& slot) override;
+  rt::task<std::size_t> append(fetch_round& round) override;
+  void note_failure(partition_copy& copy, const error& why, bool backs_off) override;
+
+  rt::task<result<void>> handle_out_of_range(fetch_slot& slot);
+  rt::task<result<void>> check_truncation(fetch_round& round, fetch_slot& slot);
+  rt::task<result<void>> send_batches(fetch_slot& slot, wire::codec_context& codecs);
+  rt::task<result<void>> send_batch(plain_partition& to, wire::batch_view batch, wire::codec_context& codecs);
+  void on_delivery(const client::delivery_report& report);
+  /// Any thread may call it.
+  void set_failure(error why);
+
+  /// Also those of deleted topics, since the producer's reports point to them.
+  std::vector<std::shared_ptr<plain_partition>> all_;
+  /// A lane may wait in the middle of a batch, so each has its own.
+  std::map<broker_id, wire::codec_context> codecs_;
+  mutable std::mutex mutex_;
+  std::optional<error> failure_;
+  /// The last member, because its reports use the others.
+  std::optional<client::producer> producer_;
+};
+
+}  // namespace moldau::mirror

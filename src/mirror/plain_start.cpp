@@ -1,0 +1,136 @@
+#include "mirror/plain_start.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/concurrently.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+using plain_ptr = std::shared_ptr<plain_partition>;
+
+rt::task<result<std::map<topic_partition, offset>>> list_all_offsets(site& at, std::vector<topic_partition> of,
+                                                                     client::offset_spec which) {
+  const auto listed = co_await list_offsets(at, std::move(of), which, persistence::until_timeout);
+  std::map<topic_partition, offset> out;
+  for (const auto& [partition, found] : listed) {
+    MOLDAU_CO_TRY_ASSIGN(out[partition], found);
+  }
+  co_return out;
+}
+
+rt::task<result<std::map<topic_partition, log_tail>>> list_ranges(site& at, const std::vector<topic_partition>& of) {
+  MOLDAU_CO_TRY_ASSIGN(const auto starts, co_await list_all_offsets(at, of, client::offset_spec::earliest()));
+  MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await list_all_offsets(at, of, client::offset_spec::latest()));
+  std::map<topic_partition, log_tail> out;
+  for (const topic_partition& one : of) out[one] = {.start = starts.at(one), .end = ends.at(one)};
+  co_return out;
+}
+
+/// For a copy with records but no resume point. The point may have expired, or another program wrote the records.
+result<void> check_unknown_copy(const plain_partition& of, const log_tail& source, const service_options& options) {
+  const offset position = of.tracker.position();
+  const std::string finding =
+      fmt::format("partition {} of '{}' at the destination holds records, but group '{}' has no position for it",
+                  of.target.partition.value(), of.target.topic, options.plain->group);
+  if (position < source.end) {
+    return fail(errc::invalid_argument,
+                finding + ": --restart copies again from --offset and appends to the records that are already there");
+  }
+  if (!source.is_empty()) options.note(fmt::format("{}: copying begins at offset {}", finding, position.value()));
+  return {};
+}
+
+/// Reads the records that a killed run wrote in these ranges of the copies.
+rt::task<result<void>> read_copied_tails(site& destination, const std::vector<std::pair<plain_ptr, log_tail>>& ranges) {
+  if (ranges.empty()) co_return result<void>();
+  std::set<client::config_resource> topics;
+  for (const auto& [copy, range] : ranges) topics.insert({.name = copy->target.topic});
+  std::vector<client::config_resource> resources(topics.begin(), topics.end());
+  MOLDAU_CO_TRY_ASSIGN(const auto described,
+                       co_await destination.wait_for_all(destination.admin().describe_configs(std::move(resources))));
+  std::set<std::string> compacted;
+  for (const auto& [resource, entries] : described) {
+    for (const client::config_entry& one : *entries) {
+      if (one.name == "cleanup.policy" && one.value && one.value->contains("compact")) compacted.insert(resource.name);
+    }
+  }
+  result<void> out;
+  co_await client::for_each_concurrently(ranges, [&](const std::pair<plain_ptr, log_tail>& one) -> rt::task<void> {
+    plain_partition& copy = *one.first;
+    copied_tail tail(compacted.contains(copy.target.topic));
+    const auto add = [&tail](const record_view& record) { tail.add(record); };
+    auto done = co_await scan_all_records(destination, copy.target, one.second.start, one.second.end, add);
+    if (!done) out = std::move(done);
+    copy.tracker.set_tail(std::move(tail), one.second.end, copy.progress.source_end);
+  });
+  co_return out;
+}
+
+}  // namespace
+
+rt::task<result<void>> start_plain_partitions(site& source, site& destination, const topic_table& sources,
+                                              const service_options& options, bool is_first, resume_store& store,
+                                              plain_copier& copier) {
+  const plain_options& plain = *options.plain;
+  std::vector<topic_partition> names;
+  std::vector<topic_partition> targets;
+  for (const auto& [name, topic] : sources) {
+    for (const topic_partition& one : partitions_of(name, topic.partitions)) {
+      if (copier.partitions().contains(one)) continue;
+      names.push_back(one);
+      targets.push_back({plain.prefix + name, one.partition});
+    }
+  }
+  if (names.empty()) co_return result<void>();
+  resume_points stored;
+  if (!plain.restarts || !is_first) {
+    MOLDAU_CO_TRY_ASSIGN(stored, co_await store.read(sources, plain.prefix));
+  }
+  // The copies' ends come first: the records below them were read below the source's ends.
+  MOLDAU_CO_TRY_ASSIGN(const auto copies, co_await list_ranges(destination, targets));
+  MOLDAU_CO_TRY_ASSIGN(const auto originals, co_await list_ranges(source, names));
+  const client::offset_spec from = is_first ? plain.from : client::offset_spec::earliest();
+  MOLDAU_CO_TRY_ASSIGN(const auto beginnings, co_await list_all_offsets(source, names, from));
+
+  resume_points fresh;
+  std::vector<plain_ptr> made;
+  std::vector<std::pair<plain_ptr, log_tail>> tails;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    const log_tail& original = originals.at(names[i]);
+    const log_tail& copy = copies.at(targets[i]);
+    const bool is_fresh = !stored.contains(targets[i]);
+    if (is_fresh) {
+      // It is negative if no record is as late as the timestamp.
+      const offset found = beginnings.at(names[i]);
+      fresh[targets[i]] = {.source_next = found < offset(0) ? original.end : std::min(found, original.end),
+                           .target_end = copy.end,
+                           .source_id = sources.at(names[i].topic).id};
+    }
+    const resume_point point = (is_fresh ? fresh : stored).at(targets[i]);
+    const plain_ptr& one = made.emplace_back(std::make_shared<plain_partition>(point));
+    one->name = names[i];
+    one->target = targets[i];
+    one->source_id = point.source_id;
+    one->progress.source_end = original.end;
+    if (options.runs_once) one->stop_at = original.end;
+    if (is_fresh && is_first && !plain.restarts && !copy.is_empty())
+      MOLDAU_CO_TRY(check_unknown_copy(*one, original, options));
+    const log_tail behind{.start = std::max(point.target_end, copy.start), .end = copy.end};
+    if (!behind.is_empty()) tails.emplace_back(one, behind);
+  }
+  MOLDAU_CO_TRY(co_await read_copied_tails(destination, tails));
+  for (const plain_ptr& one : made) {
+    const log_tail& original = originals.at(one->name);
+    MOLDAU_CO_TRY(copier.fit_position(*one, original.start, original.end));
+  }
+  // Without a point, a killed run's records would be copied twice.
+  MOLDAU_CO_TRY(co_await store.write_all(std::move(fresh)));
+  for (plain_ptr& one : made) copier.add(std::move(one));
+  co_return result<void>();
+}
+
+}  // namespace moldau::mirror

@@ -1,0 +1,126 @@
+#include "mirror/resume_store.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+
+#include "mirror/plain_topics.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+constexpr std::string_view resume_format = "moldau-mirror-1";
+constexpr std::chrono::nanoseconds resume_renewal = std::chrono::hours(1);
+
+/// The rest of the word that begins with `name=`; empty without one.
+std::string_view find_resume_field(std::string_view text, std::string_view name) {
+  for (std::size_t at = 0; at < text.size();) {
+    const std::size_t end = std::min(text.find(' ', at), text.size());
+    const std::string_view word = text.substr(at, end - at);
+    if (word.starts_with(name) && word.size() > name.size() && word[name.size()] == '=')
+      return word.substr(name.size() + 1);
+    at = end + 1;
+  }
+  return {};
+}
+
+}  // namespace
+
+result<resume_point> resume_store::parse(const topic_partition& target, const client::committed_offset& stored,
+                                         const std::string& source_name, topic_id source_id) const {
+  const auto refuse = [&](std::string_view why) {
+    return fail(errc::invalid_argument, fmt::format("group '{}' at the destination has for partition {} of '{}' {}: "
+                                                    "use another --group, or --restart to copy again",
+                                                    group_, target.partition.value(), target.topic, why));
+  };
+  const std::string_view text = stored.metadata;
+  const std::string_view end = find_resume_field(text, "end");
+  const auto id = uuid::parse(find_resume_field(text, "topic"));
+  std::int64_t target_end = 0;
+  const auto [last, code] = std::from_chars(end.data(), end.data() + end.size(), target_end);
+  if (!text.starts_with(resume_format) || !id || code != std::errc() || last != end.data() + end.size())
+    return refuse("an offset that moldau mirror didn't write");
+  if (const std::string_view cluster = find_resume_field(text, "cluster"); cluster != source_cluster_)
+    return refuse(fmt::format("the position of a copy from another cluster ({})", cluster));
+  if (are_different_topics(*id, source_id))
+    return refuse(fmt::format("the position of an earlier topic: '{}' was deleted and made again", source_name));
+  return resume_point{.source_next = stored.offset, .target_end = offset(target_end), .source_id = source_id};
+}
+
+rt::task<result<resume_points>> resume_store::read(const topic_table& sources, const std::string& prefix) {
+  MOLDAU_CO_TRY_ASSIGN(const auto committed, co_await destination_.wait(destination_.admin().group_offsets(group_)));
+  resume_points out;
+  for (const auto& [target, stored] : committed) {
+    if (!target.topic.starts_with(prefix)) continue;
+    const auto source = sources.find(target.topic.substr(prefix.size()));
+    // An earlier topic may have had more partitions.
+    if (source == sources.end() || std::cmp_greater_equal(target.partition.value(), source->second.partitions))
+      continue;
+    MOLDAU_CO_TRY_ASSIGN(out[target], parse(target, stored, source->first, source->second.id));
+    // A known point stays, or this mirror would take another's points for its own.
+    written_.try_emplace(target, stored);
+  }
+  co_return out;
+}
+
+rt::task<result<void>> resume_store::write(const resume_points& points) {
+  if (points.empty()) co_return result<void>();
+  // Two mirrors with one group would copy everything twice.
+  MOLDAU_CO_TRY_ASSIGN(const auto now, co_await destination_.wait(destination_.admin().group_offsets(group_)));
+  for (const auto& [target, own] : written_) {
+    const auto found = now.find(target);
+    if (found == now.end() || (found->second.offset == own.offset && found->second.metadata == own.metadata)) continue;
+    co_return fail(errc::fenced_instance_id,
+                   fmt::format("another mirror writes to group '{}' of the destination (partition {} of '{}'): only "
+                               "one may use a group",
+                               group_, target.partition.value(), target.topic));
+  }
+  std::map<topic_partition, client::committed_offset> offsets;
+  for (const auto& [target, point] : points) {
+    offsets[target] = {.offset = point.source_next,
+                       .metadata = fmt::format("{} cluster={} topic={} end={}", resume_format, source_cluster_,
+                                               point.source_id.to_string(), point.target_end.value())};
+    // A commit that fails may take effect all the same, and must not look like another mirror's.
+    written_.erase(target);
+  }
+  MOLDAU_CO_TRY_ASSIGN(const auto done,
+                       co_await destination_.wait(destination_.admin().alter_group_offsets(group_, offsets)));
+  result<void> out;
+  for (const auto& [target, outcome] : done) {
+    if (outcome) {
+      written_[target] = offsets.at(target);
+    } else if (outcome.error().code != errc::unknown_topic_or_partition) {
+      out = std::unexpected(destination_.named(outcome.error()));
+    }
+  }
+  co_return out;
+}
+
+rt::task<result<void>> resume_store::write_all(resume_points points) {
+  client::retry_timer timer(*destination_.cluster(), new_topic_timeout_ms);
+  do {
+    MOLDAU_CO_TRY(co_await write(points));
+    std::erase_if(points, [this](const auto& one) { return written_.contains(one.first); });
+    if (points.empty()) co_return result<void>();
+  } while (co_await timer.wait());
+  co_return fail(errc::unknown_topic_or_partition,
+                 fmt::format("the position of '{}' can't be saved: the coordinator of group '{}' at the destination "
+                             "doesn't know the topic",
+                             points.begin()->first.topic, group_));
+}
+
+void written_points::wrote(const topic_partition& target, const resume_point& point, std::int64_t now_ns) {
+  all_[target] = {.point = point, .at_ns = now_ns};
+}
+
+bool written_points::is_due(const topic_partition& target, const resume_point& point, std::int64_t now_ns) const {
+  const auto found = all_.find(target);
+  if (found == all_.end()) return true;
+  const resume_point& last = found->second.point;
+  return last.source_next != point.source_next || last.target_end != point.target_end ||
+         now_ns - found->second.at_ns >= resume_renewal.count();
+}
+
+}  // namespace moldau::mirror

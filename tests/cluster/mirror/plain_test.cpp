@@ -1,0 +1,202 @@
+// The plain mirror between simulated clusters. tests/cli/test_mirror.py covers its options and its output.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "testing/sim/seeds.hpp"
+#include "tests/cluster/mirror/sites.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+using plain_writing = backup::cluster_client::writing;
+
+const topic_partition plain_orders{"orders", partition_id(0)};
+
+std::vector<backup::plain_record> read_without_offsets(simulated_site& at, const topic_partition& from = plain_orders) {
+  std::vector<backup::plain_record> out;
+  for (const auto& [position, record] : at.client->read(from)) out.push_back(record);
+  return out;
+}
+
+service_options plain_mirror(plain_options options = {}) {
+  return {.copied = {.topics = {"orders"}}, .plain = std::move(options)};
+}
+
+class PlainMirror : public ::testing::Test {
+ protected:
+  void start(std::size_t brokers, std::vector<broker_id> replicas = {broker_id(1)},
+             const std::string& properties = {}) {
+    sites.emplace(world, brokers, properties);
+    east().all(east().admin().create_topics(
+        {{.name = "orders",
+          .assignments = {std::move(replicas)},
+          .configs = {{"min.insync.replicas", "1"}, {"unclean.leader.election.enable", "true"}}}}));
+    sites->time.sleep_ms(1000);
+  }
+  backup::cluster_client& east() { return *sites->east.client; }
+  backup::cluster_client& west() { return *sites->west.client; }
+  testing::sim::host& source_host(std::size_t id) { return sites->east.brokers[id - 1]->host(); }
+  mirror_process& start_mirror(plain_options options = {}) {
+    mirror_process& out = sites->start_mirror(sites->east, sites->west, plain_mirror(std::move(options)));
+    sites->time.sleep_ms(5000);
+    return out;
+  }
+  result<void> mirror_once(plain_options options = {}) {
+    return sites->mirror_once(sites->east, sites->west, plain_mirror(std::move(options)));
+  }
+  void await_end(std::int64_t end) {
+    sites->await(
+        "the records are copied", [&] { return west().end_of(plain_orders) == end; }, std::chrono::seconds(30));
+  }
+
+  testing::sim::simulator world{1};
+  std::optional<two_sites> sites;
+};
+
+TEST_F(PlainMirror, ReadsAndWritesTheReleasedResumePoints) {
+  start(1);
+  const topic_id id = east().all(east().admin().describe_topics({"orders"})).at("orders")->id;
+  const std::string cluster = must(sites->time.wait(east().admin().describe_cluster())).id;
+  const auto metadata = [&](int end) {
+    return fmt::format("moldau-mirror-1 cluster={} topic={} end={}", cluster, id.to_string(), end);
+  };
+  east().write(plain_orders, {{"a", "1"}, {"b", "2"}, {"c", "3"}});
+  west().create("orders", 1);
+  west().write(plain_orders, {{"b", "2"}});
+  west().all(west().admin().alter_group_offsets("moldau-mirror",
+                                                {{plain_orders, {.offset = offset(2), .metadata = metadata(1)}}}));
+  must(mirror_once());
+  EXPECT_EQ(west().read(plain_orders), (backup::record_map{{0, {"b", "2"}}, {1, {"c", "3"}}}));
+  const auto stored = must(sites->time.wait(west().admin().group_offsets("moldau-mirror"))).at(plain_orders);
+  EXPECT_EQ(stored.offset, offset(3));
+  EXPECT_EQ(stored.metadata, metadata(2));
+}
+
+TEST_F(PlainMirror, CopiesAbortedRecordsOnlyWithReadUncommitted) {
+  start(1);
+  east().write(plain_orders, {{"a", "committed"}}, plain_writing::committed);
+  east().write(plain_orders, {{"b", "aborted"}}, plain_writing::aborted);
+  must(mirror_once());
+  must(mirror_once({.prefix = "all.", .fetch = {.isolation = client::isolation::read_uncommitted}}));
+  EXPECT_EQ(west().end_of(plain_orders), 1);
+  EXPECT_EQ(west().end_of({"all.orders", partition_id(0)}), 2);
+}
+
+TEST_F(PlainMirror, WaitsForMemoryInTheMiddleOfABatch) {
+  start(1);
+  std::vector<backup::plain_record> records;
+  for (int i = 0; i < 100; ++i) records.push_back({std::to_string(i), std::string(1000, 'x')});
+  east().write(plain_orders, records);
+  must(mirror_once({.producer = {.batch_bytes = 2000, .request_bytes_max = 4000, .buffer_memory_bytes = 8000}}));
+  EXPECT_EQ(read_without_offsets(sites->west), records);
+}
+
+TEST_F(PlainMirror, LeavesALeaderThatIsCutOffFromItsCluster) {
+  start(3, {broker_id(1), broker_id(2), broker_id(3)});
+  client::client_options options = east().options();
+  options.bootstrap_servers = {sites->east.addresses[1]};
+  sites->east.addresses.resize(1);
+  start_mirror();
+  for (const std::size_t other : {2U, 3U}) world.net().partition(source_host(1), source_host(other));
+  sites->time.sleep_ms(20'000);
+  sites->east.client.emplace(sites->time, options);
+  east().write(plain_orders, {{"a", "1"}});
+  await_end(1);
+}
+
+TEST_F(PlainMirror, ReadsFromTheReplicaInItsRack) {
+  start(3, {broker_id(1), broker_id(2)},
+        "broker.rack=far\nreplica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n");
+  sites->restart_with(sites->east, 1, "broker.rack=near\n");
+  sites->time.sleep_ms(15'000);
+  east().write(plain_orders, {{"a", "1"}});
+  const mirror_process& mirror = start_mirror({.fetch = {.rack = "near"}});
+  await_end(1);
+  world.net().partition(*mirror.host, source_host(1));
+  east().write(plain_orders, {{"b", "2"}});
+  await_end(2);
+
+  world.net().heal_all();
+  source_host(2).kill();
+  east().write(plain_orders, {{"c", "3"}});
+  await_end(3);
+}
+
+TEST_F(PlainMirror, FailsWhenAnUncleanElectionHasReplacedCopiedRecords) {
+  start(3, {broker_id(1), broker_id(2)});
+  east().write(plain_orders, {{"a", "kept"}});
+  const mirror_process& mirror = start_mirror();
+  source_host(2).kill();
+  east().write(plain_orders, {{"b", "lost"}});
+  await_end(2);
+  mirror.host->pause(std::chrono::minutes(10));
+  source_host(1).kill();
+  sites->east.brokers[1]->restart();
+  sites->time.sleep_ms(400'000);
+  east().write(plain_orders, {{"c", "replacement"}, {"d", "later"}});
+  sites->await("the mirror ends", [&] { return mirror.outcome.has_value(); });
+  ASSERT_FALSE(*mirror.outcome);
+  EXPECT_THAT(mirror.outcome->error().message, ::testing::HasSubstr("has lost the offsets 1 to 1"));
+  EXPECT_EQ(west().end_of(plain_orders), 2);
+}
+
+TEST_F(PlainMirror, NamesAPartitionThatMakesNoProgressAndGoesOnAfterwards) {
+  start(1);
+  const mirror_process& mirror = start_mirror();
+  source_host(1).kill();
+  sites->time.sleep_ms(120'000);
+  EXPECT_TRUE(sites->has_noted("orders-0 makes no progress"));
+  sites->revive(sites->east);
+  east().write(plain_orders, {{"a", "1"}});
+  await_end(1);
+  EXPECT_FALSE(mirror.outcome);
+}
+
+TEST(PlainMirrorModel, CopiesEachCommittedRecordOnceAndInOrderThroughKills) {
+  namespace sim = testing::sim;
+  const auto run = [](sim::simulator& world) {
+    two_sites sites(world, 3);
+    sim::random_source& random = world.random();
+    sites.east.client->create("orders", 2);
+    mirror_process* mirror = &sites.start_mirror(sites.east, sites.west, plain_mirror());
+    for (int round = 0; round < 20; ++round) {
+      for (std::int32_t partition = 0; partition < 2; ++partition) {
+        sites.east.client->write({"orders", partition_id(partition)},
+                                 {{"a", std::to_string(round)}, {"b", std::nullopt}},
+                                 static_cast<plain_writing>(random.between(0, 2)));
+      }
+      sites.time.sleep_ms(static_cast<std::int64_t>(random.between(0, 200)));
+      ASSERT_FALSE(mirror->outcome) << mirror->outcome->error().message;
+      if (random.chance(0.3)) {
+        simulated_site& site = random.chance(0.5) ? sites.east : sites.west;
+        site.brokers[random.between(0, 2)]->host().kill();
+        sites.revive(site);
+        sites.time.sleep_ms(15'000);
+      } else if (random.chance(0.5)) {
+        mirror->host->kill();
+        // The guide excepts a request that arrives after the next mirror has started.
+        sites.time.sleep_ms(1000);
+        mirror = &sites.start_mirror(sites.east, sites.west, plain_mirror());
+      }
+    }
+    mirror->host->kill();
+    sites.time.sleep_ms(1000);
+    must(sites.mirror_once(sites.east, sites.west, plain_mirror()));
+    for (const topic_partition& one : partitions_of("orders", 2))
+      EXPECT_EQ(read_without_offsets(sites.west, one), read_without_offsets(sites.east, one));
+  };
+  sim::for_each_seed({.count = 2,
+                      .settings = [](std::uint64_t) { return sim::calm(); },
+                      .failed = [] { return ::testing::Test::HasFailure(); },
+                      .log_lines = 15},
+                     run);
+}
+
+}  // namespace
+}  // namespace moldau::mirror
