@@ -78,11 +78,11 @@ rt::task<result<std::vector<client::acl_binding>>> request_acls(peer::connection
   co_return out;
 }
 
-rt::task<result<described_settings>> request_settings(peer::connection& from, const std::vector<std::string>& topics) {
+rt::task<result<described_settings>> request_settings(peer::connection& from, const std::vector<std::string>& topics,
+                                                      client::resource_type type) {
   wire::protocol::describe_configs_request request;
   for (const std::string& name : topics) {
-    request.resources.push_back(
-        {.resource_type = std::to_underlying(client::resource_type::topic), .resource_name = name});
+    request.resources.push_back({.resource_type = std::to_underlying(type), .resource_name = name});
     request.resources.back().configuration_keys.reset();
   }
   MOLDAU_CO_TRY_ASSIGN(const auto response, co_await from.call<wire::protocol::describe_configs_response>(request));
@@ -108,7 +108,9 @@ rt::task<result<described_settings>> request_settings(peer::connection& from, co
 bool have_same_own_settings(const result<std::vector<client::config_entry>>& one,
                             const result<std::vector<client::config_entry>>& other) {
   if (!one || !other) return one.has_value() == other.has_value();
-  const auto is_own = [](const client::config_entry& of) { return of.source == client::config_source::topic; };
+  const auto is_own = [](const client::config_entry& of) {
+    return of.source == client::config_source::topic || of.source == client::config_source::group;
+  };
   return std::ranges::all_of(*one, [&](const client::config_entry& entry) {
     const auto same = std::ranges::find(*other, entry.name, &client::config_entry::name);
     if (same == other->end() || !entry.value || !same->value) return true;
@@ -130,16 +132,17 @@ rt::task<result<std::vector<client::acl_binding>>> describe_current_acls(client:
 }
 
 rt::task<result<described_settings>> describe_current_settings(client::cluster& of, std::vector<std::string> topics,
-                                                               client::persistence how) {
+                                                               client::persistence how, client::resource_type type) {
   described_settings out;
   const auto query = [&](peer::connection& broker, bool is_first) -> rt::task<result<bool>> {
-    MOLDAU_CO_TRY_ASSIGN(const auto found, co_await request_settings(broker, topics));
+    MOLDAU_CO_TRY_ASSIGN(const auto found, co_await request_settings(broker, topics, type));
     if (is_first) out = found;
     co_return std::ranges::all_of(found, [&](const auto& one) {
       return out.contains(one.first) && have_same_own_settings(one.second, out.at(one.first));
     });
   };
-  if (!topics.empty()) MOLDAU_CO_TRY(co_await query_until_agreed(of, how, "the topics' settings", query));
+  const char* subject = type == client::resource_type::topic ? "the topics' settings" : "the groups' settings";
+  if (!topics.empty()) MOLDAU_CO_TRY(co_await query_until_agreed(of, how, subject, query));
   co_return out;
 }
 

@@ -16,9 +16,10 @@ using described_settings = client::outcomes<std::string, std::vector<client::con
 /// Sorted.
 [[nodiscard]] rt::task<result<std::vector<client::acl_binding>>> describe_current_acls(client::cluster& of,
                                                                                        client::persistence how);
-/// The entries have only their names, values and sources. The inherited ones are those of one broker.
-[[nodiscard]] rt::task<result<described_settings>> describe_current_settings(client::cluster& of,
-                                                                             std::vector<std::string> topics,
-                                                                             client::persistence how);
+/// The entries have only their names, values and sources. The inherited ones are those of one broker. `type` is
+/// that of topics or of groups.
+[[nodiscard]] rt::task<result<described_settings>> describe_current_settings(
+    client::cluster& of, std::vector<std::string> topics, client::persistence how,
+    client::resource_type type = client::resource_type::topic);
 
 }  // namespace moldau::backup

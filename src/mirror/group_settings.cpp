@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "backup/current_settings.hpp"
+
 namespace moldau::mirror {
 namespace {
 
@@ -15,23 +17,25 @@ result<void> note_refused_settings(const std::string& subject, const error& why,
   return {};
 }
 
-/// Leaves out the groups that can't be described.
-rt::task<result<settings_by_group>> read_group_settings(site& at, std::vector<client::config_resource> groups,
+/// Takes only settings that the unfenced brokers agree on. Leaves out the groups that can't be described.
+rt::task<result<settings_by_group>> read_group_settings(site& at, const std::vector<client::config_resource>& groups,
                                                         const note_sink& note) {
   settings_by_group out;
-  if (groups.empty()) co_return out;
-  const auto described = co_await at.wait(at.admin().describe_configs(std::move(groups)));
+  std::vector<std::string> names;
+  for (const client::config_resource& one : groups) names.push_back(one.name);
+  const auto described = co_await backup::describe_current_settings(
+      *at.cluster(), std::move(names), client::persistence::once, client::resource_type::group);
   if (!described) {
-    MOLDAU_CO_TRY(note_refused_settings("the settings of groups", described.error(), note));
+    MOLDAU_CO_TRY(note_refused_settings("the settings of groups", at.named(described.error()), note));
     co_return out;
   }
-  for (const auto& [group, entries] : *described) {
+  for (const auto& [name, entries] : *described) {
     if (!entries) {
-      const std::string subject = fmt::format("the settings of the group '{}'", group.name);
+      const std::string subject = fmt::format("the settings of the group '{}'", name);
       MOLDAU_CO_TRY(note_refused_settings(subject, at.named(entries.error()), note));
       continue;
     }
-    std::map<std::string, std::string>& own = out[group];
+    std::map<std::string, std::string>& own = out[{client::resource_type::group, name}];
     for (const client::config_entry& one : *entries) {
       if (one.source == client::config_source::group && one.value) own[one.name] = *one.value;
     }

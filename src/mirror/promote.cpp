@@ -402,6 +402,7 @@ class promotion_run {
       if (state.layouts.contains(name)) changes.set_layout(name, std::nullopt);
     }
     report_.link = link();
+    if (source_ != nullptr) report_.link.passed_partitions.clear();
     if (!is_all() || options_.source_cluster.empty()) return;
     link_record ended = report_.link;
     ended.is_promoted = true;

@@ -92,8 +92,9 @@ class WholeInstallation(FaultTest):
         self.assertEqual(allowed, self.rights)
 
     def settings(self, site):
-        return [site.tool(*words).out for words in (
-            ("acl", "list"), ("config", "describe", "group", "workers"), ("schema", "list", "--schema-registry", site.registry))]
+        commands = (("acl", "list"), ("config", "describe", "group", "workers"),
+                    ("schema", "list", "--schema-registry", site.registry))
+        return [site.tool(*words).out for words in commands]
 
     def run_at(self, site, name, is_first=False):
         """Runs all applications, checks the outputs, and leaves a backlog for each application."""

@@ -260,7 +260,8 @@ class SingleRuns(MirrorTest):
         ports = free_ports(6)
         urls = [f"http://127.0.0.1:{port}" for port in ports[4:]]
         self.old, self.new = (
-            self.enterContext(Node("moldau", self.folder / name, {"moldau.cores": 1, "moldau.schema.registry.listener": url}, own))
+            self.enterContext(Node("moldau", self.folder / name,
+                                   {"moldau.cores": 1, "moldau.schema.registry.listener": url}, own))
             for name, url, own in zip(("old", "new"), urls, (ports[:2], ports[2:4])))
 
         def register(url, name):

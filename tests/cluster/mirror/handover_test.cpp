@@ -203,6 +203,12 @@ TEST_F(MirrorHandover, ARevokedAclDoesNotComeBackThroughTheReverseMirror) {
 
 TEST_F(MirrorHandover, AnIsolatedBrokerUndoesNoDenialAndNoSetting) {
   start(3);
+  const client::config_resource queue{client::resource_type::group, "queue"};
+  const auto set_delivery_limit = [&](const char* value) {
+    east().all(east().admin().alter_configs({{queue, {{.name = "share.delivery.count.limit", .value = value}}}}));
+  };
+  east().commit("queue", orders, 0);
+  set_delivery_limit("3");
   sites->start_mirror(sites->east, sites->west);
   const auto& brokers = sites->east.brokers;
   sites->time.sleep_ms(5000);
@@ -214,11 +220,14 @@ TEST_F(MirrorHandover, AnIsolatedBrokerUndoesNoDenialAndNoSetting) {
   sites->east.client.emplace(sites->time, options);
   east().add_acls({read_acl("leaver", "orders", false)});
   east().all(east().admin().alter_configs({{{.name = "orders"}, {{.name = "retention.ms", .value = "-1"}}}}));
+  set_delivery_limit("7");
   sites->await("the denial is copied", [&] { return west().acls().size() == 1; });
   sites->east.addresses.resize(1);
   promote();
   EXPECT_THAT(west().acls(), ElementsAre(read_acl("leaver", "orders", false)));
   EXPECT_EQ(west().setting("orders", "retention.ms"), "-1");
+  const auto entries = *west().all(west().admin().describe_configs({queue})).at(queue);
+  EXPECT_EQ(std::ranges::find(entries, "share.delivery.count.limit", &client::config_entry::name)->value, "7");
 }
 
 TEST_F(MirrorHandover, OffsetsGetTheirFullRetentionFromThePromotionOn) {
