@@ -59,6 +59,11 @@ class archive {
   bool has_responded_;
 };
 
+/// Whether a failed read says that the store is down, rather than that one object is missing or damaged.
+[[nodiscard]] inline bool is_store_outage(const error& why) {
+  return why.retriable() && why.code != errc::corrupt_message;
+}
+
 /// "20261229T111500.000Z": ids sort by time.
 [[nodiscard]] std::string backup_id_at(std::int64_t wall_ms);
 /// The id of the backup that wrote a piece.

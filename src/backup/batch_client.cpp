@@ -153,6 +153,11 @@ result<topic_survey> batch_client::survey_topics() {
   return state_->time.wait(state_->home.start<topic_survey>([this] { return state_->survey_topics(); }));
 }
 
+result<probed_rights> batch_client::probe_rights(std::vector<std::string> topics, std::vector<std::string> groups) {
+  return state_->time.wait(
+      state_->home.start<probed_rights>([&] { return backup::probe_rights(*state_->cluster, topics, groups); }));
+}
+
 result<std::vector<client::acl_binding>> batch_client::describe_acls() {
   return state_->time.wait(state_->home.start<std::vector<client::acl_binding>>(
       [this] { return describe_current_acls(*state_->cluster, client::persistence::until_timeout); }));

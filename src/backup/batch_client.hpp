@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "backup/batches.hpp"
+#include "backup/rights_probe.hpp"
 #include "backup/timing.hpp"
 #include "backup/topic_survey.hpp"
 #include "moldau/client/options.hpp"
@@ -28,6 +29,7 @@ class batch_client {
   [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
   /// Requests the metadata from every broker.
   [[nodiscard]] result<topic_survey> survey_topics();
+  [[nodiscard]] result<probed_rights> probe_rights(std::vector<std::string> topics, std::vector<std::string> groups);
   /// As backup/current_settings.hpp says.
   [[nodiscard]] result<std::vector<client::acl_binding>> describe_acls();
   [[nodiscard]] result<client::outcomes<std::string, std::vector<client::config_entry>>> describe_settings(

@@ -4,11 +4,18 @@
 #include <array>
 #include <utility>
 
+#include "config/text.hpp"
+
 namespace moldau::backup {
 
 bool saved_topic::has_policy(std::string_view policy) const {
   const auto found = retention.find("cleanup.policy");
   return found != retention.end() && found->second.contains(policy);
+}
+
+bool saved_topic::is_tiered() const {
+  const auto found = settings.find("remote.storage.enable");
+  return found != settings.end() && config::equal_ignoring_case(found->second, "true");
 }
 
 void saved_group::remove_topic(const std::string& name) {

@@ -44,6 +44,8 @@ struct saved_partition {
   leader_epoch last_epoch = no_leader_epoch;
   std::optional<batch_mark> last_batch;
   std::vector<piece> pieces;
+  /// The log had a batch for every offset. Otherwise it may have had records that its broker didn't serve.
+  bool is_gapless = false;
 
   friend bool operator==(const saved_partition&, const saved_partition&) = default;
 };
@@ -61,6 +63,7 @@ struct saved_topic {
 
   /// Whether `cleanup.policy` has this word.
   [[nodiscard]] bool has_policy(std::string_view policy) const;
+  [[nodiscard]] bool is_tiered() const;
   friend bool operator==(const saved_topic&, const saved_topic&) = default;
 };
 
@@ -94,6 +97,8 @@ struct catalog {
   std::map<std::string, std::string> users;
   /// The things that the cluster had and the backup lacks, in words.
   std::vector<std::string> left_out;
+  /// The settings that topics had from the brokers, apart from those in `saved_topic::retention`.
+  std::map<std::string, std::string> topic_defaults = {};
 
   /// A line of JSON, and a line with its checksum.
   [[nodiscard]] std::string encode() const;

@@ -98,6 +98,7 @@ json topic_to_json(const saved_topic& topic) {
     partitions.push_back({{"start", partition.start.value()},
                           {"end", partition.end.value()},
                           {"last_epoch", partition.last_epoch.value()},
+                          {"gapless", partition.is_gapless},
                           {"pieces", std::move(pieces)}});
     if (const auto& last = partition.last_batch)
       partitions.back()["last_batch"] = {
@@ -123,7 +124,8 @@ saved_topic topic_from_json(const json& in) {
   for (const json& partition : in.at("partitions")) {
     out.partitions.push_back({.start = offset(number_at(partition, "start")),
                               .end = offset(number_at(partition, "end")),
-                              .last_epoch = leader_epoch(cast_at<std::int32_t>(partition, "last_epoch"))});
+                              .last_epoch = leader_epoch(cast_at<std::int32_t>(partition, "last_epoch")),
+                              .is_gapless = partition.value("gapless", false)});
     if (partition.contains("last_batch")) {
       const json& last = partition.at("last_batch");
       out.partitions.back().last_batch = {.base = offset(number_at(last, "base")),
@@ -156,6 +158,7 @@ void add_settings_to_json(const catalog& from, json& to) {
     to["quotas"].push_back({{"entity", std::move(parts)}, {"values", settings_to_json(texts)}});
   }
   to["topic_rules"] = settings_to_json(from.topic_rules);
+  to["topic_defaults"] = settings_to_json(from.topic_defaults);
   to["users"] = settings_to_json(from.users);
   to["left_out"] = texts_to_json(from.left_out);
 }
@@ -174,6 +177,7 @@ void add_settings_from_json(const json& in, catalog& to) {
       values[kind] = std::strtod(text.c_str(), nullptr);
   }
   to.topic_rules = settings_from_json(list_at(in, "topic_rules"));
+  to.topic_defaults = settings_from_json(list_at(in, "topic_defaults"));
   to.users = settings_from_json(list_at(in, "users"));
   to.left_out = texts_at<std::vector<std::string>>(in, "left_out");
 }

@@ -181,7 +181,12 @@ result<void> note_extra_settings(const surroundings& with, const catalog& backup
   catalog present;
   MOLDAU_TRY(save_group_settings(with, present));
   MOLDAU_TRY(save_quotas(with, present));
+  MOLDAU_TRY(save_topic_rules(with, present));
   std::vector<std::string> extra;
+  // `restore_topic_rules` names the other differences.
+  if (backup.topic_rules.empty()) {
+    for (const auto& [name, value] : present.topic_rules) extra.push_back(fmt::format("the rule {}={}", name, value));
+  }
   for (const auto& [group, settings] : present.group_settings) {
     const auto saved = backup.group_settings.find(group);
     for (const auto& [name, value] : settings) {

@@ -18,7 +18,7 @@ namespace moldau::backup {
 /// Sets them for the whole cluster, unless it has rules of its own. Those are named if they differ.
 [[nodiscard]] result<void> restore_topic_rules(const surroundings& with, const catalog& from);
 
-/// Names the cluster's quotas and settings of groups that the backup lacks.
+/// Names the cluster's quotas, rules for topics and settings of groups that the backup lacks.
 [[nodiscard]] result<void> note_extra_settings(const surroundings& with, const catalog& backup);
 
 }  // namespace moldau::backup

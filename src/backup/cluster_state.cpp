@@ -76,7 +76,11 @@ class state_reader {
         if (one.name == config::origin_property)
           topic.ancestors = config::topic_origin::parse(*one.value).value_or(config::topic_origin()).ancestors;
         if (one.source == client::config_source::topic) topic.settings[one.name] = *one.value;
-        if (is_inherited_by_copies(one.name)) topic.retention[one.name] = *one.value;
+        if (is_inherited_by_copies(one.name)) {
+          topic.retention[one.name] = *one.value;
+        } else if (one.source != client::config_source::topic && one.name != config::origin_property) {
+          out_.topic_defaults[one.name] = *one.value;
+        }
       }
     }
     return subtract_moving_replicas();

@@ -12,6 +12,8 @@ namespace moldau::backup {
 struct cluster_state {
   std::map<std::string, saved_topic> topics;
   std::map<std::string, saved_group> groups;
+  /// As in `catalog`.
+  std::map<std::string, std::string> topic_defaults;
   /// The leader epoch in which each partition's end was read.
   std::map<topic_partition, leader_epoch> epochs;
   /// From before the ends were read.

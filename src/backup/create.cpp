@@ -86,6 +86,7 @@ class backup_run {
     MOLDAU_TRY(check_topics());
     out_.topics = copied_topics();
     out_.groups = std::move(state_.groups);
+    out_.topic_defaults = std::move(state_.topic_defaults);
     for (const auto& [name, group] : out_.groups) {
       for (const auto& [at, position] : group.offsets) MOLDAU_ASSERT(position.offset <= out_.partition(at).end);
     }
@@ -173,6 +174,8 @@ class backup_run {
                                 .start = range_of(of).start,
                                 .end = range_of(of).end,
                                 .follows_compaction = is_lenient,
+                                .verifies = options_.verifies,
+                                .is_tiered = state_.topics.at(of.topic).is_tiered(),
                                 .piece_bytes = options_.piece_bytes,
                                 .fetch_bytes = options_.fetch_bytes,
                                 .on_piece = on_piece},

@@ -17,6 +17,8 @@ struct create_options {
   /// Shares no piece with the previous backup.
   bool is_full = false;
   bool has_acls = true;
+  /// Reads the pieces of earlier backups before it shares them.
+  bool verifies = true;
   std::size_t piece_bytes = 16U << 20U;
   std::int32_t fetch_bytes = 4 << 20;
 };

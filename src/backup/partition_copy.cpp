@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/record_counts.hpp"
 #include "bytes/crc32c.hpp"
 #include "wire/record_batch.hpp"
 
@@ -20,6 +21,13 @@ class partition_copier {
 
   result<copy_outcome> run() {
     adopt_or_restart();
+    if (is_unproven_ && request_.verifies) {
+      MOLDAU_TRY_ASSIGN(const std::string flaw, find_flaw());
+      if (!flaw.empty()) {
+        with_.note(fmt::format("{} is copied anew, because its earlier copy {}", name_of(request_.of), flaw));
+        restart();
+      }
+    }
     std::string_view obstacle;
     for (int attempt = 0; attempt < copy_attempts_max; ++attempt) {
       MOLDAU_TRY_ASSIGN(const bool is_continuous, read_to_end());
@@ -66,6 +74,23 @@ class partition_copier {
     saved.start = start_;
     std::erase_if(saved.pieces, [&](const piece& one) { return one.end <= start_; });
     is_unproven_ = copy_.from != partition_copy::origin::this_run;
+  }
+
+  /// Continues "its earlier copy ...". Empty if that is undamaged and complete.
+  result<std::string> find_flaw() {
+    saved_partition& saved = copy_.saved;
+    const auto records = count_saved_records(by_.store, saved, start_, saved.end);
+    if (!records && is_store_outage(records.error())) return std::unexpected(records.error());
+    if (!records) return "can't be read: " + records.error().message;
+    // A broker may have served tiered segments that it didn't know of as a gap.
+    if (saved.is_gapless || !request_.is_tiered) return std::string();
+    const auto in_log = count_log_records(by_.cluster, request_.of, start_, saved.end, copy_.topic);
+    if (!in_log && in_log.error().code == errc::offset_out_of_range)
+      return std::string("can't be compared with the log");
+    MOLDAU_TRY(in_log);
+    if (in_log->records > *records) return fmt::format("lacks {} record(s)", in_log->records - *records);
+    saved.is_gapless = !in_log->has_gap;
+    return std::string();
   }
 
   result<void> restart_after_break() {
@@ -157,6 +182,7 @@ class partition_copier {
     saved.end = at.next;
     saved.last_epoch = at.last_epoch;
     saved.last_batch = at.last_batch;
+    saved.is_gapless = saved.is_gapless && !at.has_gap;
     if (!batches.empty()) request_.on_piece(batches.size());
     return {};
   }
@@ -212,7 +238,7 @@ class partition_copier {
 }  // namespace
 
 void partition_copy::restart_at(offset start) {
-  saved = {.start = start, .end = start};
+  saved = {.start = start, .end = start, .is_gapless = true};
   from = origin::this_run;
   if (std::exchange(has_written, false)) ++generation;
 }

@@ -37,6 +37,9 @@ struct copy_request {
   offset end{0};
   /// Whether to copy beyond `end` if compaction has replaced records by later ones.
   bool follows_compaction = false;
+  /// Whether to read an earlier run's pieces before they are kept.
+  bool verifies = true;
+  bool is_tiered = false;
   std::size_t piece_bytes = 0;
   std::int32_t fetch_bytes = 0;
   /// Called after each piece, with its size.
@@ -54,7 +57,8 @@ enum class copy_outcome : std::uint8_t {
   other_history,
 };
 
-/// Extends `copy` to the requested end. It keeps the records that it has only if the log still continues them.
+/// Extends `copy` to the requested end. It keeps the records that it has only if they are undamaged and complete, and
+/// the log still continues them.
 /// Errors: `invalid_update_version` if the log changes faster than it can be read; those of the cluster and the store.
 [[nodiscard]] result<copy_outcome> copy_partition(const surroundings& with, worker& by, const copy_request& request,
                                                   partition_copy& copy);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -12,11 +13,11 @@
 #include "backup/restore_acls.hpp"
 #include "backup/restore_check.hpp"
 #include "backup/restore_groups.hpp"
+#include "backup/restore_rights.hpp"
 #include "backup/restore_settings.hpp"
 #include "backup/topic_choice.hpp"
 #include "config/definition.hpp"
 #include "config/mirror_marker.hpp"
-#include "config/text.hpp"
 #include "config/topic_rules.hpp"
 #include "wire/record_batch.hpp"
 
@@ -33,6 +34,11 @@ void replace_setting(saved_topic& topic, const std::string& name, const std::str
   if (topic.retention.contains(name)) topic.retention[name] = value;
 }
 
+std::unexpected<error> refuse_user(std::string_view reason, const std::vector<std::string>& missing_rights) {
+  return fail(errc::cluster_authorization_failed,
+              fmt::format("{} {}. Run the restore as a super user", reason, join_some(missing_rights)));
+}
+
 class restore_run {
  public:
   restore_run(const surroundings& with, const restore_options& options) : with_(with), options_(options) {}
@@ -43,11 +49,11 @@ class restore_run {
     MOLDAU_TRY(choose_settings());
     MOLDAU_TRY(check_rights());
     MOLDAU_TRY(check_existing_topics());
-    MOLDAU_TRY(find_unfinished_topics());
-    MOLDAU_TRY(check_group_members(with_, backup_, older_, unfinished_));
+    MOLDAU_TRY(find_pending_offsets());
+    MOLDAU_TRY(check_group_members(with_, backup_, older_, pending_));
     MOLDAU_TRY(create_topics(true));
     // The ACLs come first, so that no record is ever open to more clients than it was.
-    if (restores_acls()) MOLDAU_TRY(restore_acls(with_, backup_, older_));
+    if (restores_acls()) MOLDAU_TRY(restore_acls_and_check_rights());
     MOLDAU_TRY(create_topics(false));
     for (const auto& [name, topic] : backup_.topics) {
       MOLDAU_TRY(restore_topic_settings(with_, backup_, name, older_));
@@ -59,7 +65,7 @@ class restore_run {
     MOLDAU_TRY(with_.run_each(partitions_.size(), [&](worker& by, std::size_t i) { return copy(by, partitions_[i]); }));
     // A failure of one doesn't keep the others from being restored. Quotas are last, because they slow the restore.
     const std::array steps{restore_group_settings(with_, backup_, !options_.topics.empty()), finish_groups(),
-                           restore_topic_rules(with_, backup_), note_leftovers(), restore_quotas(with_, backup_)};
+                           restore_topic_rules(with_, backup_), note_differences(), restore_quotas(with_, backup_)};
     for (const std::string& part : backup_.left_out) with_.note("not in this backup: " + part);
     std::optional<error> failure;
     for (const result<void>& step : steps) {
@@ -113,13 +119,8 @@ class restore_run {
   result<void> rename_topic() {
     if (options_.new_name.empty()) return {};
     if (options_.topics.size() != 1) return fail(errc::invalid_argument, "--as needs exactly one --topic");
-    saved_topic topic = std::move(backup_.topics.begin()->second);
-    // Sinks and groups know nothing of the new name.
-    topic.id = {};
-    topic.ancestors.clear();
-    backup_.topics = {{options_.new_name, std::move(topic)}};
-    backup_.groups.clear();
-    backup_.group_settings.clear();
+    rename_only_topic(backup_, options_.topics.front(), options_.new_name);
+    older_.rename(options_.topics.front(), options_.new_name);
     return {};
   }
 
@@ -141,7 +142,9 @@ class restore_run {
     for (const auto& [key, value] : options_.settings) {
       const std::size_t colon = key.find(':');
       if (colon == std::string::npos) continue;
-      const auto topic = backup_.topics.find(key.substr(0, colon));
+      const std::string name = key.substr(0, colon);
+      const bool is_renamed = !options_.new_name.empty() && name == options_.topics.front();
+      const auto topic = backup_.topics.find(is_renamed ? options_.new_name : name);
       if (topic == backup_.topics.end())
         return fail(errc::invalid_argument, fmt::format("--config {} names a topic that isn't restored", key));
       replace_setting(topic->second, key.substr(colon + 1), value);
@@ -155,21 +158,34 @@ class restore_run {
     return options_.has_acls && options_.topics.empty() && std::ranges::count(backup_.left_out, acls_left_out) == 0;
   }
 
-  /// Without this check, a user who may create topics would leave empty ones behind.
   result<void> check_rights() {
-    MOLDAU_TRY_ASSIGN(const auto cluster,
-                      with_.time.wait(with_.admin.describe_cluster({.authorized_operations = true})));
-    const auto& allowed = cluster.authorized_operations;
-    // A user who may not describe the cluster learns nothing. Alter includes that right.
-    if (std::ranges::count(allowed, client::acl_operation::alter) > 0) return {};
-    return fail(errc::cluster_authorization_failed,
-                "nothing was changed, because a restore needs the right Alter on the cluster. Run it as a super user");
+    MOLDAU_TRY_ASSIGN(const auto missing, find_missing_rights(with_, backup_));
+    if (missing.empty()) return {};
+    if (restores_acls()) {
+      MOLDAU_TRY_ASSIGN(const bool may_get_rights, may_grant_rights(with_, backup_));
+      if (may_get_rights) return {};
+    }
+    return refuse_user("nothing was changed, because this user isn't allowed", missing);
   }
 
-  [[nodiscard]] bool is_tiered(const std::string& topic) const {
-    const auto& settings = backup_.topics.at(topic).settings;
-    const auto found = settings.find("remote.storage.enable");
-    return found != settings.end() && config::equal_ignoring_case(found->second, "true");
+  /// The backup's ACLs may give this user rights, or take them away.
+  result<void> restore_acls_and_check_rights() {
+    MOLDAU_TRY(restore_acls(with_, backup_, older_));
+    if (backup_.acls.empty()) return {};
+    MOLDAU_TRY(with_.run_each(1, [](worker& by, std::size_t) -> result<void> {
+      // It waits until all brokers have the same ACLs. If they don't, a later request may be refused.
+      static_cast<void>(by.cluster.describe_acls());
+      return {};
+    }));
+    MOLDAU_TRY_ASSIGN(const auto missing, find_missing_rights(with_, backup_));
+    if (missing.empty()) return {};
+    return refuse_user("only the ACLs are restored, because with them this user isn't allowed", missing);
+  }
+
+  [[nodiscard]] bool is_tiered(const std::string& topic) const { return backup_.topics.at(topic).is_tiered(); }
+
+  [[nodiscard]] std::int16_t replication_factor_of(const saved_topic& topic) const {
+    return options_.replication_factor > 0 ? options_.replication_factor : topic.replication_factor;
   }
 
   result<void> check_existing_topics() {
@@ -189,7 +205,7 @@ class restore_run {
                     fmt::format("'{}' exists with {} partitions, and the backup has {}: delete the topic first",
                                 one.name, one.partitions, wanted->second.partitions.size()));
       }
-      existing_[one.name] = one.partitions;
+      existing_[one.name] = one;
       for (std::int32_t i = 0; std::cmp_less(i, one.partitions); ++i) present.push_back({one.name, partition_id(i)});
     }
     MOLDAU_TRY_ASSIGN(const auto starts, list_offsets(with_, present, client::offset_spec::earliest()));
@@ -214,27 +230,31 @@ class restore_run {
     return {};
   }
 
-  result<void> find_unfinished_topics() {
+  result<void> find_pending_offsets() {
     std::set<std::string> filled;
     for (const auto& [partition, end] : ends_) {
       if (end > offset(0)) filled.insert(partition.topic);
     }
-    is_repeated_ = !filled.empty();
-    for (const auto& [name, group] : backup_.groups) unfinished_.insert(group.topics.begin(), group.topics.end());
+    for (const auto& [name, group] : backup_.groups) pending_.topics.insert(group.topics.begin(), group.topics.end());
     for (const std::string& name : filled) {
-      if (!unfinished_.contains(name)) continue;
+      if (!pending_.topics.contains(name)) continue;
       MOLDAU_TRY_ASSIGN(const auto origin, read_origin(with_, name));
-      if (!origin || !origin->is_unfinished) unfinished_.erase(name);
+      if (!origin || !origin->is_unfinished) pending_.topics.erase(name);
     }
+    MOLDAU_TRY(find_missing_offsets(with_, backup_, pending_));
+    unfinished_ = pending_.all_topics();
     return {};
   }
 
   result<void> record_origin(const std::string& name) {
     if (!takes_origins_) return {};
     const saved_topic& topic = backup_.topics.at(name);
-    config::topic_origin origin{
-        .ancestors = topic.ancestors, .copied_ms = with_.time.wall_ms(), .is_unfinished = unfinished_.contains(name)};
-    origin.add_ancestor(topic.id);
+    config::topic_origin origin{.copied_ms = with_.time.wall_ms(), .is_unfinished = unfinished_.contains(name)};
+    // Under another name it is a new topic for sinks.
+    if (options_.new_name.empty()) {
+      origin.ancestors = topic.ancestors;
+      origin.add_ancestor(topic.id);
+    }
     MOLDAU_TRY_ASSIGN(takes_origins_, write_origin(with_, name, origin));
     if (!takes_origins_) with_.note(std::string(origin_refusal_note));
     return {};
@@ -242,16 +262,24 @@ class restore_run {
 
   result<void> finish_groups() {
     const std::set<std::string> marked = unfinished_;
-    auto done = restore_offsets(with_, backup_, older_, unfinished_);
+    auto done = restore_offsets(with_, backup_, older_, pending_, unfinished_);
     for (const std::string& name : marked) {
       if (!unfinished_.contains(name)) MOLDAU_TRY(record_origin(name));
     }
     return done;
   }
 
-  /// A repeated restore deletes no topics, quotas or settings of groups.
-  result<void> note_leftovers() {
-    if (!is_repeated_ || !options_.topics.empty()) return {};
+  /// A restore deletes no topics, offsets, quotas or settings of groups, and moves no replicas.
+  result<void> note_differences() {
+    for (const client::listed_topic& one : std::views::values(existing_)) {
+      const std::int16_t wanted = replication_factor_of(backup_.topics.at(one.name));
+      if (std::cmp_not_equal(one.replication_factor, wanted))
+        with_.note(fmt::format("'{}' keeps its replication factor {} in place of {}", one.name, one.replication_factor,
+                               wanted));
+    }
+    MOLDAU_TRY(note_other_defaults(with_, backup_));
+    if (!existing_.empty()) MOLDAU_TRY(note_extra_offsets(with_, backup_));
+    if (!options_.topics.empty()) return {};
     if (backup_.selection.empty()) {
       for (const std::string& name : other_topics_)
         with_.note(fmt::format("the topic '{}' stays, although the backup lacks it", name));
@@ -262,16 +290,14 @@ class restore_run {
   result<void> create_topics(bool validate_only) {
     for (const auto& [name, topic] : backup_.topics) {
       if (const auto present = existing_.find(name); present != existing_.end()) {
-        if (present->second == topic.partitions.size()) continue;
+        if (present->second.partitions == topic.partitions.size()) continue;
         const client::new_partitions grown{.total = static_cast<std::int32_t>(topic.partitions.size())};
         MOLDAU_TRY(with_.wait_for_all(with_.admin.create_partitions({{name, grown}}, validate_only)));
         continue;
       }
-      const std::int16_t factor =
-          options_.replication_factor > 0 ? options_.replication_factor : topic.replication_factor;
       const client::new_topic wanted{.name = name,
                                      .partitions = static_cast<std::int32_t>(topic.partitions.size()),
-                                     .replication_factor = factor,
+                                     .replication_factor = replication_factor_of(topic),
                                      .configs = topic.settings};
       const auto done = with_.wait_for_all(with_.admin.create_topics({wanted}, validate_only));
       if (done) continue;
@@ -346,16 +372,14 @@ class restore_run {
   catalog backup_;
   std::vector<topic_partition> partitions_;
   older_backups older_{backup_};
-  /// With their numbers of partitions.
-  std::map<std::string, std::size_t> existing_;
+  std::map<std::string, client::listed_topic> existing_;
   std::map<topic_partition, offset> ends_;
   /// The backup's topics that weren't chosen, and the cluster's topics that the backup lacks.
   std::set<std::string> excluded_;
   std::vector<std::string> other_topics_;
-  /// The topics whose groups haven't got their offsets from any restore yet.
+  pending_offsets pending_;
+  /// The topics that still have pending offsets. Their origins say so, for the next run.
   std::set<std::string> unfinished_;
-  /// An earlier restore has written records.
-  bool is_repeated_ = false;
   bool takes_origins_ = true;
 };
 

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "backup/record_counts.hpp"
 #include "bytes/crc32c.hpp"
 
 namespace moldau::backup {
@@ -111,7 +112,7 @@ result<bool> has_record(worker& by, const saved_partition& saved, const record_m
   const auto holding = std::ranges::upper_bound(saved.pieces, wanted.at, {}, &piece::end);
   if (holding == saved.pieces.end()) return false;
   const auto content = by.store.read_piece(*holding);
-  if (!content && content.error().code == errc::not_found) return false;
+  if (!content && !is_store_outage(content.error())) return false;
   MOLDAU_TRY(content);
   wire::codec_context codecs;
   bool out = false;
@@ -177,6 +178,35 @@ result<bool> ends_as_same_table(worker& by, const present_partition& present, co
   return in_cluster == in_backup;
 }
 
+/// Whether the partition may come from an older backup with a hole, which this backup has filled.
+result<bool> may_have_hole(worker& by, const present_partition& present, const catalog& backup, older_backups& older) {
+  const saved_topic& topic = backup.topics.at(present.id.topic);
+  const saved_partition& saved = backup.partition(present.id);
+  MOLDAU_TRY_ASSIGN(const std::vector<catalog>* all, older.get(by.store));
+  return std::ranges::any_of(*all, [&](const catalog& one) {
+    if (!one.has_partition(present.id) || one.topics.at(present.id.topic).id != topic.id) return false;
+    const saved_partition& earlier = one.partition(present.id);
+    return !earlier.is_gapless && earlier.end > saved.start &&
+           (earlier.pieces.empty() || std::ranges::count(saved.pieces, earlier.pieces.back()) == 0);
+  });
+}
+
+result<void> check_for_holes(worker& by, const present_partition& present, const catalog& backup,
+                             older_backups& older) {
+  MOLDAU_TRY_ASSIGN(const bool is_suspect, may_have_hole(by, present, backup, older));
+  if (!is_suspect) return {};
+  const saved_partition& saved = backup.partition(present.id);
+  const offset start = std::max(present.start, saved.start);
+  if (start >= present.end) return {};
+  MOLDAU_TRY_ASSIGN(const std::uint64_t wanted, count_saved_records(by.store, saved, start, present.end));
+  MOLDAU_TRY_ASSIGN(const log_count found, count_log_records(by.cluster, present.id, start, present.end));
+  if (found.records >= wanted) return {};
+  return fail(
+      errc::topic_already_exists,
+      fmt::format("partition {} of '{}' lacks {} record(s) of the backup, below its end. Delete the topic first",
+                  present.id.partition.value(), present.id.topic, wanted - found.records));
+}
+
 }  // namespace
 
 result<void> check_continuable(worker& by, const present_partition& present, const catalog& backup,
@@ -196,7 +226,7 @@ result<void> check_continuable(worker& by, const present_partition& present, con
                             "leave it out with --exclude",
                             present.id.partition.value(), present.id.topic));
   }
-  if (!is_compacted) return {};
+  if (!is_compacted) return check_for_holes(by, present, backup, older);
   MOLDAU_TRY_ASSIGN(const bool is_same_table, ends_as_same_table(by, present, topic, saved));
   if (is_same_table) return {};
   return fail(errc::topic_already_exists,

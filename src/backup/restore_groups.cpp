@@ -51,10 +51,11 @@ struct offset_changes {
   std::map<topic_partition, client::committed_offset> unchanged;
   /// Counts the offsets that the group has moved itself.
   std::size_t kept = 0;
+  std::vector<std::string> moved_back;
 };
 
 result<offset_changes> plan_offset_changes(const surroundings& with, const catalog& backup, older_backups& older,
-                                           const std::string& name, const std::set<std::string>& unfinished) {
+                                           const std::string& name, const pending_offsets& pending) {
   const saved_group& group = backup.groups.at(name);
   offset_changes out{.wanted = plan_offsets(backup, group)};
   MOLDAU_TRY_ASSIGN(const auto present, read_present_offsets(with, name, group.is_share_group));
@@ -65,8 +66,10 @@ result<offset_changes> plan_offset_changes(const surroundings& with, const catal
       out.unchanged.insert(out.wanted.extract(found));
       continue;
     }
-    // A member that joined during a restore may have begun at the partition's end.
-    if (own > found->second.offset && unfinished.contains(at.topic)) continue;
+    if (own > found->second.offset && pending.contains(name, at)) {
+      out.moved_back.push_back(name_of(at));
+      continue;
+    }
     MOLDAU_TRY_ASSIGN(const bool is_restored, is_restored_offset(with, older, name, at, own));
     if (is_restored || own > backup.partition(at).end) continue;
     if (own < backup.partition(at).start) {
@@ -80,9 +83,9 @@ result<offset_changes> plan_offset_changes(const surroundings& with, const catal
 }
 
 result<void> restore_group(const surroundings& with, const catalog& backup, older_backups& older,
-                           const std::string& name, const std::set<std::string>& unfinished) {
+                           const std::string& name, const pending_offsets& pending) {
   const saved_group& group = backup.groups.at(name);
-  MOLDAU_TRY_ASSIGN(offset_changes changes, plan_offset_changes(with, backup, older, name, unfinished));
+  MOLDAU_TRY_ASSIGN(offset_changes changes, plan_offset_changes(with, backup, older, name, pending));
   auto& wanted = changes.wanted;
   if (changes.kept > 0) {
     with.note(fmt::format("the group '{}' keeps its own offsets in {} partition(s), which differ from the backup's",
@@ -105,6 +108,10 @@ result<void> restore_group(const surroundings& with, const catalog& backup, olde
   if (wanted.empty()) return {};
   MOLDAU_TRY(with.wait_for_all(group.is_share_group ? with.admin.alter_share_group_offsets(name, std::move(starts))
                                                     : with.admin.alter_group_offsets(name, std::move(wanted))));
+  if (!changes.moved_back.empty()) {
+    with.note(fmt::format("the group '{}' is moved back in {}, where it may have skipped restored records", name,
+                          join_some(changes.moved_back)));
+  }
   if (!at_start.empty()) {
     with.note(fmt::format("the group '{}' begins at the start of {}, where it had no offset or a deleted one", name,
                           join_some(at_start)));
@@ -123,14 +130,59 @@ std::map<topic_partition, client::committed_offset> plan_offsets(const catalog& 
   return out;
 }
 
+bool pending_offsets::contains(const std::string& group, const topic_partition& at) const {
+  return topics.contains(at.topic) || (missing.contains(group) && missing.at(group).contains(at));
+}
+
+std::set<std::string> pending_offsets::all_topics() const {
+  std::set<std::string> out = topics;
+  for (const auto& [group, partitions] : missing) {
+    for (const topic_partition& at : partitions) out.insert(at.topic);
+  }
+  return out;
+}
+
+result<void> find_missing_offsets(const surroundings& with, const catalog& backup, pending_offsets& into) {
+  for (const auto& [name, group] : backup.groups) {
+    if (std::ranges::includes(into.topics, group.topics)) continue;
+    const auto present = read_present_offsets(with, name, group.is_share_group);
+    // `restore_offsets` reports a refusal, as of a group of another type.
+    if (!present && present.error().retriable()) return std::unexpected(present.error());
+    for (const auto& [at, position] : plan_offsets(backup, group)) {
+      if (present && !present->contains(at)) into.missing[name].insert(at);
+    }
+  }
+  return {};
+}
+
+result<void> note_extra_offsets(const surroundings& with, const catalog& backup) {
+  MOLDAU_TRY_ASSIGN(const auto listed, with.time.wait(with.admin.list_groups()));
+  for (const client::listed_group& one : listed) {
+    const auto present = read_present_offsets(with, one.id, one.protocol_type == "share");
+    if (!present && present.error().retriable()) return std::unexpected(present.error());
+    if (!present) continue;
+    const auto saved = backup.groups.find(one.id);
+    std::vector<std::string> extra;
+    for (const auto& [at, position] : *present) {
+      if (backup.topics.contains(at.topic) &&
+          (saved == backup.groups.end() || !saved->second.topics.contains(at.topic)))
+        extra.push_back(name_of(at));
+    }
+    if (!extra.empty())
+      with.note(fmt::format("the group '{}' keeps its offsets in {}, although the backup lacks them", one.id,
+                            join_some(extra)));
+  }
+  return {};
+}
+
 result<void> check_group_members(const surroundings& with, const catalog& backup, older_backups& older,
-                                 const std::set<std::string>& unfinished) {
+                                 const pending_offsets& pending) {
   if (backup.groups.empty()) return {};
   MOLDAU_TRY_ASSIGN(const auto listed, with.time.wait(with.admin.list_groups()));
   std::vector<std::string> running;
   for (const client::listed_group& one : listed) {
     if (!backup.groups.contains(one.id) || one.state == "Empty" || one.state == "Dead") continue;
-    MOLDAU_TRY_ASSIGN(const offset_changes changes, plan_offset_changes(with, backup, older, one.id, unfinished));
+    MOLDAU_TRY_ASSIGN(const offset_changes changes, plan_offset_changes(with, backup, older, one.id, pending));
     if (!changes.wanted.empty()) running.push_back(fmt::format("'{}'", one.id));
   }
   if (running.empty()) return {};
@@ -141,12 +193,12 @@ result<void> check_group_members(const surroundings& with, const catalog& backup
 }
 
 result<void> restore_offsets(const surroundings& with, const catalog& backup, older_backups& older,
-                             std::set<std::string>& unfinished) {
+                             const pending_offsets& pending, std::set<std::string>& unfinished) {
   errc code = errc::none;
   std::vector<std::string> failures;
   std::set<std::string> left;
   for (const auto& [name, group] : backup.groups) {
-    const auto done = restore_group(with, backup, older, name, unfinished);
+    const auto done = restore_group(with, backup, older, name, pending);
     if (done) continue;
     left.insert(group.topics.begin(), group.topics.end());
     code = done.error().code;

@@ -79,8 +79,11 @@ result<void> restore_topic_settings(const surroundings& with, const catalog& bac
   std::vector<client::config_change> changes;
   for (const client::config_entry& one : present) {
     const auto value = wanted.find(one.name);
-    if (value != wanted.end() && one.value != value->second)
-      changes.push_back({.name = one.name, .value = value->second});
+    if (value == wanted.end() || one.value == value->second) continue;
+    changes.push_back({.name = one.name, .value = value->second});
+    if (one.source == client::config_source::topic)
+      with.note(fmt::format("'{}' gets the backup's {}={} in place of {}", topic, one.name, value->second,
+                            one.value.value_or("?")));
   }
   if (!changes.empty()) MOLDAU_TRY(alter_topic_settings(with, topic, std::move(changes)));
   for (const client::config_entry& one : present) {
@@ -90,6 +93,27 @@ result<void> restore_topic_settings(const surroundings& with, const catalog& bac
       MOLDAU_TRY(remove_or_name_setting(with, older, topic, one));
   }
   note_expired_records(with, topic, saved, std::move(wanted));
+  return {};
+}
+
+result<void> note_other_defaults(const surroundings& with, const catalog& backup) {
+  if (backup.topic_defaults.empty() || backup.topics.empty()) return {};
+  std::vector<client::config_resource> resources;
+  for (const auto& [name, topic] : backup.topics) resources.push_back({.name = name});
+  MOLDAU_TRY_ASSIGN(const auto described, with.wait_for_all(with.admin.describe_configs(std::move(resources))));
+  std::map<std::string, std::string> differing;
+  for (const auto& [resource, entries] : described) {
+    for (const client::config_entry& one : *entries) {
+      const auto saved = backup.topic_defaults.find(one.name);
+      if (one.source != client::config_source::topic && one.value && saved != backup.topic_defaults.end() &&
+          one.value != saved->second)
+        differing[one.name] = *one.value;
+    }
+  }
+  for (const auto& [name, value] : differing) {
+    with.note(fmt::format("topics inherit {}={} here, and had {} at the source; --config sets it", name, value,
+                          backup.topic_defaults.at(name)));
+  }
   return {};
 }
 

@@ -14,6 +14,9 @@ namespace moldau::backup {
 [[nodiscard]] result<void> restore_topic_settings(const surroundings& with, const catalog& backup,
                                                   const std::string& topic, older_backups& older);
 
+/// Names the settings that the backup's topics inherit with another value than at their source.
+[[nodiscard]] result<void> note_other_defaults(const surroundings& with, const catalog& backup);
+
 [[nodiscard]] result<std::optional<config::topic_origin>> read_origin(const surroundings& with,
                                                                       const std::string& topic);
 /// Returns false if the controller is of a release without that property.

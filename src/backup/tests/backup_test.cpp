@@ -18,6 +18,8 @@ TEST(BackupCatalog, KeepsAnyBytesAndRefusesDamage) {
                                                                              .metadata = std::string("\0\xc3", 2)};
   written.groups.begin()->second.topics = {"orders"};
   written.topics["orders"].partitions[0].last_batch = {.base = offset(3), .end = offset(5), .crc = UINT32_MAX};
+  written.topics["orders"].partitions[0].is_gapless = true;
+  written.topic_defaults = {{"segment.ms", "5"}};
   written.excluded = {"tmp-.*"};
   written.group_settings["qu\xffue"] = {{"share.isolation.level", "read_committed"}};
   written.quotas[{{"user", "zoë"}, {"client-id", std::nullopt}}] = {{"producer_byte_rate", 0x1p63}, {"other", 0.1}};

@@ -170,9 +170,11 @@ int print_backup(const context& in, std::string_view verb, const backup::catalog
 int backup_create(const context& in, const backup_arguments& told) {
   backup_session session;
   const auto made = session.run(in, told, true, [&](const backup::surroundings& with) {
-    return backup::create_backup(
-        with,
-        {.topics = told.topics, .excluded = told.excluded, .is_full = told.is_full, .has_acls = !told.leaves_acls_out});
+    return backup::create_backup(with, {.topics = told.topics,
+                                        .excluded = told.excluded,
+                                        .is_full = told.is_full,
+                                        .has_acls = !told.leaves_acls_out,
+                                        .verifies = !told.skips_verification});
   });
   return made ? print_backup(in, "created", *made, session.copied_bytes()) : report(made.error(), "no backup was made");
 }
@@ -235,7 +237,7 @@ int backup_verify(const context& in, const backup_arguments& told) {
       const auto read = store->read_piece(pieces[i]);
       if (read) continue;
       // A store that is down would fail for each one, slowly.
-      if (read.error().retriable() && read.error().code != errc::corrupt_message) return report(read.error());
+      if (backup::is_store_outage(read.error())) return report(read.error());
       io::note(printable(read.error().message));
       ++failures;
     }
@@ -243,7 +245,7 @@ int backup_verify(const context& in, const backup_arguments& told) {
   if (failures == 0) return print_backup(in, "verified", *found, std::nullopt);
   return report(
       {errc::corrupt_message,
-       fmt::format("{} of the backup {} can't be read. 'moldau backup create --full' makes one that doesn't need them",
+       fmt::format("{} of the backup {} can't be read. 'moldau backup create' makes one that doesn't need them",
                    counted(failures, "object", "objects"), found->id)});
 }
 

@@ -23,6 +23,7 @@ struct backup_arguments {
   std::int16_t replication_factor = 0;
   std::size_t keep = 0;
   bool is_full = false;
+  bool skips_verification = false;
   bool leaves_acls_out = false;
 };
 

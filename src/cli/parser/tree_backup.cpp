@@ -23,6 +23,7 @@ void tree::add_backup() {
   repeated(create.add_option("-t,--topic", told->topics, "A topic to back up; by default all"));
   repeated(create.add_option("--exclude", told->excluded, "Leave out topics that match this regular expression"));
   create.add_flag("--full", told->is_full, "Copy all records again");
+  create.add_flag("--no-verify", told->skips_verification, "Share the last backup's records without reading them");
   create.add_flag("--no-acls", told->leaves_acls_out, "Leave the ACLs out");
   add_command(folder, "list", "List the backups", backup_list);
   add_command(folder, "verify", "Read a whole backup, and compare its checksums", backup_verify)

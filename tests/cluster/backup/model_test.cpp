@@ -10,7 +10,7 @@
 #include "broker/shard.hpp"
 #include "metadata/image.hpp"
 #include "testing/sim/seeds.hpp"
-#include "tests/cluster/backup/rig.hpp"
+#include "tests/cluster/backup/restore_operator.hpp"
 
 namespace moldau::backup {
 namespace {
@@ -47,15 +47,20 @@ std::map<std::string, std::string> table_of(const record_map& records) {
 
 class backup_model {
  public:
-  explicit backup_model(testing::sim::simulator& world) : rig_(world, 3), random_(world.random()) {
+  explicit backup_model(testing::sim::simulator& world)
+      : rig_(world, 3, authorizer_properties, authorizer_properties), random_(world.random()) {
     for (const char* name : {"orders", "scratch", "table-a", "table-b"}) create(name);
   }
 
   void run_day() {
+    change_acls_and_settings();
     for (int i = 0; i < 20; ++i) work();
     const model_topics before = topics_;
     const catalog made = back_up_during_work();
-    restore(made);
+    operator_.restore(made);
+    if (random_.chance(0.3)) operator_.damage_piece(made);
+    EXPECT_EQ(rig_.target->acls(), acls_);
+    EXPECT_EQ(rig_.target->setting("orders", "flush.ms"), rig_.source->setting("orders", "flush.ms"));
     for (const auto& [id, topic] : before) {
       if (!topics_.at(id).is_deleted) EXPECT_TRUE(made.topics.contains(topic.name)) << topic.name;
     }
@@ -99,23 +104,18 @@ class backup_model {
     return must(std::move(made));
   }
 
-  void restore(const catalog& made) {
-    // The guide says to delete a topic that was re-created, or one whose deleted keys could come back.
-    for (const auto& [name, topic] : made.topics) {
-      if (std::exchange(restored_.try_emplace(name, topic.id).first->second, topic.id) != topic.id)
-        delete_restored(name);
+  /// Grants or revokes a right, and sets or removes a setting.
+  void change_acls_and_settings() {
+    const client::acl_binding acl = read_acl(fmt::format("user-{}", random_.below(2)), "orders");
+    if (acls_.erase(acl) > 0) {
+      rig_.source->remove_acl(acl);
+    } else {
+      rig_.source->add_acls({*acls_.insert(acl).first});
     }
-    auto done = rig_.restore();
-    for (const auto& [name, topic] : made.topics) {
-      if (done || !done.error().message.contains("'" + name + "' is compacted otherwise")) continue;
-      EXPECT_LT(std::stoll(topic.retention.at("delete.retention.ms")), 60'000);
-      delete_restored(name);
-      done = rig_.restore();
-    }
-    must(std::move(done));
+    client::config_change change{.name = "flush.ms", .value = std::to_string(random_.between(1000, 9000))};
+    if (random_.chance(0.5)) change = {"flush.ms", client::config_change::operation::remove};
+    rig_.source->all(rig_.source->admin().alter_configs({{{.name = "orders"}, {change}}}));
   }
-
-  void delete_restored(const std::string& name) { rig_.target->all(rig_.target->admin().delete_topics({name})); }
 
   void check_records(const topic_partition& at, bool is_compacted, const model_partition& earliest,
                      const model_partition& latest) {
@@ -250,7 +250,8 @@ class backup_model {
   /// Also the deleted ones.
   model_topics topics_;
   std::map<std::string, topic_id> live_;
-  std::map<std::string, topic_id> restored_;
+  std::set<client::acl_binding> acls_;
+  restore_operator operator_{rig_};
   int values_ = 0;
 };
 

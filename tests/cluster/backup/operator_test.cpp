@@ -5,6 +5,7 @@
 #include <chrono>
 #include <optional>
 #include <string>
+#include <tuple>
 
 #include "moldau/client/consumer.hpp"
 #include "tests/cluster/backup/rig.hpp"
@@ -170,6 +171,105 @@ TEST_F(OperatorSteps, ATopicIsRestoredUnderAnotherNameOrWithItsOwnSettings) {
   EXPECT_EQ(target().read({"yesterday", partition_id(0)}), source().read(orders));
   EXPECT_TRUE(target().ancestors_of("yesterday").empty());
   EXPECT_EQ(target().offsets_of("billing").size(), 1U);
+}
+
+TEST_F(OperatorSteps, ARepeatedRestoreUnderAnotherNameRecognisesRecordsThatTheSourceHasDeleted) {
+  start();
+  for (const int first : {0, 3, 7}) {
+    source().write(orders, {{"c", "3"}, {"d", "4"}});
+    source().all(source().admin().delete_records({{orders, offset(first)}}));
+    must(sites->back_up());
+    must(sites->restore({.topics = {"orders"}, .settings = {{"orders:retention.ms", "-1"}}, .new_name = "copy"}));
+    EXPECT_EQ(target().read({"copy", partition_id(0)}), source().read(orders));
+  }
+  EXPECT_EQ(target().setting("copy", "retention.ms"), "-1");
+}
+
+TEST_F(OperatorSteps, ABackupCopiesAPartitionAnewIfAnEarlierPieceIsDamaged) {
+  start();
+  const std::string key = must(sites->back_up()).pieces().at(0).key;
+  sites->objects.at(key).writable().back() ^= std::byte{1};
+  EXPECT_EQ(must(sites->back_up({.verifies = false})).pieces().at(0).key, key);
+  must(sites->back_up());
+  EXPECT_TRUE(sites->has_noted("is damaged"));
+  must(sites->restore());
+  EXPECT_EQ(target().read(orders), source().read(orders));
+}
+
+TEST_F(OperatorSteps, ARepeatedRestoreNamesOtherOffsetsDefaultsAndRules) {
+  start("compression.type=gzip\n", "moldau.topic.rules.partitions.max=4\n");
+  source().commit("audit", orders, 1);
+  must(sites->back_up());
+  must(sites->restore({.settings = {{"retention.ms", "-1"}}}));
+  source().all(source().admin().delete_groups({"audit"}));
+  back_up_and_restore();
+  EXPECT_THAT(sites->notes,
+              UnorderedElementsAre(HasSubstr("'audit' keeps its offsets in orders-0"), HasSubstr("in place of -1"),
+                                   HasSubstr("compression.type=producer here, and had gzip"),
+                                   HasSubstr("partitions.max=4 stays")));
+}
+
+class OperatorRights : public OperatorSteps {
+ protected:
+  /// The target's user may do everything unless an ACL says otherwise.
+  void SetUp() override {
+    start({}, "super.users=User:root\nallow.everyone.if.no.acl.found=true\n");
+    source().all(source().admin().delete_records({{orders, offset(1)}}));
+    source().all(source().admin().alter_client_quotas({{{{"user", "shop"}}, {{"producer_byte_rate", 1000}}}}));
+    source().all(source().admin().alter_configs(
+        {{{client::resource_type::group, "billing"}, {{.name = "consumer.session.timeout.ms", .value = "50000"}}}}));
+  }
+  static client::acl_binding own_acl(client::acl_resource resource, const std::string& name,
+                                     client::acl_operation operation = client::acl_operation::all) {
+    const bool is_grant = operation == client::acl_operation::all;
+    return {.resource = resource,
+            .name = name,
+            .principal = "User:ANONYMOUS",
+            .operation = operation,
+            .permission = is_grant ? client::acl_permission::allow : client::acl_permission::deny};
+  }
+  void expect_refusal(const std::string& words) {
+    const auto done = sites->restore();
+    ASSERT_FALSE(done) << words;
+    EXPECT_THAT(done.error().message, HasSubstr(words));
+    EXPECT_FALSE(must(sites->time.wait(target().admin().describe_topics({"orders"}))).at("orders"));
+  }
+};
+
+TEST_F(OperatorRights, EachMissingRightStopsARestoreBeforeItsFirstWrite) {
+  using client::acl_operation;
+  using client::acl_resource;
+  source().add_acls({read_acl("shop", "payments")});
+  must(sites->back_up());
+  const std::map<acl_resource, std::string> names{
+      {acl_resource::topic, "orders"}, {acl_resource::group, "billing"}, {acl_resource::cluster, "kafka-cluster"}};
+  for (const auto& [resource, name] : names) target().add_acls({own_acl(resource, name)});
+  const std::tuple<acl_resource, acl_operation, std::string> rights[] = {
+      {acl_resource::topic, acl_operation::write, "Write on the topic 'orders'"},
+      {acl_resource::topic, acl_operation::read, "Read on the topic"},
+      {acl_resource::topic, acl_operation::remove, "Delete on the topic"},
+      {acl_resource::topic, acl_operation::alter_configs, "AlterConfigs on the topic"},
+      {acl_resource::group, acl_operation::read, "Read on the group 'billing'"},
+      {acl_resource::group, acl_operation::alter_configs, "AlterConfigs on the group"},
+      {acl_resource::cluster, acl_operation::alter_configs, "AlterConfigs on the cluster"}};
+  for (const auto& [resource, operation, words] : rights) {
+    const client::acl_binding denial = own_acl(resource, names.at(resource), operation);
+    target().add_acls({denial});
+    expect_refusal(words);
+    target().remove_acl(denial);
+    EXPECT_EQ(target().acls().size(), names.size());
+  }
+  must(sites->restore());
+}
+
+TEST_F(OperatorRights, TheBackupsAclsMayTakeRightsAwayOrGiveThem) {
+  source().add_acls({read_acl("shop", "orders")});
+  must(sites->back_up());
+  expect_refusal("only the ACLs are restored");
+  target().add_acls({own_acl(client::acl_resource::cluster, "kafka-cluster")});
+  source().add_acls({own_acl(client::acl_resource::topic, "orders")});
+  back_up_and_restore();
+  EXPECT_EQ(target().read(orders), source().read(orders));
 }
 
 /// The parameter is the number of records that the older metadata knows of.

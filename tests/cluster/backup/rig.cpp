@@ -239,13 +239,13 @@ bool rig::has_noted(std::string_view part) const {
   return std::ranges::any_of(notes, [&](const std::string& line) { return line.contains(part); });
 }
 
-result<catalog> rig::run_tool(cluster_client& against, const timing& waits,
+result<catalog> rig::run_tool(cluster_client& against, const timing& waits, const timing& batch_waits,
                               const std::function<result<catalog>(const surroundings&)>& action) {
   notes.clear();
   copied_bytes = 0;
   archive store = open_archive();
   client::admin admin = must(client::admin::make(against.options()));
-  batch_client batches(against.options(), waits);
+  batch_client batches(against.options(), batch_waits);
   worker only{store, batches};
   return action({.admin = admin,
                  .store = store,
@@ -268,13 +268,18 @@ result<catalog> rig::back_up(create_options options) {
     world.run_until(holds);
     if (meanwhile) meanwhile();
   };
-  return run_tool(*source, waits, [&](const surroundings& with) { return create_backup(with, options); });
+  return run_tool(*source, waits, waits, [&](const surroundings& with) { return create_backup(with, options); });
 }
 
 result<catalog> rig::restore(const restore_options& options) {
   restore_options for_one_broker = options;
   for_one_broker.replication_factor = 1;
-  return run_tool(*target, time, [&](const surroundings& with) { return restore_backup(with, for_one_broker); });
+  timing waits = time;
+  waits.simulate_until = [this](const std::function<bool()>& holds) {
+    world.run_until(holds);
+    if (during_restore) during_restore();
+  };
+  return run_tool(*target, waits, time, [&](const surroundings& with) { return restore_backup(with, for_one_broker); });
 }
 
 }  // namespace moldau::backup

@@ -123,12 +123,14 @@ class rig {
   std::function<result<void>(const object_store::request&)> on_store_request;
   /// Called before and after each wait of a backup for the cluster.
   std::function<void()> meanwhile;
+  /// Called after each wait of a restore for an admin request. It may throw, as if the tool were killed.
+  std::function<void()> during_restore;
   /// Of the last backup or restore.
   std::vector<std::string> notes;
   std::uint64_t copied_bytes = 0;
 
  private:
-  result<catalog> run_tool(cluster_client& against, const timing& waits,
+  result<catalog> run_tool(cluster_client& against, const timing& waits, const timing& batch_waits,
                            const std::function<result<catalog>(const surroundings&)>& action);
 };
 

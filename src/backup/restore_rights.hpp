@@ -1,0 +1,17 @@
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "backup/workers.hpp"
+
+namespace moldau::backup {
+
+/// The rights that a restore of `backup` needs and the user lacks, as in "Write on the topic 'orders'". The right to
+/// create topics and partitions isn't among them, because those requests can be validated.
+[[nodiscard]] result<std::vector<std::string>> find_missing_rights(const surroundings& with, const catalog& backup);
+
+/// Whether the backup has a new ACL that grants something to an administrator of the cluster, who may be this user.
+[[nodiscard]] result<bool> may_grant_rights(const surroundings& with, const catalog& backup);
+
+}  // namespace moldau::backup
