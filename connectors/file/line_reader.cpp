@@ -58,12 +58,15 @@ std::optional<csv_row> line_reader::next_last_row(const csv_reader& csv, std::si
   using remainder = line_splitter::remainder;
   auto row = csv.next(splitter_, chunk_, from, remainder::flush);
   if (!row || (row->problem.empty() && !row->value.is_null())) return row;
-  std::size_t last_line = from;
-  while (const auto line = splitter_.next(chunk_, last_line, remainder::wait)) last_line += line->size_bytes;
-  // An open quote may also be a stray one. It mustn't hold back all later rows if bad ones are to be skipped.
-  const bool ends_inside_line = splitter_.next(chunk_, last_line, remainder::flush).has_value();
-  if (last_line > from && (!ends_inside_line || csv_options_->skips_bad_rows)) return row;
-  if (!row->problem.empty()) warn_of_held_line(position, row->problem);
+  if (row->problem.empty()) return std::nullopt;
+  // An open quote may also be a stray one. It mustn't hold back valid rows if bad ones are to be skipped.
+  for (std::size_t at = from + row->size_bytes; csv_options_->skips_bad_rows;) {
+    const auto later = csv.next(splitter_, chunk_, at, remainder::wait);
+    if (!later) break;
+    if (!later->value.is_null()) return row;
+    at += later->size_bytes;
+  }
+  warn_of_held_line(position, row->problem);
   return std::nullopt;
 }
 

@@ -449,12 +449,44 @@ TEST_F(FileConnector, AHalfWrittenJsonLineWaitsForItsRest) {
   EXPECT_THAT(worker_.lines, testing::Contains(testing::HasSubstr("waiting for the rest of the line after byte 9")));
 }
 
+TEST_F(FileConnector, ACsvFileThatPausesInsideQuotesWaitsForTheirEnd) {
+  int files = 0;
+  for (const char* errors : {"fail", "skip"}) {
+    for (const std::string before : {"", "0,x\n"}) {
+      const std::string cell = "\"a\n\nb \"\"c\"\"\r\nd";
+      for (std::size_t cut = 1; cut <= cell.size(); ++cut) {
+        // After the first of two quotes, the row looks complete.
+        if (std::ranges::count(cell.substr(0, cut), '"') % 2 == 0) continue;
+        const std::string name = std::to_string(++files) + ".csv";
+        write(name, "id,note\n" + before + "1," + cell.substr(0, cut));
+        start({{"file", (folder_ / name).string()},
+               {"format", "csv"},
+               {"csv.errors", errors},
+               {"last.line.wait.ms", "0"}});
+        std::string got = read();
+        write(name, cell.substr(cut) + "\"\n2,y\n");
+        got += read();
+        EXPECT_EQ(got, std::string(before.empty() ? "" : "Struct{id=0,note=x}|") +
+                           "Struct{id=1,note=a\n\nb \"c\"\r\nd}|Struct{id=2,note=y}|")
+            << errors << cut;
+      }
+    }
+  }
+}
+
+TEST_F(FileConnector, AStrayQuoteIsReportedAndHoldsNoRowsBackIfItMayBeSkipped) {
+  write("app.log", "id,note\n0,w\n1,\"x\n2,y\n");
+  start({{"format", "csv"}, {"last.line.wait.ms", "0"}});
+  EXPECT_EQ(read(), "Struct{id=0,note=w}|");
+  EXPECT_THAT(worker_.lines, testing::Contains(testing::HasSubstr("has a quote that isn't closed")));
+  start({{"csv.errors", "skip"}});
+  EXPECT_EQ(read(), "Struct{id=2,note=y}|");
+}
+
 TEST_F(FileConnector, ACsvFileThatPausesAfterAnyByteEndsWithItsWholeRows) {
   const std::string content = "id,note\r\n1,Ada\r\n2,\"two\nlines\"\r\n3,J\u00f6\r\n";
   for (std::size_t cut = 1; cut < content.size(); ++cut) {
     const std::string name = std::to_string(cut) + ".csv";
-    // A pause just after a line end inside quotes looks like a quote that is never closed.
-    if (content.substr(0, cut).ends_with("two\n")) continue;
     write(name, content.substr(0, cut));
     start({{"file", (folder_ / name).string()}, {"format", "csv"}, {"last.line.wait.ms", "0"}});
     std::string got = read();
