@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import time
 
 from testbed.cases import WithBroker
 from testbed.raw_client import RawClient
@@ -166,6 +167,17 @@ class Queues(WithBroker):
         self.ok("acl", "add", "ANONYMOUS", "--operation", "Describe", "-g", f"moldau-redrive-{self.name}")
         self.assertIn("allowed", self.fails(1, "group", "redrive", self.name, "--execute").err)
         self.assertEqual(self.new_jobs(), [])
+
+    def test_gives_up_after_the_timeout_and_loses_no_job(self):
+        self.reject_three_jobs()
+        # The first write puts this client far above its quota, so the broker doesn't read its next one for minutes.
+        self.ok("quota", "set", "--client-id", self.name, "producer_byte_rate=1")
+        words = ("-X", f"client.id={self.name}", "--timeout", 2000, "group", "redrive", self.name, "--execute")
+        started = time.monotonic()
+        self.assertRegex(self.fails(1, *words).err, "(?i)timed? ?out|within")
+        # The producer's own timeouts are 60 and 120 seconds.
+        self.assertLess(time.monotonic() - started, 55)
+        self.assertEqual(self.redrive("--execute"), 3)
 
     def test_keeps_its_locks_while_the_pipe_is_full(self):
         self.configure("share.record.lock.duration.ms=2000")
