@@ -3,6 +3,7 @@
 #include "catalog.hpp"
 #include "chunks.hpp"
 #include "logged_tables.hpp"
+#include "migration_watcher.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "server_log.hpp"
 #include "source_info.hpp"
@@ -14,7 +15,8 @@ namespace {
 
 class log_reader final : public change_reader, private change_position {
  public:
-  log_reader(const capture_setup& setup, const binlog_options& options, const session& server, binlog_offset from)
+  log_reader(const capture_setup& setup, const binlog_options& options, const session& server, binlog_offset from,
+             migration_watcher migrations)
       : setup_(setup),
         options_(options),
         server_(server.server()),
@@ -26,7 +28,8 @@ class log_reader final : public change_reader, private change_position {
         resumed_(std::move(from)),
         source_(setup, options),
         schema_changes_(source_),
-        chunks_(setup, options, server_identity_, text_, log_) {}
+        chunks_(setup, options, server_identity_, text_, log_),
+        migrations_(std::move(migrations)) {}
 
   result<void> read(record_writer& to) override {
     using step = transaction_reader::step;
@@ -209,10 +212,7 @@ class log_reader final : public change_reader, private change_position {
         break;
     }
     tables_.forget(table);
-    if (is_captured && parsed.moves_rows) {
-      setup_.warn("The statement at " + current_place() + " may add rows to table " + table.text() +
-                  " or remove some. The server doesn't log those rows, so they get no records");
-    }
+    if (is_captured && already_sent() != change_step::complete) migrations_.observe(parsed, table, to);
     const bool is_new = parsed.kind == statement_kind::create_table;
     return write_schema_change({table, text,
                                 is_new                                      ? "CREATE"
@@ -248,6 +248,7 @@ class log_reader final : public change_reader, private change_position {
   source_info source_;
   schema_change_writer schema_changes_;
   table_chunks chunks_;
+  migration_watcher migrations_;
 
   bool is_in_transaction_ = false;
   /// Made for the transaction's first record.
@@ -267,7 +268,7 @@ class log_reader final : public change_reader, private change_position {
 }  // namespace
 
 result<std::unique_ptr<change_reader>> open_log_reader(const capture_setup& setup, const binlog_options& options,
-                                                       const value& offset) {
+                                                       const value& offset, record_writer& to) {
   MOLDAU_TRY_ASSIGN(session server, session::open(options.with_timeout(stream_timeout_ms)));
   MOLDAU_TRY(check_log_settings(server, setup));
   MOLDAU_TRY_ASSIGN(binlog_offset from, locate_offset(offset, server, options));
@@ -288,7 +289,7 @@ result<std::unique_ptr<change_reader>> open_log_reader(const capture_setup& setu
     setup.warn("signal.data.collection: there is no table " + setup.options.signal_table);
   }
   setup.context.log(severity::info, "Reading the binary log from " + from.position.text());
-  return std::make_unique<log_reader>(setup, options, server, std::move(from));
+  return std::make_unique<log_reader>(setup, options, server, std::move(from), migration_watcher(setup, offset, to));
 }
 
 }  // namespace moldau::connectors::cdc::mysql

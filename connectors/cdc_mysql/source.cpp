@@ -27,7 +27,7 @@ result<capture_task::reader_pointer> binlog_task::open_snapshot(const value& off
 }
 
 result<capture_task::reader_pointer> binlog_task::open_stream(const value& offset) {
-  return open_log_reader(setup(), binlog_, offset);
+  return open_log_reader(setup(), binlog_, offset, writer());
 }
 
 }  // namespace moldau::connectors::cdc::mysql

@@ -130,12 +130,81 @@ statement classify_xa(sql_tokens& in) {
   return {};
 }
 
+/// Takes the rest of a list's item, and leaves the comma or parenthesis that ends it. Returns whether the item, as a
+/// column's definition, gives existing rows another value than NULL.
+bool take_list_item(sql_tokens& in) {
+  // A TIMESTAMP without NULL may get the current time, depending on explicit_defaults_for_timestamp.
+  bool is_implicitly_filled = in.is_at({"TIMESTAMP"});
+  bool is_filled = false;
+  for (int depth = 0; !in.at_end() && (depth > 0 || !in.is_at({",", ")"}));) {
+    if (depth == 0 && in.accept({"DEFAULT"})) {
+      is_filled = is_filled || !in.is_at({"NULL"});
+      continue;
+    }
+    if (depth == 0 && in.is_at({"NULL"})) is_implicitly_filled = false;
+    if (depth == 0 && in.is_at({"NOT", "AUTO_INCREMENT", "SERIAL", "AS", "KEY"})) is_filled = true;
+    if (in.is_at({"(", ")"})) depth += in.is_at({"("}) ? 1 : -1;
+    in.take();
+  }
+  return is_filled || is_implicitly_filled;
+}
+
+/// Follows ADD or DROP. Takes the words before a column's name; false if the clause is about something else.
+bool accept_column_clause(sql_tokens& in) {
+  if (in.is_at(
+          {"INDEX", "KEY", "CONSTRAINT", "PRIMARY", "UNIQUE", "FULLTEXT", "SPATIAL", "FOREIGN", "CHECK", "PARTITION"}))
+    return false;
+  in.skip_all({"COLUMN", "IF", "NOT", "EXISTS"});
+  return true;
+}
+
+void read_added_columns(sql_tokens& in, statement& out) {
+  const bool is_list = in.accept({"("});
+  do {
+    if (!accept_column_clause(in)) {
+      take_list_item(in);
+      continue;
+    }
+    const std::string& name = out.added_columns.emplace_back(in.take());
+    if (take_list_item(in)) out.value_change = "has got the column " + name + " with a default";
+  } while (is_list && in.accept({","}));
+}
+
+/// Reads the clauses of an ALTER TABLE for their effects on columns.
+void read_column_changes(sql_tokens in, statement& out) {
+  if (in.accept({"WAIT"})) in.take();
+  in.accept({"NOWAIT"});
+  while (!in.at_end()) {
+    const bool renames = in.accept({"CHANGE"}) || (in.accept({"RENAME"}) && in.is_at({"COLUMN"}));
+    if (renames || in.accept({"MODIFY"})) {
+      in.skip_all({"COLUMN", "IF", "EXISTS"});
+      const std::string name = in.take();
+      out.value_change = "has had its column " + name + " redefined";
+      if (renames) {
+        in.accept({"TO"});
+        out.removed_columns.push_back(name);
+        out.added_columns.push_back(in.take());
+      }
+    } else if (in.accept({"ADD"})) {
+      if (accept_column_clause(in)) read_added_columns(in, out);
+    } else if (in.accept({"DROP"})) {
+      if (accept_column_clause(in)) out.removed_columns.push_back(in.take());
+    } else if (in.accept({"CONVERT"}) && in.is_at({"TO"})) {
+      out.value_change = "was converted to another character set";
+    }
+    take_list_item(in);
+    in.take();
+  }
+}
+
 void read_alterations(sql_tokens& in, statement& out) {
+  read_column_changes(in, out);
   while (!in.at_end()) {
     if (in.accept({"RENAME"})) {
       if (in.is_at({"COLUMN", "INDEX", "KEY"})) continue;
       in.accept({"TO", "AS"});
       out.tables.front() = in.take_table();
+      out.renames_tables = true;
     } else if (in.accept({"DROP", "TRUNCATE", "EXCHANGE", "IMPORT", "DISCARD", "CONVERT"})) {
       out.moves_rows |= in.is_at({"PARTITION", "TABLESPACE", "TABLE"});
     } else if (in.accept({"TABLE"})) {
@@ -148,7 +217,10 @@ void read_alterations(sql_tokens& in, statement& out) {
 
 /// Follows CREATE, ALTER or DROP; `kind` is the result if a table is meant.
 statement classify_definition(statement_kind kind, sql_tokens& in, const query_event& query) {
-  in.skip_all({"OR", "REPLACE", "ONLINE", "OFFLINE", "IGNORE", "UNIQUE", "FULLTEXT", "SPATIAL", "VECTOR"});
+  in.skip_all({"OR", "REPLACE", "ONLINE", "OFFLINE"});
+  // ALTER IGNORE deletes the rows that violate a new unique key.
+  const bool ignores_errors = in.accept({"IGNORE"});
+  in.skip_all({"UNIQUE", "FULLTEXT", "SPATIAL", "VECTOR"});
   if (in.accept({"DATABASE", "SCHEMA"})) {
     in.skip_all({"IF", "NOT", "EXISTS"});
     const bool is_unnamed = in.is_at({"DEFAULT", "CHARACTER", "COLLATE"});
@@ -159,7 +231,7 @@ statement classify_definition(statement_kind kind, sql_tokens& in, const query_e
   }
   if (!in.accept({"TABLE", "TABLES"})) return {};
   in.skip_all({"IF", "NOT", "EXISTS"});
-  statement out{.kind = kind, .tables = {in.take_table()}};
+  statement out{.kind = kind, .tables = {in.take_table()}, .moves_rows = ignores_errors};
   while (kind == statement_kind::drop_table && in.accept({","})) out.tables.push_back(in.take_table());
   if (kind == statement_kind::alter_table) read_alterations(in, out);
   // With binlog_format=ROW the server logs CREATE TABLE ... SELECT as a plain CREATE TABLE and rows.
@@ -206,7 +278,7 @@ statement classify_statement(const query_event& query) {
   }
   if (in.accept({"RENAME"})) {
     if (!in.accept({"TABLE", "TABLES"})) return {};
-    statement out{.kind = alter_table};
+    statement out{.kind = alter_table, .renames_tables = true};
     while (in.skip_past({"TO"})) out.tables.push_back(in.take_table());
     return out;
   }

@@ -40,6 +40,13 @@ struct statement {
   std::string name = {};
   /// An ALTER TABLE that adds or removes rows without logging them, such as DROP PARTITION.
   bool moves_rows = false;
+  /// The tables have got their names by it.
+  bool renames_tables = false;
+  /// How an ALTER TABLE may change the values of existing rows. It continues "The table ...". Otherwise empty.
+  std::string value_change = {};
+  /// The names that columns of the first table get, and those that they lose.
+  std::vector<std::string> added_columns = {};
+  std::vector<std::string> removed_columns = {};
 };
 
 [[nodiscard]] statement classify_statement(const query_event& query);

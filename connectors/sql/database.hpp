@@ -43,6 +43,9 @@ struct column {
   bool is_in_key = false;
   /// The database counts it up by itself.
   bool is_generated = false;
+  /// GENERATED ALWAYS AS IDENTITY: a plain statement can't give it a value.
+  bool is_always_generated = false;
+  bool has_default = false;
   /// Whether `numeric.mapping` is for it: Java's drivers call PostgreSQL's numeric NUMERIC, but not MariaDB's DECIMAL.
   bool is_java_numeric = false;
   /// Digits of a number, or characters of a text; 0: no limit.
@@ -168,6 +171,8 @@ class database {
   [[nodiscard]] virtual result<std::vector<inexact_column>> inexact_columns(const table_name& /*of*/) { return {}; }
   /// A parameter that `fit` has made, as the expression after DEFAULT.
   [[nodiscard]] virtual std::string default_literal(const connect::value& fitted, const column& of) const = 0;
+  /// Lets the column hold NULL. False if the database has no statement for that.
+  virtual result<bool> drop_not_null(const table_name& /*table*/, const std::string& /*name*/) { return false; }
   /// Whether an upsert may go by a unique key other than `pk.fields`, as it does with Java's connector.
   [[nodiscard]] virtual bool upserts_by_any_key() const { return true; }
   /// INSERT that writes over the row with the same key, and keeps columns that aren't named. `conflict` is the table's
@@ -178,7 +183,12 @@ class database {
                                            const std::vector<std::string>& /*inexact_keys*/) const {
     std::vector<std::string> all = keys;
     all.insert(all.end(), others.begin(), others.end());
-    std::string out = insert(table, all) + " ON CONFLICT (" + listed(conflict.empty() ? keys : conflict) + ")";
+    return insert(table, all) + on_conflict(conflict.empty() ? keys : conflict, others);
+  }
+  /// The clause that makes an INSERT overwrite `others` in the row with the same `keys`.
+  [[nodiscard]] std::string on_conflict(const std::vector<std::string>& keys,
+                                        const std::vector<std::string>& others) const {
+    std::string out = " ON CONFLICT (" + listed(keys) + ")";
     if (others.empty()) return out + " DO NOTHING";
     out += " DO UPDATE SET ";
     for (std::size_t i = 0; i < others.size(); ++i) {
@@ -211,10 +221,12 @@ class database {
                                 : quoted(std::string_view(table.schema)) + "." + quoted(std::string_view(table.name));
   }
   /// `INSERT INTO t (a,b) VALUES (?,?)`, which `upsert` goes on with.
-  [[nodiscard]] std::string insert(const table_name& table, const std::vector<std::string>& names) const {
+  [[nodiscard]] std::string insert(const table_name& table, const std::vector<std::string>& names,
+                                   bool overrides_identity = false) const {
     std::string marks;
     for (std::size_t i = 0; i < names.size(); ++i) marks += (i == 0 ? "" : ",") + parameter(i + 1);
-    return "INSERT INTO " + quoted(table) + " (" + listed(names) + ") VALUES (" + marks + ")";
+    return "INSERT INTO " + quoted(table) + " (" + listed(names) +
+           (overrides_identity ? ") OVERRIDING SYSTEM VALUE" : ")") + " VALUES (" + marks + ")";
   }
   /// `a,b`
   [[nodiscard]] std::string listed(const std::vector<std::string>& names) const {

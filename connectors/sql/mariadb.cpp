@@ -155,6 +155,7 @@ std::vector<column> mariadb_columns(MYSQL_STMT* of, const mariadb_mapping& how) 
     one.is_nullable = (fields[i].flags & NOT_NULL_FLAG) == 0;
     one.is_in_key = (fields[i].flags & PRI_KEY_FLAG) != 0;
     one.is_generated = (fields[i].flags & AUTO_INCREMENT_FLAG) != 0;
+    one.has_default = (fields[i].flags & NO_DEFAULT_VALUE_FLAG) == 0;
     out.push_back(std::move(one));
   }
   return out;
@@ -599,6 +600,7 @@ class mariadb_database final : public database {
     return "VARCHAR(" + std::to_string(characters) + ") CHARACTER SET utf8mb4 COLLATE " + exact_collation_;
   }
   result<std::vector<inexact_column>> inexact_columns(const table_name& of) override;
+  result<bool> drop_not_null(const table_name& table, const std::string& name) override;
   [[nodiscard]] std::string default_literal(const value& fitted, const column& of) const override;
   [[nodiscard]] std::string upsert(const table_name& table, const std::vector<std::string>& keys,
                                    const std::vector<std::string>& others, const std::vector<std::string>& conflict,
@@ -757,6 +759,34 @@ result<value> mariadb_database::fit(const value& one, const column& into, bool m
     return refuse_value(into, "a year outside of 0 to 9999");
   }
   return out;
+}
+
+// MODIFY replaces a column's whole definition, so the server's own text of it is repeated.
+result<bool> mariadb_database::drop_not_null(const table_name& table, const std::string& name) {
+  std::string created;
+  {
+    MOLDAU_TRY_ASSIGN(const auto rows, query("SHOW CREATE TABLE " + quoted(table), {}, 0));
+    MOLDAU_TRY_ASSIGN(const row one, rows->next());
+    if (one.size() >= 2) created = as_text(one[1].bytes());
+  }
+  for (const char quote : {'`', '"'}) {
+    const std::string start = "\n  " + quote_with(quote, name) + " ";
+    const std::size_t at = created.find(start);
+    if (at == std::string::npos) continue;
+    std::string definition = created.substr(at + start.size());
+    definition.resize(std::min(definition.find('\n'), definition.size()));
+    if (definition.ends_with(',')) definition.pop_back();
+    bool is_in_text = false;
+    for (std::size_t i = 0; i < definition.size(); ++i) {
+      if (definition[i] == '\'') is_in_text = !is_in_text;
+      if (is_in_text || !std::string_view(definition).substr(i).starts_with(" NOT NULL")) continue;
+      definition.erase(i, std::string_view(" NOT").size());
+      MOLDAU_TRY(run("ALTER TABLE " + quoted(table) + " MODIFY " + quoted(std::string_view(name)) + " " + definition));
+      break;
+    }
+    return true;
+  }
+  return false;
 }
 
 std::string mariadb_database::type_for(const schema& values, bool is_in_key) const {

@@ -116,6 +116,10 @@ class postgres_database final : public database {
     return fit_postgres(*this, one, into, may_round);
   }
   [[nodiscard]] std::string default_literal(const value& fitted, const column& of) const override;
+  result<bool> drop_not_null(const table_name& table, const std::string& name) override {
+    MOLDAU_TRY(run("ALTER TABLE " + quoted(table) + " ALTER " + quoted(std::string_view(name)) + " DROP NOT NULL"));
+    return true;
+  }
   [[nodiscard]] bool upserts_by_any_key() const override { return false; }
 
   [[nodiscard]] std::string type_for(const schema& values, bool is_in_key) const override;
@@ -386,7 +390,8 @@ result<std::vector<column>> postgres_database::columns(const table_name& of) {
       const postgres_result got,
       ask("SELECT a.attname, a.atttypid, a.attndims, a.atttypmod, a.attnotnull OR t.typnotnull, "
           "COALESCE(a.attnum = ANY(i.indkey), false), "
-          "a.attidentity <> '' OR COALESCE(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false) "
+          "a.attidentity <> '' OR COALESCE(pg_get_expr(d.adbin, d.adrelid) LIKE 'nextval(%', false), a.attidentity = "
+          "'a', a.atthasdef "
           "FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid "
           "JOIN pg_type t ON t.oid = a.atttypid "
           "LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary "
@@ -402,6 +407,8 @@ result<std::vector<column>> postgres_database::columns(const table_name& of) {
     one.is_nullable = text(got, i, 4) != "t";
     one.is_in_key = text(got, i, 5) == "t";
     one.is_generated = text(got, i, 6) == "t";
+    one.is_always_generated = text(got, i, 7) == "t";
+    one.has_default = text(got, i, 8) == "t";
     out.push_back(std::move(one));
   }
   return out;

@@ -248,6 +248,11 @@ result<value> fit_postgres_item(const database& in, const value& one, const colu
   if (one.is_null()) return one;
   if (one.kind() != value_kind::array || into.dimensions == 0) {
     if (into.bits > 0) return fit_postgres_bits(one, into);
+    // PostgreSQL would take them for the type's binary form.
+    if (into.declared == "varbit" && one.kind() == value_kind::bytes) {
+      return refuse_value(into,
+                          "bytes, which don't give the number of bits; capture it with varbit.handling.mode=string");
+    }
     if (into.type == column_type::unsupported && has_ambiguous_bound(one.text(), into)) {
       return refuse_value(into, "a range with an ambiguous date; use ISO 8601");
     }

@@ -25,6 +25,7 @@ struct sink_options {
   bool deletes = false;
   bool creates = false;
   bool evolves = false;
+  bool drops_not_null = false;
   bool replaces_null = true;
   std::string table_format;
   /// `topics.to.tables.mapping`, by topic.

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,7 +35,7 @@ class target_table {
   /// The statement that writes, or deletes, records of this layout. Creates the table and adds columns first, if the
   /// settings allow it; else errors say what is missing. Call outside of a transaction.
   result<row_statement> statement_for(database& to, const record_layout& layout, const sink_options& options);
-  /// Returns and forgets the warnings about columns that were added.
+  /// Returns and forgets the warnings about columns that were added or changed.
   [[nodiscard]] std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
  private:
@@ -42,6 +43,7 @@ class target_table {
   result<void> locate(database& to, const sink_options& options);
   result<void> create(database& to, const record_layout& layout, const sink_options& options);
   result<void> extend(database& to, const std::vector<const layout_field*>& missing, const sink_options& options);
+  result<void> drop_not_null(database& to, const record_layout& layout, const sink_options& options);
   /// The unique key that an upsert goes by; empty for a view.
   result<std::vector<std::string>> conflict_key(database& to, const std::vector<std::string>& keys,
                                                 const std::vector<std::string>& others);
@@ -55,6 +57,8 @@ class target_table {
   std::optional<std::vector<std::vector<std::string>>> unique_keys_;
   std::optional<std::vector<inexact_column>> inexact_columns_;
   bool is_view_ = false;
+  /// The columns that `drop_not_null` has tried.
+  std::set<std::string> relaxed_columns_;
   std::vector<std::string> warnings_;
 };
 

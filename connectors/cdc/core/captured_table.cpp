@@ -57,7 +57,8 @@ result<std::shared_ptr<captured_table>> captured_table::make(table_description d
   MOLDAU_TRY(out->choose_columns());
   MOLDAU_TRY(out->choose_key());
   for (std::size_t i = 0; i < out->columns().size(); ++i) {
-    const schema& type = out->field_schemas_[i];
+    schema& type = out->field_schemas_[i];
+    if (setup.options.all.flag("all.fields.optional") && !out->is_key(i)) type = type.optional();
     if (out->needs(i) && (!type.is_optional() || type.default_value())) {
       out->watched_.push_back(i);
     }

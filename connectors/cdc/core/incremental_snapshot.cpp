@@ -245,6 +245,11 @@ result<void> incremental_snapshot::stop(const value& data) {
 }
 
 void incremental_snapshot::request_snapshot(snapshot_request request) {
+  // A series of migrations needs only one snapshot, unless that has begun.
+  const bool has_begun = chunk_ || !position_.after.empty();
+  if (std::find(requests_.begin() + (has_begun && !requests_.empty() ? 1 : 0), requests_.end(), request) !=
+      requests_.end())
+    return;
   requests_.push_back(std::move(request));
   store_state();
 }

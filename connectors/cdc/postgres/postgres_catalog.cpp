@@ -7,7 +7,6 @@ namespace moldau::connectors::cdc {
 namespace {
 
 constexpr std::uint32_t bpchar_oid = 1042;
-constexpr std::uint32_t varbit_oid = 1562;
 
 struct named_type {
   std::string_view name;
@@ -107,6 +106,8 @@ result<postgres_catalog::resolved_type> postgres_catalog::resolve_named(const st
     out.form.is_opaque = true;
     return out;
   }
+  if (name == "varbit" && is_set_to(all, "varbit.handling.mode", "string")) return out;
+  out.form.loses_length = name == "varbit";
   field_type& type = out.type;
   type = {.kind = known->kind, .logical_name = known->logical_name};
   if (name == "money") {
@@ -248,8 +249,10 @@ result<postgres_table> postgres_catalog::describe(relation described, std::vecto
   }
   MOLDAU_TRY_ASSIGN(out.captured, captured_table::make(std::move(description), setup_));
   for (std::size_t i = 0; i < described.columns.size(); ++i) {
-    if (described.columns[i].type_oid != varbit_oid || !out.captured->needs(i)) continue;
-    out.captured->warn_of_replacement(i, "is a varbit, and is sent as a number without its length: 0010 equals 10");
+    if (!out.forms[i].loses_length || !out.captured->needs(i)) continue;
+    out.captured->warn_of_replacement(i,
+                                      "is a varbit, and is sent as a number without its length: 0010 equals 10. "
+                                      "varbit.handling.mode=string keeps it");
   }
   out.described = std::move(described);
   return out;

@@ -37,6 +37,18 @@ result<void> postgres_chunks::note_commit(std::uint32_t xid) {
   return unseen_.size() % unseen_check_interval == 0 ? forget_visible_commits() : result<void>();
 }
 
+result<lsn> postgres_chunks::query_log_end() {
+  MOLDAU_TRY_ASSIGN(const std::string end,
+                    session_.query_text("SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE "
+                                        "pg_current_wal_flush_lsn() END"));
+  return parse_lsn(end).value_or(0);
+}
+
+result<void> postgres_chunks::await_stream() {
+  MOLDAU_TRY_ASSIGN(awaited_, query_log_end());
+  return {};
+}
+
 result<void> postgres_chunks::forget_visible_commits() {
   MOLDAU_TRY_ASSIGN(const std::string snapshot, session_.query_text("SELECT txid_current_snapshot()"));
   std::erase_if(unseen_, [&](std::uint32_t xid) { return is_visible_in(snapshot, xid); });
@@ -69,6 +81,7 @@ std::vector<table_id> postgres_chunks::ancestors_of(const table_id& id) const {
 }
 
 result<chunk_table> postgres_chunks::begin_chunk(const table_id& id) {
+  if (streamed_ < awaited_) return fail(sql::database_busy, "The stream hasn't caught up with a migration yet");
   const auto find = [&] { return std::ranges::find(published_, id, &published_table::id); };
   if (find() == published_.end() || find()->awaits_publication) MOLDAU_TRY(list_tables());
   if (find() == published_.end()) return fatal("It no longer exists");
@@ -125,10 +138,7 @@ result<text_rows> postgres_chunks::query(const std::string& statement) {
 
 result<void> postgres_chunks::end_chunk() {
   MOLDAU_TRY(session_.query("ROLLBACK"));
-  MOLDAU_TRY_ASSIGN(const std::string end,
-                    session_.query_text("SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE "
-                                        "pg_current_wal_flush_lsn() END"));
-  watermark_ = parse_lsn(end).value_or(0);
+  MOLDAU_TRY_ASSIGN(watermark_, query_log_end());
   return {};
 }
 

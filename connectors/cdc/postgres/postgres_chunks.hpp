@@ -23,6 +23,9 @@ class postgres_chunks final : public chunk_source {
   [[nodiscard]] result<void> open();
   /// Call it for each transaction that the stream has sent.
   [[nodiscard]] result<void> note_commit(std::uint32_t xid);
+  /// Reads no chunk until the stream has passed the log's current end. Call it after a migration: a change from before
+  /// that would replace its row in a chunk, and leave the old value.
+  [[nodiscard]] result<void> await_stream();
 
   [[nodiscard]] result<void> check_visibility() override;
   [[nodiscard]] result<std::vector<table_id>> list_tables() override;
@@ -38,12 +41,14 @@ class postgres_chunks final : public chunk_source {
 
  private:
   [[nodiscard]] result<void> forget_visible_commits();
+  [[nodiscard]] result<lsn> query_log_end();
 
   postgres_session& session_;
   capture_setup setup_;
   postgres_source_info source_;
   const lsn& streamed_;
   lsn watermark_ = 0;
+  lsn awaited_ = 0;
   /// Transactions that the stream has or may have sent, and that queries may not see yet.
   std::vector<std::uint32_t> unseen_;
   std::vector<published_table> published_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "cdc/postgres/pgoutput.hpp"
 #include "cdc/postgres/postgres_tables.hpp"
 
 /// Some statements change a table's rows without a record in the log: a new column with a default, a conversion, a load
@@ -19,6 +20,8 @@ struct migration_check {
   /// The shapes of the captured tables, for the next check.
   std::string shapes;
 
+  /// Adds the columns that no check has seen, so that the next one notices if they were renamed meanwhile.
+  void note_streamed_columns(const relation& described);
   /// For `postgres_offset::table_shapes`. Null if there are too many tables for an offset.
   [[nodiscard]] value stored_shapes() const;
 };

@@ -167,6 +167,10 @@ class postgres_stream final : public change_reader, private change_position {
     }
     MOLDAU_TRY_ASSIGN(migrations_, check_migrations(*control_, setup_.options, migrations_.shapes));
     MOLDAU_TRY_ASSIGN(const auto migrated, handle_migrations(*control_, setup_, migrations_.found));
+    // The offset may have a snapshot that an earlier reader has requested for a migration.
+    const bool may_resume_snapshot =
+        !is_running && is_set_to(setup_.options.all, "migration.handling.mode", "snapshot");
+    if (may_resume_snapshot || !migrations_.found.empty()) MOLDAU_TRY(chunks_.await_stream());
     for (const table_id& one : migrated) parts_to_read_.push_back({.table = one.text()});
     if (!is_running && migrations_.stored_shapes().is_null()) {
       setup_.warn("There are too many captured tables to notice a migration while the connector is stopped");
@@ -323,6 +327,8 @@ class postgres_stream final : public change_reader, private change_position {
       return {};
     }
     MOLDAU_TRY_ASSIGN(postgres_table table, catalog_.describe(described, std::move(captured_through)));
+    migrations_.note_streamed_columns(described);
+    if (!has_new_check_) at_.table_shapes = migrations_.stored_shapes();
     const bool is_new = tables_[described.oid].captured == nullptr;
     if (const auto column = key_column_outside_identity(table);
         column && is_new && described.identity != 'n' &&

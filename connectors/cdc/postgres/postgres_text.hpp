@@ -13,6 +13,8 @@ struct text_form {
   std::optional<std::int32_t> money_scale = {};
   /// A type that Debezium doesn't know: its text is sent as bytes.
   bool is_opaque = false;
+  /// A varbit that is sent as a number.
+  bool loses_length = false;
   /// Between an array's elements.
   char delimiter = ',';
 };

@@ -55,5 +55,31 @@ TEST(BinlogStatement, NoticesRowsThatMoveWithoutBeingLogged) {
   EXPECT_FALSE(classified("ALTER TABLE t DROP `partition`").moves_rows);
 }
 
+TEST(BinlogStatement, NoticesValuesThatChangeWithoutBeingLogged) {
+  for (const char* clauses :
+       {"ADD COLUMN `c` integer DEFAULT 5 NOT NULL", "ADD c int NOT NULL", "add c serial",
+        "ADD a decimal(5,2), ADD c int AUTO_INCREMENT UNIQUE", "ADD (a int, c int DEFAULT (1 + 2))",
+        "ADD COLUMN IF NOT EXISTS c int AS (id + 1)", "WAIT 5 ADD c timestamp", "MODIFY c char(3)",
+        "ADD INDEX i (a, b), CHANGE COLUMN c d int", "RENAME COLUMN c TO d", "ADD period int DEFAULT 1"}) {
+    EXPECT_NE(classified(std::string("ALTER TABLE t ") + clauses).value_change.find(" column "), std::string::npos)
+        << clauses;
+  }
+  for (const char* clauses :
+       {"ADD c int", "ADD c int NULL DEFAULT NULL COMMENT 'NOT NULL'", "ADD c timestamp NULL",
+        "ADD c int CHECK (c IS NOT NULL OR id > 1)", "ALTER COLUMN c DROP DEFAULT", "DROP c",
+        "ADD CONSTRAINT f FOREIGN KEY (c) REFERENCES u (id)", "ADD UNIQUE KEY k (c)", "RENAME KEY a TO b",
+        "ADD (c int, KEY (c))", "ENGINE=InnoDB DEFAULT CHARSET=utf8mb4", "ADD `default` int"}) {
+    const statement got = classified(std::string("ALTER TABLE t ") + clauses);
+    EXPECT_EQ(got.value_change, "") << clauses;
+    EXPECT_FALSE(got.renames_tables || got.moves_rows) << clauses;
+  }
+  const statement got =
+      classified("ALTER TABLE t DROP KEY k, DROP COLUMN IF EXISTS a, ADD (b int, c int), CHANGE d e int");
+  EXPECT_EQ(join(got.removed_columns) + "; " + join(got.added_columns), "a, d; b, c, e");
+  EXPECT_TRUE(classified("RENAME TABLE t TO old, new TO t").renames_tables);
+  EXPECT_TRUE(classified("ALTER TABLE new RENAME t").renames_tables);
+  EXPECT_TRUE(classified("ALTER IGNORE TABLE t ADD UNIQUE (c)").moves_rows);
+}
+
 }  // namespace
 }  // namespace moldau::connectors::cdc::mysql

@@ -104,6 +104,21 @@ TEST_P(SqlBulkInsert, LeavesViewsAndGeneratedColumnsToSingleStatements) {
   EXPECT_EQ(rows("SELECT count(*) FROM counted"), "0");
 }
 
+TEST_P(SqlBulkInsert, AKeyOverridesAnIdentityAndAVarbitTakesOnlyText) {
+  run("CREATE TABLE t (id INT GENERATED ALWAYS AS IDENTITY PRIMARY KEY, v VARBIT)");
+  int id = 7;
+  for (const char* mode : {"insert", "upsert"}) {
+    start_sink({{"insert.mode", mode}, {"pk.mode", "record_value"}, {"pk.fields", "id"}});
+    write("t", {connect::value::map({{"id", id++}, {"v", "0010"}})});
+  }
+  // PostgreSQL would read these bytes as the one bit 1.
+  write(
+      "t",
+      {connect::value::map({{"id", id}, {"v", connect::value::bytes(as_bytes(std::string_view("\0\0\0\1\x80", 5)))}})});
+  EXPECT_EQ(rows("SELECT id, v::text FROM t ORDER BY id"), "7|0010;8|0010");
+  EXPECT_TRUE(refusals().contains("varbit.handling.mode=string")) << refusals();
+}
+
 INSTANTIATE_TEST_SUITE_P(Databases, SqlBulkInsert, testing::Values("postgres"),
                          [](const auto& info) { return std::string(info.param); });
 

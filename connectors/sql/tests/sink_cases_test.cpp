@@ -210,6 +210,34 @@ TEST_P(SqlSinkCases, ARequiredFieldWithoutADefaultIsAddedWithAWarning) {
       std::ranges::any_of(worker_.lines, [](const auto& one) { return one.contains("NULL in the new column n"); }));
 }
 
+TEST_P(SqlSinkCases, DropsNotNullOnlyIfAskedAndOnlyWhereARecordNeedsIt) {
+  run("CREATE TABLE t (id INTEGER PRIMARY KEY, kept INTEGER NOT NULL, gone INTEGER NOT NULL, own INTEGER NOT NULL "
+      "DEFAULT 4, word " +
+      pick("TEXT", "TEXT", "ENUM('a NOT NULL', 'it''s')") + " NOT NULL DEFAULT 'it''s')");
+  const schema type = schema::structure()
+                          .field("id", schema::int32())
+                          .field("kept", schema::int32())
+                          .field("word", schema::string().optional());
+  const value nulled = value::structure(type, {1, 2, value()});
+  start_sink({{"auto.evolve", "true"}});
+  write("t", {nulled});
+  EXPECT_EQ(worker_.reported.size(), 1U);
+  start_sink({{"auto.drop.not.null", "true"}, {"auto.create", "true"}});
+  write("t", {nulled});
+  if (is("sqlite")) {
+    EXPECT_EQ(worker_.reported.size(), 2U);
+    EXPECT_TRUE(std::ranges::any_of(worker_.lines, [](const auto& one) { return one.contains("can't change it"); }));
+  } else {
+    run("INSERT INTO t (id, kept) VALUES (2, 2)");
+    EXPECT_EQ(rows("SELECT id, own, COALESCE(word, '-') FROM t WHERE gone IS NULL ORDER BY id"), "1|4|-;2|4|it's")
+        << refusals();
+    EXPECT_FALSE(admin().run("UPDATE t SET kept = NULL"));
+    EXPECT_FALSE(admin().run("UPDATE t SET own = NULL"));
+  }
+  write("made", {nulled});
+  run("UPDATE made SET kept = NULL");
+}
+
 TEST_P(SqlSinkCases, WarnsOfDifferentNamesThatBecomeOneTableOrColumn) {
   const auto warnings_for = [&](const properties& more, const std::vector<std::string>& topics,
                                 const std::vector<std::string>& fields = {"id"}) {

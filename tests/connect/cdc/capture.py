@@ -104,6 +104,11 @@ class Pipeline:
         self.connectors[name] = config
         self.worker.create(name, config)
 
+    def stop(self, name: str) -> None:
+        self.worker.ask("PUT", f"/connectors/{name}/stop")
+        self.until("the task has stopped",
+                   lambda: not self.worker.ask("GET", f"/connectors/{name}/status").json["tasks"], may_fail=True)
+
     def delete(self, name: str) -> None:
         del self.connectors[name]
         self.worker.ask("DELETE", f"/connectors/{name}")

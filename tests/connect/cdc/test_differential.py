@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from capture import Pipeline
+from migrations import Migrations
 from testbed.servers.databases import PASSWORD, MariaDb, MySql, Postgres
 
 FIRST_SEED = int(os.environ.get("MOLDAU_SIM_FIRST", "1"))
@@ -136,9 +137,7 @@ class Scenario:
         self.test.assertEqual(self.copy, {(table, k, int(i)): int(n) for table, k, i, n in cells})
 
     def stop(self):
-        self.pipeline.worker.ask("PUT", self.path + "/stop")
-        self.pipeline.until("the task has stopped",
-                            lambda: not self.pipeline.worker.ask("GET", self.path + "/status").json["tasks"], may_fail=True)
+        self.pipeline.stop(self.name)
 
     def resume(self, more=None):
         config = self.pipeline.connectors[self.name] = self.config(more)
@@ -354,7 +353,7 @@ def replicate(primary, replica):
 
 class Differential(unittest.TestCase):
     def setUp(self):
-        self.pipeline = Pipeline(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        self.pipeline = Pipeline(Path(self.enterContext(tempfile.TemporaryDirectory())), has_registry=True)
         self.addCleanup(self.pipeline.close)
         self.pipeline.start_worker()
         self.servers = []
@@ -367,6 +366,7 @@ class Differential(unittest.TestCase):
         self.add_server(Postgres)
         for seed in SEEDS:
             PostgresScenario(self, seed).run()
+            Migrations(self.pipeline, self.servers[0], seed).run()
 
     def test_binary_log(self):
         servers = self.servers
@@ -380,6 +380,7 @@ class Differential(unittest.TestCase):
         replicate(*self.servers)
         for seed in SEEDS:
             BinlogScenario(self, seed).run()
+            Migrations(self.pipeline, self.servers[0], seed).run()
 
 
 if __name__ == "__main__":
