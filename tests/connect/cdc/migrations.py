@@ -75,7 +75,8 @@ class Migrations:
         name = f"c{self.next_number()}"
         self.numbers.append(name)
         self.required.append(name)
-        return f"ALTER TABLE t ADD {name} int DEFAULT {self.next_number()} NOT NULL; ALTER TABLE t ALTER {name} DROP DEFAULT;"
+        return (f"ALTER TABLE t ADD {name} int DEFAULT {self.next_number()} NOT NULL;"
+                f"ALTER TABLE t ALTER {name} DROP DEFAULT;")
 
     def take_required_column(self) -> str:
         return self.required.pop(self.random.randrange(len(self.required)))
@@ -142,7 +143,7 @@ class Migrations:
                                 lambda: self.server.try_run(query, self.copy_name).stdout.rstrip("\n") == expected)
         except AssertionError as error:
             copied = self.server.try_run(query, self.copy_name)
-            error.add_note("\n".join((self.name, *self.history, query, expected, "The copy:", copied.stdout, copied.stderr)))
+            error.add_note("\n".join((self.name, *self.history, query, expected, "Copy:", copied.stdout, copied.stderr)))
             raise
 
     def resume_source(self) -> None:
