@@ -21,6 +21,7 @@ struct table_shape {
   /// A hash of each column's name, by its number.
   std::string columns = {};
   /// The hashes of the names that the table has had. A consumer may still have values under them.
+  /// `dropped_column_hash` stands for a column that came and went between two checks, and so may have had any name.
   std::string former_columns = {};
 };
 
@@ -40,6 +41,13 @@ void add_former_columns(table_shape& now, std::string_view hashes) {
     if (one != dropped_column_hash && !has_column_hash(now.columns + now.former_columns, one))
       now.former_columns += one;
   }
+}
+
+/// Now or earlier. `before` is null for a new table.
+bool has_lost_unseen_column(const table_shape* before, const table_shape& now) {
+  if (before != nullptr && has_column_hash(before->former_columns, dropped_column_hash)) return true;
+  const std::size_t seen_size = before != nullptr ? std::min(before->columns.size(), now.columns.size()) : 0;
+  return has_column_hash(std::string_view(now.columns).substr(seen_size), dropped_column_hash);
 }
 
 /// From "oid:file:columns:former columns".
@@ -63,14 +71,10 @@ std::string describe_migration(const table_shape* before, bool is_old_table, con
   }
   const std::string_view old_hashes = before != nullptr ? std::string_view(before->columns) : std::string_view();
   const std::string used_hashes = before != nullptr ? before->columns + before->former_columns : "";
-  // A column that came and went between two checks may have had any name.
-  bool has_unknown_name = false;
+  const bool has_unknown_name = has_column_hash(now.former_columns, dropped_column_hash);
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const bool is_new = i * column_hash_size >= old_hashes.size();
-    if (columns[i][shape_is_dropped] == "t") {
-      has_unknown_name = has_unknown_name || is_new;
-      continue;
-    }
+    if (columns[i][shape_is_dropped] == "t") continue;
     const std::string name = columns[i][shape_column].value_or("");
     if (is_new) {
       if (columns[i][shape_fills_old_rows] == "t") return "has got the column " + name + " with a default";
@@ -150,6 +154,7 @@ result<migration_check> check_migrations(postgres_session& session, const captur
     const table_shape* const before = found == known.end() ? nullptr : &found->second;
     if (before != nullptr) add_former_columns(now, before->former_columns + before->columns);
     add_former_columns(now, streamed[name]);
+    if (old_oid_max && has_lost_unseen_column(before, now)) now.former_columns += dropped_column_hash;
     out.shapes += " " + join({name, now.oid, now.file, now.columns, now.former_columns}, ":");
     if (!old_oid_max) continue;
     std::string description = describe_migration(before, table.oid <= *old_oid_max, now, {first, last}, streamed[name]);

@@ -91,6 +91,19 @@ TEST_F(IncrementalSnapshot, AChangeFromBeforeAMigrationDoesNotReplaceTheMigrated
   EXPECT_THAT(shown(finish()), ElementsAre(R"(t u {"id":1,"n":1})", R"(t r {"id":1,"n":100})"));
 }
 
+TEST_F(IncrementalSnapshot, ANewColumnIsReadIfAnEarlierOneCameAndWentBetweenTwoChecks) {
+  run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
+  start_streaming({{"migration.handling.mode", "snapshot"}, {"status.update.interval.ms", "3600000"}});
+  finish();
+  const value before = last_offset_;
+  run("ALTER TABLE t ADD a int; UPDATE t SET a = 5; ALTER TABLE t DROP a");
+  start(config_, before);
+  EXPECT_THAT(shown(finish()), ElementsAre(R"(t u {"id":1,"a":5})"));
+  run("ALTER TABLE t ADD a int");
+  start(config_, last_offset_);
+  EXPECT_THAT(shown(finish()), ElementsAre(R"(t r {"id":1,"a":null})"));
+}
+
 TEST_F(IncrementalSnapshot, AColumnThatIsFilledAndRenamedBetweenTwoChecksIsRead) {
   run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)");
   start_streaming({{"migration.handling.mode", "snapshot"}, {"status.update.interval.ms", "3600000"}});
