@@ -175,6 +175,8 @@ result<acls_by_resource> described_acls(const arguments& given, const std::vecto
 }
 
 result<void> add_acls(client::admin& admin, acls_by_resource wanted) {
+  std::vector<acl_binding> denials;
+  std::vector<acl_binding> grants;
   for (auto& [resource, acls] : wanted) {
     // Creating needs no right to describe, and creating an ACL again succeeds.
     for (const acl_binding& acl : admin.describe_acls(resource.filter()).get().value_or(std::vector<acl_binding>())) {
@@ -183,8 +185,12 @@ result<void> add_acls(client::admin& admin, acls_by_resource wanted) {
     }
     if (acls.empty()) continue;
     print_out("Adding ACLs for resource `{}`: \n {}\n", resource.text(), entry_lines(acls));
-    MOLDAU_TRY(first_error(admin.create_acls({acls.begin(), acls.end()}).get()));
+    for (const acl_binding& acl : acls)
+      (acl.permission == client::acl_permission::deny ? denials : grants).push_back(acl);
   }
+  // A refused denial must leave no grant that it would have limited.
+  if (!denials.empty()) MOLDAU_TRY(first_error(admin.create_acls(std::move(denials)).get()));
+  if (!grants.empty()) MOLDAU_TRY(first_error(admin.create_acls(std::move(grants)).get()));
   return {};
 }
 

@@ -203,12 +203,17 @@ rt::task<result<void>> acl_copier::apply(acl_set copied, acl_set present, const 
     MOLDAU_CO_TRY(co_await store_copied(copied));
     MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().create_acls(std::move(placeholders))));
   }
-  std::vector<client::acl_filter> filters;
-  for (const client::acl_binding& one : revoked) {
-    filters.push_back(backup::filter_for(one));
-    copied.erase(one);
+  // A denial stays until the grants that it has limited are gone.
+  for (const bool are_denials : {false, true}) {
+    std::vector<client::acl_filter> filters;
+    for (const client::acl_binding& one : revoked) {
+      if (denies(one) != are_denials) continue;
+      filters.push_back(backup::filter_for(one));
+      copied.erase(one);
+    }
+    if (filters.empty()) continue;
+    MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().delete_acls(std::move(filters))));
   }
-  MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().delete_acls(std::move(filters))));
   MOLDAU_CO_TRY(co_await store_copied(copied));
   co_return created;
 }
