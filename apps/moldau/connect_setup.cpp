@@ -10,10 +10,29 @@
 
 #include "cli/io/io.hpp"
 #include "cli/io/io_sources.hpp"
+#include "cli/jaas_login.hpp"
 #include "config/users_file.hpp"
 #include "connect/worker.hpp"
 
 namespace moldau::app {
+namespace {
+
+/// As in Kafka Connect, the section KafkaClient serves each of the worker's clients that has no credentials.
+result<void> add_jaas_logins(connect::properties& to) {
+  for (const std::string prefix : {"", "producer.", "consumer.", "admin."}) {
+    // Only admin clients inherit the worker's own properties.
+    connect::properties of_client = prefix == "admin." ? to : connect::properties();
+    for (const auto& [name, text] : to) {
+      if (name.starts_with(prefix)) of_client[name.substr(prefix.size())] = text;
+    }
+    if (of_client.contains("sasl.jaas.config")) continue;
+    MOLDAU_TRY_ASSIGN(of_client, cli::with_jaas_login(std::move(of_client)));
+    if (of_client.contains("sasl.jaas.config")) to[prefix + "sasl.jaas.config"] = of_client.at("sasl.jaas.config");
+  }
+  return {};
+}
+
+}  // namespace
 
 connect::library_loader system_loader() {
   return {.list =
@@ -75,6 +94,7 @@ result<connect::worker_config> load_worker(const cli::connect_arguments& told,
   MOLDAU_TRY_ASSIGN(auto made, config::config_providers::make(given, cli::io::provider_sources()));
   providers = std::make_shared<const config::config_providers>(std::move(made));
   MOLDAU_TRY_ASSIGN(given, resolve(*providers, given));
+  MOLDAU_TRY(add_jaas_logins(given));
   auto out = connect::worker_config::make(std::move(given), told.distributed);
   if (!out) {
     return fail(out.error().code, fmt::format("{}:\n{}", told.worker_file.value_or("the worker"), out.error().message));

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <string>
 #include <string_view>
 
 #include "base/assert.hpp"
@@ -28,10 +29,22 @@ void open_standard_streams() {
   if (opened >= 3) ::close(opened);
 }
 
+/// Kafka's users name their krb5.conf in an option of Java's. Call it before any thread starts.
+void adopt_kerberos_file_of_kafka_opts() {
+  constexpr std::string_view option = "-Djava.security.krb5.conf=";
+  const char* const variable = std::getenv("KAFKA_OPTS");
+  const std::string_view all = variable != nullptr ? variable : "";
+  const std::size_t at = all.rfind(option);
+  if (at == std::string_view::npos) return;
+  const std::string_view path = all.substr(at + option.size());
+  ::setenv("KRB5_CONFIG", std::string(path.substr(0, path.find_first_of(" \t\r\n"))).c_str(), 0);
+}
+
 }  // namespace
 
 void prepare_process() {
   open_standard_streams();
+  adopt_kerberos_file_of_kafka_opts();
   base::set_assertion_handler(&abort_on_broken_invariant);
 }
 

@@ -66,17 +66,6 @@ void raise_descriptor_limit() {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-/// Kafka's users name their krb5.conf in an option of Java's. Call it before any thread starts.
-void adopt_kerberos_file_of_kafka_opts() {
-  constexpr std::string_view option = "-Djava.security.krb5.conf=";
-  const char* const variable = std::getenv("KAFKA_OPTS");
-  const std::string_view all = variable != nullptr ? variable : "";
-  const std::size_t at = all.rfind(option);
-  if (at == std::string_view::npos) return;
-  const std::string_view path = all.substr(at + option.size());
-  ::setenv("KRB5_CONFIG", std::string(path.substr(0, path.find_first_of(" \t\r\n"))).c_str(), 0);
-}
-
 /// As `nohup` has it for SIGHUP.
 bool is_ignored(int number) {
   struct sigaction now{};
@@ -328,7 +317,6 @@ int start(const cli::start_arguments& options) {
   auto config = load(options, text, warnings);
   if (!config) return cli::exit_usage;
   raise_descriptor_limit();
-  adopt_kerberos_file_of_kafka_opts();
   // A write past `ulimit -f` then fails with a message, instead of ending the process.
   std::signal(SIGXFSZ, SIG_IGN);
   const auto log = make_stderr_log(config->string("moldau.log.format") == "json" ? log_format::json : log_format::text);

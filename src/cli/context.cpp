@@ -13,6 +13,7 @@
 #include "cli/io/io_progress.hpp"
 #include "cli/io/io_sources.hpp"
 #include "cli/io/io_systemd.hpp"
+#include "cli/jaas_login.hpp"
 #include "config/property_parser.hpp"
 
 namespace moldau::cli {
@@ -85,7 +86,8 @@ result<client::properties> context::client_properties() const {
   for (const auto& [name, value] : given_by_user) {
     if (!is_registry_property(name)) out[name] = value;
   }
-  return with_provided_values(std::move(out));
+  MOLDAU_TRY_ASSIGN(out, with_provided_values(std::move(out)));
+  return with_jaas_login(std::move(out));
 }
 
 result<client::properties> context::registry_properties() const {

@@ -46,9 +46,17 @@ result<client::properties> properties_of_side(const context& in, const std::stri
                                               const std::vector<std::string>& own_properties) {
   // One cluster's file replaces the shared one, so that no password goes to the other cluster.
   context side = in;
-  side.config_file = own_file;
-  side.file_properties.reset();
-  MOLDAU_TRY_ASSIGN(auto out, (own_file.empty() ? in : side).client_properties());
+  if (!own_file.empty()) {
+    side.config_file = own_file;
+    side.file_properties.reset();
+  }
+  // These decide whether the login comes from a JAAS file.
+  for (const std::string& pair : own_properties) {
+    if (pair.starts_with("sasl.") || pair.starts_with("security.protocol=")) side.properties.push_back(pair);
+  }
+  MOLDAU_TRY_ASSIGN(auto out, side.client_properties());
+  // The shared file may be a pipe, which can be read only once.
+  if (own_file.empty()) in.file_properties = side.file_properties;
   MOLDAU_TRY_ASSIGN(const auto own, parse_pairs(own_properties));
   for (const auto& [name, value] : own) out[name] = value;
   MOLDAU_TRY_ASSIGN(out, with_provided_values(std::move(out)));

@@ -21,6 +21,9 @@ struct ticket {
   std::string cache_name;
   /// Milliseconds since 1970.
   std::int64_t expires_at_ms = 0;
+  /// The service tickets of the user's cache, if it has any. They may be for a broker's old key, so they serve only
+  /// while the KDC is down.
+  std::shared_ptr<const ticket> cached_services;
 };
 
 /// Copies the ticket of the user's cache, renews `earlier` (which may be null), or logs in with the keytab. The user's

@@ -22,12 +22,15 @@
   X(krb5_cc_close)                   \
   X(krb5_cc_default)                 \
   X(krb5_cc_destroy)                 \
+  X(krb5_cc_end_seq_get)             \
   X(krb5_cc_get_name)                \
   X(krb5_cc_get_principal)           \
   X(krb5_cc_initialize)              \
   X(krb5_cc_new_unique)              \
+  X(krb5_cc_next_cred)               \
   X(krb5_cc_resolve)                 \
   X(krb5_cc_retrieve_cred)           \
+  X(krb5_cc_start_seq_get)           \
   X(krb5_cc_store_cred)              \
   X(krb5_free_context)               \
   X(krb5_free_cred_contents)         \

@@ -64,10 +64,10 @@ class krb5_scope {
     MOLDAU_TRY_ASSIGN(krb5_ccache own_cache, open_cache(earlier->cache_name, action));
     MOLDAU_TRY_ASSIGN(krb5_creds* const own, read_granting_ticket(own_cache, action));
     const std::int64_t own_end = seconds_of(own->times.endtime);
-    if (seconds_of(users->times.endtime) > own_end ||
-        mit_.krb5_principal_compare(context_, own->client, users->client) == 0) {
-      return unless_expired(users, action);
+    if (mit_.krb5_principal_compare(context_, own->client, users->client) == 0) {
+      return fail(errc::sasl_authentication_failed, action + ": it belongs to another user than at the first login");
     }
+    if (seconds_of(users->times.endtime) > own_end) return unless_expired(users, action);
     MOLDAU_TRY(unless_expired(own, action));
     if (seconds_of(own->times.renew_till) <= own_end) return of.uses_keytab ? log_in_with_keytab(of) : own;
     krb5_creds* const renewed = new_credentials();
@@ -76,14 +76,32 @@ class krb5_scope {
     return renewed;
   }
 
-  /// Returns the name of a new cache in memory, which ends with this scope.
-  result<std::string> store_in_memory(krb5_creds* granting) {
+  /// The valid service tickets of `client` in the user's cache.
+  std::vector<krb5_creds*> read_service_tickets(const settings& of, krb5_const_principal client) {
+    std::vector<krb5_creds*> out;
+    const auto cache = open_cache(of.ticket_cache, {});
+    krb5_cc_cursor cursor = nullptr;
+    if (!cache || mit_.krb5_cc_start_seq_get(context_, *cache, &cursor) != 0) return out;
+    for (krb5_creds* one = new_credentials(); mit_.krb5_cc_next_cred(context_, *cache, &cursor, one) == 0;
+         one = new_credentials()) {
+      const bool is_for_broker =
+          one->server->length == 2 &&
+          std::string_view(one->server->data[0].data, one->server->data[0].length) == of.service_name;
+      if (is_for_broker && mit_.krb5_principal_compare(context_, client, one->client) != 0 && unless_expired(one, {}))
+        out.push_back(one);
+    }
+    mit_.krb5_cc_end_seq_get(context_, *cache, &cursor);
+    return out;
+  }
+
+  /// Returns the name of a new cache in memory, which ends with this scope. The tickets are one client's.
+  result<std::string> store_in_memory(const std::vector<krb5_creds*>& tickets) {
     constexpr std::string_view action = "can't store the ticket in memory";
     krb5_ccache cache = nullptr;
     MOLDAU_TRY(check(mit_.krb5_cc_new_unique(context_, "MEMORY", nullptr, &cache), action));
     cleanups_.emplace_back([this, cache] { mit_.krb5_cc_destroy(context_, cache); });
-    MOLDAU_TRY(check(mit_.krb5_cc_initialize(context_, cache, granting->client), action));
-    MOLDAU_TRY(check(mit_.krb5_cc_store_cred(context_, cache, granting), action));
+    MOLDAU_TRY(check(mit_.krb5_cc_initialize(context_, cache, tickets.front()->client), action));
+    for (krb5_creds* const one : tickets) MOLDAU_TRY(check(mit_.krb5_cc_store_cred(context_, cache, one), action));
     return fmt::format("MEMORY:{}", mit_.krb5_cc_get_name(context_, cache));
   }
 
@@ -170,6 +188,15 @@ struct ticket_in_memory final : ticket {
   std::unique_ptr<krb5_scope> owner;
 };
 
+/// With a scope of its own, so that the copy keeps neither a file nor an earlier cache open.
+result<std::shared_ptr<ticket_in_memory>> copy_into_memory(const std::vector<krb5_creds*>& tickets) {
+  auto out = std::make_shared<ticket_in_memory>();
+  MOLDAU_TRY_ASSIGN(out->owner, krb5_scope::open());
+  MOLDAU_TRY_ASSIGN(out->cache_name, out->owner->store_in_memory(tickets));
+  out->expires_at_ms = seconds_of(tickets.front()->times.endtime) * 1000;
+  return out;
+}
+
 }  // namespace
 
 result<std::shared_ptr<const ticket>> obtain_ticket(const settings& of, const ticket* earlier) {
@@ -177,11 +204,11 @@ result<std::shared_ptr<const ticket>> obtain_ticket(const settings& of, const ti
   auto granting = of.uses_ticket_cache ? scope->read_or_renew(of, earlier) : scope->log_in_with_keytab(of);
   if (!granting && of.uses_ticket_cache && of.uses_keytab) granting = scope->log_in_with_keytab(of);
   if (!granting) return std::unexpected(granting.error());
-  // A scope of its own, so that the ticket keeps neither a file nor the earlier cache open.
-  auto out = std::make_shared<ticket_in_memory>();
-  MOLDAU_TRY_ASSIGN(out->owner, krb5_scope::open());
-  MOLDAU_TRY_ASSIGN(out->cache_name, out->owner->store_in_memory(*granting));
-  out->expires_at_ms = seconds_of((*granting)->times.endtime) * 1000;
+  MOLDAU_TRY_ASSIGN(auto out, copy_into_memory({*granting}));
+  if (!of.uses_ticket_cache) return out;
+  if (const auto services = scope->read_service_tickets(of, (*granting)->client); !services.empty()) {
+    MOLDAU_TRY_ASSIGN(out->cached_services, copy_into_memory(services));
+  }
   return out;
 }
 

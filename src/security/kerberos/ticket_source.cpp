@@ -14,6 +14,8 @@ namespace {
 
 /// How long one step of a login waits for the KDC. A later response still serves the next login.
 constexpr auto kdc_wait = std::chrono::seconds(10);
+/// The same if the user's cache may have the service's ticket.
+constexpr auto kdc_wait_before_cache = std::chrono::seconds(2);
 /// Longer than the library's own retries.
 constexpr auto ticket_refresh_timeout = std::chrono::minutes(5);
 constexpr std::int64_t kdc_backoff_min_ms = 250;
@@ -33,21 +35,32 @@ ticket_source::ticket_source(rt::world& home, settings chosen) : home_(home), se
 
 rt::task<result<opened_context>> ticket_source::initiate_at(std::string host) {
   MOLDAU_CO_TRY_ASSIGN(const auto granting, co_await current_ticket());
-  std::function<result<opened_context>()> job = [granting, service = settings_.service_name, host] {
-    return initiate(*granting, service, host);
+  const auto initiate_with = [&](call_queue& queue, const std::shared_ptr<const ticket>& with, rt::duration timeout) {
+    std::function<result<opened_context>()> job = [with, service = settings_.service_name, host] {
+      return initiate(*with, service, host);
+    };
+    return queue.call(home_, timeout, &on_close_, std::move(job));
   };
-  auto opened = co_await service_calls_[host].call(home_, kdc_wait, &on_close_, std::move(job));
+  const std::shared_ptr<const ticket> cached = granting->cached_services;
+  auto opened =
+      co_await initiate_with(service_calls_[host], granting, cached != nullptr ? kdc_wait_before_cache : kdc_wait);
+  const errc failure = opened ? errc::none : opened.error().code;
+  if (cached != nullptr && !is_closed_ && (failure == errc::timed_out || failure == errc::network_exception)) {
+    auto from_cache = co_await initiate_with(local_calls_, cached, kdc_wait);
+    if (from_cache) co_return from_cache;
+    if (is_closed_) co_return tickets_are_closed();
+    if (failure == errc::timed_out) opened = co_await initiate_with(service_calls_[host], granting, kdc_wait);
+  }
   if (!opened && opened.error().code == errc::timed_out) co_return kdc_is_silent();
   // The KDC may have a new key, or the ticket may have expired a moment ago.
   if (!opened && opened.error().code == errc::sasl_authentication_failed) note_rejection();
   co_return opened;
 }
 
-rt::task<result<void>> ticket_source::verify_server(std::string host, std::shared_ptr<security_context> context,
-                                                    std::string reply) {
+rt::task<result<void>> ticket_source::verify_server(std::shared_ptr<security_context> context, std::string reply) {
   if (is_closed_) co_return tickets_are_closed();
   std::function<result<void>()> job = [context, reply] { return context->verify_server(reply); };
-  const auto verified = co_await service_calls_[host].call(home_, kdc_wait, &on_close_, std::move(job));
+  const auto verified = co_await local_calls_.call(home_, kdc_wait, &on_close_, std::move(job));
   if (!verified && verified.error().code == errc::timed_out) co_return kdc_is_silent();
   co_return verified;
 }

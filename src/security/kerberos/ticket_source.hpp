@@ -26,8 +26,7 @@ class ticket_source : public std::enable_shared_from_this<ticket_source> {
 
   /// Begins a login at the broker on `host`.
   [[nodiscard]] rt::task<result<opened_context>> initiate_at(std::string host);
-  [[nodiscard]] rt::task<result<void>> verify_server(std::string host, std::shared_ptr<security_context> context,
-                                                     std::string reply);
+  [[nodiscard]] rt::task<result<void>> verify_server(std::shared_ptr<security_context> context, std::string reply);
   /// A login has failed after it sent its ticket, perhaps because the broker has a new key. The next login gets new
   /// tickets, at most once in `relogin_interval_min_ms`.
   void note_rejection();
@@ -49,6 +48,8 @@ class ticket_source : public std::enable_shared_from_this<ticket_source> {
   call_queue granting_calls_;
   /// By host, so that a wait for one broker's ticket doesn't delay logins whose tickets are at hand.
   std::map<std::string, call_queue> service_calls_;
+  /// For the calls that never ask the KDC.
+  call_queue local_calls_;
   rt::callback_list on_close_;
 
   std::shared_ptr<const ticket> current_;

@@ -45,7 +45,7 @@ class gssapi_client final : public client_exchange {
       co_return std::move(opened.token);
     }
     if (before == state::sent_ticket) {
-      MOLDAU_CO_TRY(co_await tickets_->verify_server(host_, context_, received));
+      MOLDAU_CO_TRY(co_await tickets_->verify_server(context_, received));
       state_ = state::verified_server;
       co_return std::string();
     }
@@ -122,7 +122,7 @@ class gssapi_server final : public server_exchange {
       return refuse("the client chose a security layer that wasn't offered");
     }
     auto user = service_->user_of(opened_.client_principal);
-    if (user) return accepted{.user = *std::move(user)};
+    if (user) return accepted{.user = *std::move(user), .kerberos_principal = opened_.client_principal};
     std::string cause = fmt::format("the principal '{}' has no user name: {}", printable(opened_.client_principal),
                                     user.error().message);
     return refused{.sentence = "Authentication failed: " + cause, .cause = std::move(cause)};

@@ -22,6 +22,7 @@ namespace moldau::security::sasl {
 /// A listener's Kerberos identity. All cores share it.
 struct gssapi_service {
   kerberos::settings identity;
+  std::string default_realm;
   /// Turns a client's principal into a user name, or says why it has none.
   std::function<result<std::string>(std::string_view principal)> user_of;
   kerberos::call_queue calls{4};

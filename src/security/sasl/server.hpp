@@ -29,6 +29,8 @@ struct accepted {
   std::string user;
   /// The wall-clock time at which the credential expires, if it does.
   std::optional<std::int64_t> expires_at_ms;
+  /// With its realm. Only for GSSAPI.
+  std::string kerberos_principal = {};
 };
 
 /// Neither sentence holds a secret.
