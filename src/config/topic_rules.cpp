@@ -86,6 +86,16 @@ value value_in_effect(const std::vector<described_config>& all, const definition
   return out;
 }
 
+std::vector<described_config> describe_with_defaults(const broker_config& config, const settings& overrides,
+                                                     const settings& defaults) {
+  std::vector<described_config> out = describe_topic(config, overrides);
+  for (described_config& one : out) {
+    const auto found = defaults.find(one.name);
+    if (found != defaults.end() && !overrides.contains(one.name)) one.value = found->second;
+  }
+  return out;
+}
+
 }  // namespace
 
 std::string_view first_topic_rule(const broker_config& config) {
@@ -104,7 +114,7 @@ bool is_cluster_topic(const broker_config& config, std::string_view name) {
   // The last is for the tiered storage of Apache Kafka's brokers.
   constexpr std::array<std::string_view, 5> fixed{"__consumer_offsets", "__transaction_state", "__share_group_state",
                                                   mirror_state_topic, "__remote_log_metadata"};
-  return std::ranges::find(fixed, name) != fixed.end() || name == config.string("moldau.schema.registry.topic");
+  return std::ranges::find(fixed, name) != fixed.end() || name == config.string(registry_topic_property);
 }
 
 result<topic_rules::setting_rule> topic_rules::setting_rule::parse(std::string_view text) {
@@ -170,7 +180,15 @@ std::expected<topic_rules, mistake> topic_rules::read(const broker_config& confi
   return out;
 }
 
+void topic_rules::add_broker(broker_id id, settings defaults) {
+  defaults_.emplace(std::move(defaults), id);
+}
+
 bool topic_rules::covers(std::string_view topic) const {
+  for (const auto& [defaults, broker] : defaults_) {
+    const auto of_registry = defaults.find(registry_topic_property);
+    if (of_registry != defaults.end() && of_registry->second == topic) return false;
+  }
   return config_ != nullptr && !is_cluster_topic(*config_, topic) &&
          !(exempt_ && exempt_->matches(topic).value_or(false));
 }
@@ -211,20 +229,31 @@ result<void> topic_rules::check_settings_change(std::string_view topic, const se
 
 result<void> topic_rules::check_settings(std::string_view topic, const settings* before, const settings& after) const {
   if (settings_.empty()) return {};
-  const std::vector<described_config> wanted = describe_topic(*config_, after);
+  if (defaults_.empty()) return check_with_defaults(topic, before, after, {}, no_broker);
+  // A partition may move to any broker.
+  for (const auto& [defaults, broker] : defaults_)
+    MOLDAU_TRY(check_with_defaults(topic, before, after, defaults, broker));
+  return {};
+}
+
+result<void> topic_rules::check_with_defaults(std::string_view topic, const settings* before, const settings& after,
+                                              const settings& defaults, broker_id broker) const {
+  const std::vector<described_config> wanted = describe_with_defaults(*config_, after, defaults);
   for (const setting_rule& one : settings_) {
     const definition& used = spelling_in_use(after, *one.setting);
     const value given = value_in_effect(wanted, used);
     if (one.allows(given)) continue;
-    if (before != nullptr &&
-        value_in_effect(describe_topic(*config_, *before), spelling_in_use(*before, *one.setting)) == given) {
+    if (before != nullptr && value_in_effect(describe_with_defaults(*config_, *before, defaults),
+                                             spelling_in_use(*before, *one.setting)) == given) {
       continue;
     }
     const bool is_unlimited = is_retention_setting(*one.setting) && std::get<std::int64_t>(given) < 0;
+    const std::string source =
+        defaults_.size() > 1 ? fmt::format(", by default on broker {}", broker.value()) : ", by default";
     return rule_violation(
         topic, settings_rule, one.text,
         fmt::format("its {} would be {}{}{}", used.name, to_text(given).value_or("null"),
-                    is_unlimited ? " (unlimited)" : "", after.contains(used.name) ? "" : ", by default"));
+                    is_unlimited ? " (unlimited)" : "", after.contains(used.name) ? std::string() : source));
   }
   return {};
 }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <expected>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 namespace moldau::config {
 
 inline constexpr std::string_view topic_rules_prefix = "moldau.topic.rules.";
+inline constexpr std::string_view registry_topic_property = "moldau.schema.registry.topic";
 
 /// The first `moldau.topic.rules.*` property that differs from its default; empty if there is none.
 [[nodiscard]] std::string_view first_topic_rule(const broker_config& config);
@@ -35,6 +37,10 @@ class topic_rules {
   topic_rules() = default;
   /// Errors: the first property that can't be used.
   [[nodiscard]] static std::expected<topic_rules, mistake> read(const broker_config& config);
+
+  /// Makes the checks hold with this broker's defaults too: values by the names of topics' settings, and perhaps its
+  /// `moldau.schema.registry.topic`. Those that it lacks come from the config of `read`.
+  void add_broker(broker_id id, settings defaults);
 
   [[nodiscard]] result<void> check_new_topic(std::string_view topic, std::int64_t partitions,
                                              std::int64_t replication_factor, const settings& overrides) const;
@@ -65,6 +71,8 @@ class topic_rules {
   [[nodiscard]] bool covers(std::string_view topic) const;
   [[nodiscard]] result<void> check_settings(std::string_view topic, const settings* before,
                                             const settings& after) const;
+  [[nodiscard]] result<void> check_with_defaults(std::string_view topic, const settings* before, const settings& after,
+                                                 const settings& defaults, broker_id broker) const;
 
   /// Null if there are no rules.
   std::shared_ptr<const broker_config> config_;
@@ -73,6 +81,8 @@ class topic_rules {
   bounds partitions_;
   bounds replication_factor_;
   std::vector<setting_rule> settings_;
+  /// Each distinct set of defaults, with the first broker that has it.
+  std::map<settings, broker_id> defaults_;
 };
 
 }  // namespace moldau::config

@@ -7,8 +7,52 @@
 
 #include "base/assert.hpp"
 #include "config/schema_validation.hpp"
+#include "config/topic_config.hpp"
 
 namespace moldau::metadata {
+namespace {
+
+/// The broker has a feature for each default that isn't the built-in one, such as "moldau.default.retention.ms=1000".
+constexpr std::string_view topic_defaults_feature = "moldau.defaults.version";
+constexpr std::string_view topic_default_prefix = "moldau.default.";
+
+config::settings topic_defaults_of(const broker_registration& broker, const image& latest) {
+  config::settings out;
+  for (const auto& [feature, versions] : broker.features) {
+    const std::size_t equals = feature.find('=');
+    if (!feature.starts_with(topic_default_prefix) || equals == std::string::npos) continue;
+    out[feature.substr(0, equals).substr(topic_default_prefix.size())] = feature.substr(equals + 1);
+  }
+  const bool tells_defaults = broker.features.contains(topic_defaults_feature);
+  const config_map& cluster_wide = latest.config_of(config_resource_type::broker, "");
+  const config_map& own = latest.config_of(config_resource_type::broker, std::to_string(broker.id.value()));
+  for (const config::definition* setting : config::topic_definitions()) {
+    const auto synonyms = config::topic_synonyms(setting->name);
+    if (synonyms.empty()) continue;
+    if (tells_defaults && setting->default_value) out.emplace(setting->name, *setting->default_value);
+    // Only the first synonym can be set at run time.
+    for (const config_map* layer : {&cluster_wide, &own}) {
+      const auto found = layer->find(synonyms.front());
+      if (found != layer->end()) out[std::string(setting->name)] = found->second;
+    }
+  }
+  return out;
+}
+
+}  // namespace
+
+std::vector<std::string> topic_default_features(const config::broker_config& file) {
+  std::vector<std::string> out{std::string(topic_defaults_feature)};
+  const auto add = [&](const config::definition& setting, const std::optional<std::string>& value) {
+    if (!value || value == config::to_text(config::default_of(setting))) return;
+    out.push_back(fmt::format("{}{}={}", topic_default_prefix, setting.name, *value));
+  };
+  for (const config::described_config& one : config::describe_topic(file, {})) {
+    add(*config::find_topic_definition(one.name), one.value);
+  }
+  add(*config::find_broker_definition(config::registry_topic_property), file.string(config::registry_topic_property));
+  return out;
+}
 
 config::topic_rules topic_rules_in_effect(const controller_options& options, const image& latest) {
   const config_map& cluster_wide = latest.config_of(config_resource_type::broker, "");
@@ -22,6 +66,7 @@ config::topic_rules topic_rules_in_effect(const controller_options& options, con
   // Only an older controller can have stored rules that don't parse.
   if (!rules) rules = config::topic_rules::read(*options.config);
   MOLDAU_ASSERT(rules.has_value());
+  for (const auto& [id, broker] : *latest.brokers) rules->add_broker(id, topic_defaults_of(*broker, latest));
   return *std::move(rules);
 }
 

@@ -59,7 +59,8 @@ broker_membership::broker_membership(dependencies parts)
       directories_(parts.directories),
       health_(parts.health),
       listeners_(parts.listeners),
-      reports_(parts.node) {}
+      reports_(parts.node),
+      topic_defaults_(metadata::topic_default_features(parts.node.static_config())) {}
 
 wire::protocol::broker_registration_request broker_membership::make_registration() const {
   wire::protocol::broker_registration_request out;
@@ -67,6 +68,7 @@ wire::protocol::broker_registration_request broker_membership::make_registration
   out.cluster_id = node_.cluster_id();
   add_listeners(out, listeners_.all(), false);
   add_features(out, node_.static_config());
+  for (const std::string& name : topic_defaults_) out.features.push_back({.name = name, .max_supported_version = 1});
   // An unset rack is null on the wire; "" would be a rack of that name.
   out.rack = std::nullopt;
   const std::string& rack = node_.static_config().string("broker.rack");

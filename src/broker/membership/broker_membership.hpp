@@ -95,6 +95,8 @@ class broker_membership {
   const directory_health& health_;
   const listener_set& listeners_;
   replica_reports reports_;
+  /// The registration views these names of features.
+  const std::vector<std::string> topic_defaults_;
 
   std::atomic<std::int64_t> epoch_ = -1;
   bool is_stale_copy_ = false;

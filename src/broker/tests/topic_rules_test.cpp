@@ -154,6 +154,36 @@ TEST(TopicRulesInAFile, StopTheStartIfTheyCannotBeUsed) {
   EXPECT_THAT(errors("alter.config.policy.class.name", "a.B"), HasSubstr("moldau.topic.rules."));
 }
 
+TEST(ClusterTopicRules, CheckTheDefaultsOfEveryBrokerAndNotTheControllers) {
+  quorum_cluster cluster("controller.quorum.voters=1@node1:9093\n");
+  cluster.launch(
+      1,
+      "process.roles=controller\nlisteners=CONTROLLER://:9093\nadvertised.listeners=CONTROLLER://node1:9093\n"
+      "log.retention.ms=-1\nmoldau.topic.rules.settings=retention.ms<=2592000000\n");
+  cluster.launch(2, quorum_cluster::broker_only(2));
+  ASSERT_TRUE(cluster.serve({1, 2}));
+  EXPECT_EQ(cluster.create_topic(2, "a-week"), errc::none);
+
+  cluster.launch(3, quorum_cluster::broker_only(3) + "log.retention.hours=8760\nmoldau.schema.registry.topic=own\n");
+  ASSERT_TRUE(cluster.serve({3}));
+  const auto alter = [&](std::int8_t type, std::string_view of, std::string_view name, std::string_view value) {
+    const auto operation = static_cast<std::int8_t>(value.empty() ? 1 : 0);
+    incremental_alter_configs_request asked;
+    asked.resources.push_back({.resource_type = type,
+                               .resource_name = of,
+                               .configs = {{.name = name, .config_operation = operation, .value = value}}});
+    return verdict_of(cluster.ask<incremental_alter_configs_response>(2, asked, 1)->message.responses.at(0));
+  };
+  EXPECT_EQ(cluster.create_topic(2, "new"), errc::policy_violation);
+  EXPECT_EQ(cluster.create_topic(2, "own"), errc::none) << "the registry's topic is exempt";
+  ASSERT_EQ(alter(2, "a-week", "retention.ms", "1000"), "ok");
+  EXPECT_THAT(alter(2, "a-week", "retention.ms", ""), HasSubstr("would be 31536000000, by default on broker 3"));
+  ASSERT_EQ(alter(4, "", "log.retention.ms", "1000"), "ok");
+  EXPECT_EQ(alter(2, "a-week", "retention.ms", ""), "ok");
+  ASSERT_EQ(alter(4, "2", "log.retention.ms", "-1"), "ok");
+  EXPECT_EQ(cluster.create_topic(2, "new"), errc::policy_violation);
+}
+
 TEST(ClusterTopicRules, BoundReassignmentsThatChangeTheFactor) {
   quorum_cluster cluster;
   ASSERT_TRUE(cluster.start());
