@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/access/throttle.hpp"
 #include "broker/authentication/listener_loader.hpp"
 #include "broker/control_plane.hpp"
 #include "client/await_on.hpp"
@@ -68,7 +69,7 @@ result<client::producer> http_producer::make_producer(const config::settings& cr
   std::erase_if(
       given, [](const auto& one) { return one.first.starts_with("ssl.") && !security::tls::is_property(one.first); });
   given["bootstrap.servers"] = rt::endpoint{own->host, own->port}.to_string();
-  given["client.id"] = rest::client_id;
+  given["client.id"] = fmt::format("{}{}", broker::http_writer_prefix, node_.id().value());
   client::producer_options options;
   MOLDAU_TRY_ASSIGN(options.client, client::client_options::from_properties(given));
   options.client.request_timeout_ms = timeout_ms_ / 2;

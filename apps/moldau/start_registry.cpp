@@ -128,7 +128,7 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
                                      .metrics = &node.registry(),
                                      .audit = {node.audit_log(), &node.main_world(), "registry"}};
   if (state_->checks_acls) {
-    options.login = rest::cluster_login(node, listener.users, false);
+    options.login = rest::cluster_login(node, listener.users);
     options.rights_of = [&node](const http::request& request) { return rest::rights_on_subjects({node, request}); };
   }
   auto made = std::make_unique<registry::service>(node.main_world(), std::move(options));

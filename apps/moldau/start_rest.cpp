@@ -54,10 +54,9 @@ result<void> rest_port::configure(rt::world& world, const config::broker_config&
   const http_listener& own = state_->listener;
   state_->options = {.secure = own.secure,
                      .users = own.users,
-                     .admits_anonymous = admits_anonymous(config, own),
                      .request_bytes_max = static_cast<std::size_t>(config.int32("moldau.rest.max.request.bytes")),
                      .timeout_ms = config.int32("moldau.rest.timeout.ms")};
-  if (!state_->options.admits_anonymous && !own.url.is_https && !is_loopback_host(own.url.server.host)) {
+  if (!admits_anonymous(config, own) && !own.url.is_https && !is_loopback_host(own.url.server.host)) {
     world.log().named("rest").warn("moldau.rest.listener needs a login, and passwords cross the network unencrypted");
   }
   return {};
@@ -68,6 +67,9 @@ result<void> rest_port::start(broker::node& node, registry_port& registry) {
   if (registry::service* const schemas = registry.service_for_producers()) {
     state_->options.registry = std::bind_front(&registry::service::serve_for, schemas);
   }
+  state_->options.admits_anonymous = [&node, &own = state_->listener] {
+    return admits_anonymous(*node.view().config, own);
+  };
   state_->options.writer =
       std::make_unique<http_producer>(node, state_->options.request_bytes_max, state_->options.timeout_ms);
   auto made = std::make_unique<rest::service>(node, std::move(state_->options));

@@ -6,7 +6,6 @@
 #include "broker/forwarding.hpp"
 #include "broker/replication/role_waits.hpp"
 #include "broker/shard.hpp"
-#include "config/topic_rules.hpp"
 #include "wire/protocol/create_topics_request.hpp"
 #include "wire/protocol/create_topics_response.hpp"
 
@@ -95,12 +94,14 @@ rt::task<void> auto_create(shard& at, std::vector<std::string> names, const requ
   const auto done = co_await forward_message<wire::protocol::create_topics_response>(
       at, *on_behalf_of, message, create_topics_request::max_stable_version);
   log_failures(at, done);
-  if (!done || refusals == nullptr) co_return;
+  if (refusals == nullptr) co_return;
+  if (!done) {
+    for (const std::string& name : names) refusals->emplace(name, done.error());
+    co_return;
+  }
   for (const auto& topic : done->message.topics) {
-    const std::string_view why = topic.error_message.value_or("");
-    if (topic.error_code == errc::throttling_quota_exceeded || config::is_rule_violation(topic.error_code, why)) {
-      refusals->emplace(topic.name, error{topic.error_code, std::string(why)});
-    }
+    if (topic.error_code == errc::none || topic.error_code == errc::topic_already_exists) continue;
+    refusals->emplace(topic.name, error{topic.error_code, std::string(topic.error_message.value_or(""))});
   }
 }
 

@@ -21,7 +21,7 @@ using creation_refusals = std::map<std::string, error, std::less<>>;
 /// can't be made: whoever asked looks into the image again.
 ///
 /// The controller authorizes the client of `on_behalf_of`, or this node if that is null. `refusals`, unless it is
-/// null, gets the topics that a rule or the client's quota forbids.
+/// null, gets the errors of the topics that couldn't be created for that client.
 rt::task<void> auto_create(shard& at, std::vector<std::string> names, const request* on_behalf_of = nullptr,
                            creation_refusals* refusals = nullptr);
 /// The same for a topic that takes share groups' dead letters.

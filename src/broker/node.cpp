@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/admin_port.hpp"
+#include "broker/auditing/events.hpp"
 #include "broker/authentication/node_security.hpp"
 #include "broker/directories/directory_health.hpp"
 #include "broker/directories/directory_reporter.hpp"
@@ -153,6 +154,7 @@ rt::task<result<void>> node::start_parts() {
   // backlog.
   MOLDAU_CO_TRY(ports_->bind());
   MOLDAU_CO_TRY_ASSIGN(audit_log_, open_audit_log(main_world(), static_config(), *health_, registry_));
+  audit_node_event(*this, "start");
   MOLDAU_CO_TRY(admin_->start(static_config()));
   MOLDAU_CO_TRY(co_await security_->start(options_.config));
   MOLDAU_CO_TRY(co_await prepare_directories());
@@ -387,6 +389,7 @@ rt::task<void> node::shut_down(bool clean) {
   health_->stop();
   // Late, so that /healthz tells the state until the end.
   co_await admin_->stop();
+  audit_node_event(*this, clean ? "stop" : "abort");
   // Last, because its disk may hang.
   if (audit_log_ != nullptr) co_await audit_log_->close();
   if (audit_log_ != nullptr && audit_log_->is_stuck() && options_.on_stop_blocked) options_.on_stop_blocked();

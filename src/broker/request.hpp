@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -41,6 +42,12 @@ struct peer_info {
   /// Type and name, as in "User:alice". The connection sets it when the client has authenticated; ACLs and quotas go by
   /// it.
   std::string principal{anonymous_principal};
+  /// Empty without SASL, and without Kerberos.
+  std::string sasl_mechanism;
+  std::string kerberos_principal;
+  /// The topics for which the audit log has this connection's access.
+  std::set<std::string, std::less<>> audited_reads;
+  std::set<std::string, std::less<>> audited_writes;
   /// The client is above a quota: its next request isn't read before this time (KIP-219).
   rt::time_point muted_until{};
   /// The connection's place among those that haven't logged in yet (`admission`); 0 afterwards, and without a login.

@@ -9,6 +9,7 @@
 #include "base/assert.hpp"
 #include "config/broker_config_builder.hpp"
 #include "config/listener_override.hpp"
+#include "config/listener_security.hpp"
 #include "config/text.hpp"
 
 namespace moldau::config {
@@ -226,11 +227,18 @@ void broker_config::compute_effective() {
 
 std::vector<mistake> broker_config::apply_dynamic(const settings& cluster_wide, const settings& this_broker) {
   std::vector<mistake> left_out;
+  const bool ignores_security = boolean("moldau.security.ignore.dynamic");
+  const auto affects_logins = [](std::string_view name) {
+    return name.starts_with("listener") || name.starts_with("sasl.") || name.starts_with("max.connection") ||
+           is_listener_security_property(name);
+  };
   const auto usable = [&](const settings& from, bool per_broker) {
     settings out;
     for (const auto& [name, text] : from) {
       if (auto valid = validate_dynamic_broker_config({{name, text}}, per_broker); !valid) {
         left_out.push_back({0, name, std::move(valid.error().message)});
+      } else if (ignores_security && affects_logins(name)) {
+        left_out.push_back({0, name, name + " has no effect while the file sets moldau.security.ignore.dynamic."});
       } else {
         out.emplace(name, text);
       }

@@ -105,8 +105,9 @@ void broker_config_builder::check_advertised() {
                       out.inter_broker_listener_, names_of(out.advertised_listeners_)));
   for (const endpoint& e : out.advertised_listeners_) {
     require(has(out.broker_listeners_, e.listener), {"advertised.listeners", "listeners"},
-            fmt::format("advertised.listeners: {} is not among the listeners ({}).", e.listener,
-                        names_of(out.broker_listeners_)));
+            fmt::format("advertised.listeners: {} is not among the listeners ({}). Add it to listeners in the file, "
+                        "also if it was added at run time.",
+                        e.listener, names_of(out.broker_listeners_)));
   }
 }
 

@@ -25,6 +25,22 @@ http::response final_response(result<http::response> outcome) {
   return outcome ? with_safety_headers(*std::move(outcome)) : error_response(outcome.error());
 }
 
+void add_audited_json(security::audit::json_line& event, std::string_view key, const json& value) {
+  if (value.is_structured()) {
+    value.is_array() ? event.open_array(key) : event.open_object(key);
+    for (const auto& [name, each] : value.items()) add_audited_json(event, name, each);
+    event.close();
+  } else if (value.is_boolean()) {
+    event.flag(key, value.get<bool>());
+  } else if (value.is_number_integer()) {
+    event.number(key, value.get<std::int64_t>());
+  } else if (value.is_null()) {
+    event.text(key, std::nullopt);
+  } else {
+    event.text(key, value.is_string() ? value.get<std::string>() : json_text(value));
+  }
+}
+
 result<json> read_topic_settings(client::admin& admin, const std::string& topic) {
   const client::config_resource resource{.type = client::resource_type::topic, .name = topic};
   MOLDAU_TRY_ASSIGN(auto described, admin.describe_configs({resource}).get());
@@ -179,7 +195,7 @@ void api::add_change(http::server& to, std::string_view path, names known, names
   unlogged.emplace_back("confirm");
   const std::string name(path.substr(std::string_view("/api/").size()));
   add_route(to, http::method::post, path, known,
-            [this, name, audited = known, unlogged = std::move(unlogged), prepare = std::move(prepare)](
+            [this, name, unlogged = std::move(unlogged), prepare = std::move(prepare)](
                 const http::request& request, workspace& of, const parameters& given) -> rt::task<http::response> {
               http::response response = co_await run_slow(prepare(of, given));
               // A form validates as its user types.
@@ -195,15 +211,13 @@ void api::add_change(http::server& to, std::string_view path, names known, names
               if (response.status == 200 && !body.empty()) line["result"] = body;
               options_.log(json_text(line));
               options_.audit.change(request, response.status, [&](security::audit::json_line& event) {
-                event.open_object("parameters");
-                // Only texts and numbers: nested values hold settings, which may be secret.
-                const json& logged = line["request"];
-                for (const std::string& key : audited) {
-                  const json& value = member(logged, key.c_str());
-                  if (value.is_string()) event.text(key, value.get<std::string>());
-                  if (value.is_number_integer()) event.number(key, value.get<std::int64_t>());
+                json logged = json::object();
+                for (const auto& [key, value] : line["request"].items()) {
+                  // A refused setting may be a misplaced secret.
+                  if (response.status == 200 || !value.is_object()) logged[key] = value;
                 }
-                event.close();
+                add_audited_json(event, "parameters", logged);
+                if (line.contains("result")) add_audited_json(event, "result", body);
               });
               co_return response;
             });

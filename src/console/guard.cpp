@@ -6,6 +6,7 @@
 #include <ranges>
 #include <utility>
 
+#include "config/topic_rules.hpp"
 #include "console/json.hpp"
 #include "moldau/connect/config.hpp"
 
@@ -115,6 +116,7 @@ http::response error_response(int status, std::string_view code, std::string_vie
 
 http::response error_response(const error& why) {
   const std::string_view message = why.message.empty() ? name(why.code) : std::string_view(why.message);
+  if (config::is_rule_violation(why.code, message)) return error_response(403, "forbidden", message);
   switch (why.code) {
     case errc::invalid_argument:
     case errc::invalid_topic_exception:

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "http/message.hpp"
+#include "registry/audited_changes.hpp"
 #include "registry/store.hpp"
 
 /// Confluent's REST API as functions of the state and a request. They do no I/O: a change is a list of records.
@@ -56,6 +57,8 @@ struct api_reply {
   std::string body;
   /// The reply holds only once these are in the log, directly behind the state that it was made from.
   std::vector<log_record> records = {};
+  /// The service fills it in, if there is an audit log.
+  std::vector<audited_change> audited = {};
 };
 
 enum class subject_right : unsigned char { read, write, remove, configure };

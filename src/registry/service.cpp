@@ -148,6 +148,7 @@ rt::task<http::response> service::serve(const api_route& route, const http::requ
   if (reply ? !reply->records.empty() : route.access == api_access::write) {
     audit_.change(request, out.status, [&](security::audit::json_line& line) {
       if (query_flag(request, "permanent")) line.flag("permanent", true);
+      if (reply) add_audited_changes(line, reply->audited);
     });
   }
   co_return out;
@@ -200,7 +201,9 @@ rt::task<api_result<api_reply>> service::evaluate(const api_route& route, const 
   const subject_rights rights = rights_of_ ? rights_of_(request) : subject_rights();
   auto reply = co_await world_.offload([&]() -> api_result<api_reply> {
     if (rights_of_) MOLDAU_API_TRY(check_rights(route, state_, request, rights));
-    return route.handler(state_, request, rights);
+    auto made = route.handler(state_, request, rights);
+    if (made && is_writer && audit_.to != nullptr) made->audited = describe_changes(state_, made->records);
+    return made;
   });
   if (is_writer && reply && !reply->records.empty()) {
     const std::string token = fmt::format("{:016x}", world_.random());

@@ -95,13 +95,14 @@ std::tuple<metadata::acl_operation, metadata::acl_resource, std::string> acl_for
 
 }  // namespace
 
-http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users, bool admits_anonymous) {
+http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users,
+                                std::function<bool()> admits_anonymous) {
   const auto store = [&of](std::string_view user) { return scram_password(*of.view().image, user); };
   return [&of, admits_anonymous, basic = security::basic_login_with(of.main_world(), users, store)](
              http::request& head, std::string address) {
     constexpr std::string_view scheme = "Bearer ";
     const auto given = head.header("Authorization");
-    if (!given && admits_anonymous) return admit_request();
+    if (!given && admits_anonymous && admits_anonymous()) return admit_request();
     if (given && connect::detail::equals_without_case(given->substr(0, scheme.size()), scheme)) {
       return check_bearer_token(of, head, std::string(connect::detail::trim(given->substr(scheme.size()))));
     }

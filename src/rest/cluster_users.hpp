@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -18,9 +19,9 @@ class control_plane;
 namespace moldau::rest {
 
 /// Admits the cluster's SCRAM users and `users` by basic authentication, and the bearer tokens of the node's
-/// OAUTHBEARER listeners. With `admits_anonymous`, a request without credentials passes too. `of` outlives it.
+/// OAUTHBEARER listeners. While `admits_anonymous` says so, a request without credentials passes too. `of` outlives it.
 [[nodiscard]] http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users,
-                                              bool admits_anonymous);
+                                              std::function<bool()> admits_anonymous = {});
 
 /// The rights of a request's user, by the ACLs at one moment. Any thread may ask.
 class user_rights {

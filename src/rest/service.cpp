@@ -41,7 +41,7 @@ std::optional<http::response> check_sender(const http::request& head) {
 }
 
 security::audit::http_events producer_audit_events(broker::control_plane& node) {
-  return {.to = node.audit_log(), .home = &node.main_world(), .listener = "http"};
+  return {.to = node.audit_log(), .home = &node.main_world(), .listener = listener_name};
 }
 
 http::server::options produce_server_options(broker::control_plane& node, const service::options& chosen,
@@ -176,6 +176,23 @@ rt::duration service::charge_quota(const user_rights& of, std::uint64_t bytes) {
   return pause;
 }
 
+void service::audit_write(const http::request& request, const user_rights& of, const std::string& topic) {
+  namespace audit = security::audit;
+  if (node_.audit_log() == nullptr || !node_.audit_log()->logs_access_to(topic)) return;
+  const rt::world& world = node_.main_world();
+  if (world.now() >= audited_writes_expiry_) {
+    audited_writes_.clear();
+    audited_writes_expiry_ = world.now() + std::chrono::minutes(1);
+  }
+  const std::string principal = fmt::format("User:{}", of.user());
+  if (!audited_writes_.insert(fmt::format("{} {} {}", topic, request.client_address, principal)).second) return;
+  node_.audit_log()->write(world, audit::event_kind::access, audit::outcome::success,
+                           {.principal = principal, .address = request.client_address, .listener = listener_name},
+                           [&](audit::json_line& line) {
+                             line.text("operation", "Write").text("resource_type", "Topic").text("resource", topic);
+                           });
+}
+
 void service::report_dropped(rt::world& world, const std::string& topic, std::span<const record> records) {
   const auto count = std::ranges::count_if(records, has_failed);
   dropped_->add(static_cast<std::uint64_t>(count));
@@ -214,7 +231,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
   if (parsed->dialect == dialect::v2 && unencoded != parsed->records.end())
     co_return error_response(*unencoded->failure);
   co_await validate_schema_ids(node_, topic, parsed->records);
-  // The topic may have been deleted meanwhile, and the producer would create it with the node's rights.
+  // The topic may have been deleted meanwhile.
   if (const auto refused = check_topic(topic, rights)) co_return error_response(*refused);
   place_records(topic, parsed->records);
   const bool is_v3 = parsed->dialect == dialect::v3 || parsed->dialect == dialect::v3_batch;
@@ -225,17 +242,15 @@ rt::task<http::response> service::produce(const http::request& request, request_
   for (const record& one : parsed->records) {
     if (!one.failure) bytes += payload_bytes(one);
   }
-  if (const auto refused = co_await create_for_user(node_, topic, request, rights)) co_return error_response(*refused);
+  if (const auto refused = co_await create_for_user(node_, topic, request, rights)) {
+    http::response out = error_response(*refused);
+    if (refused->code == error_code::over_quota) out.headers.emplace_back("Retry-After", "1");
+    co_return out;
+  }
   static_cast<void>(charge_quota(rights, bytes));
-  const bool is_new_topic = node_.view().image->find_topic(topic) == nullptr;
+  audit_write(request, rights, topic);
   co_await options_.writer->write(topic, parsed->records);
   if (drops_records(*parsed)) report_dropped(world, topic, parsed->records);
-  // The node's own producer has created it, so the Kafka listener's event doesn't name this client.
-  if (is_new_topic && node_.view().image->find_topic(topic) != nullptr) {
-    producer_audit_events(node_).change(request, 200, [&](security::audit::json_line& line) {
-      line.text("action", "create").text("resource_type", "Topic").text("resource", topic);
-    });
-  }
   co_return produce_response(*parsed, node_.cluster_id());
 }
 

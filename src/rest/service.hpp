@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 
@@ -33,7 +34,8 @@ class service {
     http::secure_layer secure = {};
     /// Beside the cluster's users.
     security::basic_users users = {};
-    bool admits_anonymous = false;
+    /// Asked for each request without credentials, because the node's listeners may change. Empty: never.
+    std::function<bool()> admits_anonymous = {};
     std::size_t request_bytes_max = 0;
     std::int64_t timeout_ms = 0;
     std::unique_ptr<rest::writer> writer = {};
@@ -59,6 +61,8 @@ class service {
   /// Counts bytes against the user's quota. Returns how long the user has to pause.
   [[nodiscard]] rt::duration charge_quota(const user_rights& of, std::uint64_t bytes);
 
+  /// Logs a write to a topic in `moldau.audit.topics`, once a minute for each user and address.
+  void audit_write(const http::request& request, const user_rights& of, const std::string& topic);
   /// A sender that reads only the status doesn't learn of these records.
   void report_dropped(rt::world& world, const std::string& topic, std::span<const record> records);
 
@@ -68,6 +72,8 @@ class service {
   base::metrics& metrics_;
   const std::unique_ptr<base::counter> dropped_;
   rt::time_point next_warning_ = {};
+  std::set<std::string> audited_writes_;
+  rt::time_point audited_writes_expiry_ = {};
   /// See `uncovered_records_max`.
   std::size_t uncovered_records_ = 0;
   http::server server_;

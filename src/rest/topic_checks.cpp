@@ -33,15 +33,20 @@ result<void> collect_schema_ids(std::span<const record> records, broker::schema_
   return {};
 }
 
+error_code creation_error_code(const error& why) {
+  if (config::is_rule_violation(why.code, why.message) || why.code == errc::topic_authorization_failed)
+    return error_code::forbidden;
+  if (why.code == errc::throttling_quota_exceeded) return error_code::over_quota;
+  return why.retriable() || why.code == errc::timed_out ? error_code::retriable : error_code::failed;
+}
+
 }  // namespace
 
 rt::task<std::optional<refusal>> create_for_user(broker::control_plane& of, const std::string& topic,
                                                  const http::request& request, const user_rights& rights) {
-  const broker::cluster_view& view = of.view();
-  if (view.image->find_topic(topic) != nullptr) co_return std::nullopt;
-  if (view.quotas == nullptr && config::first_topic_rule(*view.config).empty()) co_return std::nullopt;
+  if (of.view().image->find_topic(topic) != nullptr) co_return std::nullopt;
   broker::peer_info client;
-  client.listener = view.config->inter_broker_listener();
+  client.listener = listener_name;
   client.host = "/" + request.client_address;
   client.address = broker::canonical_address(request.client_address);
   client.principal = fmt::format("User:{}", rights.user());
@@ -51,9 +56,9 @@ rt::task<std::optional<refusal>> create_for_user(broker::control_plane& of, cons
   broker::creation_refusals refused;
   co_await broker::auto_create(of.shard_of(0), std::vector{topic}, &asked, &refused);
   if (refused.empty()) co_return std::nullopt;
-  error& why = refused.begin()->second;
-  co_return refusal{why.code == errc::policy_violation ? error_code::forbidden : error_code::over_quota,
-                    std::move(why.message)};
+  const error& why = refused.begin()->second;
+  co_return refusal{creation_error_code(why),
+                    fmt::format("{} can't create the topic {}. {}", client.principal, topic, why.message)};
 }
 
 rt::task<void> validate_schema_ids(broker::control_plane& of, const std::string& topic, std::span<record> records) {

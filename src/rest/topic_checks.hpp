@@ -14,7 +14,7 @@
 // whose refused batch would fail other users' records too. Call these functions on core 0.
 namespace moldau::rest {
 
-/// Creates a missing topic in the user's name, if the cluster has rules or quotas. Returns the refusal by one of those.
+/// Creates a missing topic in the user's name, so that the user's quota is charged and the audit log names the user.
 [[nodiscard]] rt::task<std::optional<refusal>> create_for_user(broker::control_plane& of, const std::string& topic,
                                                                const http::request& request, const user_rights& rights);
 

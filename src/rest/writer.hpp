@@ -11,6 +11,8 @@ namespace moldau::rest {
 
 /// The client id of HTTP producers, for quotas and in logs.
 inline constexpr std::string_view client_id = "moldau-rest";
+/// The listener's name in the audit log.
+inline constexpr std::string_view listener_name = "http";
 
 /// Writes records with acks=all, and checks no rights. The program supplies it, since a server library has no client.
 /// Lives on core 0, and must be stopped before it is destroyed.

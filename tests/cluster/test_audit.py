@@ -90,10 +90,10 @@ class OneNode(AuditTest):
 
         changes = read_events(self.audit, "changes")
         self.assertEqual([(one["action"], one["resource"]) for one in changes], [
-            ("create", "orders"), ("alter_settings", "orders"), ("set_password", "shop"), ("set_password", "shop"),
-            ("create_acl", "orders"), ("create", "automatic"), ("add_partitions", "orders"),
+            ("start", "1"), ("create", "orders"), ("alter_settings", "orders"), ("set_password", "shop"),
+            ("set_password", "shop"), ("create_acl", "orders"), ("create", "automatic"), ("add_partitions", "orders"),
             ("delete_records", "automatic"), ("alter_quotas", "user=<default>"), ("delete_acl", "orders"),
-            ("delete", "orders")])
+            ("delete", "orders"), ("stop", "1")])
         self.assertRegex(changes[0]["time"], r"^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d\.\d\d\dZ$")
         self.event("changes", event="change", outcome="success", principal="User:ANONYMOUS", address="127.0.0.1",
                    listener="PLAINTEXT", request="CreateTopics", resource_type="Topic", partitions=2)
@@ -106,13 +106,66 @@ class OneNode(AuditTest):
             self.assertEqual([one["hidden"] for one in self.event("failures", action=action)["settings"]], [True] * 3)
         self.assert_hidden(SECRET, '"dry"')
 
+    def test_logs_every_part_of_a_padded_request(self):
+        node = self.broker_on(self.folder / "node", {"moldau.audit.dir": self.audit}).start()
+        for topic in ("padded", "last"):
+            self.tool(node, "produce", topic, stdin="a\n")
+        # More than the queue of changes holds.
+        padding = [{"name": f"{n}{'x' * 20_000}", "config_operation": 1, "value": None} for n in range(250)]
+        change = {"name": "retention.ms", "value": "900000000"}
+        with RawClient(node.port) as raw:
+            raw.call("IncrementalAlterConfigs", 1, {"resources": [
+                {"resource_type": 2, "resource_name": "padded", "configs": [*padding, change]},
+                {"resource_type": 2, "resource_name": "last", "configs": [change]}]})
+            raw.call("IncrementalAlterConfigs", 1, {"resources": [
+                {"resource_type": 8, "resource_name": "1", "configs": [{"name": "root", "value": level}]}
+                for level in ("LOUD", "WARN")]})
+        self.assertEqual(node.stop(), 0)
+        logged = [(event["resource"], one["name"]) for event in read_events(self.audit, "changes")
+                  for one in event.get("settings", [])]
+        self.assertTrue(logged == [*(("padded", one["name"]) for one in [*padding, change]), ("last", "retention.ms")])
+        # The response names the logger twice, and only one change has failed.
+        self.assertEqual([one["outcome"] for one in read_events(self.audit, "failures")], ["unknown"] * 2)
+
+    def test_logs_old_values_offsets_aborts_and_the_access_to_chosen_topics(self):
+        node = self.broker_on(self.folder / "node", {"moldau.audit.dir": self.audit, "moldau.audit.topics": "pay.*,t"})
+        node.start()
+        for topic in ("pay.in", "payroll"):
+            self.tool(node, "produce", topic, "-X", "batch.size=1", stdin="a\nb\nc\n")
+            self.tool(node, "consume", topic, "-e")
+        self.tool(node, "config", "set", "topic", "payroll", "retention.ms=900000000", "segment.ms=800000000")
+        for rate in (1000, 2000):
+            self.tool(node, "quota", "set", "--user", "ann", f"producer_byte_rate={rate}")
+        self.tool(node, "consume", "payroll", "-g", "g", "-o", "beginning", "-c", 3)
+        with RawClient(node.port) as raw:
+            raw.call("AlterConfigs", 1, {"resources": [
+                {"resource_type": 2, "resource_name": "payroll", "configs": [{"name": "retention.ms", "value": "-1"}]}]})
+            for _ in range(2):
+                raw.call("OffsetCommit", 8, {"group_id": "g", "topics": [
+                    {"name": "payroll", "partitions": [{"committed_offset": 1}]}]})
+            raw.call("WriteTxnMarkers", 1, {"markers": [
+                {"producer_id": 77, "topics": [{"name": "payroll", "partition_indexes": [0]}]}]})
+        self.assertEqual(node.stop(), 0)
+        self.event("changes", action="replace_settings", settings=[
+            {"name": "retention.ms", "value": "-1", "old_value": "900000000"},
+            {"name": "segment.ms", "old_value": "800000000", "operation": "delete"}])
+        self.event("changes", settings=[
+            {"name": "producer_byte_rate", "value": "2000", "old_value": "1000", "operation": "set"}])
+        self.event("changes", action="abort_transaction", resource="payroll", producer_id=77)
+        self.assertEqual([(one["resource"], one["offsets"]) for one in read_events(self.audit, "offsets")],
+                         [("g", [{"topic": "payroll", "partition": 0, "offset": 1, "old_offset": 3}])])
+        self.assertEqual([(one["operation"], one["resource"]) for one in read_events(self.audit, "access")],
+                         [("Write", "pay.in"), ("Read", "pay.in")])
+        for properties in ({"moldau.audit.topics": "t"}, {"moldau.audit.dir": self.audit, "moldau.audit.topics": "*.in"}):
+            self.assertIn("moldau.audit.topics", run("start", self.broker_on(self.folder / "node", properties).config).err)
+
     def test_hides_a_value_within_a_settings_name(self):
         node = self.broker_on(self.folder / "node", {"moldau.audit.dir": self.audit}).start()
         with RawClient(node.port) as raw:
             raw.call("IncrementalAlterConfigs", 1, {"resources": [{"resource_type": 4, "resource_name": "1", "configs": [
                 {"name": f"listener.name.plaintext.ssl.key.password={SECRET}", "config_operation": 1, "value": None}]}]})
         self.assertEqual(node.stop(), 0)
-        [event] = read_events(self.audit, "changes") + read_events(self.audit, "failures")
+        [event] = read_events(self.audit, "changes")[1:-1] + read_events(self.audit, "failures")
         self.assertEqual(event["settings"],
                          [{"name": "listener.name.plaintext.ssl.key.password", "hidden": True, "operation": "delete"}])
 
@@ -187,6 +240,8 @@ class OneNode(AuditTest):
 
     def test_a_hung_log_holds_up_neither_requests_nor_a_clean_stop(self):
         node = self.broker_on(self.folder / "node", {"moldau.audit.dir": self.audit}).start()
+        self.event("changes", action="start")
+        self.until("the file is closed", lambda: "changes.jsonl" not in subprocess.getoutput(f"ls -l /proc/{node.pid}/fd"))
         # The kernel blocks other processes that open a leased file, and signals the lease's holder.
         self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
         with open(self.audit / "changes.jsonl") as leased:
@@ -194,7 +249,7 @@ class OneNode(AuditTest):
             self.tool(node, "produce", "t", stdin="a\n")
             self.assertEqual(self.tool(node, "consume", "t", "-e").lines, ["a"])
             self.assertEqual(node.stop(), 1)
-        self.assertIn("up to 1 audit events weren't written", node.said())
+        self.assertIn("up to 2 audit events weren't written", node.said())
         self.assertTrue((node.data / ".kafka_cleanshutdown").exists())
 
     def test_an_unusable_directory_stops_the_start(self):

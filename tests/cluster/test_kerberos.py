@@ -1,6 +1,7 @@
 """Kerberos with a real KDC: listeners, connections between nodes, and our client."""
 
 import os
+import re
 import signal
 import socket
 import struct
@@ -9,6 +10,8 @@ import time
 from pathlib import Path
 from unittest import mock
 
+from test_audit import read_events
+from testbed import ROOT
 from testbed.cluster import ClusterTest
 from testbed.kerberos import LOGIN_MODULE, REALM, Kdc
 from testbed.node import Node
@@ -112,6 +115,65 @@ class Logins(WithKdc):
         self.assert_fails(self.client(self.with_keytab("shop/till"), "topic", "create", "t"), "User:SHOP-TILL needs")
         self.assert_works(self.client(self.with_keytab("alice"), "topic", "create", "t"))
         self.assert_fails(self.client(self.with_keytab("bob"), "topic", "list"), f"'bob@{REALM}' has no user name: no rule")
+
+    def test_the_guides_rule_keeps_a_partners_principals_apart_from_the_own(self):
+        rules = re.search(r"`(RULE:.*?)`", (ROOT / "docs/guide/kerberos.md").read_text())[1]
+        # This realm plays the partner's.
+        node = self.broker({"sasl.kerberos.principal.to.local.rules": rules.replace("PARTNER[.]COM", REALM),
+                            "super.users": "User:ANONYMOUS;User:kafka", "moldau.audit.dir": self.folder / "audit"}).start()
+        self.kdc.add("kafka")
+        self.assert_fails(self.client(self.with_keytab("kafka"), "topic", "create", "t"), "User:kafka-partner needs")
+        self.assert_works(self.client(self.with_keytab(SERVICE), "topic", "create", "t"))
+        self.assertEqual(node.stop(), 0)
+        for file, principal in (("logins", "kafka"), ("failures", "kafka"), ("changes", SERVICE)):
+            self.assertIn(f"{principal}@{REALM}",
+                          [one.get("kerberos_principal") for one in read_events(self.folder / "audit", file)])
+
+    def test_a_rule_that_would_lock_out_the_node_or_the_caller_is_refused(self):
+        self.broker({"inter.broker.listener.name": "CLIENT", "super.users": "User:ANONYMOUS;User:alice;User:kafka"}).start()
+        words = ("config", "set", "broker", 1)
+        name = "sasl.kerberos.principal.to.local.rules"
+        for rules, text in (("RULE:[1:$1]", f"this node out of the listener CLIENT: {SERVICE}@{REALM} would have no user"),
+                            ("RULE:[2:$1]/U,DEFAULT", "it would be User:KAFKA"),
+                            ("RULE:[2:$1]", f"you out of the listener CLIENT: alice@{REALM} would have no user"),
+                            ("RULE:[1:$1]/U,DEFAULT", "you would be User:ALICE")):
+            self.assert_fails(self.client(self.with_keytab("alice"), *words, f"{name}={rules}"), text)
+        self.assert_works(self.client(self.with_keytab("alice"), *words, f"{name}=RULE:[1:$1](bob)/U,DEFAULT"))
+
+    def test_the_section_kafka_client_goes_before_the_ticket_cache(self):
+        node = self.broker().start()
+        self.kdc.add("bob")
+        self.kdc.run("kinit", "-kt", self.kdc.keytab("alice"), "alice")
+        jaas = self.folder / "jaas.conf"
+        bare = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI"}
+        options = f"-Djava.security.auth.login.config={jaas} -Djava.security.krb5.conf={self.kdc.config}"
+        with mock.patch.dict(os.environ, KAFKA_OPTS=options):
+            del os.environ["KRB5_CONFIG"]
+            self.assert_fails(self.client(bare, "topic", "list"), "the JAAS file in KAFKA_OPTS")
+            jaas.write_text("KafkaClient { a.b.PlainLoginModule required username=bob password=x; };")
+            self.assert_fails(self.client(bare, "topic", "list"), "has no Krb5LoginModule")
+            jaas.write_text(f"KafkaServer {{ {self.kdc.jaas(SERVICE)} }}; KafkaClient {{ {self.kdc.jaas('bob')} }};")
+            self.assert_fails(self.client(bare, "topic", "create", "t"), "User:bob needs")
+            self.assert_works(self.client(self.with_keytab("alice"), "topic", "create", "t"))
+            self.assert_fails(run("mirror", node.bootstrap, self.secure, "-t", "t", "--prefix", "new-", "--once",
+                                  *(f"--destination-property={key}={value}" for key, value in bare.items())), "new-t")
+            self.kdc.run("kdestroy")
+            jaas.write_text(f"KafkaClient {{ {self.kdc.jaas('alice')} }};")
+            with Worker("moldau", self.folder / "worker", self.secure, free_ports(1)[0], "workers", bare) as worker:
+                self.assertEqual(worker.ask("GET", "/connectors").json, [])
+
+    def test_a_cached_service_ticket_serves_only_while_the_kdc_is_down(self):
+        self.broker().start()
+        bare = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI"}
+        self.kdc.run("kinit", "-kt", self.kdc.keytab("alice"), "alice")
+        self.kdc.run("kvno", SERVICE)
+        os.kill(self.kdc.pid, signal.SIGSTOP)
+        self.assert_works(self.client(bare, "topic", "list"))
+        self.kdc.kill()
+        self.assert_works(self.client(bare, "topic", "list"))
+        self.kdc.start()
+        self.kdc.rotate(SERVICE)
+        self.assert_works(self.client(bare, "topic", "list"))
 
     def test_a_node_takes_its_krb5_conf_from_kafka_opts(self):
         damaged = self.folder / "damaged.conf"
@@ -230,6 +292,21 @@ class LongRuns(WithKdc):
                           "the ticket has expired")
         node.restart(hard=False)
         send("after")
+
+    def test_a_client_keeps_its_user_when_the_cache_gets_another(self):
+        audit = self.folder / "audit"
+        node = self.broker({"connections.max.reauth.ms": 1500, "moldau.audit.dir": audit}).start()
+        self.kdc.add("bob")
+        self.kdc.run("kinit", "-l", "10m", "-kt", self.kdc.keytab("alice"), "alice")
+        send = self.start_producer(node, {
+            "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "GSSAPI", "sasl.kerberos.min.time.before.relogin": 0,
+            "sasl.kerberos.ticket.renew.window.factor": 0, "sasl.kerberos.ticket.renew.jitter": 0})
+        send("before")
+        self.kdc.run("kinit", "-kt", self.kdc.keytab("bob"), "bob")
+        earlier, numbers = len(read_events(audit, "logins")), iter(range(10_000))
+        self.until("the producer has logged in a few times",
+                   lambda: send(f"r{next(numbers)}") or len(read_events(audit, "logins")) >= earlier + 3)
+        self.assertEqual({one["principal"] for one in read_events(audit, "logins")}, {"User:alice"})
 
     def test_a_client_waits_for_a_kdc_that_is_away(self):
         node = self.broker().start()

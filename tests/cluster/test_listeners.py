@@ -138,6 +138,15 @@ class Listeners(ClusterTest):
         node.write_config()
         node.restart(hard=False)
 
+    def test_the_guides_steps_advertise_an_added_listener_under_another_name(self):
+        node = self.single().start()
+        port, = free_ports(1)
+        self.change(node, *listeners_of(node, NEW=port))
+        self.restart_with_file(node, *listeners_of(node, NEW=port),
+                               f"advertised.listeners=PLAINTEXT://{node.bootstrap},NEW://localhost:{port}")
+        with RawClient(port) as client:
+            self.assertEqual([one["host"] for one in client.call("Metadata", 12, {})["brokers"]], ["localhost"])
+
     def test_a_stored_protocol_does_not_weaken_a_listener_that_the_file_secures_later(self):
         node = self.single().start()
         port, = free_ports(1)

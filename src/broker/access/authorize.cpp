@@ -79,9 +79,9 @@ std::span<const acl_operation> operations_on(acl_resource resource) {
 bool authorize(shard& at, request& what, privilege needed, std::string_view name, audit logged) {
   MOLDAU_ASSERT(what.api != nullptr && what.api->access.declares(needed));
   const authorizer* rules = at.view().access.get();
-  if (rules == nullptr) return true;
   const access_request asked = access_request_of(what, needed, name);
-  const authorizer::decision decided = rules->decide(asked);
+  const authorizer::decision decided = rules == nullptr ? authorizer::decision{.allowed = true} : rules->decide(asked);
+  if (decided.allowed && needed.resource == acl_resource::topic) audit_topic_access(at, what, name);
   if (!decided.allowed && logged == audit::yes) log_denial(at, what, asked, decided.by);
   return decided.allowed;
 }

@@ -14,9 +14,7 @@ mutation_quota::mutation_quota(shard& at, request& what, std::int16_t strict_sin
     : shard_(at),
       what_(what),
       quota_(quota_of(at, what, quota_kind::mutation)),
-      is_strict_(what.api_version >= strict_since) {
-  if (quota_ && is_from_node(at, what)) quota_.reset();
-}
+      is_strict_(what.api_version >= strict_since) {}
 
 metadata::mutation_charge mutation_quota::charge() {
   if (!quota_) return {};

@@ -64,7 +64,7 @@ rt::task<answer> run_within_quota(shard& at, request& what, rt::task<answer> han
 rt::task<answer> enforce_request_quota(shard& at, request& what, rt::task<answer> handler) {
   // Before its login, a connection's principal is nobody's.
   if (what.peer->controller || what.peer->login_ticket != 0) return handler;
-  const bool is_timed = quota_of(at, what, quota_kind::request) && !is_from_node(at, what);
+  const bool is_timed = quota_of(at, what, quota_kind::request).has_value();
   if (!is_timed && !is_mutation_request(what)) return handler;
   return run_within_quota(at, what, std::move(handler), is_timed);
 }

@@ -25,22 +25,24 @@ bool is_broker_only_request(const request& what) {
          (key >= api_key::initialize_share_group_state && key <= api_key::read_share_group_state_summary);
 }
 
-/// Nodes name their connections by a purpose and their id. Apache Kafka's followers begin with "broker-" too.
+}  // namespace
+
 bool is_node_client_id(std::string_view client_id) {
-  constexpr std::array<std::string_view, 7> purposes{"broker-",    "balancer-",    "lag-meter-",       "share-groups-",
-                                                     "share-lag-", "txn-markers-", "txn-verification-"};
+  // A purpose and the node's id. Apache Kafka's followers begin with "broker-" too.
+  constexpr std::array<std::string_view, 9> purposes{"broker-",           "balancer-",          "lag-meter-",
+                                                     "share-groups-",     "share-lag-",         "txn-markers-",
+                                                     "txn-verification-", "lead-confirmation-", http_writer_prefix};
   return client_id == "moldau-schema-registry" || std::ranges::any_of(purposes, [&](std::string_view purpose) {
            return client_id.starts_with(purpose) && client_id.find_first_of("0123456789") == purpose.size();
          });
 }
 
-}  // namespace
-
 std::optional<client_quota> quota_of(shard& at, const request& what, quota_kind kind) {
   const quota_table* table = at.view().quotas.get();
   if (table == nullptr) return std::nullopt;
   const std::string_view principal = what.peer->principal;
-  return table->find(kind, principal.substr(principal.find(':') + 1), what.client_id);
+  const auto found = table->find(kind, principal.substr(principal.find(':') + 1), what.client_id);
+  return found && !is_from_node(at, what) ? found : std::nullopt;
 }
 
 bool is_from_node(shard& at, const request& what) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "broker/access/client_quotas.hpp"
 #include "broker/request.hpp"
@@ -10,10 +11,15 @@ namespace moldau::broker {
 
 class shard;
 
-/// The client's quota of that kind. The result views the request's principal and client id.
+/// With the node's id, the client id of the producer that writes the records of the node's HTTP listener.
+inline constexpr std::string_view http_writer_prefix = "http-writer-";
+
+/// The client's quota of that kind; none for a node's own request. The result views the principal and the client id.
 [[nodiscard]] std::optional<client_quota> quota_of(shard& at, const request& what, quota_kind kind);
 
-/// Whether the request is another node's own, or this node's. Quotas on request time and on partitions pass over those.
+/// Whether nodes name their connections like this. Any client may, so it proves nothing by itself.
+[[nodiscard]] bool is_node_client_id(std::string_view client_id);
+/// Whether the request is another node's own, or this node's.
 [[nodiscard]] bool is_from_node(shard& at, const request& what);
 
 /// Stops reading the client's connection for that long, and counts it. Returns the time in milliseconds.

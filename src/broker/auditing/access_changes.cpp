@@ -119,15 +119,20 @@ void audit_quotas(const change_exchange& of) {
   const auto messages = decode_exchange<alter_client_quotas_request, alter_client_quotas_response>(of);
   if (!messages) return;
   change_results<audited_entity> results;
-  for (const auto& one : messages->second.entries)
-    results.by_key.emplace(audited_entity_of(one.entity), one.error_code);
+  for (const auto& one : messages->second.entries) results.add(audited_entity_of(one.entity), one.error_code);
   for (const auto& entry : messages->first.entries) {
     const audited_entity entity = audited_entity_of(entry.entity);
+    metadata::quota_entity key;
+    for (const auto& [type, name] : entity) key.emplace(type, name);
+    const auto stored = of.before.client_quotas->find(key);
+    const auto before = stored == of.before.client_quotas->end() ? metadata::quota_values() : stored->second;
     audit_change(of, {"alter_quotas", "Client", audited_entity_name(entity), results.of(entity)}, [&](json_line& line) {
       line.open_array("settings");
       for (const auto& one : entry.ops) {
         line.open_object({}).text("name", one.key);
         if (!one.remove) line.text("value", fmt::format("{}", one.value));
+        const auto old = before.find(std::string(one.key));
+        if (old != before.end()) line.text("old_value", fmt::format("{}", old->second));
         line.text("operation", one.remove ? "delete" : "set").close();
       }
       line.close();
@@ -141,7 +146,7 @@ void audit_users(const change_exchange& of) {
       decode_exchange<alter_user_scram_credentials_request, alter_user_scram_credentials_response>(of);
   if (!messages) return;
   change_results<std::string_view> results;
-  for (const auto& one : messages->second.results) results.by_key.emplace(one.user, one.error_code);
+  for (const auto& one : messages->second.results) results.add(one.user, one.error_code);
   const auto audit_user = [&](std::string_view action, std::string_view user, std::int8_t mechanism) {
     audit_change(of, {action, "User", user, results.of(user)},
                  [&](json_line& line) { line.text("mechanism", audited_scram_name(mechanism)); });

@@ -1,6 +1,7 @@
 #include "broker/auditing/changes.hpp"
 
 #include <string>
+#include <tuple>
 
 #include "broker/auditing/events.hpp"
 #include "wire/protocol/add_raft_voter_request.hpp"
@@ -22,6 +23,8 @@
 #include "wire/protocol/unregister_controller_response.hpp"
 #include "wire/protocol/update_features_request.hpp"
 #include "wire/protocol/update_features_response.hpp"
+#include "wire/protocol/write_txn_markers_request.hpp"
+#include "wire/protocol/write_txn_markers_response.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -82,11 +85,16 @@ void audit_features(const change_exchange& of) {
       decode_exchange<wire::protocol::update_features_request, wire::protocol::update_features_response>(of);
   if (!messages) return;
   change_results<std::string_view> results{.overall = messages->second.error_code};
-  for (const auto& one : messages->second.results) results.by_key[one.feature] = one.error_code;
+  for (const auto& one : messages->second.results) results.add(one.feature, one.error_code);
   for (const auto& update : messages->first.feature_updates) {
     // From version 2 on, a success lists no features.
     audit_change(of, {"alter", "Feature", update.feature, results.of(update.feature).value_or(errc::none)},
-                 [&](json_line& line) { line.number("level", update.max_version_level); });
+                 [&](json_line& line) {
+                   line.number("level", update.max_version_level);
+                   // The quorum's level isn't in the image.
+                   if (update.feature != "kraft.version")
+                     line.number("old_level", of.before.feature_level(update.feature));
+                 });
   }
 }
 
@@ -95,7 +103,7 @@ void audit_delete_groups(const change_exchange& of) {
       decode_exchange<wire::protocol::delete_groups_request, wire::protocol::delete_groups_response>(of);
   if (!messages) return;
   change_results<std::string_view> results;
-  for (const auto& one : messages->second.results) results.by_key.emplace(one.group_id, one.error_code);
+  for (const auto& one : messages->second.results) results.add(one.group_id, one.error_code);
   for (const std::string_view group : messages->first.groups_names) {
     audit_change(of, {"delete", "Group", group, results.of(group)});
   }
@@ -109,11 +117,20 @@ void audit_group_offsets(const change_exchange& of, std::string_view action) {
   const std::string_view group = messages->first.group_id;
   const Response& got = messages->second;
   if (got.error_code != errc::none) return audit_change(of, {action, "Group", group, got.error_code});
+  std::map<std::pair<std::string_view, partition_id>, std::int64_t> starts;
+  if constexpr (std::is_same_v<Request, wire::protocol::alter_share_group_offsets_request>) {
+    for (const auto& topic : messages->first.topics) {
+      for (const auto& one : topic.partitions)
+        starts[{topic.topic_name, one.partition_index}] = one.start_offset.value();
+    }
+  }
   const auto audit_topic = [&](std::string_view name, const auto& topic) {
     if constexpr (requires { topic.partitions; }) {
       for (const auto& one : topic.partitions) {
         audit_change(of, {action, "Group", group, one.error_code}, [&](json_line& line) {
           line.text("topic", name).number("partition", one.partition_index.value());
+          const auto start = starts.find({name, one.partition_index});
+          if (start != starts.end()) line.number("offset", start->second);
         });
       }
     } else {
@@ -142,6 +159,30 @@ void audit_delete_share_offsets(const change_exchange& of) {
   audit_group_offsets<delete_share_group_offsets_request, delete_share_group_offsets_response>(of, "delete_offsets");
 }
 
+void audit_transaction_markers(const change_exchange& of) {
+  using namespace wire::protocol;
+  const auto messages = decode_exchange<write_txn_markers_request, write_txn_markers_response>(of);
+  if (!messages) return;
+  change_results<std::tuple<producer_id, std::string_view, partition_id>> results;
+  for (const auto& marker : messages->second.markers) {
+    for (const auto& topic : marker.topics) {
+      for (const auto& one : topic.partitions)
+        results.add({marker.producer_id, topic.name, one.partition_index}, one.error_code);
+    }
+  }
+  for (const auto& marker : messages->first.markers) {
+    const std::string_view action = marker.transaction_result ? "commit_transaction" : "abort_transaction";
+    for (const auto& topic : marker.topics) {
+      for (const partition_id partition : topic.partition_indexes) {
+        audit_change(of, {action, "Topic", topic.name, results.of({marker.producer_id, topic.name, partition})},
+                     [&](json_line& line) {
+                       line.number("partition", partition.value()).number("producer_id", marker.producer_id.value());
+                     });
+      }
+    }
+  }
+}
+
 }  // namespace
 
 void audit_change(const change_exchange& of, const audited_change& change,
@@ -161,6 +202,7 @@ change_describer find_change_describer(std::int16_t key) {
       {api_key::create_topics, &audit_create_topics},
       {api_key::delete_topics, &audit_delete_topics},
       {api_key::delete_records, &audit_delete_records},
+      {api_key::write_txn_markers, &audit_transaction_markers},
       {api_key::create_acls, &audit_create_acls},
       {api_key::delete_acls, &audit_delete_acls},
       {api_key::alter_configs, &audit_alter_configs},

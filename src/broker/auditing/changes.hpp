@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/request.hpp"
+#include "metadata/image.hpp"
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/errc.hpp"
 #include "security/audit/event.hpp"
@@ -24,6 +25,8 @@ struct change_exchange {
   shard& at;
   /// The client's request, which is another one if the broker has acted on its behalf.
   const broker::request& cause;
+  /// This node's metadata when the request came, for the old values.
+  const metadata::image& before;
   std::int16_t version = 0;
   bytes_view request;
   /// Empty if none came.
@@ -64,14 +67,19 @@ template <typename Request, typename Response>
 /// A response's error codes by what they are for.
 template <typename Key>
 struct change_results {
-  std::map<Key, errc> by_key = {};
+  std::map<Key, std::optional<errc>> by_key = {};
   /// An error of the whole request.
   errc overall = errc::none;
 
+  /// A key that has both a success and a failure gets no code: nothing tells which of its changes took effect.
+  void add(const Key& key, errc code) {
+    std::optional<errc>& known = by_key.emplace(key, code).first->second;
+    if ((known == errc::none) != (code == errc::none)) known.reset();
+  }
   [[nodiscard]] std::optional<errc> of(const Key& key) const {
     if (overall != errc::none) return overall;
     const auto found = by_key.find(key);
-    return found == by_key.end() ? std::nullopt : std::optional(found->second);
+    return found == by_key.end() ? std::nullopt : found->second;
   }
 };
 

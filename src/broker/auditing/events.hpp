@@ -11,6 +11,7 @@
 /// The audit events of a node's Kafka listeners. Without an audit log these functions do nothing.
 namespace moldau::broker {
 
+class node_services;
 class shard;
 
 /// An event of a request's client. A forwarded request has the principal and the address of the original client.
@@ -27,6 +28,12 @@ struct login_attempt {
   std::string_view failure = {};
 };
 void audit_login(shard& at, const peer_info& peer, const login_attempt& attempt);
+
+/// Logs a connection's first read or write of the records of a topic in `moldau.audit.topics`.
+void audit_topic_access(shard& at, const request& what, std::string_view topic);
+
+/// `action` is "start", "stop", or "abort" for a stop after an error.
+void audit_node_event(node_services& of, std::string_view action);
 
 /// Runs `route`, and logs the changes that the request asks for, with their outcomes. Needs an audit log.
 [[nodiscard]] rt::task<answer> route_and_audit(shard& at, request& what, rt::task<answer> (*route)(shard&, request&));

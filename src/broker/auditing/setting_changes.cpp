@@ -1,10 +1,13 @@
 // The audit events of changes to settings.
 
 #include <array>
+#include <set>
 
 #include "broker/auditing/changes.hpp"
 #include "config/definition.hpp"
 #include "config/listener_override.hpp"
+#include "config/mirror_marker.hpp"
+#include "config/topic_origin.hpp"
 #include "metadata/resource_config.hpp"
 #include "wire/protocol/alter_configs_request.hpp"
 #include "wire/protocol/alter_configs_response.hpp"
@@ -53,29 +56,57 @@ bool may_audit_value(config_resource_type type, std::string_view name, std::stri
   return known != nullptr && !known->sensitive();
 }
 
+void add_old_setting(json_line& line, config_resource_type type, const config::settings& before,
+                     std::string_view name) {
+  const auto old = before.find(name);
+  if (old == before.end()) return;
+  if (may_audit_value(type, name, old->second)) {
+    line.text("old_value", old->second);
+  } else {
+    line.flag("old_hidden", true);
+  }
+}
+
+template <typename Resource>
+void add_setting_changes(json_line& line, const Resource& resource, const metadata::image& image) {
+  constexpr bool is_incremental = requires { resource.configs.front().config_operation; };
+  const auto type = static_cast<config_resource_type>(resource.resource_type);
+  const config::settings& before = image.config_of(type, resource.resource_name);
+  std::set<std::string_view> kept{config::mirror_property, config::origin_property};
+  for (const auto& one : resource.configs) {
+    line.open_object({});
+    add_audited_setting(line, resource.resource_type, one.name, one.value);
+    add_old_setting(line, type, before, one.name);
+    if constexpr (is_incremental) {
+      constexpr std::array<std::string_view, 4> operations{"set", "delete", "append", "subtract"};
+      const auto index = static_cast<std::uint8_t>(one.config_operation);
+      line.text("operation", index < operations.size() ? operations[index] : "unknown");
+    }
+    line.close();
+    if (before.contains(one.name)) kept.insert(one.name);
+  }
+  // AlterConfigs deletes the settings that it doesn't name.
+  for (const auto& [name, value] : before) {
+    if (is_incremental || kept.contains(name)) continue;
+    add_audited_setting(line.open_object({}), resource.resource_type, name, std::nullopt);
+    add_old_setting(line, type, before, name);
+    line.text("operation", "delete").close();
+  }
+}
+
 template <typename Request, typename Response>
 void audit_settings(const change_exchange& of, std::string_view action) {
   const auto messages = decode_exchange<Request, Response>(of);
   if (!messages) return;
   change_results<std::pair<std::int8_t, std::string_view>> results;
   for (const auto& one : messages->second.responses) {
-    results.by_key.emplace(std::pair(one.resource_type, one.resource_name), one.error_code);
+    results.add(std::pair(one.resource_type, one.resource_name), one.error_code);
   }
   for (const auto& resource : messages->first.resources) {
     const auto code = results.of({resource.resource_type, resource.resource_name});
     audit_change(of, {action, audited_type_name(resource.resource_type), resource.resource_name, code},
                  [&](json_line& line) {
-                   line.open_array("settings");
-                   for (const auto& one : resource.configs) {
-                     line.open_object({});
-                     add_audited_setting(line, resource.resource_type, one.name, one.value);
-                     if constexpr (requires { one.config_operation; }) {
-                       constexpr std::array<std::string_view, 4> operations{"set", "delete", "append", "subtract"};
-                       const auto index = static_cast<std::uint8_t>(one.config_operation);
-                       line.text("operation", index < operations.size() ? operations[index] : "unknown");
-                     }
-                     line.close();
-                   }
+                   add_setting_changes(line.open_array("settings"), resource, of.before);
                    line.close();
                  });
   }

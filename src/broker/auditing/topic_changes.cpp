@@ -29,7 +29,7 @@ using partition_change_results = change_results<std::pair<std::string_view, part
 template <typename Topic>
 change_results<std::string_view> topic_change_results(const std::vector<Topic>& topics) {
   change_results<std::string_view> out;
-  for (const Topic& one : topics) out.by_key.emplace(one.name, one.error_code);
+  for (const Topic& one : topics) out.add(one.name, one.error_code);
   return out;
 }
 
@@ -37,10 +37,15 @@ template <typename Topic>
 partition_change_results results_by_partition(const std::vector<Topic>& topics, std::string_view Topic::* name) {
   partition_change_results out;
   for (const Topic& topic : topics) {
-    for (const auto& one : topic.partitions)
-      out.by_key.emplace(std::pair(topic.*name, one.partition_index), one.error_code);
+    for (const auto& one : topic.partitions) out.add(std::pair(topic.*name, one.partition_index), one.error_code);
   }
   return out;
+}
+
+void add_audited_replicas(json_line& line, std::string_view key, const std::vector<broker_id>& replicas) {
+  line.open_array(key);
+  for (const broker_id replica : replicas) line.number({}, replica.value());
+  line.close();
 }
 
 }  // namespace
@@ -89,8 +94,11 @@ void audit_create_partitions(const change_exchange& of) {
   if (!messages) return;
   const auto results = topic_change_results(messages->second.results);
   for (const auto& topic : messages->first.topics) {
-    audit_change(of, {"add_partitions", "Topic", topic.name, results.of(topic.name)},
-                 [&](json_line& line) { line.number("partitions", topic.count); });
+    audit_change(of, {"add_partitions", "Topic", topic.name, results.of(topic.name)}, [&](json_line& line) {
+      line.number("partitions", topic.count);
+      const metadata::topic* old = of.before.find_topic(topic.name);
+      if (old != nullptr) line.number("old_partitions", static_cast<std::int64_t>(old->partitions.size()));
+    });
   }
 }
 
@@ -122,10 +130,9 @@ void audit_reassignments(const change_exchange& of) {
       audit_change(of, {action, "Topic", topic.name, results.of({topic.name, one.partition_index})},
                    [&](json_line& line) {
                      line.number("partition", one.partition_index.value());
-                     if (!one.replicas) return;
-                     line.open_array("replicas");
-                     for (const broker_id replica : *one.replicas) line.number({}, replica.value());
-                     line.close();
+                     if (one.replicas) add_audited_replicas(line, "replicas", *one.replicas);
+                     const metadata::partition* old = of.before.find_partition(topic.name, one.partition_index);
+                     if (old != nullptr) add_audited_replicas(line, "old_replicas", old->replicas);
                    });
     }
   }

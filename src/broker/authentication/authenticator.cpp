@@ -255,6 +255,8 @@ std::int64_t authenticator::begin_session(const sasl::accepted& login) {
   rt::world& world = shard_.world();
   shard_.owner().security().logins().count(world, is_authenticated_ ? login_event::renewed : login_event::succeeded);
   peer_->principal = "User:" + login.user;
+  peer_->sasl_mechanism = name(chosen_->mechanism);
+  peer_->kerberos_principal = login.kerberos_principal;
   audit_login(
       shard_, *peer_,
       {.principal = peer_->principal, .mechanism = name(chosen_->mechanism), .is_reauthentication = is_authenticated_});

@@ -157,6 +157,7 @@ result<std::shared_ptr<sasl::gssapi_service>> read_kerberos_service(const config
   MOLDAU_TRY_ASSIGN(kerberos_rules rules,
                     kerberos_rules::parse(text_in(given, "sasl.kerberos.principal.to.local.rules")));
   MOLDAU_TRY_ASSIGN(std::string realm, security::kerberos::check_service(out->identity));
+  out->default_realm = realm;
   out->user_of = [rules = std::move(rules), realm = std::move(realm)](std::string_view principal) {
     return rules.user_of(principal, realm);
   };

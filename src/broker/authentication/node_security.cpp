@@ -35,6 +35,8 @@ struct node_security::version {
   listener_fingerprint fingerprint;
   config::settings properties;
   std::vector<config::settings> admission;
+  /// As it was loaded, also while the listener is closed.
+  loaded_listener loaded;
   std::shared_ptr<const secure_listener> inbound;
   std::shared_ptr<const security::tls::context> client_tls;
   /// Used instead of `client_tls` while the listener can't be loaded. That one keeps the key for later reloads.
@@ -145,6 +147,7 @@ rt::task<result<node_security::version_ptr>> node_security::load(const config::b
   MOLDAU_CO_TRY_ASSIGN(const loaded_listener loaded, co_await main_.offload([&] {
     return load_listener(main_.files(), config, listener, salt, kept);
   }));
+  next->loaded = loaded;
   next->inbound = loaded.inbound;
   next->client_tls = loaded.client_tls;
   next->properties = keeps_key ? before->properties : config::security_settings(config, listener);
@@ -238,7 +241,7 @@ rt::task<node_security::version_ptr> node_security::closed_version(const config:
   co_return closed;
 }
 
-rt::task<result<void>> node_security::check(config::broker_config proposed) {
+rt::task<result<void>> node_security::check(config::broker_config proposed, change_check check_change) {
   for (const auto& [name, protocol] : config::listeners_in_use(proposed)) {
     if (protocol == config::security_protocol::plaintext) continue;
     const config::protocol_map present = config::listeners_in_use(*config_);
@@ -252,7 +255,10 @@ rt::task<result<void>> node_security::check(config::broker_config proposed) {
     }
     if (!is_changed) continue;
     MOLDAU_CO_TRY_ASSIGN(const version_ptr next, co_await load(proposed, name));
-    if (const version_ptr before = current(name)) MOLDAU_CO_TRY(before->check_successor(*next, name, main_.wall_ms()));
+    const version_ptr before = current(name);
+    if (before == nullptr) continue;
+    MOLDAU_CO_TRY(before->check_successor(*next, name, main_.wall_ms()));
+    MOLDAU_CO_TRY(check_change(name, before->loaded, next->loaded));
   }
   co_return result<void>();
 }

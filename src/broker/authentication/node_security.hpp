@@ -21,6 +21,7 @@
 
 namespace moldau::broker {
 
+struct loaded_listener;
 struct secure_listener;
 
 /// A node's certificates and SASL settings, for its listeners and for its connections to other nodes.
@@ -37,8 +38,11 @@ class node_security {
   [[nodiscard]] rt::task<result<void>> start(std::shared_ptr<const config::broker_config> config);
   /// Returns when new connections get the new properties.
   rt::task<void> reconfigure(std::shared_ptr<const config::broker_config> config);
-  /// Tries properties without using them. Errors: `invalid_config`.
-  [[nodiscard]] rt::task<result<void>> check(config::broker_config proposed);
+  using change_check = std::function<result<void>(std::string_view listener, const loaded_listener& present,
+                                                  const loaded_listener& next)>;
+  /// Tries properties without using them, and asks `check_change` about each open listener that they change.
+  /// Errors: `invalid_config`.
+  [[nodiscard]] rt::task<result<void>> check(config::broker_config proposed, change_check check_change);
   /// Loads a listener that is opened at run time. Call it before the listener accepts. Errors: `invalid_config`.
   [[nodiscard]] rt::task<result<void>> add_listener(std::shared_ptr<const config::broker_config> config,
                                                     std::string listener);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/access/authorize.hpp"
+#include "broker/authentication/lockout_check.hpp"
 #include "broker/authentication/node_security.hpp"
 #include "broker/control_plane.hpp"
 #include "broker/node_listeners.hpp"
@@ -96,6 +97,10 @@ rt::task<result<void>> check_security_changes(shard& at, request& what, std::str
   }
   for (const property_change& one : changes) {
     if (refusal.empty() && !is_removal(one)) refusal = config::misplaced_security_property(proposed, one.name);
+    if (refusal.empty() && !is_removal(one) && is_security_change(one) &&
+        proposed.boolean("moldau.security.ignore.dynamic")) {
+      refusal = "TLS and SASL properties can only be deleted while the file sets moldau.security.ignore.dynamic.";
+    }
   }
   if (refusal.empty() && !changes_listeners && std::ranges::none_of(changes, is_security_change)) {
     co_return result<void>();
@@ -105,9 +110,14 @@ rt::task<result<void>> check_security_changes(shard& at, request& what, std::str
       authorize_configs(at, what, metadata::acl_operation::alter_configs, static_cast<std::int8_t>(of_broker), own_id));
   if (!refusal.empty()) co_return fail(errc::invalid_request, std::move(refusal));
 
+  const node_security::change_check keeps_logins = [view = at.view(), &caller = *what.peer](
+                                                       std::string_view listener, const loaded_listener& present,
+                                                       const loaded_listener& next) {
+    return check_lockout(view, caller, listener, present, next);
+  };
   auto outcome = co_await at.world().call_on(0, [&]() -> rt::task<result<void>> {
     if (changes_listeners) MOLDAU_CO_TRY(at.control().ports().open().check(proposed));
-    co_return co_await at.owner().security().check(std::move(proposed));
+    co_return co_await at.owner().security().check(std::move(proposed), keeps_logins);
   });
   if (!outcome) outcome.error().code = errc::invalid_request;
   co_return outcome;

@@ -8,12 +8,14 @@
 
 #include "base/topic_name.hpp"
 #include "broker/access/authorize.hpp"
+#include "broker/access/throttle.hpp"
 #include "broker/auto_create.hpp"
 #include "broker/handlers.hpp"
 #include "broker/node_services.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
+#include "config/topic_rules.hpp"
 #include "wire/protocol/metadata_request.hpp"
 #include "wire/protocol/metadata_response.hpp"
 
@@ -96,6 +98,8 @@ bool may_ask_for(shard& at, request& what, const metadata_request& message, std:
 
 rt::task<void> make_missing(shard& at, request& what, const metadata_request& message, creation_refusals& refused) {
   if (!message.topics) co_return;
+  // The HTTP listener creates topics in its users' names. Its producer would bring back a deleted one, as the node.
+  if (what.client_id.starts_with(http_writer_prefix) && is_from_node(at, what)) co_return;
   std::set<std::string, std::less<>> missing;
   for (const auto& topic : *message.topics) {
     if (topic.name && !topic.name->empty() && would_create(at, message, *topic.name) &&
@@ -150,7 +154,8 @@ void omit_unavailable_replicas(metadata_response& out) {
 errc missing_topic_error(std::string_view name, const creation_refusals& refused) {
   if (base::topic_name_mistake(name)) return errc::invalid_topic_exception;
   const auto found = refused.find(name);
-  const bool breaks_rule = found != refused.end() && found->second.code == errc::policy_violation;
+  const bool breaks_rule =
+      found != refused.end() && config::is_rule_violation(found->second.code, found->second.message);
   return breaks_rule ? errc::policy_violation : errc::unknown_topic_or_partition;
 }
 

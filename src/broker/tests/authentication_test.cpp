@@ -593,6 +593,29 @@ TEST_F(SecuredClusterTest, ABrokerRefusesAnotherBrokersUntestedStore) {
             errc::none);
 }
 
+TEST_F(SecuredClusterTest, RefusesAChangeThatWouldLockTheNodeOut) {
+  for (const int id : {1, 2, 3}) launch(id);
+  ASSERT_TRUE(cluster.serve({1, 2, 3}));
+  cluster.world.run_for(5s);
+  const std::string other = moldau::testing::make_authority("Other").certificate;
+  cluster.at(1).machine->disk().put("/other.pem", as_bytes(other));
+  cluster.at(1).machine->disk().put("/both.pem", as_bytes(other + authority.certificate));
+  const auto refusal_of = [&](std::string_view name, std::string_view value) {
+    protocol::alter_configs_request request;
+    request.resources.push_back({.resource_type = 4, .resource_name = "1", .configs = {{name, value}}});
+    const auto got = cluster.ask<protocol::alter_configs_response>(1, request, 2).value();
+    return std::string(got.message.responses.at(0).error_message.value_or(""));
+  };
+  EXPECT_THAT(refusal_of("listener.name.in.ssl.truststore.location", "/other.pem"),
+              HasSubstr("lock this node out of the listener IN: the TLS handshake would fail"));
+  EXPECT_THAT(refusal_of("listener.name.controller.ssl.truststore.location", "/other.pem"),
+              HasSubstr("lock this node out of the listener CONTROLLER"));
+  EXPECT_THAT(refusal_of("listener.name.in.scram-sha-256.sasl.jaas.config",
+                         "org.apache.kafka.common.security.scram.ScramLoginModule required username=node password=x;"),
+              HasSubstr("the user node or its password would be unknown"));
+  EXPECT_EQ(refusal_of("listener.name.in.ssl.truststore.location", "/both.pem"), "");
+}
+
 TEST_F(SecuredClusterTest, ReplicatesRenewsSessionsAndRestartsAsAWhole) {
   for (const int id : {1, 2, 3}) launch(id);
   ASSERT_TRUE(cluster.serve({1, 2, 3}));

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "balance/plan.hpp"
+#include "base/topic_name.hpp"
 #include "broker/directories/directory_health.hpp"
 #include "broker/publishing/log_configs.hpp"
 #include "broker/wiring/disk_monitor.hpp"
@@ -175,7 +176,13 @@ result<std::unique_ptr<security::audit::log>> open_audit_log(rt::world& world, c
                                                              base::metrics& registry) {
   const security::audit::log_options chosen{.directory = config.string("moldau.audit.dir"),
                                             .file_max_bytes = config.int64("moldau.audit.file.bytes"),
-                                            .files_max = config.int32("moldau.audit.files")};
+                                            .files_max = config.int32("moldau.audit.files"),
+                                            .topics = config.list("moldau.audit.topics")};
+  for (const std::string& one : chosen.topics) {
+    if (chosen.directory.empty()) return fail(errc::invalid_config, "moldau.audit.topics needs moldau.audit.dir");
+    if (!base::topic_name_mistake(one.ends_with('*') ? one.substr(0, one.size() - 1) + "x" : one)) continue;
+    return fail(errc::invalid_config, "moldau.audit.topics takes names, and prefixes that end with *, but not " + one);
+  }
   if (chosen.directory.empty()) return nullptr;
   const auto with_slash = [&](const std::string& path) { return rt::join_path(directories.full_path(path), ""); };
   std::vector<std::string> data = config.log_dirs();

@@ -44,7 +44,9 @@ constexpr definition moldau_table[] = {
     {"moldau.audit.file.bytes", int64, "67108864", at_least(4096), low, read_only, built,
      "Bytes at which a file of the audit log is rotated."},
     {"moldau.audit.files", int32, "5", between(2, 1000), low, read_only, built,
-     "How many files the audit log keeps of each of its three kinds, with the current one."},
+     "How many files the audit log keeps of each kind, with the current one."},
+    {"moldau.audit.topics", list, "", any, low, read_only, built,
+     "Topics whose allowed reads and writes the audit log records: names, and prefixes such as pay.*."},
     {"moldau.authentication.timeout.ms", int32, "30000", at_least(1), low, read_only, built,
      "Milliseconds that a new connection may take for its TLS handshake and its SASL login together."},
     {"moldau.cores", int32, "0", between(0, 1024), medium, read_only, built,
@@ -127,6 +129,9 @@ constexpr definition moldau_table[] = {
      "The topic in which the schema registry keeps its schemas."},
     {"moldau.schema.registry.users.file", string, none, any, low, read_only, built,
      "A file of name=password lines; with it, the schema registry needs basic authentication."},
+    {"moldau.security.ignore.dynamic", boolean, "false", any, low, read_only, built,
+     "Ignores the listeners, TLS and SASL properties and connection limits that were set at run time, so that you can "
+     "log in and delete them."},
     {"moldau.security.reload.interval.ms", int32, "10000", at_least(0), low, read_only, built,
      "Milliseconds between checks whether key stores, trust stores or the JAAS file have changed; with 0, they are "
      "read "

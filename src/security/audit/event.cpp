@@ -23,9 +23,9 @@ std::optional<unsigned> escaped_code_point(std::string_view character) {
 }
 
 /// Returns whether all of `text` was written.
-bool append_audit_text(std::string& out, std::string_view text) {
+bool append_audit_text(std::string& out, std::string_view text, std::size_t bytes_max) {
   out += '"';
-  for (std::size_t taken = 0; !text.empty() && taken < json_line::text_bytes_max;) {
+  for (std::size_t taken = 0; !text.empty() && taken < bytes_max;) {
     const std::size_t length = connect::utf8_length(text);
     const std::string_view character = text.substr(0, length == 0 ? 1 : length);
     if (length == 0) {
@@ -43,7 +43,7 @@ bool append_audit_text(std::string& out, std::string_view text) {
   return text.empty();
 }
 
-constexpr std::array<std::string_view, 3> event_kind_names{"login", "denial", "change"};
+constexpr std::array<std::string_view, 6> event_kind_names{"login", "denial", "change", "change", "access", "node"};
 constexpr std::array<std::string_view, 4> outcome_names{"success", "failure", "denied", "unknown"};
 
 }  // namespace
@@ -64,18 +64,34 @@ json_line::json_line(std::int64_t time_ms, std::string_view event) : out_("{"), 
 
 json_line::json_line(std::int64_t time_ms, event_kind kind, outcome how, const origin& from)
     : json_line(time_ms, event_kind_names[static_cast<std::size_t>(kind)]) {
+  may_truncate_ = !may_have_effect(how);
   text("outcome", outcome_names[static_cast<std::size_t>(how)]);
   text("principal", from.principal.empty() ? std::nullopt : std::optional(from.principal));
   text("address", from.address).text("listener", from.listener);
 }
 
+bool json_line::is_in_outermost_array() const {
+  return closings_.find(']') == closings_.size() - 1;
+}
+
+void json_line::begin_next_part() {
+  const std::string head = out_.substr(line_start_, head_bytes_);
+  out_.append(closings_.rbegin(), closings_.rend() - 1);
+  out_ += fmt::format(",\"part\":{},\"continued\":true}}\n", part_++);
+  line_start_ = out_.size();
+  out_ += head;
+}
+
 bool json_line::begin_value(std::string_view key) {
-  if (out_.size() > line_bytes_max) {
+  if (may_truncate_ && out_.size() > line_bytes_max) {
     is_truncated_ = true;
     return false;
   }
+  if (is_in_outermost_array() && out_.size() - line_start_ - head_bytes_ > line_bytes_max) begin_next_part();
   if (!out_.ends_with('{') && !out_.ends_with('[')) out_ += ',';
-  if (closings_.back() == '}') out_.append("\"").append(key).append("\":");
+  if (closings_.back() != '}') return true;
+  append_audit_text(out_, key, SIZE_MAX);
+  out_ += ':';
   return true;
 }
 
@@ -83,7 +99,7 @@ json_line& json_line::text(std::string_view key, std::optional<std::string_view>
   if (!begin_value(key)) return *this;
   if (!value) {
     out_ += "null";
-  } else if (!append_audit_text(out_, *value)) {
+  } else if (!append_audit_text(out_, *value, may_truncate_ ? text_bytes_max : SIZE_MAX)) {
     is_truncated_ = true;
   }
   return *this;
@@ -103,6 +119,7 @@ json_line& json_line::open(std::string_view key, char opening, char closing) {
   const bool is_written = begin_value(key);
   if (is_written) out_ += opening;
   closings_ += is_written ? closing : ' ';
+  if (is_in_outermost_array()) head_bytes_ = out_.size() - line_start_;
   return *this;
 }
 
@@ -123,6 +140,7 @@ json_line& json_line::close() {
 
 std::string json_line::finish() && {
   MOLDAU_ASSERT(closings_.size() == 1);
+  if (part_ > 1) out_ += fmt::format(",\"part\":{}", part_);
   out_ += is_truncated_ ? ",\"truncated\":true}\n" : "}\n";
   return std::move(out_);
 }

@@ -6,6 +6,7 @@
 #include <array>
 #include <chrono>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "rt/event.hpp"
@@ -18,6 +19,18 @@ namespace {
 constexpr auto audit_retry_interval = std::chrono::seconds(1);
 constexpr auto audit_close_timeout = std::chrono::seconds(3);
 constexpr auto audit_warning_interval = std::chrono::minutes(1);
+/// A full queue that the worker hasn't taken for this long counts as stalled.
+constexpr auto audit_stall_timeout = std::chrono::seconds(5);
+
+constexpr std::array<std::string_view, 5> audit_file_names{"changes", "logins", "failures", "offsets", "access"};
+
+/// An index into `audit_file_names`.
+std::size_t audit_file_of(event_kind kind, outcome how) {
+  if (how != outcome::success) return 2;
+  if (kind == event_kind::offset_change) return 3;
+  if (kind == event_kind::access) return 4;
+  return kind == event_kind::login ? 1 : 0;
+}
 
 }  // namespace
 
@@ -30,6 +43,8 @@ struct audit_stream {
 
   // The log's mutex guards the rest.
   std::string queued;
+  /// Set while changes exceed the queue's limit: they may until then.
+  std::optional<rt::time_point> overflow_until;
   /// Once one event is dropped, all are until the worker takes the queue, so that one line marks the gap.
   std::int64_t dropped = 0;
   std::int64_t first_dropped_ms = 0;
@@ -45,7 +60,15 @@ struct audit_stream {
     if (unwritten_gauge != nullptr) unwritten_gauge->set(static_cast<double>(unwritten));
   }
 
+  bool admits(event_kind kind, outcome how, rt::time_point now) {
+    const bool is_full = queued.size() >= queue_max_bytes;
+    if (kind != event_kind::change || !may_have_effect(how)) return dropped == 0 && !is_full;
+    if (is_full && !overflow_until) overflow_until = now + audit_stall_timeout;
+    return !is_full || now < *overflow_until;
+  }
+
   void take_queue() {
+    overflow_until.reset();
     taken = std::exchange(queued, {});
     taken_events = unwritten;
     if (dropped == 0) return;
@@ -119,6 +142,12 @@ struct log::state : std::enable_shared_from_this<state> {
     if (std::exchange(is_retry_due, false)) start_worker();
   }
 
+  bool is_overflowing(rt::time_point now) {
+    const std::scoped_lock locked(guard);
+    return std::ranges::any_of(streams,
+                               [now](const audit_stream& one) { return now < one.overflow_until.value_or(now); });
+  }
+
   bool is_busy() {
     const std::scoped_lock locked(guard);
     return is_writing;
@@ -129,8 +158,8 @@ struct log::state : std::enable_shared_from_this<state> {
   base::logger own_log;
   rt::worker_group* workers = nullptr;
   std::unique_ptr<rt::file_lock> directory_lock;
-  /// Changes, logins and failures.
-  std::array<audit_stream, 3> streams;
+  std::array<audit_stream, audit_file_names.size()> streams;
+  std::vector<std::string> topics;
   /// The worker's last error, for `after_worker`.
   std::string failure;
 
@@ -161,18 +190,18 @@ result<std::unique_ptr<log>> log::open(rt::world& home, const log_options& optio
   auto lock = home.files().lock(rt::join_path(options.directory, ".lock"));
   if (!lock) return unusable(lock.error());
   opened->directory_lock = *std::move(lock);
-  constexpr std::array<std::string_view, 3> names{"changes", "logins", "failures"};
-  for (std::size_t i = 0; i < names.size(); ++i) {
+  opened->topics = options.topics;
+  for (std::size_t i = 0; i < audit_file_names.size(); ++i) {
     audit_stream& stream = opened->streams[i];
     const bool is_for_changes = i == 0;
-    stream.file = {.path = rt::join_path(options.directory, fmt::format("{}.jsonl", names[i])),
+    stream.file = {.path = rt::join_path(options.directory, fmt::format("{}.jsonl", audit_file_names[i])),
                    .size_max_bytes = static_cast<std::uint64_t>(options.file_max_bytes),
                    .files_max = options.files_max,
                    .syncs = is_for_changes};
     const auto file = home.files().open(stream.file.path, rt::open_mode::create);
     if (!file && file.error().code != errc::disk_full) return unusable(file.error());
     stream.queue_max_bytes = is_for_changes ? change_queue_bytes : other_queue_bytes;
-    const base::labels labels{{"file", std::string(names[i])}};
+    const base::labels labels{{"file", std::string(audit_file_names[i])}};
     stream.dropped_total = registry.make_counter("moldau_audit_dropped_events_total",
                                                  "Audit events that were dropped because their queue was full", labels);
     stream.unwritten_gauge =
@@ -196,10 +225,10 @@ log::~log() {
 
 void log::write(const rt::world& here, event_kind kind, outcome how, const origin& from,
                 const std::function<void(json_line&)>& describe) {
-  audit_stream& stream = state_->streams[how != outcome::success ? 2 : kind == event_kind::change ? 0 : 1];
+  audit_stream& stream = state_->streams[audit_file_of(kind, how)];
   const std::int64_t now_ms = here.wall_ms();
   std::unique_lock locked(state_->guard);
-  if (stream.dropped > 0 || stream.queued.size() >= stream.queue_max_bytes) {
+  if (!stream.admits(kind, how, here.now())) {
     if (stream.dropped++ == 0) stream.first_dropped_ms = now_ms;
     stream.last_dropped_ms = now_ms;
     stream.dropped_total->add();
@@ -216,6 +245,19 @@ void log::write(const rt::world& here, event_kind kind, outcome how, const origi
   if (std::exchange(state_->is_writing, true)) return;
   locked.unlock();
   state_->start_worker();
+}
+
+rt::task<void> log::wait_for_room(rt::world& here) {
+  const rt::time_point deadline = here.now() + audit_stall_timeout;
+  while (state_->is_overflowing(here.now()) && here.now() < deadline) {
+    co_await here.sleep_for(std::chrono::milliseconds(10));
+  }
+}
+
+bool log::logs_access_to(std::string_view topic) const {
+  return std::ranges::any_of(state_->topics, [topic](std::string_view one) {
+    return one.ends_with('*') ? topic.starts_with(one.substr(0, one.size() - 1)) : topic == one;
+  });
 }
 
 rt::task<void> log::close() {

@@ -44,6 +44,27 @@ TEST(AuditLine, SaysThatItWasCut) {
   EXPECT_EQ(nlohmann::json::parse(out)["truncated"], true);
 }
 
+TEST(AuditLine, ContinuesAChangeOnFurtherLinesAndCutsNothing) {
+  const std::string long_text(3 * json_line::text_bytes_max, 'x');
+  for (const outcome how : {outcome::success, outcome::unknown}) {
+    json_line line(0, event_kind::change, how, {.principal = "User:a"});
+    line.text("a \"key\"", long_text).open_object("outer").open_array("all");
+    for (int i = 0; i < 20'000; ++i) line.open_object({}).open_array("inner").number({}, i).close().close();
+    std::istringstream lines(std::move(line.close().close()).finish());
+    int items = 0;
+    int parts = 0;
+    for (std::string text; std::getline(lines, text);) {
+      EXPECT_LT(text.size(), json_line::line_bytes_max + long_text.size() + 300);
+      const auto event = nlohmann::json::parse(text);
+      EXPECT_EQ(event.at("a \"key\"").get<std::string>(), long_text);
+      EXPECT_EQ(event.at("part").get<int>(), ++parts);
+      for (const auto& one : event.at("outer").at("all")) ASSERT_EQ(one.at("inner").at(0).get<int>(), items++);
+      EXPECT_EQ(event.contains("continued"), items < 20'000);
+    }
+    EXPECT_EQ(items, 20'000);
+  }
+}
+
 class AuditLogTest : public ::testing::Test {
  protected:
   void open(log_options options = {}) {
@@ -86,6 +107,25 @@ TEST_F(AuditLogTest, AHungDiskDropsFailuresButNoChangeAndCountsThem) {
   EXPECT_THAT(metrics_.text(), HasSubstr("dropped_events_total{file=\"failures\"} " + std::to_string(dropped) + "\n"));
   EXPECT_THAT(metrics_.text(), HasSubstr("queued_events{file=\"failures\"} 0\n"));
   EXPECT_EQ(events_of("changes.jsonl").at(0)["n"], 7);
+}
+
+TEST_F(AuditLogTest, ChangesExceedTheirQueueUnlessTheDiskIsStalled) {
+  open();
+  host_.disk().set_hung_directory("/audit");
+  write(outcome::success, 0);
+  settle();
+  write(outcome::success, 1, log::change_queue_bytes);
+  write(outcome::success, 2);
+  const rt::time_point began = host_.core().now();
+  simulator_.run(host_, log_->wait_for_room(host_.core()));
+  EXPECT_GE(host_.core().now() - began, std::chrono::seconds(5));
+  write(outcome::success, 3);
+  host_.disk().set_hung_directory("");
+  settle();
+  const auto changes = events_of("changes.jsonl");
+  ASSERT_EQ(changes.size(), 4U);
+  EXPECT_EQ(changes[2]["n"], 2);
+  EXPECT_EQ(changes[3]["event"], "dropped");
 }
 
 TEST_F(AuditLogTest, AFullDiskLosesAndRepeatsNothingThatWasQueued) {

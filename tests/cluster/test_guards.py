@@ -1,0 +1,340 @@
+"""Every guard on every route, in both layouts: as the file sets it, as it is set at run time, and after a restart."""
+
+import base64
+import contextlib
+import http.client
+import json
+import os
+import struct
+import subprocess
+from urllib.parse import urlsplit
+
+from test_audit import AuditTest, read_events
+from testbed.acls import ALLOW, AUTHORIZER, DENY, add_read_acl
+from testbed.node import BrokerFailed
+from testbed.ports import free_ports
+from testbed.process import die_with_parent, write_properties
+from testbed.raw_client import RawClient
+from testbed.tool import run
+
+PHASES = ("file", "dynamic", "restarted")
+# Each of these may create one topic and send one large record.
+LIMITED = [f"{route}-{phase}" for route in ("protocol", "controller", "http") for phase in PHASES]
+USERS = ["node", "admin", "ann", "mover", *LIMITED]
+NAME_RULE = "moldau.topic.rules.name.pattern"
+DENIED, BREAKS_RULE, THROTTLED = 29, 44, 89
+
+
+def jaas(*users):
+    return ('org.apache.kafka.common.security.plain.PlainLoginModule required username="node" password="node-pw" '
+            + " ".join(f'user_{name}="{name}-pw"' for name in users) + ";")
+
+
+def can_log_in(port, user, password=None):
+    try:
+        with RawClient(port, user, password or f"{user}-pw"):
+            return True
+    except BrokerFailed:
+        return False
+
+
+def basic(user, password=None):
+    return {"Authorization": "Basic " + base64.b64encode(f"{user}:{password or user + '-pw'}".encode()).decode()}
+
+
+def send(url, path, body, headers, method="POST"):
+    """The status, the body and the cookie."""
+    with contextlib.closing(http.client.HTTPConnection(urlsplit(url).netloc, timeout=60)) as connection:
+        is_raw = isinstance(body, bytes)
+        kind = "application/octet-stream" if is_raw else "application/json"
+        connection.request(method, path, body if is_raw else json.dumps(body), {"Content-Type": kind, **headers})
+        response = connection.getresponse()
+        return response.status, response.read().decode(), response.getheader("Set-Cookie", "").partition(";")[0]
+
+
+class GuardsTest(AuditTest):
+    def start(self, is_dedicated):
+        self.rest, self.registry = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+        write_properties(self.folder / "users", {name: f"{name}-pw" for name in USERS})
+        common = {
+            "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            "sasl.enabled.mechanisms": "PLAIN", "sasl.jaas.config": jaas(*USERS, "early"),
+            "sasl.mechanism.inter.broker.protocol": "PLAIN", "sasl.mechanism.controller.protocol": "PLAIN",
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:node;User:admin", "connection.failed.authentication.delay.ms": 0,
+            "default.replication.factor": 1, "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1}
+        of_broker = {
+            "moldau.rest.listener": self.rest, "moldau.rest.users.file": self.folder / "users",
+            "moldau.schema.registry.listener": self.registry, "moldau.schema.registry.users.file": self.folder / "users",
+            "moldau.schema.registry.acls.enable": "true", "moldau.audit.dir": self.audit,
+            "moldau.audit.topics": "open-valid"}
+        self.controller_audit = self.folder / "controller-audit" if is_dedicated else self.audit
+        of_controller = {NAME_RULE: "[a-z-]+", "moldau.audit.dir": self.controller_audit}
+        [self.controller] = self.nodes(1, {**common, **of_controller, **({} if is_dedicated else of_broker)})
+        self.broker = self.controller
+        if is_dedicated:
+            self.controller.drop_broker_role()
+            self.broker = self.broker_only(2, {**common, **of_broker})
+        self.all_nodes = [self.controller, self.broker] if is_dedicated else [self.broker]
+        for node in self.all_nodes:
+            node.is_ready = lambda node=node: "moldau: ready" in node.said()
+            node.start()
+
+    def login(self, user, password=None):
+        path = self.folder / "client.properties"
+        write_properties(path, {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": user,
+                                "sasl.password": password or f"{user}-pw"})
+        return path
+
+    def run_as(self, user, *words, stdin="", password=None):
+        return run("--command-config", self.login(user, password), *words, stdin=stdin, bootstrap=self.broker.bootstrap)
+
+    def admin(self, *words):
+        return self.assert_done(self.run_as("admin", *words))
+
+    def assert_done(self, done):
+        self.assertEqual(done.code, 0, done.err)
+        return done
+
+    def assert_refused(self, done, text):
+        self.assertNotEqual(done.code, 0, done.out)
+        self.assertIn(text, done.err)
+
+    def assert_status(self, response, status, *texts):
+        self.assertEqual(response[0], status, response[1])
+        for text in texts:
+            self.assertIn(text, response[1])
+
+    def set_plain_users(self, node, port, listener, *users):
+        """Returns the error message."""
+        change = {"name": f"listener.name.{listener}.plain.sasl.jaas.config", "value": jaas(*users)}
+        with RawClient(port, "admin", "admin-pw") as raw:
+            resource = {"resource_type": 4, "resource_name": str(node.number), "configs": [change]}
+            return raw.call("IncrementalAlterConfigs", 1, {"resources": [resource]})["responses"][0]["error_message"]
+
+
+class Table(GuardsTest):
+    def test_with_a_combined_node(self):
+        self.check_table(is_dedicated=False)
+
+    def test_with_a_dedicated_controller(self):
+        self.check_table(is_dedicated=True)
+
+    def check_table(self, is_dedicated):
+        self.start(is_dedicated)
+        self.prepare()
+        self.check_routes("file", allowed="a", banned="A", known="early", unknown="late")
+
+        self.admin("config", "set", "cluster", "-", f"{NAME_RULE}=[a-zA-Z-]+")
+        for node, port, listener in ((self.broker, self.broker.port, "plaintext"),
+                                     (self.controller, self.controller.controller_port, "controller")):
+            self.assertIn("lock this node out", self.set_plain_users(node, port, listener, "admin"))
+            self.assertIn("lock you out", self.set_plain_users(node, port, listener, "node"))
+            self.assertIsNone(self.set_plain_users(node, port, listener, *USERS, "late"))
+            self.until("the listener has its new users", lambda port=port: can_log_in(port, "late"))
+        self.check_routes("dynamic", allowed="A", banned="0", known="late", unknown="early")
+
+        for node in reversed(self.all_nodes):
+            self.assertEqual(node.stop(), 0)
+        for node in self.all_nodes:
+            node.start()
+        self.check_routes("restarted", allowed="A", banned="0", known="late", unknown="early")
+        self.assertEqual([one["action"] for one in read_events(self.audit, "changes") if one["event"] == "node"],
+                         ["start", "stop", "start"])
+
+    def prepare(self):
+        self.admin("acl", "add", "*", "--operation=All", "--topic", "open-", "--prefix")
+        self.admin("acl", "add", "*", "--operation=All", "--group", "*")
+        self.admin("acl", "add", "mover", "--operation=Alter", "--cluster")
+        limits = {name: ("producer_byte_rate", "controller_mutation_rate") for name in LIMITED}
+        # The node's own clients would pause for hours.
+        limits["node"] = ("producer_byte_rate", "consumer_byte_rate", "controller_mutation_rate")
+        with RawClient(self.broker.port, "admin", "admin-pw") as raw:
+            response = raw.call("AlterClientQuotas", 1, {"entries": [
+                {"entity": [{"entity_type": "user", "entity_name": name}],
+                 "ops": [{"key": key, "value": 1 if key.endswith("byte_rate") else 1e-4} for key in keys]}
+                for name, keys in limits.items()]})
+        self.assertEqual({one["error_code"] for one in response["entries"]}, {0})
+        self.admin("topic", "create", "open-valid", "-c", "moldau.value.schema.validation=true")
+        self.until("the broker has all that", lambda: "open-valid" in self.admin("topic", "list").out)
+        registered = send(self.registry, "/subjects/open-valid-value/versions", {"schema": '"string"'}, basic("admin"))
+        self.assert_status(registered, 200)
+        self.valid, self.invalid = (struct.pack(">bib", 0, one, 0) for one in (json.loads(registered[1])["id"], 99))
+
+        self.source = self.broker_on(self.folder / "source").start()
+        self.tool(self.source, "produce", "copy", stdin="a\n")
+        self.tool(self.source, "backup", "create", self.folder / "backup")
+
+    def check_routes(self, phase, allowed, banned, known, unknown):
+        for route in ("protocol", "controller", "http", "registry", "console", "mirror", "restore"):
+            # One name passes every guard, one lacks an ACL, and one breaks the rule.
+            self.good, self.closed, self.banned = (f"open-{route}-{phase}-{allowed}", f"closed-{route}-{phase}",
+                                                   f"open-{route}-{phase}-{banned}")
+            self.known, self.unknown, self.limited = known, unknown, f"{route}-{phase}"
+            with self.subTest(route=route, phase=phase):
+                getattr(self, f"check_{route}")()
+
+    def assert_audited(self, user, good, closed, folder=None):
+        folder = folder or self.audit
+        self.event("changes", folder, action="create", resource=good, principal=f"User:{user}")
+        self.event("failures", folder, outcome="denied", resource=closed, principal=f"User:{user}")
+        self.assertEqual(len([one for one in read_events(folder, "changes")
+                              if (one.get("action"), one.get("resource")) == ("create", good)]), 1)
+
+    def check_kafka_port(self, port, folder):
+        def create(user, name):
+            with RawClient(port, user, f"{user}-pw") as raw:
+                topic = {"name": name, "num_partitions": 1, "replication_factor": 1}
+                return raw.call("CreateTopics", 7, {"topics": [topic], "timeout_ms": 30000})["topics"][0]["error_code"]
+
+        self.assertEqual([can_log_in(port, self.known), can_log_in(port, self.unknown)], [True, False])
+        self.assertEqual([create("ann", name) for name in (self.good, self.closed, self.banned)], [0, DENIED, BREAKS_RULE])
+        self.assertEqual([create(self.limited, self.good + more) for more in "xy"], [0, THROTTLED])
+        self.assert_audited("ann", self.good, self.closed, folder)
+
+    def check_protocol(self):
+        def produce(value):
+            record = json.dumps({"value": {"base64": base64.b64encode(value).decode()}})
+            return self.run_as("ann", "produce", "open-valid", "--json", stdin=record)
+
+        self.check_kafka_port(self.broker.port, self.audit)
+        self.assert_done(produce(self.valid))
+        self.assert_refused(produce(self.invalid), "99")
+        self.event("access", principal="User:ann", listener="PLAINTEXT", operation="Write", resource="open-valid")
+
+    def check_controller(self):
+        self.check_kafka_port(self.controller.controller_port, self.controller_audit)
+
+    def check_http(self):
+        def produce(user, topic, value=b"a", password=None):
+            return send(self.rest, f"/topics/{topic}/raw", value, basic(user, password))
+
+        self.assert_status(produce("ann", self.good), 200)
+        self.assert_status(produce("ann", self.good, password="wrong"), 401)
+        self.assert_status(produce("ann", self.closed), 403, "User:ann")
+        self.assert_status(produce("ann", self.banned), 403, "User:ann", NAME_RULE)
+        self.assert_status(produce(self.limited, self.good + "x"), 200)
+        self.assert_status(produce(self.limited, self.good + "y"), 429, "controller_mutation_rate")
+        self.assert_status(produce(self.limited, self.good, b"a" * 100_000), 200)
+        self.assert_status(produce(self.limited, self.good), 429, "producer_byte_rate")
+        self.assert_status(produce("ann", "open-valid", self.valid), 200)
+        self.assert_status(produce("ann", "open-valid", self.invalid), 422)
+        self.event("failures", event="denial", path=f"/topics/{self.closed}/raw", principal="User:ann")
+        self.event("access", principal="User:ann", listener="http", operation="Write", resource="open-valid")
+        self.event("changes", resource=self.good + "x")
+        self.assertEqual([(one["principal"], one["listener"]) for one in read_events(self.audit, "changes")
+                          if one.get("resource") == self.good], [("User:ann", "http")])
+
+    def check_registry(self):
+        def register(topic, password=None):
+            return send(self.registry, f"/subjects/{topic}-value/versions", {"schema": '"int"'}, basic("ann", password))
+
+        self.assert_status(register(self.good, "wrong"), 401)
+        self.assert_status(register(self.closed), 403, "User:ann")
+        subject = f"{self.good}-value"
+        schema_id = json.loads(register(self.good)[1])["id"]
+        self.event("changes", principal="User:ann",
+                   changes=[{"action": "register", "subject": subject, "version": 1, "id": schema_id}])
+        for mode in ("READONLY", "READWRITE"):
+            self.assert_status(send(self.registry, f"/mode/{subject}", {"mode": mode}, basic("admin"), "PUT"), 200)
+        self.event("changes", changes=[{"action": "alter_mode", "subject": subject, "value": "READWRITE",
+                                        "old_value": "READONLY"}])
+        self.event("failures", event="denial", path=f"/subjects/{self.closed}-value/versions", principal="User:ann")
+
+    def check_console(self):
+        folder = self.folder / "console-audit"
+        with subprocess.Popen([os.environ["MOLDAU_BIN"], "console", "-b", self.broker.bootstrap, "--listen", "127.0.0.1:0",
+                               "-Xsecurity.protocol=SASL_PLAINTEXT", "-Xsasl.mechanism=PLAIN", "--login", "--audit-dir",
+                               folder], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True,
+                              preexec_fn=die_with_parent) as console:
+            try:
+                url = console.stdout.readline().removeprefix("The console is at ").strip()
+                logins = [send(url, "/api/login", {"user": user, "password": f"{user}-pw"}, {})
+                          for user in (self.known, self.unknown)]
+                self.assertEqual([one[0] for one in logins], [200, 401])
+                session = {"Cookie": logins[0][2]}
+                wanted = {"partitions": 1, "replication_factor": 1, "config": {"retention.ms": "5000"}}
+                self.assert_status(send(url, "/api/topic/create", {"name": self.good, **wanted}, session), 200)
+                self.assert_status(send(url, "/api/topic/create", {"name": self.closed, **wanted}, session), 403)
+                self.assert_status(send(url, "/api/topic/create", {"name": self.banned, **wanted}, session), 403, NAME_RULE)
+                produced = [send(url, "/api/record/produce", {"topic": "open-valid", "value": value.decode()}, session)[0]
+                            for value in (self.valid, self.invalid)]
+                self.assertEqual([status == 200 for status in produced], [True, False])
+                self.event("changes", folder, principal=f"User:{self.known}", parameters={"name": self.good, **wanted})
+            finally:
+                console.terminate()
+        self.assert_audited(self.known, self.good, self.closed)
+
+    def check_mirror(self):
+        def mirror(user, prefix):
+            return run("mirror", self.source.bootstrap, self.broker.bootstrap, "-t", "copy", "--prefix", prefix, "--once",
+                       "-g", prefix, "--destination-config", self.login(user))
+
+        self.assert_refused(mirror(self.unknown, self.good), "Invalid username or password")
+        self.assert_refused(mirror(self.known, self.banned), NAME_RULE)
+        self.assert_refused(mirror(self.known, self.closed), self.closed)
+        self.assert_done(mirror(self.known, self.good))
+        self.assert_audited(self.known, f"{self.good}copy", f"{self.closed}copy")
+
+    def check_restore(self):
+        def restore(user, name):
+            return self.run_as(user, "restore", self.folder / "backup", "-t", "copy", "--as", name)
+
+        self.assert_refused(restore(self.unknown, self.good), "Invalid username or password")
+        self.assert_refused(restore("ann", self.good), "Alter on the cluster")
+        self.assert_refused(restore("mover", self.closed), self.closed)
+        self.assert_refused(restore("mover", self.banned), NAME_RULE)
+        self.assert_done(restore("mover", self.good))
+        self.event("changes", action="create", resource=self.good, principal="User:mover")
+
+
+class SingleGuards(GuardsTest):
+    def test_the_guides_steps_undo_a_change_that_has_locked_the_operator_out(self):
+        self.start(is_dedicated=False)
+        name = "listener.name.plaintext.plain.sasl.jaas.config"
+        self.admin("config", "set", "broker", 1, f"{name}={jaas('node', 'admin').replace('admin-pw', 'mistyped')}")
+        self.until("the password has changed", lambda: not can_log_in(self.broker.port, "admin"))
+        for ignores in ("true", None):
+            self.broker.properties["moldau.security.ignore.dynamic"] = ignores
+            self.broker.write_config()
+            self.broker.restart(hard=False)
+            self.assertEqual(f"{name} has no effect while" in self.broker.said(), bool(ignores))
+            self.admin("config", "delete", "broker", 1, name)
+
+    def test_the_http_listener_needs_a_login_while_an_added_listener_does(self):
+        rest, added = free_ports(2)
+        url = f"http://127.0.0.1:{rest}"
+        node = self.broker_on(self.folder / "node", {"moldau.rest.listener": url}).start()
+        self.until("the port is open", lambda: "HTTP producers on" in node.said())
+        self.assert_status(send(url, "/topics/t", {}, {}), 200)
+        self.tool(node, "config", "set", "broker", 1,
+                  f"listeners=PLAINTEXT://{node.bootstrap},CONTROLLER://127.0.0.1:{node.controller_port},"
+                  f"NEW://127.0.0.1:{added}", "listener.name.new.sasl.enabled.mechanisms=SCRAM-SHA-256",
+                  "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,NEW:SASL_PLAINTEXT")
+        self.assert_status(send(url, "/topics/t", {}, {}), 401)
+        self.tool(node, "config", "delete", "broker", 1, "listeners", "listener.security.protocol.map")
+        self.assert_status(send(url, "/topics/t", {}, {}), 200)
+
+    def test_a_mirror_creates_a_denial_before_its_grant_and_deletes_it_after(self):
+        source = self.broker_on(self.folder / "source", AUTHORIZER).start()
+        copy = self.broker_on(self.folder / "copy", {**AUTHORIZER, "moldau.audit.dir": self.audit}).start()
+        self.tool(source, "topic", "create", "t")
+        add_read_acl(source, DENY, "User:*", "t", "10.0.0.7")
+        add_read_acl(source, ALLOW, "User:shop", "t")
+        words = ("mirror", source.bootstrap, copy.bootstrap, "--keep-offsets", "--once")
+        self.assert_done(run(*words))
+        for user in ("shop", "*"):
+            self.tool(source, "acl", "remove", user, "--all")
+        self.assert_done(run(*words))
+        self.assertEqual(copy.stop(), 0)
+        changes = [one for one in read_events(self.audit, "changes") if "acl" in one]
+        self.assertEqual([(one["action"], one["acl"]["permission"]) for one in changes], [
+            ("create_acl", "Deny"), ("create_acl", "Allow"), ("delete_acl", "Allow"), ("delete_acl", "Deny")])
+
+    def test_a_refused_denial_keeps_kafka_acls_from_adding_its_grant(self):
+        self.start(is_dedicated=False)
+        done = run("kafka-acls", "--bootstrap-server", self.broker.bootstrap, "--command-config", self.login("admin"),
+                   "--add", "--topic", "t", "--allow-principal", "User:*", "--deny-principal", "User:ann", "--deny-host",
+                   "10.0.0.0/8")
+        self.assert_refused(done, "metadata.version")
+        self.assertEqual(self.admin("acl", "list", "--output", "json").json, [])
