@@ -22,7 +22,7 @@ DENIALS = {29, 30, 31, 53}
 # Every connection of this test sends them.
 LOGIN_APIS = {"SaslHandshake", "SaslAuthenticate"}
 # Kafka's controller announces these but has no handler, so ours is compared with Kafka's broker.
-UNHANDLED_BY_CONTROLLER = {"DescribeUserScramCredentials"}
+UNHANDLED_BY_CONTROLLER = {"DescribeUserScramCredentials", "DescribeDelegationToken"}
 # The first versions that Kafka 4.3 lacks. tests/cluster/test_kafka_4_4.py has their rules.
 SINCE_KAFKA_4_4 = {"ApiVersions": 5, "DeleteGroups": 3, "TxnOffsetCommit": 6, "UnregisterController": 0}
 

@@ -47,6 +47,8 @@
 #include "wire/protocol/controller_registration_response.hpp"
 #include "wire/protocol/create_acls_request.hpp"
 #include "wire/protocol/create_acls_response.hpp"
+#include "wire/protocol/create_delegation_token_request.hpp"
+#include "wire/protocol/create_delegation_token_response.hpp"
 #include "wire/protocol/create_partitions_request.hpp"
 #include "wire/protocol/create_partitions_response.hpp"
 #include "wire/protocol/create_topics_request.hpp"
@@ -71,6 +73,8 @@
 #include "wire/protocol/describe_cluster_response.hpp"
 #include "wire/protocol/describe_configs_request.hpp"
 #include "wire/protocol/describe_configs_response.hpp"
+#include "wire/protocol/describe_delegation_token_request.hpp"
+#include "wire/protocol/describe_delegation_token_response.hpp"
 #include "wire/protocol/describe_groups_request.hpp"
 #include "wire/protocol/describe_groups_response.hpp"
 #include "wire/protocol/describe_log_dirs_request.hpp"
@@ -95,6 +99,8 @@
 #include "wire/protocol/end_txn_response.hpp"
 #include "wire/protocol/envelope_request.hpp"
 #include "wire/protocol/envelope_response.hpp"
+#include "wire/protocol/expire_delegation_token_request.hpp"
+#include "wire/protocol/expire_delegation_token_response.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
 #include "wire/protocol/fetch_snapshot_request.hpp"
@@ -139,6 +145,8 @@
 #include "wire/protocol/read_share_group_state_summary_response.hpp"
 #include "wire/protocol/remove_raft_voter_request.hpp"
 #include "wire/protocol/remove_raft_voter_response.hpp"
+#include "wire/protocol/renew_delegation_token_request.hpp"
+#include "wire/protocol/renew_delegation_token_response.hpp"
 #include "wire/protocol/sasl_authenticate_request.hpp"
 #include "wire/protocol/sasl_authenticate_response.hpp"
 #include "wire/protocol/sasl_handshake_request.hpp"
@@ -678,6 +686,11 @@ TEST_F(EveryVersionTest, IsAnsweredInItsOwnFormat) {
   check<alter_user_scram_credentials_request, alter_user_scram_credentials_response>(
       [](auto& r, std::int16_t) { r.deletions.push_back({.name = "nobody", .mechanism = 1}); });
   check<describe_user_scram_credentials_request, describe_user_scram_credentials_response>([](auto&, std::int16_t) {});
+
+  check<create_delegation_token_request, create_delegation_token_response>([](auto&, std::int16_t) {});
+  check<renew_delegation_token_request, renew_delegation_token_response>([](auto&, std::int16_t) {});
+  check<expire_delegation_token_request, expire_delegation_token_response>([](auto&, std::int16_t) {});
+  check<describe_delegation_token_request, describe_delegation_token_response>([](auto&, std::int16_t) {});
 
   // What voters ask of one another.
   check<vote_request, vote_response>([](auto&, std::int16_t) {});

@@ -9,6 +9,8 @@
 
 #include "broker/tests/broker_fixture.hpp"
 #include "bytes/endian.hpp"
+#include "wire/protocol/describe_delegation_token_request.hpp"
+#include "wire/protocol/describe_delegation_token_response.hpp"
 
 namespace moldau::broker {
 namespace {
@@ -75,8 +77,15 @@ TEST_F(RefusalsTest, OtherProtocolsAreNamedInTheLog) {
 
 TEST_F(RefusalsTest, AMissingApiIsNamedInTheLog) {
   start();
-  send_request(38, 1, "old");
-  EXPECT_EQ(warnings("it asked for CreateDelegationToken"), 1) << world_.report();
+  send_request(72, 0, "old");
+  EXPECT_EQ(warnings("it asked for PushTelemetry"), 1) << world_.report();
+}
+
+TEST_F(RefusalsTest, ARequestForDelegationTokensGetsKafkasError) {
+  start();
+  const wire::protocol::describe_delegation_token_request request;
+  EXPECT_EQ(ask<wire::protocol::describe_delegation_token_response>(request, 3).message.error_code,
+            errc::delegation_token_request_not_allowed);
 }
 
 TEST(Refusals, StopAfterSoManyReasons) {
