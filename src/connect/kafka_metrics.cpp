@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "connect/client_traffic.hpp"
 #include "connect/metrics.hpp"
 
 namespace moldau::connect {
@@ -93,6 +94,21 @@ void add_task_series(const herder::running_task* running, std::string_view label
   }
 }
 
+void add_client_series(kafka_families& to) {
+  for (const base::client_traffic& one : observed_traffic()) {
+    const std::string labels = fmt::format(R"(clientId="{}")", metric_label(one.client_id));
+    if (one.kind == "producer") {
+      to.add("kafka_producer_connection_count", labels, one.connections);
+      to.add("kafka_producer_outgoing_byte_total", labels, one.sent_bytes);
+    } else if (one.kind == "consumer") {
+      to.add("kafka_consumer_connection_count", labels, one.connections);
+      to.add("kafka_consumer_incoming_byte_total", labels, one.received_bytes);
+    } else if (one.kind == "admin") {
+      to.add("kafka_admin_client_connection_count", labels, one.connections);
+    }
+  }
+}
+
 }  // namespace
 
 std::string kafka_metrics_text(const metrics_source& from) {
@@ -127,6 +143,7 @@ std::string kafka_metrics_text(const metrics_source& from) {
   out.add("kafka_connect_coordinator_assigned_connectors", "", connectors);
   out.add("kafka_connect_coordinator_assigned_tasks", "", tasks);
   out.add("kafka_connect_worker_rebalance_rebalancing", "", from.is_rebalancing ? 1 : 0);
+  add_client_series(out);
   return out.text();
 }
 

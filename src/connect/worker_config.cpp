@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "connect/client_traffic.hpp"
 #include "connect/tasks/environment.hpp"
 #include "connect/worker_keys.hpp"
 
@@ -179,6 +180,7 @@ result<Options> read_options(const client::properties& from, std::string_view ro
     common = &*out;
   }
   common->thread = thread;
+  observe_traffic(*common);
   common->log = [log, id = common->client_id](client::log_severity how, std::string_view line) {
     if (how >= client::log_severity::warn) {
       log.warn("[{}] {}", id, line);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/traffic_observer.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/security.hpp"
 #include "client/guarded_log.hpp"
@@ -411,7 +412,17 @@ rt::task<void> cluster::reporting(std::shared_ptr<cluster> self, std::string kin
     statistics counted = self->count(kind);
     if (add) add(counted);
     try {
-      self->options_.on_statistics(counted);
+      if (const auto* observer = self->options_.on_statistics.target<base::traffic_observer>()) {
+        base::client_traffic sum{.kind = kind, .client_id = counted.client_id};
+        for (const auto& [key, known] : self->links_) {
+          sum.connections += known->connection && known->connection->is_open() ? 1 : 0;
+          sum.sent_bytes += static_cast<std::int64_t>(known->traffic->sent_bytes);
+          sum.received_bytes += static_cast<std::int64_t>(known->traffic->received_bytes);
+        }
+        observer->observe(sum);
+      } else {
+        self->options_.on_statistics(counted);
+      }
     } catch (...) {
       log_exception(self->options_.log, caught_exception("on_statistics"));
     }

@@ -185,7 +185,7 @@ class Code(PageTest):
 
     def test_the_series_with_kafka_connects_names_are_those_that_a_worker_serves(self):
         self.assertEqual(rows(section("metrics.md", "## Kafka Connect's names")).keys(),
-                         in_code(r'"(kafka_connect_\w+)"', "src/connect/kafka_metrics.cpp"))
+                         in_code(r'"(kafka_\w+)"', "src/connect/kafka_metrics.cpp"))
 
 
 class Commands(PageTest):
