@@ -127,6 +127,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} can't write the records of HTTP producers."
+      - alert: MoldauHttpRecordsDropped
+        # A topic's series begins with its first dropped record.
+        expr: >-
+          increase(moldau_rest_dropped_records_total[15m]) > 0
+          or (moldau_rest_dropped_records_total > 0 unless moldau_rest_dropped_records_total offset 15m)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped records of HTTP producers; its log says why."
 
   # A group's series move with its coordinator, so these rules leave out the instance.
   - name: moldau-groups

@@ -92,11 +92,29 @@ struct delivery {
   std::int64_t timestamp_ms = -1;
 };
 
+/// Copies share one list, because the headers from a URL go to each record of its request.
+class record_headers {
+ public:
+  using header = std::pair<std::string, std::optional<std::string>>;
+
+  void emplace_back(std::string name, std::optional<std::string> value) {
+    if (list_.use_count() != 1) list_ = std::make_shared<std::vector<header>>(begin(), end());
+    list_->emplace_back(std::move(name), std::move(value));
+  }
+
+  [[nodiscard]] std::size_t size() const { return list_ ? list_->size() : 0; }
+  [[nodiscard]] const header* begin() const { return list_ ? list_->data() : nullptr; }
+  [[nodiscard]] const header* end() const { return begin() + size(); }
+
+ private:
+  std::shared_ptr<std::vector<header>> list_;
+};
+
 struct record {
   std::optional<std::int32_t> partition = {};
   record_field key = {};
   record_field value = {};
-  std::vector<std::pair<std::string, std::optional<std::string>>> headers = {};
+  record_headers headers = {};
   std::optional<std::int64_t> timestamp_ms = {};
   /// The `id` of an entry of a v3 batch.
   std::string entry_id = {};

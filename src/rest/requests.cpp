@@ -183,10 +183,12 @@ result<parsed_request> read_plain(const http::request& request, std::span<const 
     }
   }
   std::size_t common_bytes = common.key.data.value_or("").size();
-  for (const auto& [name, value] : common.headers)
-    common_bytes += sizeof common.headers[0] + name.size() + value->size();
-  if (common_bytes * values.size() > (std::size_t{4} << 20U)) {
-    return fail(errc::message_too_large, "The key and the headers, copied into each record, exceed 4 MiB.");
+  // Each of the two lengths takes at least a byte.
+  for (const auto& [name, value] : common.headers) common_bytes += 2 + name.size() + value->size();
+  // The producer's buffer has room for this beside a body.
+  if (common_bytes * values.size() > (std::size_t{16} << 20U)) {
+    return fail(errc::message_too_large,
+                "The key and the headers, copied into each record, exceed 16 MiB. Send fewer records in a request.");
   }
   parsed_request out;
   out.records.reserve(values.size());

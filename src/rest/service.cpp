@@ -99,8 +99,7 @@ service::service(broker::control_plane& of, options chosen)
       options_(std::move(chosen)),
       large_schemas_(of.main_world()),
       metrics_(of.registry()),
-      dropped_(metrics_.make_counter("moldau_rest_dropped_records_total",
-                                     "Records refused in requests that got the status 200")),
+      dropped_(metrics_),
       server_(of.main_world(), produce_server_options(of, options_, metrics_)) {
   const auto add = [this](const std::string& pattern, request_parser parse, http::body_rules body = {}) {
     server_.route(
@@ -176,15 +175,6 @@ rt::duration service::charge_quota(const user_rights& of, std::uint64_t bytes) {
   return pause;
 }
 
-void service::report_dropped(rt::world& world, const std::string& topic, std::span<const record> records) {
-  const auto count = std::ranges::count_if(records, has_failed);
-  dropped_->add(static_cast<std::uint64_t>(count));
-  if (world.now() < next_warning_) return;
-  next_warning_ = world.now() + std::chrono::seconds(10);
-  world.log().named("rest").warn("dropped {} of the {} records of an HTTP request for the topic {}: {}", count,
-                                 records.size(), topic, std::ranges::find_if(records, has_failed)->failure->message);
-}
-
 rt::task<http::response> service::produce(const http::request& request, request_parser parse) {
   rt::world& world = node_.main_world();
   const std::string topic(request.parameter("topic"));
@@ -229,7 +219,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
   static_cast<void>(charge_quota(rights, bytes));
   const bool is_new_topic = node_.view().image->find_topic(topic) == nullptr;
   co_await options_.writer->write(topic, parsed->records);
-  if (drops_records(*parsed)) report_dropped(world, topic, parsed->records);
+  if (drops_records(*parsed)) dropped_.report(world, topic, parsed->records);
   // The node's own producer has created it, so the Kafka listener's event doesn't name this client.
   if (is_new_topic && node_.view().image->find_topic(topic) != nullptr) {
     producer_audit_events(node_).change(request, 200, [&](security::audit::json_line& line) {

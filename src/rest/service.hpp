@@ -11,6 +11,7 @@
 #include "base/metrics.hpp"
 #include "http/client.hpp"
 #include "http/server.hpp"
+#include "rest/dropped_records.hpp"
 #include "rest/requests.hpp"
 #include "rest/writer.hpp"
 #include "security/basic_auth.hpp"
@@ -59,15 +60,11 @@ class service {
   /// Counts bytes against the user's quota. Returns how long the user has to pause.
   [[nodiscard]] rt::duration charge_quota(const user_rights& of, std::uint64_t bytes);
 
-  /// A sender that reads only the status doesn't learn of these records.
-  void report_dropped(rt::world& world, const std::string& topic, std::span<const record> records);
-
   broker::control_plane& node_;
   const options options_;
   storage::async_mutex large_schemas_;
   base::metrics& metrics_;
-  const std::unique_ptr<base::counter> dropped_;
-  rt::time_point next_warning_ = {};
+  dropped_records dropped_;
   /// See `uncovered_records_max`.
   std::size_t uncovered_records_ = 0;
   http::server server_;

@@ -115,7 +115,7 @@ TEST(RestRequests, PlainJsonIsOneRecordWithItsOwnBytes) {
   ASSERT_TRUE(parsed);
   EXPECT_EQ(parsed->records.at(0).value.data, body);
   EXPECT_EQ(parsed->records.at(0).key.data, "push");
-  EXPECT_EQ(parsed->records.at(0).headers.at(0).second, "push");
+  EXPECT_EQ(parsed->records.at(0).headers.begin()->second, "push");
 }
 
 TEST(RestRequests, DoesNotGuessTheMeaningOfABody) {
@@ -147,8 +147,8 @@ TEST(RestRequests, V3FailsOnlyTheWrongRecordAndSaysSoInTheStatus) {
   const record& first = parsed->records.at(0);
   EXPECT_FALSE(first.failure);
   EXPECT_EQ(first.value.data, "é\n");
-  EXPECT_EQ(first.headers.at(0).second, std::string("\0\xff", 2));
-  EXPECT_EQ(first.headers.at(1).second, std::nullopt);
+  EXPECT_EQ(first.headers.begin()->second, std::string("\0\xff", 2));
+  EXPECT_EQ(first.headers.begin()[1].second, std::nullopt);
   EXPECT_EQ(first.timestamp_ms, 1'612'552'482'500);
   EXPECT_TRUE(parsed->records.at(1).failure);
   EXPECT_EQ(produce_response(*parsed, "c").status, 400);

@@ -182,8 +182,17 @@ class OpenNode(unittest.TestCase):
         self.assertEqual((status, [one.get("error_code") for one in reports]), (200, [413, None]))
         self.assertEqual([ask(f"{url}/{route}", long.encode())[0] for route in ("lines", "raw")], [422, 413])
         self.assertEqual([one["value"] for one in records_of(self.node, "small")], ["a", long[1:], "b"])
-        self.assertIn("\nmoldau_rest_dropped_records_total 2\n", self.node.http_get("/metrics")[1])
-        self.assertIn("dropped 1 of the 3 records of an HTTP request for the topic small", self.node.said())
+        self.tool("topic", "create", "smaller", "-c", "max.message.bytes=1000")
+        self.assertEqual(ask(f"{url}er/lines", f"{long}\nb".encode())[0], 200)
+        for topic, count, first in (("small", 2, 3), ("smaller", 1, 2)):
+            self.assertIn(f'\nmoldau_rest_dropped_records_total{{topic="{topic}"}} {count}\n',
+                          self.node.http_get("/metrics")[1])
+            self.assertIn(f"dropped 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+
+    def test_the_key_and_headers_of_a_url_go_to_each_of_many_lines(self):
+        query = "key=web-01.example.org&header=Host&header=User-Agent&header=Content-Type"
+        status, *reports = ask(f"{self.url}/topics/tagged/lines?{query}", b"ok\n" * 50_000)
+        self.assertEqual((status, len(reports), reports[-1]["offset"]), (200, 50_000, 49_999))
 
     def test_batches_of_many_short_lines_are_taken_one_after_another(self):
         for first in (0, 70_000):

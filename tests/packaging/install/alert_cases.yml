@@ -31,6 +31,7 @@ tests:
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="FAILED"}', values: _x60 1x59}
       - {series: 'moldau_registry_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
       - {series: 'moldau_rest_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
+      - {series: 'moldau_rest_dropped_records_total{job="moldau",instance="a",topic="t"}', values: _x60 1x59}
       - {series: 'moldau_group_lag_seconds{job="moldau",instance="a",group="g",topic="t"}', values: 5x59 65+60x59}
       - {series: 'moldau_group_lag_records{job="moldau",instance="a",group="g",topic="t"}', values: 5x119}
       - {series: 'moldau_group_expired_records{job="moldau",instance="a",group="g",topic="t"}', values: 0x59 7x59}
@@ -146,6 +147,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a, status: 5xx}
             exp_annotations: {summary: "The schema registry on a fails requests; its log says why."}
+      - alertname: MoldauHttpRecordsDropped
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a, topic: t}
+            exp_annotations: {summary: "a has dropped records of HTTP producers; its log says why."}
       - alertname: MoldauHttpProducersFailing
         eval_time: 70m
         exp_alerts:
