@@ -127,6 +127,7 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
                                      .users = listener.users,
                                      .metrics = &node.registry(),
                                      .audit = {node.audit_log(), &node.main_world(), "registry"}};
+  options.default_compatibility = config.string("moldau.schema.registry.compatibility");
   if (state_->checks_acls) {
     options.login = rest::cluster_login(node, listener.users, false);
     options.rights_of = [&node](const http::request& request) { return rest::rights_on_subjects({node, request}); };

@@ -98,14 +98,23 @@ record_decoder::~record_decoder() = default;
 std::optional<shown_record> record_decoder::decode(partition_id partition, const record_view& record) {
   shown_record out{.partition = partition, .offset = record.offset.value(), .timestamp_ms = record.timestamp_ms};
   bool matches = settings_.filter.empty();
-  out.key = decode_field(record.key, settings_.key_format, true, matches);
+  const auto decode_part = [&](std::optional<bytes_view> bytes, std::string_view format, bool is_key) {
+    if ((format != "auto" && format != "schema") || schema::find_id_header(record.headers, is_key) == nullptr) {
+      return decode_field(bytes, format, true, matches);
+    }
+    // An edit or an export would encode decoded text with a prefix, which contradicts the header.
+    auto shown = decode_field(bytes, "auto", false, matches);
+    if (shown) shown->error = "A header names the schema. Decode it with `moldau consume --value-type registry`.";
+    return shown;
+  };
+  out.key = decode_part(record.key, settings_.key_format, true);
   if (holds_connect_secrets(record)) {
     out.value = shown_field{.text = std::string(connect::hidden),
                             .size_bytes = record.value->size(),
                             .is_hidden = true,
                             .error = std::string(connect_secrets_refusal)};
   } else {
-    out.value = decode_field(record.value, settings_.value_format, true, matches);
+    out.value = decode_part(record.value, settings_.value_format, false);
   }
   for (const header_view& header : record.headers) {
     matches = matches || contains_without_case(header.key, settings_.filter);

@@ -26,7 +26,7 @@ enum class api_code : int {
   version_not_soft_deleted = 40407,
   no_subject_config = 40408,
   no_subject_mode = 40409,
-  incompatible = 409,
+  incompatible = 40901,
   invalid_schema = 42201,
   invalid_version = 42202,
   invalid_compatibility = 42203,
@@ -36,6 +36,7 @@ enum class api_code : int {
   id_mismatch = 42207,
   invalid_subject = 42208,
   too_large = 42209,
+  invalid_rules = 42210,
   store_failed = 50001,
   timed_out = 50002,
 };
@@ -54,6 +55,8 @@ using api_result = std::expected<T, api_error>;
 
 struct api_reply {
   std::string body;
+  /// For the log.
+  std::string warning = {};
   /// The reply holds only once these are in the log, directly behind the state that it was made from.
   std::vector<log_record> records = {};
 };

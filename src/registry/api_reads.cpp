@@ -1,10 +1,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "moldau/connect/config.hpp"
-#include "registry/offers.hpp"
+#include "registry/admission.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/variants.hpp"
 
@@ -31,6 +32,23 @@ void update_former_text(const store& state, schema::definition& protobuf) {
   protobuf.text = schema::printed_protobuf_text(**parsed, {});
 }
 
+/// Go's deserializers refuse a text that declares a map's entry. They count `map<>` in its place, so the positions
+/// stay. They fetch a record's schema by id, and its imports by version, as a tool that copies versions might do too.
+/// So a version is folded only if no nested message is likely to be the type of records, which Java's client would
+/// misread.
+void fold_maps_for_go(const store& state, const http::request& request, schema::definition& protobuf) {
+  if (!request.header("User-Agent").value_or("").starts_with("Go-http-client")) return;
+  const bool is_by_id = request.path.starts_with("/schemas/");
+  if (!protobuf.text.contains("map_entry") || !(is_by_id || query_flag(request, "deleted"))) return;
+  const auto parsed = state.parse(protobuf);
+  if (!parsed) return;
+  const schema::protobuf_source& source = schema::source_of(**parsed);
+  if (!source.declares_entries || source.has_uncounted_entries) return;
+  if (is_by_id || std::ranges::all_of(source.nested, &schema::nested_message::is_field_type)) {
+    protobuf.text = (*parsed)->text(false);
+  }
+}
+
 /// The version with its text in the `format` that the request asks for.
 api_result<stored_version> as_requested(const store& state, const http::request& request, stored_version version) {
   const std::string_view wanted = request.query_value("format").value_or("");
@@ -41,6 +59,7 @@ api_result<stored_version> as_requested(const store& state, const http::request&
   }
   if (!resolves && !(is_protobuf && wanted == "serialized")) {
     if (is_protobuf) update_former_text(state, version.schema);
+    if (is_protobuf) fold_maps_for_go(state, request, version.schema);
     return version;
   }
   const auto parsed = state.parse(version.schema);
@@ -52,11 +71,16 @@ api_result<stored_version> as_requested(const store& state, const http::request&
   return version;
 }
 
+schema::json_members shown_members(const stored_version& of) {
+  auto members = version_members(of);
+  if (of.timestamp_ms >= 0) members.emplace_back("ts", of.timestamp_ms);
+  members.emplace_back("deleted", of.is_deleted);
+  return members;
+}
+
 api_result<api_reply> version_reply(const store& state, const http::request& request, const stored_version& found) {
   MOLDAU_API_ASSIGN(const stored_version shown, as_requested(state, request, found));
-  auto members = version_members(shown);
-  if (found.is_deleted) members.emplace_back("deleted", true);
-  return json_reply(value::map(members));
+  return json_reply(value::map(shown_members(shown)));
 }
 
 api_result<api_reply> text_reply(const store& state, const http::request& request, const stored_version& found) {
@@ -64,11 +88,15 @@ api_result<api_reply> text_reply(const store& state, const http::request& reques
   return api_reply{.body = std::move(shown.schema.text)};
 }
 
+std::string_view subject_prefix(const http::request& request) {
+  const std::string_view prefix = request.query_value("subjectPrefix").value_or("");
+  return prefix.starts_with(":*:") ? prefix.substr(3) : without_default_context(prefix);
+}
+
 std::vector<std::string> matching_subjects(const store& state, const http::request& request,
                                            const subject_rights& rights) {
   const bool is_deleted_only = query_flag(request, "deletedOnly");
-  std::string_view prefix = request.query_value("subjectPrefix").value_or("");
-  if (prefix.starts_with(":*:") || prefix.starts_with(":.:")) prefix.remove_prefix(3);
+  const std::string_view prefix = subject_prefix(request);
   std::vector<std::string> out = state.subjects(is_deleted_only || query_flag(request, "deleted"));
   std::erase_if(out, [&](const std::string& each) {
     return !each.starts_with(prefix) || !rights.allows(subject_right::read, each) ||
@@ -83,7 +111,7 @@ api_result<api_reply> list_subjects(const store& state, const http::request& req
 }
 
 api_result<api_reply> list_versions(const store& state, const http::request& request) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   const bool is_deleted_only = query_flag(request, "deletedOnly");
   const store::version_list all = state.versions(subject, is_deleted_only || query_flag(request, "deleted"));
   if (all.empty()) return subject_not_found(subject);
@@ -94,12 +122,42 @@ api_result<api_reply> list_versions(const store& state, const http::request& req
   return page_reply(request, numbers);
 }
 
+/// The subjects that match, with their aliases. With `aliases=true`, a subject also matches by an alias.
+std::map<std::string, std::vector<value>> subjects_with_aliases(const store& state, const http::request& request,
+                                                                const subject_rights& rights) {
+  std::map<std::string, std::vector<value>> out;
+  for (const std::string& subject : matching_subjects(state, request, rights)) out.try_emplace(subject);
+  if (!query_flag(request, "aliases")) return out;
+  for (const auto& [alias, config] : state.configs()) {
+    if (!alias || config["alias"].text().empty() || !alias->starts_with(subject_prefix(request))) continue;
+    const std::string subject = state.resolve_alias(*alias);
+    if (rights.allows(subject_right::read, subject) && rights.allows(subject_right::read, alias)) {
+      out[subject].emplace_back(*alias);
+    }
+  }
+  return out;
+}
+
+bool has_rule_of_type(const stored_version& version, std::string_view type) {
+  for (std::size_t i = 0; i < version.rule_set.map_size(); ++i) {
+    for (const value& rule : version.rule_set.map_value(i).items()) {
+      if (rule["type"].text() == type) return true;
+    }
+  }
+  return false;
+}
+
 api_result<api_reply> list_schemas(const store& state, const http::request& request, const subject_rights& rights) {
+  const std::string_view rule_type = request.query_value("ruleType").value_or("");
   std::vector<value> out;
-  for (const std::string& subject : matching_subjects(state, request, rights)) {
+  for (const auto& [subject, aliases] : subjects_with_aliases(state, request, rights)) {
     const store::version_list all = state.versions(subject, query_flag(request, "deleted"));
     for (const stored_version* each : all) {
-      if (each == all.back() || !query_flag(request, "latestOnly")) out.push_back(value::map(version_members(*each)));
+      if (each != all.back() && query_flag(request, "latestOnly")) continue;
+      if (!rule_type.empty() && !has_rule_of_type(*each, rule_type)) continue;
+      auto members = shown_members(*each);
+      if (!aliases.empty()) members.emplace_back("aliases", value::array(aliases));
+      out.push_back(value::map(members));
     }
   }
   return page_reply(request, out);
@@ -119,28 +177,33 @@ api_result<api_reply> list_referrers(const store& state, const http::request& re
   MOLDAU_API_ASSIGN(const stored_version* const found, version_of(state, request, true));
   std::set<std::int32_t> ids;
   for (const stored_version* each : state.referrers(*found)) {
-    if (!each->is_deleted && rights.allows(subject_right::read, each->subject)) ids.insert(each->id);
+    if (each->is_deleted && !query_flag(request, "deleted")) continue;
+    if (rights.allows(subject_right::read, each->subject)) ids.insert(each->id);
   }
   return page_reply(request, std::vector<value>(ids.begin(), ids.end()));
 }
 
 api_result<api_reply> look_up_schema(const store& state, const http::request& request) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   const bool with_deleted = query_flag(request, "deleted");
   if (state.versions(subject, with_deleted).empty()) return subject_not_found(subject);
   MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject));
   const stored_version* found = find_offer(state, subject, offer, offer_use::lookup);
   if (found == nullptr && with_deleted) found = find_offer(state, subject, offer, offer_use::lookup_with_deleted);
-  if (found != nullptr) return version_reply(state, request, *found);
+  if (found != nullptr) {
+    MOLDAU_API_ASSIGN(api_reply out, version_reply(state, request, *found));
+    out.warning = position_warning(state, *found, offer);
+    return out;
+  }
   if (!has_other_positions(state, subject, offer)) return refuse(api_code::schema_not_found, "Schema not found");
   return refuse(api_code::schema_not_found,
                 "Schema not found. The subject has it with its maps written differently, so readers would mistake one "
-                "nested message for another. Register it as the serializer sends it");
+                "nested message for another. Let the serializer register it, or declare nested messages before maps");
 }
 
 /// The newest version that has the property of each parameter `key`, with the corresponding `value`.
 api_result<api_reply> find_by_metadata(const store& state, const http::request& request) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   std::vector<std::string_view> keys;
   std::vector<std::string_view> values;
   for (const auto& [name, text] : request.query) {
@@ -170,9 +233,9 @@ api_result<store::version_list> uses_of_id(const store& state, const http::reque
 }
 
 /// The newest of the versions in the subject that the query names, preferably one that isn't deleted; or null.
-const stored_version* use_in_subject(const store::version_list& uses, const http::request& request) {
-  std::string_view subject = request.query_value("subject").value_or("");
-  if (subject.starts_with(":.:")) subject.remove_prefix(3);
+const stored_version* use_in_subject(const store& state, const store::version_list& uses,
+                                     const http::request& request) {
+  const std::string subject = state.resolve_alias(without_default_context(request.query_value("subject").value_or("")));
   const stored_version* out = nullptr;
   for (const stored_version* each : uses) {
     if (each->subject == subject && (out == nullptr || out->is_deleted || !each->is_deleted)) out = each;
@@ -182,12 +245,13 @@ const stored_version* use_in_subject(const store::version_list& uses, const http
 
 api_result<api_reply> get_schema(const store& state, const http::request& request, const subject_rights& rights) {
   MOLDAU_API_ASSIGN(const store::version_list uses, uses_of_id(state, request));
-  MOLDAU_API_ASSIGN(const stored_version shown, as_requested(state, request, *uses.front()));
-  auto members = version_members(shown);
+  MOLDAU_API_ASSIGN(stored_version shown, as_requested(state, request, *uses.front()));
+  shown.is_deleted = std::ranges::all_of(uses, &stored_version::is_deleted);
+  auto members = shown_members(shown);
   std::erase_if(members, [](const value::entry& each) {
     return each.first.text() == "subject" || each.first.text() == "version" || each.first.text() == "id";
   });
-  if (const stored_version* const use = use_in_subject(uses, request);
+  if (const stored_version* const use = use_in_subject(state, uses, request);
       use != nullptr && rights.allows(subject_right::read, use->subject)) {
     members.emplace_back("subject", use->subject);
     members.emplace_back("version", use->version);
@@ -224,8 +288,18 @@ api_result<api_reply> list_ids(const store& state, const http::request& request)
   return json_reply(value::array(out));
 }
 
+api_result<std::vector<std::string>> reasons_against(const store& state, const http::request& request,
+                                                     const std::string& subject, const stored_version* only) {
+  MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject));
+  if (only == nullptr && find_offer(state, subject, offer, offer_use::lookup) != nullptr) {
+    return std::vector<std::string>();
+  }
+  MOLDAU_API_TRY(check_new_schema(state, subject, offer));
+  return check_compatibility(state, subject, offer, only);
+}
+
 api_result<api_reply> test_compatibility(const store& state, const http::request& request) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   const stored_version* only = nullptr;
   if (!request.parameter("version").empty()) {
     MOLDAU_API_ASSIGN(const std::int32_t number, version_number_of(request));
@@ -234,13 +308,12 @@ api_result<api_reply> test_compatibility(const store& state, const http::request
       return refuse(api_code::version_not_found, fmt::format("Version {} not found.", number));
     }
   }
-  MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject));
-  std::vector<std::string> reasons;
-  if (only != nullptr || find_offer(state, subject, offer, offer_use::lookup) == nullptr) {
-    MOLDAU_API_TRY(check_no_rules(offer));
-    reasons = check_compatibility(state, subject, offer, only);
-    if (const auto valid = offer.parsed->check_new(); !valid) reasons.push_back(valid.error().message);
+  const auto found = reasons_against(state, request, subject, only);
+  // A verbose response reports an invalid schema as a reason.
+  if (!found && (found.error().code != api_code::invalid_schema || !query_flag(request, "verbose"))) {
+    return std::unexpected(found.error());
   }
+  const std::vector<std::string> reasons = found ? *found : std::vector{found.error().message};
   schema::json_members out = {{"is_compatible", reasons.empty()}};
   if (query_flag(request, "verbose")) {
     out.emplace_back("messages", value::array(std::vector<value>(reasons.begin(), reasons.end())));
@@ -273,8 +346,9 @@ api_result<api_reply> list_types(const store&, const http::request&) {
   return json_reply(value::array({"JSON", "PROTOBUF", "AVRO"}));
 }
 
-api_result<api_reply> list_contexts(const store&, const http::request&) {
-  return json_reply(value::array({"."}));
+api_result<api_reply> list_contexts(const store&, const http::request& request) {
+  const bool has_prefix = std::string_view(".").starts_with(request.query_value("contextPrefix").value_or(""));
+  return page_reply(request, std::vector<value>(has_prefix ? 1 : 0, value(".")));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "moldau/connect/config.hpp"
 #include "registry/requests.hpp"
@@ -26,23 +27,66 @@ api_result<std::string_view> read_choice(const value& given, std::span<const std
   return refuse(code, fmt::format("Invalid value. Valid values are {}", fmt::join(choices, ", ")));
 }
 
+constexpr auto flag_settings = std::to_array<std::string_view>({"normalize", "validateFields", "validateNewSchemas"});
+constexpr auto metadata_settings = std::to_array<std::string_view>({"defaultMetadata", "overrideMetadata"});
+constexpr auto rule_settings = std::to_array<std::string_view>({"defaultRuleSet", "overrideRuleSet"});
+
+/// Null removes the member.
 value with_member(const value& object, std::string_view name, const value& member) {
   schema::json_members out;
   for (std::size_t i = 0; i < object.map_size(); ++i) {
     if (object.map_key(i).text() != name) out.emplace_back(object.map_key(i), object.map_value(i));
   }
-  out.emplace_back(name, member);
+  if (!member.is_null()) out.emplace_back(name, member);
   return value::map(out);
 }
 
 value shown_config(const store& state, const scope& of) {
-  const value own = state.config(of).is_null() ? state.config({}) : state.config(of);
-  schema::json_members out = {{"compatibilityLevel", effective_compatibility(state, of)}};
-  if (!own["normalize"].is_null()) out.emplace_back("normalize", own["normalize"]);
-  for (const std::string_view name : {"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"}) {
-    if (const value stored = effective_setting(state, of, name); !stored.is_null()) out.emplace_back(name, stored);
+  value out = value::map({{"compatibilityLevel", effective_compatibility(state, of)}});
+  out = with_member(out, "alias", state.config(of)["alias"]);
+  for (const std::string_view name : {"normalize", "validateFields", "validateNewSchemas", "compatibilityGroup",
+                                      "defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"}) {
+    out = with_member(out, name, effective_setting(state, of, name));
   }
-  return value::map(out);
+  return out;
+}
+
+/// The value to store. Null removes a setting.
+api_result<value> read_setting(std::string_view name, const value& given) {
+  const auto invalid = [&](std::string_view why) {
+    return refuse(api_code::invalid_compatibility, fmt::format("The setting \"{}\" {}", name, why));
+  };
+  if (given.is_null()) return given;
+  if (name == "compatibility") {
+    MOLDAU_API_ASSIGN(const auto level, read_choice(given, compatibility_levels, api_code::invalid_compatibility));
+    return value(level);
+  }
+  if (std::ranges::count(flag_settings, name) > 0) {
+    if (given.kind() != connect::value_kind::boolean) return invalid("must be true or false");
+    return given;
+  }
+  if (name == "alias" || name == "compatibilityGroup") {
+    if (given.kind() != connect::value_kind::string) return invalid("must be a string");
+    if (given.text().empty()) return value();
+    if (name == "alias") MOLDAU_API_TRY(read_subject(given.text()));
+    return given;
+  }
+  if (std::ranges::count(metadata_settings, name) > 0) {
+    const auto metadata = read_metadata(given);
+    if (!metadata) return invalid("is invalid: " + metadata.error().message);
+    return *metadata;
+  }
+  if (std::ranges::count(rule_settings, name) > 0) {
+    const auto rules = read_rule_set(given);
+    if (!rules) return refuse(api_code::invalid_rules, fmt::format("Invalid {}: {}", name, rules.error().message));
+    return *rules;
+  }
+  // These values ask for what this registry does anyway.
+  const bool is_default =
+      !schema::has_content(given) || given == value(false) ||
+      (name == "compatibilityPolicy" && connect::detail::equals_without_case(given.text(), "STRICT"));
+  if (!is_default) return invalid("isn't supported");
+  return value();
 }
 
 std::unexpected<api_error> no_own_setting(api_code code, const std::string& subject, std::string_view setting) {
@@ -61,30 +105,19 @@ api_result<api_reply> put_config(const store& state, const http::request& reques
   MOLDAU_API_ASSIGN(const scope of, scope_of(request));
   MOLDAU_API_ASSIGN(const value body, body_object(request));
   MOLDAU_API_TRY(check_writable(state, of));
+  if (body.map_size() == 0) return refuse(api_code::invalid_compatibility, "Name a setting, such as \"compatibility\"");
   value config = state.config(of);
-  schema::json_members accepted;
   for (std::size_t i = 0; i < body.map_size(); ++i) {
     const std::string_view name = body.map_key(i).text();
-    const value& given = body.map_value(i);
-    if (name == "compatibility" && !given.is_null()) {
-      MOLDAU_API_ASSIGN(const auto level, read_choice(given, compatibility_levels, api_code::invalid_compatibility));
-      config = with_member(config, "compatibilityLevel", level);
-      accepted.emplace_back(name, level);
-    } else if (name == "normalize" && given.kind() == connect::value_kind::boolean) {
-      config = with_member(config, name, given);
-      accepted.emplace_back(name, given);
-    } else if ((name == "defaultMetadata" || name == "overrideMetadata") && !given.is_null()) {
-      const auto metadata = read_metadata(given);
-      if (!metadata)
-        return refuse(api_code::invalid_compatibility, fmt::format("{}: {}", name, metadata.error().message));
-      config = with_member(config, name, *metadata);
-      accepted.emplace_back(name, *metadata);
-    } else if (schema::has_content(given) && given != value(false)) {
-      return refuse(api_code::invalid_compatibility, fmt::format("The setting \"{}\" isn't supported", name));
-    }
+    // Releases up to 0.5 ignored a null level, so scripts may send one beside another setting.
+    if (name == "compatibility" && body.map_value(i).is_null() && body.map_size() > 1) continue;
+    MOLDAU_API_ASSIGN(const value setting, read_setting(name, body.map_value(i)));
+    config = with_member(config, name == "compatibility" ? "compatibilityLevel" : name, setting);
   }
-  if (accepted.empty()) return refuse(api_code::invalid_compatibility, "Set \"compatibility\" or \"normalize\"");
-  return json_reply(value::map(accepted), {config_record(of, config)});
+  // A request and its response name the level differently from a stored configuration.
+  const value shown =
+      with_member(with_member(config, "compatibilityLevel", {}), "compatibility", config["compatibilityLevel"]);
+  return json_reply(shown, {config_record(of, config.map_size() > 0 ? config : value())});
 }
 
 api_result<api_reply> delete_config(const store& state, const http::request& request) {
@@ -105,6 +138,10 @@ api_result<api_reply> get_mode(const store& state, const http::request& request)
 api_result<api_reply> put_mode(const store& state, const http::request& request) {
   MOLDAU_API_ASSIGN(const scope of, scope_of(request));
   MOLDAU_API_ASSIGN(const value body, body_object(request));
+  // Java's client sends an empty object to remove the mode.
+  if (body["mode"].is_null() && body.map_size() == (body.find("mode") != nullptr ? 1U : 0U)) {
+    return json_reply(value::map({}), {mode_record(of, std::nullopt)});
+  }
   MOLDAU_API_ASSIGN(const auto mode, read_choice(body["mode"], registry_modes, api_code::invalid_mode));
   const bool has_schemas = of ? !state.versions(*of, false).empty() : !state.subjects(false).empty();
   if (mode == "IMPORT" && effective_mode(state, of) != mode && has_schemas && !query_flag(request, "force")) {
@@ -116,7 +153,13 @@ api_result<api_reply> put_mode(const store& state, const http::request& request)
 api_result<api_reply> delete_mode(const store& state, const http::request& request) {
   MOLDAU_API_ASSIGN(const scope of, scope_of(request));
   if (of && !state.mode(of)) return subject_not_found(*of);
-  return json_reply(value::map({{"mode", state.mode(of).value_or("READWRITE")}}), {mode_record(of, std::nullopt)});
+  std::vector<log_record> records = {mode_record(of, std::nullopt)};
+  if (!of && query_flag(request, "recursive")) {
+    for (const auto& [subject, mode] : state.modes()) {
+      if (subject) records.push_back(mode_record(subject, std::nullopt));
+    }
+  }
+  return json_reply(value::map({{"mode", state.mode(of).value_or("READWRITE")}}), std::move(records));
 }
 
 }  // namespace

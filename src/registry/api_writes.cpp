@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "registry/offers.hpp"
+#include "registry/admission.hpp"
 #include "schema/definitions.hpp"
 
 namespace moldau::registry {
@@ -45,12 +45,8 @@ api_result<void> assign_id(const store& state, const offered_schema& offer, cons
   return {};
 }
 
-/// The request's metadata, or else the latest version's, with that version's rules.
 contract new_contract(const store& state, const offered_schema& offer, const stored_version& made, bool names_version) {
-  const stored_version* const latest = state.find(made.subject, -1, false);
-  contract own = latest != nullptr ? contract::of(*latest) : contract();
-  if (offer.has_metadata()) own.metadata = offer.terms.metadata;
-  own = with_configured(state, made.subject, own);
+  const contract own = inherited_contract(state, made.subject, offer);
   return names_version || !version_property(own.metadata).is_null() ? with_version(own, made.version) : own;
 }
 
@@ -70,9 +66,13 @@ api_reply registered_reply(const stored_version& version, bool is_new) {
 api_result<void> read_imported(const store& state, const offered_schema& offer, stored_version& to) {
   if (!offer.is_descriptor()) to.schema = offer.given;
   to.metadata = offer.terms.metadata;
+  to.rule_set = offer.terms.rule_set;
+  to.is_deleted = offer.body["deleted"].boolean();
   const value& given = offer.body["guid"];
-  const auto guid =
-      given.is_null() ? std::optional(guid_of(to.schema, offer.body["metadata"])) : parse_guid(given.text());
+  // An empty rule set counts in Confluent's hash.
+  const value hashed_rules = to.rule_set.is_null() ? offer.body["ruleSet"] : to.rule_set;
+  const auto guid = given.is_null() ? std::optional(guid_of(to.schema, offer.body["metadata"], hashed_rules))
+                                    : parse_guid(given.text());
   if (!guid) return refuse(api_code::invalid_schema, "Invalid schema: \"guid\" must be a UUID");
   to.guid = *guid;
   for (const stored_version* each : state.versions_with_guid(to.guid)) {
@@ -99,15 +99,22 @@ api_reply restore_imported(const store::version_list& uses, const stored_version
     stored_version restored = *each;
     restored.schema = imported.schema;
     restored.other_guids.insert(std::exchange(restored.guid, imported.guid));
-    if (each->subject == imported.subject && each->version == imported.version) restored.is_deleted = false;
+    if (each->subject == imported.subject && each->version == imported.version)
+      restored.is_deleted |= imported.is_deleted;
     out.records.push_back(version_record(restored));
   }
   return out;
 }
 
+/// Confluent's registry drops soft-deleted versions when an import begins. Here they keep serving their records.
+std::string advice_if_deleted(const stored_version& obstacle) {
+  if (!obstacle.is_deleted) return {};
+  return fmt::format(" Version {} of '{}' is only soft-deleted. If no record needs it, delete it permanently.",
+                     obstacle.version, obstacle.subject);
+}
+
 /// In IMPORT mode the request chooses id and version, and compatibility isn't checked.
 api_result<api_reply> import_version(const store& state, const offered_schema& offer, stored_version made) {
-  MOLDAU_API_TRY(check_no_rules(offer));
   MOLDAU_API_TRY(read_imported(state, offer, made));
   const store::version_list uses = state.versions_with_id(made.id);
   if (std::ranges::any_of(uses, [&](const stored_version* each) { return was_reprinted(*each, offer, made); })) {
@@ -117,13 +124,16 @@ api_result<api_reply> import_version(const store& state, const offered_schema& o
   for (const stored_version* each : uses) {
     const bool has_text = each->schema == imported.schema || is_same_schema(state, *each, offer);
     const bool has_metadata = !offer.has_metadata() || contract::of(*each).metadata == offer.terms.metadata;
-    if (!has_text || !has_metadata) {
-      return refuse(api_code::not_permitted, fmt::format("Overwrite new schema with id {} is not permitted.", made.id));
+    const bool has_rules = !offer.has_rules() || have_same_rules(each->rule_set, offer.terms.rule_set);
+    if (!has_text || !has_metadata || !has_rules) {
+      return refuse(api_code::not_permitted, fmt::format("Overwrite new schema with id {} is not permitted.{}", made.id,
+                                                         advice_if_deleted(*each)));
     }
     if (!offer.body["guid"].is_null() && each->guid != imported.guid && !each->other_guids.contains(imported.guid)) {
       return refuse(api_code::not_permitted, fmt::format("The schema with id {} has the guid {}", made.id, each->guid));
     }
-    if (each->subject == made.subject && !each->is_deleted && (made.version == 0 || made.version == each->version)) {
+    if (each->subject == made.subject && each->is_deleted == made.is_deleted &&
+        (made.version == 0 || made.version == each->version)) {
       return registered_reply(*each, false);
     }
     share_id(*each, made);
@@ -132,26 +142,37 @@ api_result<api_reply> import_version(const store& state, const offered_schema& o
     MOLDAU_API_ASSIGN(made.version, next_version(state, made.subject));
   }
   if (const stored_version* const taken = state.find(made.subject, made.version, true); taken && taken->id != made.id) {
-    return refuse(api_code::not_permitted, fmt::format("Version {} has the id {} already", made.version, taken->id));
+    return refuse(api_code::not_permitted, fmt::format("Version {} has the id {} already.{}", made.version, taken->id,
+                                                       advice_if_deleted(*taken)));
   }
   return registered_reply(made, true);
 }
 
-/// A request that names the next version asks for a new one, and so does -1 unless the latest has this schema.
+/// A request that names a version asks for a new one, unless it repeats a stored version with its id. So does -1,
+/// unless the latest version has this schema.
 const stored_version* find_registered(const store& state, const std::string& subject, const offered_schema& offer) {
   const stored_version* const known = find_offer(state, subject, offer, offer_use::registration);
   const std::int64_t wanted = offer.body["version"].integer();
   if (known == nullptr || wanted == 0) return known;
-  if (wanted != -1) return wanted == next_version(state, subject).value_or(0) ? nullptr : known;
+  if (wanted != -1) return offer.body["id"].integer() > 0 ? known : nullptr;
   const stored_version* const latest = state.find(subject, -1, false);
-  const bool is_latest =
-      latest == known || (is_same_schema(state, *latest, offer) && !version_property(latest->metadata).is_null() &&
+  const bool is_latest = (latest == known && (offer.has_metadata() || contract::of(*latest).metadata.is_null())) ||
+                         (is_same_schema(state, *latest, offer) && !version_property(latest->metadata).is_null() &&
                           new_contract(state, offer, *latest, true) == contract::of(*latest));
   return is_latest ? latest : nullptr;
 }
 
+/// A schema that is registered again replaces its soft-deleted versions, unless a reference names them.
+void drop_replaced_versions(const store& state, const stored_version& made, std::vector<log_record>& records) {
+  for (const stored_version* each : state.versions_with_id(made.id)) {
+    if (each->subject == made.subject && each->is_deleted && state.referrers(*each).empty()) {
+      records.push_back(version_tombstone(*each));
+    }
+  }
+}
+
 api_result<api_reply> register_version(const store& state, const http::request& request) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   MOLDAU_API_ASSIGN(const offered_schema offer, read_offer(state, request, subject, state.find(subject, -1, false)));
   const auto wanted_id = schema::read_count(offer.body["id"]);
   const std::int32_t wanted_version = schema::read_count(offer.body["version"]).value_or(0);
@@ -162,18 +183,17 @@ api_result<api_reply> register_version(const store& state, const http::request& 
     return import_version(state, offer, std::move(made));
   }
   if (const stored_version* const known = find_registered(state, subject, offer)) {
-    if (wanted_id.value_or(known->id) == known->id) return registered_reply(*known, false);
+    api_reply out = registered_reply(*known, false);
+    out.warning = position_warning(state, *known, offer);
+    if (wanted_id.value_or(known->id) == known->id) return out;
     return refuse(api_code::id_mismatch, fmt::format("The schema is registered with the id {}", known->id));
   }
-  MOLDAU_API_TRY(check_no_rules(offer));
   MOLDAU_API_TRY(check_writable(state, subject));
   if (is_importing || wanted_id) {
     return refuse(api_code::not_permitted,
                   fmt::format("Subject {} is not in {} mode", subject, is_importing ? "read-write" : "import"));
   }
-  if (const auto valid = offer.parsed->check_new(); !valid) {
-    return refuse(api_code::invalid_schema, "Invalid schema: " + valid.error().message);
-  }
+  MOLDAU_API_TRY(check_new_schema(state, subject, offer));
   for (const schema::reference& each : made.schema.references) {
     if (state.find(each.subject, each.version, false) != nullptr) continue;
     return refuse(api_code::invalid_schema, fmt::format("Invalid schema: the reference '{}' is deleted", each.name));
@@ -189,7 +209,10 @@ api_result<api_reply> register_version(const store& state, const http::request& 
     return refuse(api_code::invalid_schema, "Version is not one more than previous version");
   }
   MOLDAU_API_TRY(assign_id(state, offer, new_contract(state, offer, made, offer.body["version"].integer() != 0), made));
-  return registered_reply(made, true);
+  api_reply out = registered_reply(made, true);
+  out.warning = position_warning(state, made, offer);
+  drop_replaced_versions(state, made, out.records);
+  return out;
 }
 
 /// A soft-deleted schema still serves old records, so its references must outlast a permanent delete too.
@@ -212,7 +235,7 @@ void drop_settings(const store& state, const std::string& subject, std::vector<l
 }
 
 api_result<api_reply> delete_subject(const store& state, const http::request& request) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   const bool is_permanent = query_flag(request, "permanent");
   const store::version_list all = state.versions(subject, true);
   const store::version_list live = state.versions(subject, false);

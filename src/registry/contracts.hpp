@@ -4,9 +4,10 @@
 
 #include "moldau/core/result.hpp"
 #include "registry/records.hpp"
+#include "registry/rules.hpp"
 
 /// Confluent's data contracts: the metadata and the rules of a version. Clients run the rules, such as one that
-/// encrypts a field. This registry takes no rules from requests, but passes on those that Confluent's server stored.
+/// encrypts a field.
 namespace moldau::registry {
 
 /// Neither member holds empty objects or arrays, so equal contracts compare equal.
@@ -18,7 +19,9 @@ struct contract {
   [[nodiscard]] static contract of(const stored_version& version) { return of(version.metadata, version.rule_set); }
 
   [[nodiscard]] bool is_empty() const { return metadata.is_null() && rule_set.is_null(); }
-  friend bool operator==(const contract&, const contract&) = default;
+  friend bool operator==(const contract& a, const contract& b) {
+    return a.metadata == b.metadata && have_same_rules(a.rule_set, b.rule_set);
+  }
 };
 
 /// Both together. Rules, tags and properties of `upper` replace those of `lower` that have the same name.

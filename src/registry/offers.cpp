@@ -44,14 +44,22 @@ bool is_resolved_form(const store& state, const stored_version& stored, const of
 }
 
 result<schema::definition> read_offered_definition(const value& body, const stored_version* latest) {
-  if (latest != nullptr && body["schema"].text().empty() && !body["metadata"].is_null()) return latest->schema;
+  const bool has_terms = !body["metadata"].is_null() || !body["ruleSet"].is_null();
+  if (latest != nullptr && body["schema"].text().empty() && has_terms) return latest->schema;
   return schema::read_definition(body);
 }
 
 /// `sender_normalizes` differs from `is_normalized` if only the registry's configuration asks for it.
-std::string protobuf_text_to_store(const offered_schema& offer, bool sender_normalizes) {
+api_result<std::string> protobuf_text_to_store(const offered_schema& offer, bool sender_normalizes) {
   const schema::protobuf_source& source = schema::source_of(*offer.parsed);
   if (offer.is_normalized || source.is_descriptor || source.hides_first_message) {
+    if (!source.undeclared_options.empty()) {
+      return refuse(
+          api_code::invalid_schema,
+          fmt::format("Invalid schema: no import declares the option of {:.300}. Import its file, or register "
+                      "the schema without normalizing and with a message as its first definition",
+                      source.undeclared_options.front()));
+    }
     return schema::printed_protobuf_text(
         *offer.parsed, {.normalize = offer.is_normalized, .skips_entries = sender_normalizes && !source.is_descriptor});
   }
@@ -79,11 +87,33 @@ bool is_former_form(const store&, const stored_version& stored, const offered_sc
          stored.schema.references == offer.canonical.references;
 }
 
-/// Senders of descriptors look up schemas that were registered as .proto files, or that earlier releases folded.
-bool compiles_to_offer(const store& state, const stored_version& stored, const offered_schema& offer) {
-  if (!offer.is_descriptor()) return false;
+/// The nested messages that some reader of `stored` would find at another position than the offer's sender gives them.
+std::vector<schema::nested_message> displaced_messages(const schema::protobuf_source& stored,
+                                                       const offered_schema& offer) {
+  const schema::protobuf_source& sent = offer.is_descriptor() ? schema::source_of(*offer.parsed) : offer.layout;
+  std::vector<schema::nested_message> out;
+  if (sent.nested.size() != stored.nested.size()) return out;
+  std::string displaced_scope;
+  for (std::size_t i = 0; i < stored.nested.size(); ++i) {
+    const std::string& name = stored.nested[i].full_name;
+    const bool is_inside = !displaced_scope.empty() && name.starts_with(displaced_scope);
+    const int position = sent.compiled_positions[i];
+    if (!is_inside && position == stored.declared_positions[i] && position == stored.compiled_positions[i]) continue;
+    if (!is_inside) displaced_scope = name + ".";
+    out.push_back(stored.nested[i]);
+  }
+  return out;
+}
+
+/// Clients write one schema's maps in different ways, and look up a version that another client has registered. That
+/// is harmless unless a displaced message is the type of records, which a request doesn't say. So it is allowed only if
+/// each serves as a field's type, and the subject isn't named after it.
+bool displaces_only_field_types(const store& state, const stored_version& stored, const offered_schema& offer) {
+  if (offer.given.type != schema::format::protobuf || (!offer.is_descriptor() && !offer.is_normalized)) return false;
   const auto parsed = parse_if_equivalent(state, stored, offer);
-  return parsed && schema::source_of(*parsed).compiled_positions == offer.layout.compiled_positions;
+  return parsed && std::ranges::all_of(displaced_messages(schema::source_of(*parsed), offer), [&](const auto& each) {
+           return each.is_field_type && !stored.subject.ends_with(each.full_name);
+         });
 }
 
 /// `confluent:version` counts only if the request has it.
@@ -128,13 +158,16 @@ api_result<offered_schema> read_offer(const store& state, const http::request& r
                                       const stored_version* latest) {
   offered_schema out;
   MOLDAU_API_ASSIGN(out.body, body_object(request));
-  // Dropping a rule or a tag could leave a field unencrypted.
+  // Dropping a tag could leave a field unencrypted.
   for (const std::string_view name : {"schemaTagsToAdd", "schemaTagsToRemove"}) {
     if (schema::has_content(out.body[name])) return unsupported_member(name);
   }
+  if (out.body["propagateSchemaTags"].boolean()) return unsupported_member("propagateSchemaTags");
+  const auto rules = read_rule_set(out.body["ruleSet"]);
+  if (!rules) return refuse(api_code::invalid_rules, "Invalid rule set: " + rules.error().message);
   const auto metadata = read_metadata(out.body["metadata"]);
   if (!metadata) return schema_refusal(metadata.error());
-  out.terms = contract::of(*metadata, out.body["ruleSet"]);
+  out.terms = contract::of(*metadata, *rules);
   auto given = read_offered_definition(out.body, latest);
   if (!given) return schema_refusal(given.error());
   out.given = *std::move(given);
@@ -148,31 +181,63 @@ api_result<offered_schema> read_offer(const store& state, const http::request& r
   out.fingerprint = guid_of(out.comparable);
   out.canonical = out.comparable;
   const bool is_protobuf = out.given.type == schema::format::protobuf;
-  if (is_protobuf) out.canonical.text = protobuf_text_to_store(out, sender_normalizes);
+  if (is_protobuf) {
+    MOLDAU_API_ASSIGN(out.canonical.text, protobuf_text_to_store(out, sender_normalizes));
+  }
   // Only a text that can be parsed again may be stored.
   const auto again = state.parse(out.canonical);
   if (!again) return schema_refusal(again.error());
   if (!is_protobuf) return out;
   out.layout = schema::source_of(**again);
-  if (!schema::source_of(*out.parsed).declares_entries) {
+  if (!schema::source_of(*out.parsed).declares_entries && out.layout.undeclared_options.empty()) {
     out.former_text = schema::former_protobuf_text(*out.parsed, out.is_normalized);
   }
   return out;
 }
 
-api_result<void> check_no_rules(const offered_schema& offer) {
-  if (offer.terms.rule_set.is_null()) return {};
-  return unsupported_member("ruleSet");
+contract inherited_contract(const store& state, const std::string& subject, const offered_schema& offer) {
+  const stored_version* const latest = state.find(subject, -1, false);
+  contract own = latest != nullptr ? contract::of(*latest) : contract();
+  if (offer.has_metadata()) own.metadata = offer.terms.metadata;
+  if (offer.has_rules()) own.rule_set = offer.terms.rule_set;
+  return with_configured(state, subject, own);
 }
 
 bool is_same_schema(const store& state, const stored_version& stored, const offered_schema& offer) {
   if (stored.schema == offer.canonical) return true;
   const auto parsed = parse_if_equivalent(state, stored, offer);
   if (!parsed || parsed->type() != schema::format::protobuf) return parsed != nullptr;
-  // Java's client moves maps when it prints a text, so the compiled positions count for descriptors only.
   const schema::protobuf_source& layout = schema::source_of(*parsed);
+  // Go's serializer counts the maps of its text, as release 0.5 did. So it keeps the id that it got from that release.
+  const schema::protobuf_source& sent = schema::source_of(*offer.parsed);
+  const bool may_count_maps = sent.has_uncounted_entries && !sent.declares_entries;
   return layout.declared_positions == offer.layout.declared_positions &&
-         (!offer.is_descriptor() || layout.compiled_positions == offer.layout.compiled_positions);
+         (may_count_maps || layout.compiled_positions == offer.layout.compiled_positions);
+}
+
+api_result<void> check_positions(const offered_schema& offer) {
+  if (!offer.is_descriptor()) return {};
+  for (const schema::nested_message& each : displaced_messages(offer.layout, offer)) {
+    if (each.is_field_type) continue;
+    return refuse(
+        api_code::invalid_schema,
+        fmt::format("Invalid schema: Java's client would mistake {} for another message. Declare it before the groups",
+                    each.full_name));
+  }
+  return {};
+}
+
+std::string position_warning(const store& state, const stored_version& stored, const offered_schema& offer) {
+  if (stored.schema.type != schema::format::protobuf || offer.layout.nested.empty()) return {};
+  const auto parsed = state.parse(stored.schema);
+  if (!parsed) return {};
+  const auto displaced = displaced_messages(schema::source_of(**parsed), offer);
+  if (displaced.empty()) return {};
+  return fmt::format(
+      "a client got the id {} of the subject {:?}, but gives the nested message {} another position than some readers. "
+      "Records of that type would be misread; records of outer messages are safe. Declare nested messages before maps "
+      "and groups, or let the serializer register its schema",
+      stored.id, stored.subject, displaced.front().full_name);
 }
 
 bool has_other_positions(const store& state, const std::string& subject, const offered_schema& offer) {
@@ -186,16 +251,23 @@ const stored_version* find_offer(const store& state, const std::string& subject,
   const bool is_registration = use == offer_use::registration;
   store::version_list all = state.versions(subject, use == offer_use::lookup_with_deleted);
   std::ranges::reverse(all);
+  const value configured_rules = with_configured(state, subject, offer.terms).rule_set;
+  // An empty rule set removes the latest version's rules, which an older version without any wouldn't do.
+  if (is_registration && offer.has_rules() && offer.terms.rule_set.is_null() && !all.empty() &&
+      !have_same_rules(all.front()->rule_set, configured_rules)) {
+    return nullptr;
+  }
   std::erase_if(all, [&](const stored_version* each) {
     const contract own = contract::of(*each);
     // A version that lacks a configured rule must not take new records.
     if (is_registration && with_configured(state, subject, own) != own) return true;
-    return !offer.terms.rule_set.is_null() && offer.terms.rule_set != own.rule_set;
+    return offer.has_rules() && !have_same_rules(offer.terms.rule_set, own.rule_set) &&
+           !have_same_rules(configured_rules, own.rule_set);
   });
-  // A registration replaces a version in which Java's client would misread the sender's records, if it can.
-  const bool takes_compiled = !is_registration || !check_writable(state, subject).has_value();
-  for (const auto matches : {&is_same_schema, &is_former_form, &is_resolved_form, &compiles_to_offer}) {
-    if (matches == &compiles_to_offer && !takes_compiled) continue;
+  // A registration replaces a version in which a client could misread the sender's records, if it can.
+  const bool takes_displaced = !is_registration || !check_writable(state, subject).has_value();
+  for (const auto matches : {&is_same_schema, &is_former_form, &is_resolved_form, &displaces_only_field_types}) {
+    if (matches == &displaces_only_field_types && !takes_displaced) continue;
     store::version_list found = all;
     std::erase_if(found, [&](const stored_version* each) { return !matches(state, *each, offer); });
     if (const stored_version* const chosen = choose_by_metadata(state, found, offer)) return chosen;
@@ -218,38 +290,10 @@ const stored_version* find_in_any_subject(const store& state, const offered_sche
     if (!is_identical && (equivalent != nullptr || !may_be_equal)) continue;
     if (contract::of(*each) != terms || !is_same_schema(state, *each, offer)) continue;
     if (is_identical) return each;
+    if (!position_warning(state, *each, offer).empty()) continue;
     equivalent = each;
   }
   return equivalent;
-}
-
-std::vector<std::string> check_compatibility(const store& state, const std::string& subject,
-                                             const offered_schema& offer, const stored_version* only) {
-  const std::string level = effective_compatibility(state, subject);
-  if (level == "NONE") return {};
-  store::version_list earlier = only != nullptr ? store::version_list{only} : state.versions(subject, false);
-  std::ranges::reverse(earlier);
-  if (!level.ends_with("_TRANSITIVE") && !earlier.empty()) earlier.resize(1);
-  for (const stored_version* each : earlier) {
-    if (each->schema.type != offer.canonical.type) {
-      return {fmt::format("version {} is a {} schema", each->version, name(each->schema.type))};
-    }
-    const auto old = state.parse(each->schema);
-    if (!old) return {fmt::format("version {} can't be parsed: {}", each->version, old.error().message)};
-    std::vector<std::string> reasons;
-    if (!level.starts_with("FORWARD")) {
-      for (const std::string& why : offer.parsed->incompatibilities(**old)) {
-        reasons.push_back(fmt::format("the new schema can't read data of version {}: {}", each->version, why));
-      }
-    }
-    if (!level.starts_with("BACKWARD")) {
-      for (const std::string& why : (*old)->incompatibilities(*offer.parsed)) {
-        reasons.push_back(fmt::format("version {} can't read data of the new schema: {}", each->version, why));
-      }
-    }
-    if (!reasons.empty()) return reasons;
-  }
-  return {};
 }
 
 }  // namespace moldau::registry

@@ -30,16 +30,24 @@ struct offered_schema {
   [[nodiscard]] bool is_descriptor() const;
   /// Empty metadata differs from none: a new version then inherits none.
   [[nodiscard]] bool has_metadata() const { return !body["metadata"].is_null(); }
+  /// The same holds for rules.
+  [[nodiscard]] bool has_rules() const { return !body["ruleSet"].is_null(); }
 };
 
-/// A request with metadata but no schema means the schema of `latest`, if that is given.
+/// A request with metadata or rules but no schema means the schema of `latest`, if that is given.
 [[nodiscard]] api_result<offered_schema> read_offer(const store& state, const http::request& request,
                                                     const std::string& subject, const stored_version* latest = nullptr);
-/// Refuses a schema that would be stored without the rules that came with it.
-[[nodiscard]] api_result<void> check_no_rules(const offered_schema& offer);
+/// The contract of a new version: the offer's metadata and rules, or else the latest version's, with the configured
+/// ones.
+[[nodiscard]] contract inherited_contract(const store& state, const std::string& subject, const offered_schema& offer);
 
 /// Whether both mean the same, and readers of `stored` find the messages that the offer's sender names by position.
 [[nodiscard]] bool is_same_schema(const store& state, const stored_version& stored, const offered_schema& offer);
+/// Refuses a descriptor for which no text gives every likely type of records its position.
+[[nodiscard]] api_result<void> check_positions(const offered_schema& offer);
+/// Empty unless readers of `stored` could mistake one of the sender's nested messages for another.
+[[nodiscard]] std::string position_warning(const store& state, const stored_version& stored,
+                                           const offered_schema& offer);
 /// Whether the subject has a version that differs from the offer only in those positions.
 [[nodiscard]] bool has_other_positions(const store& state, const std::string& subject, const offered_schema& offer);
 
@@ -52,11 +60,5 @@ enum class offer_use : unsigned char { registration, lookup, lookup_with_deleted
 /// A version of any subject that has this schema and exactly these terms, or null.
 [[nodiscard]] const stored_version* find_in_any_subject(const store& state, const offered_schema& offer,
                                                         const contract& terms);
-
-/// The reasons why the subject's compatibility level refuses the schema. It is compared with `only`, or else with the
-/// versions that the level names.
-[[nodiscard]] std::vector<std::string> check_compatibility(const store& state, const std::string& subject,
-                                                           const offered_schema& offer,
-                                                           const stored_version* only = nullptr);
 
 }  // namespace moldau::registry

@@ -18,6 +18,8 @@ struct log_record {
   std::string key;
   /// Nothing: a tombstone.
   std::optional<std::string> value;
+  /// Set only in a record that was read from the topic.
+  std::int64_t timestamp_ms = -1;
 };
 
 /// A subject's name, or nothing for the whole registry.
@@ -30,11 +32,13 @@ struct stored_version {
   schema::definition schema = {};
   std::string guid = {};
   bool is_deleted = false;
-  /// Both are passed on to clients. Only Confluent's server stores new rules.
+  /// Both are passed on to clients.
   connect::value metadata = {};
   connect::value rule_set = {};
   /// Records may name it by these too, because an earlier release or another registry gave them out.
   std::set<std::string> other_guids = {};
+  /// Of its last record, or -1.
+  std::int64_t timestamp_ms = -1;
 };
 
 /// The members that a version has in both its record and the REST API.

@@ -45,6 +45,7 @@ std::string explain_unregistered(const store& schemas, const registration_query&
       for (std::string& subject : subjects) subject = fmt::format("{}-{}", asked.topic, subject);
     }
   }
+  for (std::string& subject : subjects) subject = schemas.resolve_alias(subject);
   const stored_version* deleted = nullptr;
   for (const stored_version* version : versions) {
     const auto is_its_subject = [&](const std::string& subject) {

@@ -33,10 +33,8 @@ api_result<value> body_object(const http::request& request) {
   return refuse(api_code::bad_request, "The request's body must be a JSON object");
 }
 
-api_result<std::string> subject_of(const http::request& request) {
-  std::string_view subject = request.parameter("subject");
-  // The default context may be spelled out.
-  if (subject.starts_with(":.:")) subject.remove_prefix(3);
+api_result<std::string> read_subject(std::string_view name) {
+  const std::string_view subject = without_default_context(name);
   if (names_context(subject)) return refuse(api_code::invalid_subject, "Contexts aren't supported");
   const auto is_control = [](unsigned char each) { return each < ' ' || each == 0x7f; };
   if (subject.empty() || subject.size() > subject_bytes_max || !connect::is_utf8(subject) ||
@@ -48,9 +46,14 @@ api_result<std::string> subject_of(const http::request& request) {
   return std::string(subject);
 }
 
+api_result<std::string> subject_of(const store& state, const http::request& request) {
+  MOLDAU_API_ASSIGN(const std::string named, read_subject(request.parameter("subject")));
+  return read_subject(state.resolve_alias(named));
+}
+
 api_result<scope> scope_of(const http::request& request) {
-  if (request.parameters.empty()) return scope();
-  return subject_of(request);
+  if (request.parameters.empty() || request.parameter("subject") == ":.:") return scope();
+  return read_subject(request.parameter("subject"));
 }
 
 api_result<std::int32_t> version_number_of(const http::request& request) {
@@ -65,7 +68,7 @@ std::unexpected<api_error> subject_not_found(std::string_view subject) {
 }
 
 api_result<const stored_version*> version_of(const store& state, const http::request& request, bool with_deleted) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   MOLDAU_API_ASSIGN(const std::int32_t number, version_number_of(request));
   if (const stored_version* const found = state.find(subject, number, with_deleted)) return found;
   if (state.versions(subject, with_deleted).empty()) return subject_not_found(subject);
@@ -79,7 +82,7 @@ value effective_setting(const store& state, const scope& of, std::string_view na
 
 std::string effective_compatibility(const store& state, const scope& of) {
   const value level = effective_setting(state, of, "compatibilityLevel");
-  return std::string(level.text().empty() ? "BACKWARD" : level.text());
+  return level.text().empty() ? state.default_compatibility() : std::string(level.text());
 }
 
 std::string effective_mode(const store& state, const scope& of) {

@@ -29,8 +29,11 @@ namespace moldau::registry {
 /// Clients write "true" and "True".
 [[nodiscard]] bool query_flag(const http::request& request, std::string_view name);
 [[nodiscard]] api_result<connect::value> body_object(const http::request& request);
-[[nodiscard]] api_result<std::string> subject_of(const http::request& request);
-/// The subject in the path, if there is one.
+/// Returns the name without the default context.
+[[nodiscard]] api_result<std::string> read_subject(std::string_view name);
+/// The subject in the path, or the one that it is an alias of.
+[[nodiscard]] api_result<std::string> subject_of(const store& state, const http::request& request);
+/// The subject in the path, if there is one. An alias has settings of its own, so it isn't resolved.
 [[nodiscard]] api_result<scope> scope_of(const http::request& request);
 /// The version in the path; -1 for the latest.
 [[nodiscard]] api_result<std::int32_t> version_number_of(const http::request& request);

@@ -66,7 +66,13 @@ api_result<void> check_rights(const api_route& route, const store& state, const 
     // Lists leave out the subjects that the user may not read.
     return is_change ? require_right(rights, subject_right::configure, {}) : api_result<void>();
   }
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  if (route.pattern.starts_with("/config") || route.pattern.starts_with("/mode")) {
+    MOLDAU_API_ASSIGN(const scope of, scope_of(request));
+    if (!of && !is_change) return {};
+    return require_right(rights, is_change ? subject_right::configure : subject_right::read, of);
+  }
+  // A request through an alias needs the rights on the subject that it reaches.
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   if (route.verb == http::method::get && route.pattern.contains("{version}")) {
     return require_version(state, subject, version_number_of(request).value_or(-1), rights);
   }
@@ -75,10 +81,9 @@ api_result<void> check_rights(const api_route& route, const store& state, const 
       may_read_any(state, state.versions(subject, false), rights)) {
     return require_references(state, request, rights);
   }
-  const subject_right needed = !is_change                             ? subject_right::read
-                               : route.pattern.starts_with("/config") ? subject_right::configure
-                               : route.verb == http::method::del      ? subject_right::remove
-                                                                      : subject_right::write;
+  const subject_right needed = !is_change                        ? subject_right::read
+                               : route.verb == http::method::del ? subject_right::remove
+                                                                 : subject_right::write;
   MOLDAU_API_TRY(require_right(rights, needed, subject));
   return route.verb == http::method::post ? require_references(state, request, rights) : api_result<void>();
 }

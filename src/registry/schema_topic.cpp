@@ -61,6 +61,7 @@ result<offset> unpack_batches(bytes_view bytes, offset position, topic_chunk& in
       if (record.offset < position) continue;
       log_record copy{.key = std::string(as_text(record.key.value_or(bytes_view()))), .value = std::nullopt};
       if (record.value) copy.value = as_text(*record.value);
+      copy.timestamp_ms = record.timestamp_ms;
       into.records.emplace_back(record.offset, std::move(copy));
       for (const header_view& header : record.headers) {
         if (header.key == token_header && header.value) token = as_text(*header.value);

@@ -18,6 +18,7 @@ namespace moldau::registry {
 namespace {
 
 constexpr std::string_view response_media_type = "application/vnd.schemaregistry.v1+json";
+constexpr std::size_t logged_warnings_max = 1000;
 /// Producers with unknown ids cause at most one barrier in this time.
 constexpr auto barrier_interval = std::chrono::milliseconds(50);
 
@@ -68,6 +69,7 @@ service::service(rt::world& world, options chosen)
       state_lock_(world),
       write_lock_(world),
       read_lock_(world) {
+  state_.set_default_compatibility(std::move(chosen.default_compatibility));
   for (const auto routes : {read_routes(), write_routes(), setting_routes()}) {
     for (const api_route& route : routes) {
       const http::handler handler = [this, &route](const http::request& request) { return serve(route, request); };
@@ -137,6 +139,10 @@ rt::task<http::response> service::serve(const api_route& route, const http::requ
                         : route.access == api_access::read ? &service::serve_read
                                                            : &service::serve_by_id;
   auto reply = co_await (this->*serve_it)(route, request, deadline);
+  if (reply && !reply->warning.empty()) {
+    if (logged_warnings_.size() == logged_warnings_max) logged_warnings_.clear();
+    if (logged_warnings_.insert(reply->warning).second) log_.warn("{}", reply->warning);
+  }
   if (reply && !reply->records.empty()) log_change(request);
   if (!reply && reply.error().code == api_code::forbidden) {
     log_.named("authorizer").warn("denied a request to the schema registry: {}", reply.error().message);

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,8 @@ class service {
     /// Null, or outlives the service.
     base::metrics* metrics = nullptr;
     security::audit::http_events audit = {};
+    /// Applies until a request sets the global level.
+    std::string default_compatibility = "BACKWARD";
   };
 
   service(rt::world& world, options chosen);
@@ -115,6 +118,8 @@ class service {
   std::uint64_t last_committed_barrier_ = 0;
   rt::time_point next_barrier_due_{};
   std::string last_warning_;
+  /// Each warning of a reply is logged once.
+  std::set<std::string> logged_warnings_;
   bool is_stopping_ = false;
 };
 

@@ -60,7 +60,7 @@ result<void> store::apply(const log_record& record) {
   const scope subject = key["subject"].is_null() ? scope() : scope(key["subject"].text());
   if (subject && names_context(*subject)) return fail(errc::malformed, "contexts aren't supported");
   const auto version = schema::read_count(type == "SCHEMA" ? key["version"] : json["version"]);
-  if (type == "SCHEMA" && subject && version) return apply_version({*subject, *version}, json);
+  if (type == "SCHEMA" && subject && version) return apply_version({*subject, *version}, json, record.timestamp_ms);
   if (type == "CONFIG") {
     configs_[subject] = json;
     if (json.is_null()) configs_.erase(subject);
@@ -81,7 +81,7 @@ result<void> store::apply(const log_record& record) {
   return {};
 }
 
-result<void> store::apply_version(const version_key& key, const value& json) {
+result<void> store::apply_version(const version_key& key, const value& json, std::int64_t timestamp_ms) {
   if (json.is_null()) {
     erase(key);
     return {};
@@ -97,7 +97,8 @@ result<void> store::apply_version(const version_key& key, const value& json) {
                       .schema = *std::move(schema),
                       .is_deleted = json["deleted"].boolean(),
                       .metadata = json["metadata"],
-                      .rule_set = json["ruleSet"]};
+                      .rule_set = json["ruleSet"],
+                      .timestamp_ms = timestamp_ms};
   read_guids(json, made);
   erase(key);
   by_id_[made.id].insert(key);
@@ -126,9 +127,10 @@ void store::soft_delete(std::string_view subject, std::int32_t last_version) {
 }
 
 void store::clear() {
-  const std::int32_t highest = highest_id_;
-  *this = store();
-  highest_id_ = highest;
+  store empty;
+  empty.highest_id_ = highest_id_;
+  empty.default_compatibility_ = default_compatibility_;
+  *this = std::move(empty);
 }
 
 std::vector<std::string> store::subjects(bool with_deleted) const {
@@ -169,8 +171,9 @@ store::version_list store::versions_with_id(std::int32_t id) const {
 }
 
 store::version_list store::versions_with_guid(const std::string& guid) const {
+  const std::string lower_case = parse_guid(guid).value_or(guid);
   for (const auto* index : {&by_guid_, &by_other_guid_}) {
-    if (const auto found = index->find(guid); found != index->end()) return listed(found->second);
+    if (const auto found = index->find(lower_case); found != index->end()) return listed(found->second);
   }
   return {};
 }
@@ -201,6 +204,12 @@ value store::config(const scope& of) const {
 std::optional<std::string> store::mode(const scope& of) const {
   const auto found = modes_.find(of);
   return found == modes_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::string store::resolve_alias(std::string_view subject) const {
+  const value own = config(std::string(subject));
+  const std::string_view alias = without_default_context(own["alias"].text());
+  return std::string(alias.empty() ? subject : alias);
 }
 
 result<std::unique_ptr<schema::parsed_schema>> store::parse(const schema::definition& schema) const {

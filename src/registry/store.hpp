@@ -23,7 +23,7 @@ class store {
 
   /// Errors: `malformed` for a record that can't be used; it changes nothing but the highest id.
   [[nodiscard]] result<void> apply(const log_record& record);
-  /// Forgets everything but the highest id.
+  /// Forgets all records, but keeps the highest id.
   void clear();
 
   /// Subjects that have a version, in order.
@@ -46,9 +46,17 @@ class store {
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   void set_cluster_id(std::string id) { cluster_id_ = std::move(id); }
 
+  /// The level of a registry without a global configuration.
+  [[nodiscard]] const std::string& default_compatibility() const { return default_compatibility_; }
+  void set_default_compatibility(std::string level) { default_compatibility_ = std::move(level); }
+
   /// The scope's own configuration as a JSON object, or null.
   [[nodiscard]] connect::value config(const scope& of) const;
   [[nodiscard]] std::optional<std::string> mode(const scope& of) const;
+  [[nodiscard]] const std::map<scope, connect::value>& configs() const { return configs_; }
+  [[nodiscard]] const std::map<scope, std::string>& modes() const { return modes_; }
+  /// The subject that this one is an alias of, or else itself. An alias of an alias isn't followed.
+  [[nodiscard]] std::string resolve_alias(std::string_view subject) const;
 
   /// Parses a schema with the stored ones that it refers to. Errors: those of `schema::parse_schema`.
   [[nodiscard]] result<std::unique_ptr<schema::parsed_schema>> parse(const schema::definition& schema) const;
@@ -58,7 +66,7 @@ class store {
  private:
   using version_key = std::pair<std::string, std::int32_t>;
 
-  result<void> apply_version(const version_key& key, const connect::value& json);
+  result<void> apply_version(const version_key& key, const connect::value& json, std::int64_t timestamp_ms);
   void erase(const version_key& key);
   void soft_delete(std::string_view subject, std::int32_t last_version);
   [[nodiscard]] version_list listed(const std::set<version_key>& keys) const;
@@ -71,6 +79,7 @@ class store {
   std::map<scope, std::string> modes_;
   std::int32_t highest_id_ = 0;
   std::string cluster_id_;
+  std::string default_compatibility_ = "BACKWARD";
   /// By id and `normalize`.
   mutable std::map<std::pair<std::int32_t, bool>, std::string> fingerprints_;
 };
@@ -82,6 +91,11 @@ class store {
 /// Whether a subject names one of Confluent's contexts, which have ids of their own.
 [[nodiscard]] inline bool names_context(std::string_view subject) {
   return subject.starts_with(":.") || subject.starts_with(":*:");
+}
+
+/// Clients may spell out the default context.
+[[nodiscard]] inline std::string_view without_default_context(std::string_view subject) {
+  return subject.substr(subject.starts_with(":.:") ? 3 : 0);
 }
 
 }  // namespace moldau::registry

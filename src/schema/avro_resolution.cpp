@@ -10,6 +10,7 @@
 namespace moldau::schema::avro {
 namespace {
 
+/// Reasons end with the name that Avro's Java library gives them, because tools and people search for it.
 class resolution_check {
  public:
   void check(const type& reader, const type& writer, std::string_view name = {}) {
@@ -20,7 +21,8 @@ class resolution_check {
       for (const type* each : writer.branches) check(reader, *each);
     } else if (reader.kind == kind::union_of) {
       const type* const branch = matching_branch(reader, writer);
-      if (branch == nullptr) return found.add(fmt::format("the reader's union has no branch for {}", writer.label()));
+      if (branch == nullptr)
+        return found.add(fmt::format("the reader's union has no branch for {} (MISSING_UNION_BRANCH)", writer.label()));
       check(*branch, writer);
     } else if (!is_resolvable(reader, writer)) {
       found.add(mismatch_reason(reader, writer));
@@ -39,10 +41,12 @@ class resolution_check {
       return fmt::format("the writer's decimal has scale {}, the reader's {}", *writer.scale, *reader.scale);
     }
     if (reader.kind == kind::fixed && writer.kind == kind::fixed && reader.size_bytes != writer.size_bytes) {
-      return fmt::format("the writer's fixed has {} bytes, the reader's {}", writer.size_bytes, reader.size_bytes);
+      return fmt::format("the writer's fixed has {} bytes, the reader's {} (FIXED_SIZE_MISMATCH)", writer.size_bytes,
+                         reader.size_bytes);
     }
-    return fmt::format("the writer's {} can't be read as {}{}", writer.label(), reader.label(),
-                       reader.kind == writer.kind ? "; a renamed type needs an alias" : "");
+    return fmt::format(
+        "the writer's {} can't be read as {}{}", writer.label(), reader.label(),
+        reader.kind == writer.kind ? "; a renamed type needs an alias (NAME_MISMATCH)" : " (TYPE_MISMATCH)");
   }
 
   void check_members(const type& reader, const type& writer) {
@@ -51,12 +55,15 @@ class resolution_check {
       if (const auto source = matching_field(each, writer)) {
         check(*each.type, *writer.fields[*source].type, each.name.text());
       } else if (!each.default_json) {
-        found.add(fmt::format("the reader's field '{}' has no default, and the writer lacks it", each.name.text()));
+        found.add(fmt::format(
+            "the reader's field '{}' has no default, and the writer lacks it (READER_FIELD_MISSING_DEFAULT_VALUE)",
+            each.name.text()));
       }
     }
     if (!reader.properties["default"].is_null()) return;
     for (const std::string& symbol : writer.symbols) {
-      if (!reader.position_of(symbol)) found.add(fmt::format("the reader's enum lacks the symbol {}", symbol));
+      if (!reader.position_of(symbol))
+        found.add(fmt::format("the reader's enum lacks the symbol {} (MISSING_ENUM_SYMBOLS)", symbol));
     }
   }
 

@@ -87,6 +87,13 @@ class type_printer {
   /// Only references can make a schema that deep.
   [[nodiscard]] bool is_too_deep() const { return budget_.is_exhausted(); }
 
+  /// The definition of a named type, with other named types by their names only.
+  static std::string print_alone(const type& of) {
+    type_printer printer(true, true);
+    printer.only_ = &of;
+    return data::to_json(printer.print(of, {}));
+  }
+
   value print(const type& of, std::string_view space) {
     const walk_budget::level level(budget_);
     if (is_too_deep()) return {};
@@ -110,7 +117,7 @@ class type_printer {
   }
 
   value print_named(const type& of, std::string_view space) {
-    if ((of.is_imported && !resolves_) || !printed_.insert(&of).second) {
+    if ((of.is_imported && !resolves_) || (only_ != nullptr && &of != only_) || !printed_.insert(of.name).second) {
       // Other parsers know no leading dot; they fall back to the empty namespace, as ours does.
       return of.name.contains('.') ? name_within(of.name, space) : value(of.name);
     }
@@ -155,7 +162,8 @@ class type_printer {
   bool normalize_;
   bool resolves_;
   walk_budget budget_{SIZE_MAX};
-  std::set<const type*> printed_;
+  const type* only_ = nullptr;
+  std::set<std::string_view> printed_;
 };
 
 }  // namespace
@@ -186,6 +194,19 @@ class type_tree::parser {
  public:
   explicit parser(std::deque<type>& types) : types_(types) {}
 
+  /// A text may repeat a type of an earlier one, as two references do that both contain it. The definitions must agree.
+  result<const type*> parse_text(const value& json) {
+    own_names_.clear();
+    repeated_.clear();
+    MOLDAU_TRY_ASSIGN(const type* const root, parse(json, {}));
+    for (const auto& [earlier, later] : repeated_) {
+      if (type_printer::print_alone(*earlier) == type_printer::print_alone(*later)) continue;
+      return invalid_schema(fmt::format("the type '{}' is defined twice, in different ways", later->name));
+    }
+    return root;
+  }
+
+ private:
   result<const type*> parse(const value& json, std::string_view space) {
     if (json.kind() == value_kind::string) return find(json.text(), space);
     if (json.kind() == value_kind::array) return parse_union(json, space);
@@ -209,7 +230,6 @@ class type_tree::parser {
     return &out;
   }
 
- private:
   result<const type*> find(std::string_view name, std::string_view space) {
     if (const auto primitive = primitive_named(name)) return &types_.emplace_back(type{.kind = *primitive});
     auto found = named_.find(qualified(name, space));
@@ -227,12 +247,15 @@ class type_tree::parser {
         !is_valid_name(out.short_label()) || primitive_named(out.name)) {
       return invalid_schema(fmt::format("'{}' isn't a valid name for a type", out.name.substr(0, 200)));
     }
-    if (named_.contains(out.name)) return invalid_schema(fmt::format("the type '{}' is defined twice", out.name));
+    if (!own_names_.insert(out.name).second)
+      return invalid_schema(fmt::format("the type '{}' is defined twice", out.name));
     MOLDAU_TRY_ASSIGN(out.aliases, read_aliases(json, namespace_of(out.name)));
     MOLDAU_TRY(count_name(out.name));
     for (const std::string& alias : out.aliases) MOLDAU_TRY(count_name(alias));
     type& stored = types_.emplace_back(std::move(out));
-    named_.emplace(stored.name, &stored);
+    const type*& known = named_[stored.name];
+    if (known != nullptr) repeated_.emplace_back(known, &stored);
+    known = &stored;
     return &stored;
   }
 
@@ -303,6 +326,9 @@ class type_tree::parser {
 
   std::deque<type>& types_;
   std::map<std::string, const type*, std::less<>> named_;
+  /// Both are of the current text.
+  std::set<std::string> own_names_;
+  std::vector<std::pair<const type*, const type*>> repeated_;
   std::size_t names_bytes_ = 0;
 };
 
@@ -312,13 +338,13 @@ result<std::unique_ptr<const type_tree>> type_tree::parse(std::string_view text,
   parser names(out->types_);
   for (const dependency& each : dependencies) {
     MOLDAU_TRY_ASSIGN(const value json, parse_schema_json(each.text));
-    if (const auto parsed = names.parse(json, {}); !parsed) {
+    if (const auto parsed = names.parse_text(json); !parsed) {
       return invalid_schema(fmt::format("the reference '{}': {}", each.name, parsed.error().message));
     }
   }
   for (type& each : out->types_) each.is_imported = true;
   MOLDAU_TRY_ASSIGN(const value json, parse_schema_json(text));
-  MOLDAU_TRY_ASSIGN(out->root_, names.parse(json, {}));
+  MOLDAU_TRY_ASSIGN(out->root_, names.parse_text(json));
   return out;
 }
 

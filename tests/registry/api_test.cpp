@@ -2,79 +2,12 @@
 
 #include <fmt/format.h>
 
-#include "data/json.hpp"
-#include "http/router.hpp"
-#include "http/target.hpp"
-#include "registry/api.hpp"
-#include "samples.hpp"
-#include "schema/definitions.hpp"
+#include "api_fixture.hpp"
 
 namespace moldau::registry_tests {
 namespace {
 
 using enum http::method;
-
-class RegistryApi : public ::testing::Test {
- protected:
-  /// The response's body, or its error code.
-  std::string call(http::method verb, std::string_view target, std::string body = {}) {
-    const auto where = http::parse_target(target);
-    for (const auto routes : {registry::read_routes(), registry::write_routes(), registry::setting_routes()}) {
-      for (const registry::api_route& route : routes) {
-        http::router one;
-        one.add(route.verb, route.pattern,
-                [](const http::request&) -> rt::task<http::response> { co_return http::response(); });
-        const auto match = one.find(verb, where->segments);
-        if (match.found == nullptr) continue;
-        const auto reply = route.handler(state_, {.verb = verb,
-                                                  .path = where->path,
-                                                  .query = where->query,
-                                                  .parameters = match.parameters,
-                                                  .body = std::move(body)});
-        if (!reply) return std::to_string(static_cast<int>(reply.error().code));
-        if (!reply->records.empty()) append(registry::highest_id_record(state_.highest_id()));
-        for (const registry::log_record& each : reply->records) append(each);
-        return reply->body;
-      }
-    }
-    return "404";
-  }
-
-  /// The id, or the error code.
-  std::string add(const std::string& subject, const schema::definition& schema, std::string_view query = "") {
-    const std::string body =
-        call(post, "/subjects/" + subject + "/versions" + std::string(query), schema::definition_json(schema));
-    return body.starts_with('{') ? data::to_json(must(data::parse_json(body))["id"]) : body;
-  }
-
-  void append(const registry::log_record& record) {
-    must(state_.apply(record));
-    std::erase_if(log_, [&](const registry::log_record& old) { return old.key == record.key; });
-    if (record.value) log_.push_back(record);
-  }
-
-  /// Reads the fully compacted topic anew.
-  void restart() {
-    state_ = {};
-    for (const registry::log_record& each : log_) must(state_.apply(each));
-  }
-
-  /// A first version as another registry stored it. `more` holds further members.
-  void store_version(const std::string& subject, int id, const schema::definition& schema, std::string_view more = "") {
-    append({fmt::format(R"({{"keytype":"SCHEMA","subject":"{}","version":1,"magic":1}})", subject),
-            fmt::format(R"({{"id":{},{}{})", id, more, schema::definition_json(schema).substr(1))});
-  }
-
-  std::string member_of(std::string_view target, std::string_view name) {
-    return data::to_json(must(data::parse_json(call(get, target)))[name]);
-  }
-
-  const schema::definition first_{.text = avro_record(R"({"name":"a","type":"int"})")};
-  const schema::definition second_{.text = avro_record("")};
-  const schema::definition third_{.text = avro_record(R"({"name":"a","type":"string","default":""})")};
-  registry::store state_;
-  std::vector<registry::log_record> log_;
-};
 
 TEST_F(RegistryApi, ASchemaHasOneIdInAllSubjectsWhateverItsWhiteSpace) {
   EXPECT_EQ(add("a", first_), "1");
@@ -103,10 +36,10 @@ TEST_F(RegistryApi, MistakesHaveConfluentsCodes) {
   EXPECT_EQ(call(get, "/config/a"), "40408");
   EXPECT_EQ(call(get, "/mode/a"), "40409");
   EXPECT_EQ(add("a", {.text = "{"}), "42201");
-  EXPECT_EQ(call(post, "/subjects/a/versions", R"({"schema":"\"int\"","ruleSet":{"domainRules":[{}]}})"), "42201");
+  EXPECT_EQ(call(post, "/subjects/a/versions", R"({"schema":"\"int\"","ruleSet":{"domainRules":[{}]}})"), "42210");
   EXPECT_EQ(call(get, "/subjects/a/versions/0"), "42202");
   EXPECT_EQ(call(put, "/config", R"({"compatibility":"SOME"})"), "42203");
-  EXPECT_EQ(call(put, "/config", R"({"compatibility":"FULL","alias":"b"})"), "42203");
+  EXPECT_EQ(call(put, "/config", R"({"compatibility":"FULL","aliasForDeks":"b"})"), "42203");
   EXPECT_EQ(call(put, "/mode", R"({"mode":"SOME"})"), "42204");
   EXPECT_EQ(add(":.context:a", first_), "42208");
   EXPECT_EQ(add("a", {.text = std::string(2 << 20, ' ')}), "42209");
@@ -122,16 +55,16 @@ TEST_F(RegistryApi, TheLevelSaysWhichVersionsASchemaMustFit) {
   EXPECT_THAT(verdict("/1?verbose=true"), HasSubstr("at /a: the writer's int can't be read as string"));
   EXPECT_EQ(call(put, "/config", R"({"compatibility":"backward_transitive"})"),
             R"({"compatibility":"BACKWARD_TRANSITIVE"})");
-  EXPECT_EQ(add("a", third_), "409");
+  EXPECT_EQ(add("a", third_), "40901");
   call(put, "/config/a", R"({"compatibility":"NONE"})");
   restart();
   EXPECT_EQ(add("a", third_), "3");
   call(del, "/config/a");
   EXPECT_EQ(call(get, "/config/a?defaultToGlobal=true"), R"({"compatibilityLevel":"BACKWARD_TRANSITIVE"})");
-  EXPECT_EQ(add("a", {.type = format::json, .text = "{}"}), "409");
+  EXPECT_EQ(add("a", {.type = format::json, .text = "{}"}), "40901");
   call(put, "/config/b", R"({"compatibility":"FORWARD"})");
   add("b", first_);
-  EXPECT_EQ(add("b", second_), "409");
+  EXPECT_EQ(add("b", second_), "40901");
 }
 
 TEST_F(RegistryApi, ASoftDeleteKeepsTheIdAndAPermanentOneNeverFreesIt) {
@@ -148,7 +81,7 @@ TEST_F(RegistryApi, ASoftDeleteKeepsTheIdAndAPermanentOneNeverFreesIt) {
   restart();
   EXPECT_EQ(call(get, "/subjects/a/versions"), "[3]");
   call(del, "/subjects/a");
-  EXPECT_EQ(call(del, "/subjects/a?permanent=true"), "[1,2,3]");
+  EXPECT_EQ(call(del, "/subjects/a?permanent=true"), "[2,3]");
   restart();
   EXPECT_EQ(call(get, "/schemas/ids/2"), "40403");
   EXPECT_EQ(add("a", third_), "3");
@@ -221,7 +154,7 @@ TEST_F(RegistryApi, ANewVersionInheritsRulesAndMetadata) {
   const std::string with_terms = "{" + terms + schema::definition_json(first_).substr(1);
   EXPECT_THAT(call(post, "/subjects/a", with_terms), HasSubstr(R"("id":1)"));
   EXPECT_EQ(call(post, "/subjects/other", with_terms), "40403");
-  EXPECT_EQ(call(post, "/subjects/other/versions", with_terms), "42201");
+  EXPECT_THAT(call(post, "/subjects/twin/versions", with_terms), HasSubstr(R"("id":1)"));
   call(put, "/mode/copy", R"({"mode":"IMPORT"})");
   call(post, "/subjects/copy/versions", R"({"id":1,)" + schema::definition_json(first_).substr(1));
   EXPECT_EQ(member_of("/subjects/copy/versions/1", "ruleSet"), rules);
@@ -324,7 +257,7 @@ class ProtobufRegistry : public RegistryApi {
       "  message TagsEntry { option map_entry = true; string key = 1; string value = 2; }\n" +
       events_);
   const schema::definition descriptor_{.type = format::protobuf,
-                                       .text = parsed(format::protobuf, file_.text)->serialized()};
+                                       .text = parsed(format::protobuf, from_java_.text)->serialized()};
   /// As release 0.5 stored all three.
   const schema::definition folded_{.type = format::protobuf, .text = parsed(format::protobuf, file_.text)->text(false)};
 };
@@ -336,7 +269,7 @@ TEST_F(ProtobufRegistry, ServesAndHashesATextAsItWasRegistered) {
     EXPECT_EQ(call(get, target + "/schema"), each.text);
     EXPECT_EQ(member_of(target, "guid"), '"' + registry::guid_of(each) + '"');
   }
-  EXPECT_EQ(add("b", folded_), "2");
+  EXPECT_EQ(add("b", cart("map<string, string> tags = 1;" + events_)), "2");
 }
 
 TEST_F(ProtobufRegistry, ADescriptorsMessagesHaveOnePositionForAllClients) {
@@ -363,17 +296,118 @@ TEST_F(ProtobufRegistry, EntriesDoNotCountForASerializerThatNormalizes) {
 TEST_F(ProtobufRegistry, AFoldedSchemaKeepsItsIdUntilARegistrationReplacesIt) {
   store_version("a", 1, folded_, R"("guid":"old",)");
   EXPECT_EQ(add("a", file_), "1");
-  EXPECT_EQ(look_up(descriptor_), "1");
-  EXPECT_EQ(look_up(from_java_, "?normalize=true"), "1");
+  EXPECT_THAT(message_, HasSubstr("the nested message shop.Cart.Added"));
+  EXPECT_EQ(compiled(1, 1), "shop.Cart.Added");
+  EXPECT_EQ(add("b", file_), "2");
+  EXPECT_EQ(look_up(descriptor_), "40403");
+  EXPECT_EQ(look_up(from_java_, "?normalize=true"), "40403");
   EXPECT_EQ(look_up(from_java_), "40403");
   call(put, "/mode", R"({"mode":"READONLY"})");
-  EXPECT_EQ(add("a", descriptor_), "1");
+  EXPECT_EQ(add("a", descriptor_), "42205");
   call(del, "/mode");
-  EXPECT_EQ(add("a", descriptor_), "2");
-  EXPECT_EQ(look_up(descriptor_), "2");
-  EXPECT_EQ(look_up(from_java_), "2");
+  EXPECT_EQ(add("a", descriptor_), "3");
+  EXPECT_EQ(look_up(descriptor_), "3");
+  EXPECT_EQ(look_up(from_java_), "3");
+  EXPECT_EQ(message_, "");
   EXPECT_EQ(call(get, "/schemas/ids/1/schema"), folded_.text);
+  EXPECT_EQ(add("a", cart(events_ + "map<string, string> tags = 1;")), "2");
   EXPECT_EQ(call(get, "/schemas/guids/old"), call(get, "/schemas/ids/1"));
+}
+
+TEST_F(ProtobufRegistry, ATextsPositionsCountItsDeclarationsForEveryReaderAndWriter) {
+  for (const std::string_view query : {"", "?normalize=true"}) {
+    const int id = std::stoi(add(query.empty() ? "a" : "b", file_, query));
+    EXPECT_EQ(compiled(id, 1), "shop.Cart.Removed");
+    const auto served = parsed(format::protobuf, call(get, fmt::format("/schemas/ids/{}/schema", id)));
+    std::string record;
+    must(served->from_json(R"({"item":"t"})", "Cart.Removed", record));
+    EXPECT_EQ(record, std::string("\4\0\2\n\1t", 6));
+    EXPECT_EQ(served->message_name(as_bytes(record)), "shop.Cart.Removed");
+  }
+  // Java's printer has moved the map of a file that declares it last.
+  const auto map_last = parsed(format::protobuf, cart(events_ + "map<string, string> tags = 1;").text);
+  EXPECT_EQ(look_up({.type = format::protobuf, .text = map_last->serialized()}), "1");
+  EXPECT_EQ(message_, "");
+}
+
+TEST_F(ProtobufRegistry, ARecordWhoseWriterCountedAMapIsRefusedIfItShows) {
+  const auto text = parsed(
+      format::protobuf, cart("map<int32, int32> m = 1; message A { int32 a = 1; } message B { string b = 1; }").text);
+  EXPECT_EQ(must(text->to_json(as_bytes(std::string("\4\0\2\n\1t", 6)))), R"({"b":"t"})");
+  EXPECT_THAT(failure_of(text->to_json(as_bytes(std::string("\4\0\2\10\1", 5)))), HasSubstr("looks like shop.Cart.A"));
+  EXPECT_THAT(failure_of(text->to_connect(as_bytes(std::string("\4\0\2\10\1", 5)), {})), HasSubstr("looks like"));
+  EXPECT_THAT(failure_of(text->to_json(as_bytes(std::string("\4\0\4\n\1t", 6)))), HasSubstr("before the maps"));
+}
+
+TEST_F(ProtobufRegistry, LookupsIgnoreThePositionsOfMessagesThatAreFieldTypes) {
+  const std::string value = "message Value { string text = 1; }";
+  const schema::definition file = cart("map<string, Value> tags = 1; " + value);
+  const schema::definition java = cart(
+      "repeated TagsEntry tags = 1; message TagsEntry { option map_entry = true; string key = 1; Value value = 2; } " +
+      value);
+  const schema::definition python{.type = format::protobuf, .text = parsed(format::protobuf, java.text)->serialized()};
+  for (const schema::definition& registered : {file, java, python}) {
+    state_ = {};
+    add("a", registered);
+    for (const schema::definition& sent : {file, java, python}) EXPECT_EQ(look_up(sent, "?normalize=true"), "1");
+  }
+  state_ = {};
+  for (const char* subject : {"a", "shop.Cart.Value"}) add(subject, file);
+  EXPECT_EQ(look_up(python), "1");
+  EXPECT_THAT(message_, HasSubstr("shop.Cart.Value"));
+  EXPECT_EQ(call(post, "/subjects/shop.Cart.Value", schema::definition_json(python)), "40403");
+  EXPECT_EQ(add("a", python), "2");
+}
+
+TEST_F(ProtobufRegistry, ADescriptorWhoseGroupDisplacesATypeOfRecordsIsRefused) {
+  const auto descriptor = [](std::string_view body) {
+    // The text of release 0.5 keeps protoc's order.
+    const std::string text = parsed(format::protobuf, fmt::format("message A {{ {} }}", body))->text(false);
+    return schema::definition{.type = format::protobuf, .text = parsed(format::protobuf, text)->serialized()};
+  };
+  EXPECT_EQ(add("a", descriptor("optional group G = 1 {} message N {}")), "42201");
+  EXPECT_EQ(add("a", descriptor("message N {} optional group G = 1 {}")), "1");
+}
+
+TEST_F(ProtobufRegistry, GosDeserializerGetsMapsInPlaceOfTheirEntries) {
+  add("a", from_java_);
+  add("b", cart("repeated MEntry m = 1; message MEntry { option map_entry = true; int32 key = 1; int32 value = 2; }"));
+  add("c", file_);
+  headers_ = {{"User-Agent", "Go-http-client/1.1"}};
+  EXPECT_EQ(call(get, "/schemas/ids/1/schema"), folded_.text);
+  EXPECT_EQ(member_of("/schemas/ids/1", "guid"), '"' + registry::guid_of(from_java_) + '"');
+  EXPECT_THAT(call(get, "/subjects/b/versions/1?deleted=true"), HasSubstr("map<int32, int32> m = 1"));
+  EXPECT_EQ(call(get, "/subjects/a/versions/1/schema?deleted=true"), from_java_.text);
+  EXPECT_EQ(call(get, "/schemas/ids/3/schema"), file_.text);
+}
+
+TEST_F(ProtobufRegistry, KeepsStandardOptionsOfNewerCompilers) {
+  const schema::definition file = cart(
+      "string a = 1 [debug_redact = true, retention = RETENTION_SOURCE, targets = TARGET_TYPE_FILE]; "
+      "enum E { X = 0 [debug_redact = true]; }");
+  EXPECT_EQ(add("b", {.type = format::protobuf, .text = parsed(format::protobuf, file.text)->serialized()}), "1");
+  EXPECT_THAT(
+      call(get, "/schemas/ids/1/schema"),
+      ::testing::ContainsRegex("debug_redact.*RETENTION_SOURCE.*TARGET_TYPE_FILE|TARGET_TYPE_FILE.*debug_redact"));
+  EXPECT_EQ(add("a", file, "?normalize=true"), "1");
+  EXPECT_EQ(add("a", cart("string a = 1; enum E { X = 0; }")), "2");
+}
+
+TEST_F(RegistryApi, AnImportedVersionStaysDeleted) {
+  call(put, "/mode", R"({"mode":"IMPORT"})");
+  const auto import = [&](int version, const schema::definition& schema, bool is_deleted) {
+    call(post, "/subjects/a/versions",
+         fmt::format(R"({{"id":{0},"version":{0},"deleted":{1},{2})", version, is_deleted,
+                     schema::definition_json(schema).substr(1)));
+  };
+  import(1, first_, false);
+  import(2, second_, true);
+  // A release that ignored the mark has imported this one.
+  import(3, third_, false);
+  import(3, third_, true);
+  restart();
+  EXPECT_EQ(call(get, "/subjects/a/versions"), "[1]");
+  EXPECT_EQ(call(get, "/schemas/ids/2/schema"), second_.text);
 }
 
 TEST_F(ProtobufRegistry, MapsStayMapsWhereNoPositionDependsOnThem) {
@@ -382,12 +416,14 @@ TEST_F(ProtobufRegistry, MapsStayMapsWhereNoPositionDependsOnThem) {
   EXPECT_EQ(declared(1), "Added Removed ");
   // KafkaJS takes the first definition for the message.
   add("b", {.type = format::protobuf, .text = "enum E { X = 0; } message M { map<int32, E> m = 1; message N {} }"});
-  EXPECT_THAT(call(get, "/schemas/ids/2/schema"), ::testing::ContainsRegex("message M.*map<.*message N.*enum E"));
+  EXPECT_THAT(call(get, "/schemas/ids/2/schema"), ::testing::ContainsRegex("message M.*message N.*map<.*enum E"));
 }
 
 TEST_F(ProtobufRegistry, KeepsTheEntryOfAMapWhoseNameDiffersFromAnotherOnlyInCase) {
   const auto given = parsed(format::protobuf, cart("int32 id = 1; map<string, int32> ID = 2;\n" + events_).text);
-  EXPECT_EQ(add("a", {.type = format::protobuf, .text = given->serialized()}), "1");
+  // The text of release 0.5 keeps protoc's order.
+  const auto compiled = parsed(format::protobuf, given->text(false));
+  EXPECT_EQ(add("a", {.type = format::protobuf, .text = compiled->serialized()}), "1");
   EXPECT_EQ(declared(1), "IDEntry Added Removed ");
 }
 

@@ -137,11 +137,15 @@ TEST(ProtobufSchema, KeepsThePositionsOfNestedMessagesInBothForms) {
       message Outer { map<string, google.type.Money> prices = 2; message Inner { int32 n = 1; } Inner first = 1; })");
   std::string payload;
   must(given->from_json(R"({"n":7})", "Outer.Inner", payload));
-  EXPECT_EQ(payload, std::string("\x04\x00\x02\x08\x07", 5));
-  for (const std::string& text : {given->text(false), given->text(true), given->serialized()}) {
+  EXPECT_EQ(payload, std::string("\x04\x00\x00\x08\x07", 5));
+  // Release 0.5 counted the map, in its records and in the texts that it printed.
+  const std::string former_payload("\x04\x00\x02\x08\x07", 5);
+  for (const auto& [text, record] :
+       {std::pair(given->text(false), former_payload), std::pair(given->text(true), former_payload),
+        std::pair(given->serialized(), payload)}) {
     const auto again = parsed(format::protobuf, text);
-    EXPECT_EQ(must(again->to_json(as_bytes(payload))), R"({"n":7})") << text;
-    EXPECT_EQ(again->text(true), given->text(true));
+    EXPECT_EQ(must(again->to_json(as_bytes(record))), R"({"n":7})") << text;
+    EXPECT_EQ(must(parsed(format::protobuf, again->serialized())->to_json(as_bytes(record))), R"({"n":7})") << text;
     EXPECT_THAT(through_json(*again, R"({"prices":{"a":{"units":1}}})"), HasSubstr(R"("prices":{"a":{)"));
   }
   EXPECT_THAT(refusal_of(format::protobuf, R"(import "other.proto";)"), HasSubstr("has no reference"));
@@ -184,13 +188,13 @@ service S {
 
 TEST(ProtobufSchema, TakesConfluentsOptionsWithoutAnImport) {
   const auto given = parsed(format::protobuf, R"(syntax = "proto3"; package io.confluent.shop;
-      message M { option (confluent.message_meta) = { doc: "d" }; map<string, int32> m = 2; message N {}
+      message M { option (confluent.message_meta) = { doc: "d" }; message N {} map<string, int32> m = 2;
                   string card = 1 [(confluent.field_meta).tags = "PII"]; })");
   EXPECT_THAT(given->text(false), HasSubstr(R"(tags: "PII")"));
   for (const std::string& text : {given->text(false), given->serialized()}) {
     EXPECT_EQ(parsed(format::protobuf, text)->text(false), given->text(false));
   }
-  EXPECT_THAT(refusal_of(format::protobuf, "message M { option (other) = 1; }"), HasSubstr("unknown"));
+  EXPECT_THAT(refusal_of(format::protobuf, "message M { option other = 1; }"), HasSubstr("unknown"));
 }
 
 TEST(ProtobufSchema, TakesNamesThatDifferOnlyInCaseAndUnderscores) {

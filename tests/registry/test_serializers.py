@@ -7,7 +7,7 @@ from contextlib import closing
 from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.error import SchemaRegistryError
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
@@ -19,7 +19,7 @@ from registries import RegistryTest
 from testbed.ports import free_port
 from testbed.tool import run
 from testbed.waiting import wait_until
-from testbed.worker import Worker
+from testbed.worker import FILE_SINK, Worker
 
 CONVERTERS = {
     "avro": "io.confluent.connect.avro.AvroConverter",
@@ -215,6 +215,39 @@ class Serializers(RegistryTest):
         self.assertIn("has rules", refused.err)
         inherited = self.client.get_latest_version("cards-value").schema.rule_set
         self.assertEqual([rule.name for rule in inherited.domain_rules], ["hide"])
+
+    def test_a_schema_id_in_a_header_comes_before_data_that_looks_like_one(self) -> None:
+        self.assertEqual(self.client.register_schema("other", Schema('"string"')), 1)
+        fields = [{"name": name, "type": "boolean"} for name in "abcde"] + [{"name": "note", "type": "string"}]
+        flags = {"a": False, "b": False, "c": False, "d": False, "e": True, "note": "hi"}
+        conf = {"schema.id.serializer": header_schema_id_serializer}
+        avro = AvroSerializer(self.client, json.dumps({"type": "record", "name": "Flags", "fields": fields}), conf=conf)
+        row = row_message()
+        producer = Producer({"bootstrap.servers": self.broker.bootstrap})
+        for topic, writer, value in (("flags", avro, flags), ("rows", ProtobufSerializer(row, self.client, conf), row(id=7))):
+            sent = SerializationContext(topic, MessageField.VALUE, [])
+            producer.produce(topic, writer(value, sent), headers=sent.headers)
+        producer.produce("broken", b"\0\0\0\0\1\4hi", headers=[("__value_schema_id", b"?")])
+        self.assertEqual(producer.flush(60), 0)
+
+        at = ("--schema-registry", self.registry.url)
+        decoded = ("-e", "--value-type", "registry", *at)
+        self.assertEqual(json.loads(self.tool(self.broker, "consume", "flags", *decoded).out), flags)
+        self.assertEqual(json.loads(self.tool(self.broker, "consume", "rows", *decoded).out)["id"], "7")
+        self.assertIn("neither a schema's id", run("consume", "broken", *decoded, bootstrap=self.broker.bootstrap).err)
+        again = {"value": flags, "headers": {"__value_schema_id": "stale"}}
+        self.tool(self.broker, "produce", "flags", "--json", "--value-schema", "latest", *at, stdin=json.dumps(again))
+
+        worker = Worker("moldau", self.folder / "worker", self.broker.bootstrap, free_port())
+        self.addCleanup(worker.kill)
+        worker.launch().wait_until_ready()
+        file = self.folder / "flags.txt"
+        worker.create("flags", {"connector.class": FILE_SINK, "topics": "flags", "file": str(file),
+                                "value.converter": CONVERTERS["avro"],
+                                "value.converter.schema.registry.url": self.registry.url})
+        self.until("both records are in the file", lambda: file.exists() and file.read_text().count("\n") == 2,
+                   details=worker.log_tail)
+        self.assertEqual(file.read_text(), "Struct{a=false,b=false,c=false,d=false,e=true,note=hi}\n" * 2)
 
     def test_the_clients_own_calls(self) -> None:
         first = self.client.register_schema("s", Schema('"int"'))

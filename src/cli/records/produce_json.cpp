@@ -8,6 +8,7 @@
 #include "data/base64.hpp"
 #include "data/json.hpp"
 #include "moldau/schema/framing.hpp"
+#include "schema/formats/id_headers.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -119,6 +120,11 @@ result<parsed_record> json_record_parser::parse(const json& from, std::string_vi
     } else {
       return fail(errc::invalid_argument, "\"headers\" must be an object or a list of pairs");
     }
+  }
+  // Encoded data begins with its schema's id, and readers would prefer a stale header to that.
+  for (const bool is_key : {true, false}) {
+    if ((is_key ? told_.key_schema : told_.value_schema).source.empty()) continue;
+    std::erase_if(out.headers, [&](const auto& each) { return each.first == schema::id_header_name(is_key); });
   }
   return out;
 }

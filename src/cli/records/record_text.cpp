@@ -4,6 +4,7 @@
 
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
+#include "schema/formats/id_headers.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -42,10 +43,8 @@ result<void> record_text::open_schemas(const context& in) {
 
 result<void> record_text::append(std::string& to, std::string_view topic, partition_id partition,
                                  const record_view& record, std::int16_t delivery_count) {
-  MOLDAU_TRY_ASSIGN(const auto key,
-                    decoded(decodes_keys_ ? record.key : std::nullopt, topic, partition, record.offset));
-  MOLDAU_TRY_ASSIGN(const auto value,
-                    decoded(decodes_values_ ? record.value : std::nullopt, topic, partition, record.offset));
+  MOLDAU_TRY_ASSIGN(const auto key, decoded(record, true, topic, partition));
+  MOLDAU_TRY_ASSIGN(const auto value, decoded(record, false, topic, partition));
   if (json_) {
     to += record_json(topic, partition, record, key ? *key : to_line(json_as(key_type_, record.key)),
                       value ? *value : to_line(json_as(value_type_, record.value)), delivery_count);
@@ -60,14 +59,15 @@ result<void> record_text::append(std::string& to, std::string_view topic, partit
 
 /// JSON by the schema that the bytes name. Bytes that don't fit come out as "0x…", so that they don't hide the other
 /// records.
-result<std::optional<std::string>> record_text::decoded(std::optional<bytes_view> bytes, std::string_view topic,
-                                                        partition_id partition, offset at) {
-  if (!bytes) return std::nullopt;
-  auto text = schemas_->decode(*bytes);
+result<std::optional<std::string>> record_text::decoded(const record_view& record, bool is_key, std::string_view topic,
+                                                        partition_id partition) {
+  const std::optional<bytes_view> bytes = is_key ? record.key : record.value;
+  if (!bytes || !(is_key ? decodes_keys_ : decodes_values_)) return std::nullopt;
+  auto text = schemas_->decode(*bytes, schema::find_id_header(record.headers, is_key));
   if (text || text.error().code != errc::invalid_record) return text;
   has_undecoded_ = true;
-  io::note(fmt::format("offset {} of partition {} of '{}' can't be decoded: {}", at.value(), partition.value(), topic,
-                       text.error().message));
+  io::note(fmt::format("offset {} of partition {} of '{}' can't be decoded: {}", record.offset.value(),
+                       partition.value(), topic, text.error().message));
   return to_line(json_as(record_type::hex, bytes));
 }
 

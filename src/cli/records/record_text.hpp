@@ -27,8 +27,8 @@ class record_text {
   [[nodiscard]] bool has_undecoded() const { return has_undecoded_; }
 
  private:
-  result<std::optional<std::string>> decoded(std::optional<bytes_view> bytes, std::string_view topic,
-                                             partition_id partition, offset at);
+  result<std::optional<std::string>> decoded(const record_view& record, bool is_key, std::string_view topic,
+                                             partition_id partition);
 
   const consume_arguments& told_;
   const bool decodes_keys_ = told_.key_type == "registry";

@@ -51,8 +51,13 @@ result<schema_decoder> schema_decoder::open(const context& in) {
   return out;
 }
 
-result<std::string> schema_decoder::decode(bytes_view bytes) {
+result<std::string> schema_decoder::decode(bytes_view bytes, const header_view* id_header) {
   auto decoded = [&]() -> result<std::string> {
+    std::string prefixed;
+    if (id_header != nullptr) {
+      MOLDAU_TRY_ASSIGN(prefixed, schemas_->with_id_prefix(*id_header, bytes));
+      bytes = as_bytes(prefixed);
+    }
     MOLDAU_TRY_ASSIGN(const auto record, schema::detail::read_schema_id(bytes));
     MOLDAU_TRY_ASSIGN(const auto parsed, schemas_->by_id(record.schema_id));
     return parsed->to_json(record.payload);

@@ -7,6 +7,7 @@
 
 #include "cli/context.hpp"
 #include "moldau/core/bytes.hpp"
+#include "moldau/core/record.hpp"
 
 namespace moldau::schema {
 class parsed_schema;
@@ -39,7 +40,7 @@ class schema_decoder {
   [[nodiscard]] static result<schema_decoder> open(const context& in);
 
   /// The JSON of a key or value. Errors: `invalid_record` for the record's own faults; otherwise the registry's.
-  [[nodiscard]] result<std::string> decode(bytes_view bytes);
+  [[nodiscard]] result<std::string> decode(bytes_view bytes, const header_view* id_header = nullptr);
 
  private:
   std::shared_ptr<schema::schema_cache> schemas_;

@@ -157,7 +157,10 @@ int schema_check(const context& in, const schema_arguments& told) {
   const int code = print_response(in, verdict, [&](const json& got) {
     std::string out = is_compatible ? "compatible\n" : "incompatible\n";
     for (const json& why : got.is_object() ? got.value("messages", json()) : json()) {
-      out += fmt::format("  {}\n", printable(why.is_string() ? why.get<std::string>() : to_line(why)));
+      const std::string line = why.is_string() ? why.get<std::string>() : to_line(why);
+      // These details follow the reasons, for programs.
+      if (line.starts_with("{oldSchema") || line.starts_with("{validateFields")) continue;
+      out += fmt::format("  {}\n", printable(line));
     }
     return out;
   });

@@ -107,6 +107,9 @@ constexpr definition moldau_table[] = {
     {"moldau.schema.registry.acls.enable", boolean, "false", any, medium, read_only, built,
      "Whether the schema registry needs the login of one of the cluster's users, and gives each subject the ACLs of "
      "its topic."},
+    {"moldau.schema.registry.compatibility", string, "BACKWARD",
+     one_of("NONE,BACKWARD,BACKWARD_TRANSITIVE,FORWARD,FORWARD_TRANSITIVE,FULL,FULL_TRANSITIVE"), low, read_only, built,
+     "The schema registry's compatibility level until a request sets one. Give all nodes the same."},
     {"moldau.schema.registry.listener", string, none, any, medium, read_only, built,
      "http://HOST:PORT or https://HOST:PORT; with it, this node serves a schema registry there."},
     {"moldau.schema.registry.replication.factor", int32, "0", between(0, 32767), low, read_only, built,

@@ -274,6 +274,15 @@ result<typed_value> registry_converter::from_bytes(std::string_view, std::option
   return decoded;
 }
 
+result<typed_value> registry_converter::from_record(std::string_view topic, const record_view& record) {
+  const std::optional<bytes_view> in = is_key_ ? record.key : record.value;
+  const header_view* const header = schemas::find_id_header(record.headers, is_key_);
+  if (!in || header == nullptr) return from_bytes(topic, in);
+  const auto prefixed = schemas_->with_id_prefix(*header, *in);
+  if (!prefixed) return as_converter_error(prefixed.error());
+  return from_bytes(topic, as_bytes(*prefixed));
+}
+
 result<typed_value> registry_converter::decode(bytes_view in) {
   MOLDAU_TRY_ASSIGN(const auto record, schemas::detail::read_schema_id(in));
   MOLDAU_TRY_ASSIGN(const write_target writer, registered_target(record.schema_id));

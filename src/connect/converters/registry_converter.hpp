@@ -27,6 +27,9 @@ class registry_converter : public converter {
   result<std::optional<shared_bytes>> to_bytes(std::string_view topic, const schema& type, const value& in) override;
   result<typed_value> from_bytes(std::string_view topic, std::optional<bytes_view> in) override;
 
+  /// As `from_bytes`, but a schema id in the record's headers comes first.
+  result<typed_value> from_record(std::string_view topic, const record_view& record);
+
   /// For a preview: schemas that it would register get the id 0, and the registry stays as it is.
   void set_dry_run() { is_dry_run_ = true; }
 

@@ -7,6 +7,7 @@
 
 #include "base/assert.hpp"
 #include "connect/converters/json_converter.hpp"
+#include "connect/converters/registry_converter.hpp"
 #include "connect/former_member.hpp"
 #include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_rules.hpp"
@@ -24,6 +25,13 @@ constexpr std::string_view sink_task_class = "org.apache.kafka.connect.sink.Sink
 constexpr std::size_t records_at_once = 4000;
 /// Converting a smaller poll takes hardly longer than starting a thread.
 constexpr std::size_t read_ahead_records_min = 250;
+
+/// `part` is the record's key or value. The interface of converters has no headers, which may name its schema.
+result<typed_value> convert_part(converter& by, std::string_view topic, const record_view& raw,
+                                 std::optional<bytes_view> part) {
+  auto* const with_registry = raw.headers.empty() ? nullptr : dynamic_cast<registry_converter*>(&by);
+  return with_registry != nullptr ? with_registry->from_record(topic, raw) : by.from_bytes(topic, part);
+}
 /// A smaller poll suggests that no records are waiting, so there would be nothing to do during its write.
 constexpr std::size_t deferred_records_min = 250;
 
@@ -330,11 +338,11 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
                                   std::optional<typed_value> content) {
   const handled_record which{topic, batch.partition().value(), &raw};
   MOLDAU_TRY_ASSIGN(auto key, errors_.run(stage::key_converter, key_.class_name, which,
-                                          [&] { return key_.by->from_bytes(topic, raw.key); }));
+                                          [&] { return convert_part(*key_.by, topic, raw, raw.key); }));
   if (!key) return {};
   if (!content) {
     MOLDAU_TRY_ASSIGN(content, errors_.run(stage::value_converter, value_.class_name, which,
-                                           [&] { return value_.by->from_bytes(topic, raw.value); }));
+                                           [&] { return convert_part(*value_.by, topic, raw, raw.value); }));
     if (!content) return {};
   }
   if (raw.headers.empty() && chain_->empty()) {

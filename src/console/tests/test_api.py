@@ -404,6 +404,13 @@ class OneNode(unittest.TestCase):
         page = self.console.post("records", topic="numbered", limit=1, key_format="int64")
         self.assertEqual(page["records"][0]["key"]["text"], str(int.from_bytes(keys[-1], "big")))
 
+    def test_data_is_not_taken_for_a_schema_id_if_a_header_has_one(self) -> None:
+        line = {"value": {"base64": base64.b64encode(b"\0\0\0\0\1\4hi").decode()}, "headers": {"__value_schema_id": "x"}}
+        self.tool("produce", "headed", "--json", stdin=json.dumps(line))
+        value = self.console.post("records", topic="headed", limit=1)["records"][0]["value"]
+        self.assertEqual((value["format"], value.get("schema_id")), ("hex", None))
+        self.assertIn("A header names the schema", value["error"])
+
     def test_a_guess_is_marked_and_a_registrys_error_concerns_one_id(self) -> None:
         class Registry(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:

@@ -120,17 +120,6 @@ bool hides_first_message(const pb::FileDescriptorProto& parsed) {
   return false;
 }
 
-/// The messages that the groups in a message define.
-std::set<const pb::Descriptor*> group_types_of(const pb::Descriptor& message) {
-  std::set<const pb::Descriptor*> out;
-  const auto add = [&](const pb::FieldDescriptor& field) {
-    if (field.type() == pb::FieldDescriptor::TYPE_GROUP) out.insert(field.message_type());
-  };
-  for (int i = 0; i < message.field_count(); ++i) add(*message.field(i));
-  for (int i = 0; i < message.extension_count(); ++i) add(*message.extension(i));
-  return out;
-}
-
 result<pb::FileDescriptorProto> read_proto(std::string_view text, const std::string& path, parse_budget& budget,
                                            protobuf_source* source = nullptr) {
   MOLDAU_TRY(check_schema_size(text));
@@ -183,6 +172,7 @@ result<void> file::import_builtin(const std::string& path) {
   pb::FileDescriptorProto proto;
   if (const pb::FileDescriptor* const known = well_known_file(path)) {
     known->CopyTo(&proto);
+    if (known == pb::FileOptions::descriptor()->file()) add_newer_options(proto);
   } else if (const auto text = builtin_import(path)) {
     parse_budget budget;
     MOLDAU_TRY_ASSIGN(proto, read_proto(*text, path, budget));
@@ -194,8 +184,13 @@ result<void> file::import_builtin(const std::string& path) {
   return {};
 }
 
-result<const pb::FileDescriptor*> file::build(pb::FileDescriptorProto proto) {
+result<const pb::FileDescriptor*> file::build(pb::FileDescriptorProto proto,
+                                              std::vector<std::string>* undeclared_options) {
   for (const std::string& path : proto.dependency()) MOLDAU_TRY(import_builtin(path));
+  // The library takes the standard options from the pool, if it has them.
+  bool has_newer_option = false;
+  visit_parts(proto, [&](pb::Message& part) { has_newer_option |= is_newer_option(part); });
+  if (has_newer_option) MOLDAU_TRY(import_builtin(pb::FileOptions::descriptor()->file()->name()));
   // Confluent's converter uses these options without an import.
   const std::string meta_path = "confluent/meta.proto";
   const pb::Descriptor* const meta = pool_.FindMessageTypeByName("confluent.Meta");
@@ -206,7 +201,14 @@ result<const pb::FileDescriptor*> file::build(pb::FileDescriptorProto proto) {
     proto.add_dependency(meta_path);
   }
   first_error errors;
-  const pb::FileDescriptor* const out = pool_.BuildFileCollectingErrors(proto, &errors);
+  const pb::FileDescriptor* out = pool_.BuildFileCollectingErrors(proto, &errors);
+  if (out == nullptr) {
+    if (auto taken = take_undeclared_options(proto, imports_); !taken.empty()) {
+      if (undeclared_options != nullptr) *undeclared_options = std::move(taken);
+      errors.text.clear();
+      out = pool_.BuildFileCollectingErrors(proto, &errors);
+    }
+  }
   if (out == nullptr) return invalid_schema(without_aliases(errors.text));
   return out;
 }
@@ -225,30 +227,14 @@ result<std::unique_ptr<file>> file::parse(std::string_view text, std::span<const
     out->imports_.push_back(*built);
   }
   MOLDAU_TRY_ASSIGN(const pb::FileDescriptorProto proto, read_proto(text, "default", budget, &out->source_));
-  MOLDAU_TRY_ASSIGN(out->root_, out->build(proto));
-  for (int i = 0; i < proto.message_type_size(); ++i)
-    out->note_positions(proto.message_type(i), *out->root_->message_type(i));
+  MOLDAU_TRY_ASSIGN(out->root_, out->build(proto, &out->source_.undeclared_options));
+  out->settle_positions(proto, text);
+  for (const pb::DescriptorProto& message : proto.message_type()) {
+    for (const pb::FieldDescriptorProto& each : message.field())
+      out->source_.fields.push_back(without_aliases(each.name()));
+  }
   out->source_.declares_entries = !out->declared_entries_.empty();
   return out;
-}
-
-void file::note_positions(const pb::DescriptorProto& parsed, const pb::Descriptor& built) {
-  const std::set<const pb::Descriptor*> groups = group_types_of(built);
-  int declared = 0;
-  for (int i = 0; i < built.nested_type_count(); ++i) {
-    const pb::Descriptor& nested = *built.nested_type(i);
-    // Only the parser's own entries, for `map<>`, have the option before the file is built.
-    const bool is_implied =
-        groups.contains(&nested) || (!source_.is_descriptor && parsed.nested_type(i).options().map_entry());
-    if (nested.options().map_entry()) {
-      if (!is_implied) declared_entries_.insert(&nested);
-    } else if (!is_implied) {
-      source_.declared_positions.push_back(declared);
-      source_.compiled_positions.push_back(i);
-      note_positions(parsed.nested_type(i), nested);
-    }
-    if (!is_implied) ++declared;
-  }
 }
 
 bool has_entries(const pb::FieldDescriptor& field) {

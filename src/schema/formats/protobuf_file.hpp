@@ -30,6 +30,10 @@ class file {
 
   [[nodiscard]] const pb::FileDescriptor& descriptor() const { return *root_; }
   [[nodiscard]] const protobuf_source& source() const { return source_; }
+  /// A message's nested ones, in the order of their positions in records.
+  [[nodiscard]] std::vector<const pb::Descriptor*> nested_in_order(const pb::Descriptor& of) const;
+  /// The descriptor with nested messages in that order.
+  [[nodiscard]] pb::FileDescriptorProto ordered_descriptor() const;
   /// With `map<>` for every map. `normalize` orders fields by their numbers.
   [[nodiscard]] std::string print(bool normalize) const;
   /// See `printed_protobuf_text` and `comparable_protobuf_text`.
@@ -45,10 +49,16 @@ class file {
   const pb::FileDescriptor* root_ = nullptr;
   protobuf_source source_;
   std::set<const pb::Descriptor*> declared_entries_;
+  /// The entries of `map<>` and the messages of groups, if they would displace a declared message. They count last.
+  std::set<const pb::Descriptor*> counted_last_;
 
   /// `parsed` is the message before it was built.
-  void note_positions(const pb::DescriptorProto& parsed, const pb::Descriptor& built);
-  result<const pb::FileDescriptor*> build(pb::FileDescriptorProto proto);
+  void note_positions(const pb::DescriptorProto& parsed, const pb::Descriptor& built,
+                      const std::set<const pb::Descriptor*>& field_types);
+  void settle_positions(const pb::FileDescriptorProto& parsed, std::string_view text);
+  /// `undeclared_options` receives those of `take_undeclared_options`.
+  result<const pb::FileDescriptor*> build(pb::FileDescriptorProto proto,
+                                          std::vector<std::string>* undeclared_options = nullptr);
   result<void> import_builtin(const std::string& path);
   /// Builds a changed copy of the file in another pool. Returns the file itself if that fails.
   const pb::FileDescriptor& rebuild(const pb::FileDescriptorProto& changed, pb::DescriptorPool& into) const;
@@ -72,6 +82,17 @@ void remove_aliases(pb::DescriptorProto& message);
 /// Gives the library's JSON functions the real names.
 [[nodiscard]] std::unique_ptr<pb::util::TypeResolver> make_type_resolver(const pb::DescriptorPool& pool);
 inline constexpr std::string_view type_url_prefix = "type.googleapis.com";
+
+/// Removes the custom options whose name is no extension of the file or of `imports`, and returns them as sorted texts.
+/// Confluent's registry takes such options, and they change no data.
+[[nodiscard]] std::vector<std::string> take_undeclared_options(pb::FileDescriptorProto& proto,
+                                                               std::span<const pb::FileDescriptor* const> imports);
+
+/// Adds the standard options that are newer than libprotobuf 3.21, such as `debug_redact`, to a copy of
+/// descriptor.proto.
+void add_newer_options(pb::FileDescriptorProto& descriptor_file);
+/// Whether a part of a file is such an option, or holds one in a descriptor.
+[[nodiscard]] bool is_newer_option(const pb::Message& part);
 
 /// The text of an import from google/type/ or confluent/.
 [[nodiscard]] std::optional<std::string> builtin_import(std::string_view path);

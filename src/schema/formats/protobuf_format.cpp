@@ -21,6 +21,9 @@ namespace {
 
 namespace pb = google::protobuf;
 
+constexpr std::string_view position_advice =
+    "Its writer may count maps among the nested messages: declare those messages before the maps";
+
 /// The library prints -0.0 as -0, which it would read as the integer 0.
 std::string with_negative_zeros(std::string json) {
   if (!json.contains("-0")) return json;
@@ -44,8 +47,7 @@ class protobuf_schema final : public parsed_schema {
   format type() const override { return format::protobuf; }
   std::string text(bool normalize) const override { return file_->print(normalize); }
   std::string serialized() const override {
-    pb::FileDescriptorProto proto;
-    root_.CopyTo(&proto);
+    pb::FileDescriptorProto proto = file_->ordered_descriptor();
     for (pb::DescriptorProto& each : *proto.mutable_message_type()) protobuf::remove_aliases(each);
     return data::to_base64(as_bytes(proto.SerializeAsString()));
   }
@@ -66,9 +68,11 @@ class protobuf_schema final : public parsed_schema {
   }
 
   result<std::string> to_json(bytes_view payload) override {
+    const bytes_view record = payload;
     MOLDAU_TRY_ASSIGN(const pb::Descriptor* const its_type, take_message_type(payload));
     MOLDAU_TRY(protobuf::check_parsed_size(*its_type, as_text(payload)));
     MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
+    MOLDAU_TRY(check_writers_count(*message, record));
     pb::util::JsonPrintOptions options;
     options.always_print_primitive_fields = true;
     options.preserve_proto_field_names = true;
@@ -92,8 +96,10 @@ class protobuf_schema final : public parsed_schema {
   }
 
   result<connect::typed_value> to_connect(bytes_view payload, const connect_options& options) override {
+    const bytes_view record = payload;
     MOLDAU_TRY_ASSIGN(const pb::Descriptor* const its_type, take_message_type(payload));
     MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
+    MOLDAU_TRY(check_writers_count(*message, record));
     auto found = plans_.find(message->GetDescriptor());
     if (found == plans_.end()) {
       found = plans_.emplace(message->GetDescriptor(), protobuf::make_connect_plan(*message->GetDescriptor(), options))
@@ -134,17 +140,41 @@ class protobuf_schema final : public parsed_schema {
     return std::unique_ptr<pb::Message>(factory_.GetPrototype(&of)->New());
   }
 
-  [[nodiscard]] result<const pb::Descriptor*> take_message_type(bytes_view& payload) const {
+  [[nodiscard]] int position_of(const pb::Descriptor& type) const {
+    if (type.containing_type() == nullptr) return type.index();
+    const auto siblings = file_->nested_in_order(*type.containing_type());
+    return static_cast<int>(std::ranges::find(siblings, &type) - siblings.begin());
+  }
+
+  /// `counts_as_protoc` counts the entry of each `map<>` at its place in the text.
+  [[nodiscard]] result<const pb::Descriptor*> take_message_type(bytes_view& payload,
+                                                                bool counts_as_protoc = false) const {
     MOLDAU_TRY_ASSIGN(const std::vector<int> path, detail::take_message_path(payload));
     const pb::Descriptor* at = nullptr;
     for (const int index : path) {
       if (index >= (at == nullptr ? root_.message_type_count() : at->nested_type_count())) {
         return invalid_data("the data names a message that its schema lacks");
       }
-      at = at == nullptr ? root_.message_type(index) : at->nested_type(index);
+      at = at == nullptr      ? root_.message_type(index)
+           : counts_as_protoc ? at->nested_type(index)
+                              : file_->nested_in_order(*at)[static_cast<std::size_t>(index)];
     }
-    if (at->options().map_entry()) return invalid_data("the data names the entry of a map as its message");
+    if (at->options().map_entry()) {
+      return invalid_data(fmt::format("the data names the entry of a map as its message. {}", position_advice));
+    }
     return at;
+  }
+
+  /// Refuses a record that doesn't fit its message, but fits the one that a writer means who counts as protoc does.
+  result<void> check_writers_count(const pb::Message& decoded, bytes_view record) {
+    const auto fits = [](const pb::Message& each) { return each.GetReflection()->GetUnknownFields(each).empty(); };
+    if (decoded.GetDescriptor()->containing_type() == nullptr || fits(decoded)) return {};
+    const auto other = take_message_type(record, true);
+    if (!other || *other == decoded.GetDescriptor() || !protobuf::check_parsed_size(**other, as_text(record)))
+      return {};
+    if (const auto again = decode(**other, record); !again || !fits(**again)) return {};
+    return invalid_data(fmt::format("the data names {}, but looks like {}. {}", decoded.GetDescriptor()->full_name(),
+                                    (*other)->full_name(), position_advice));
   }
 
   result<std::unique_ptr<pb::Message>> decode(const pb::Descriptor& type, bytes_view payload) {
@@ -156,12 +186,12 @@ class protobuf_schema final : public parsed_schema {
     return out;
   }
 
-  static result<void> encode(const pb::Message& message, std::string& to) {
+  result<void> encode(const pb::Message& message, std::string& to) const {
     if (!message.IsInitialized())
       return invalid_data("required fields are missing: " + message.InitializationErrorString());
     std::vector<int> path;
     for (const pb::Descriptor* at = message.GetDescriptor(); at != nullptr; at = at->containing_type()) {
-      path.insert(path.begin(), at->index());
+      path.insert(path.begin(), position_of(*at));
     }
     detail::append_message_path(to, path);
     return message.AppendToString(&to) ? result<void>() : invalid_data("the message is too large");

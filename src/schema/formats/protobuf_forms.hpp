@@ -7,10 +7,18 @@
 
 /// The texts in which a registry stores and compares Protobuf schemas.
 ///
-/// A record names its message by position, and each map has a nested entry message. Confluent's Java client counts the
-/// `message` declarations in the text. Other clients count in the compiled descriptor, where `map<>` adds an entry too.
-/// So two texts with the same meaning can read a record differently.
+/// A record names its message by position. In a text, that counts the `message` declarations, as Confluent's server and
+/// Java client do. Serializers count in their compiled descriptor, which has an entry message for each map. So two
+/// texts with the same meaning can read a record differently.
+///
+/// Release 0.5 counted the entries of `map<>` too. That still holds for the texts that it printed.
 namespace moldau::schema {
+
+struct nested_message {
+  std::string full_name;
+  /// A field of another message has this type. Otherwise it is of use only as the type of a record.
+  bool is_field_type = false;
+};
 
 /// How a schema was written.
 struct protobuf_source {
@@ -20,9 +28,18 @@ struct protobuf_source {
   bool hides_first_message = false;
   /// A map's entry is declared as a message, as in every descriptor.
   bool declares_entries = false;
-  /// The position of each nested message, depth first, among the declarations and in the descriptor.
+  /// A `map<>` or a group precedes a nested message, and doesn't count for its position.
+  bool has_uncounted_entries = false;
+  /// Depth first.
+  std::vector<nested_message> nested = {};
+  /// The position of each among the declarations, and in the descriptor that moldau uses and serves. They differ only
+  /// in a text that release 0.5 printed, or in a descriptor with groups.
   std::vector<int> declared_positions = {};
   std::vector<int> compiled_positions = {};
+  /// The names of the fields of its outer messages.
+  std::vector<std::string> fields = {};
+  /// Options that no file declares, sorted, as "Message.field: (name) = value". Only the text has them.
+  std::vector<std::string> undeclared_options = {};
 };
 
 struct protobuf_print_options {

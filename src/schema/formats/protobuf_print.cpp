@@ -69,6 +69,7 @@ void sort_by_rank(pb::RepeatedPtrField<Item>& items, Rank rank, int first = 0) {
 /// Makes the entries of `declared` hold their positions, or with `skips_entries` give them up.
 struct entry_placer {
   const std::set<const pb::Descriptor*>& declared;
+  const std::set<const pb::Descriptor*>& counted_last;
   bool skips_entries = false;
   /// The full names of the entries that have become ordinary messages.
   std::set<std::string> unfolded = {};
@@ -78,7 +79,9 @@ struct entry_placer {
     std::set<const pb::DescriptorProto*> skipped;
     for (int i = message.nested_type_size(); i-- > 0;) {
       pb::DescriptorProto& nested = *message.mutable_nested_type(i);
-      if (!nested.options().map_entry()) {
+      if (counted_last.contains(built.nested_type(i))) {
+        skipped.insert(&nested);
+      } else if (!nested.options().map_entry()) {
         precedes_message = true;
         place(nested, *built.nested_type(i));
       } else if (precedes_message && declared.contains(built.nested_type(i))) {
@@ -177,10 +180,11 @@ std::string file::print_former(bool normalize) const {
 }
 
 std::string file::print_as_declared(protobuf_print_options options) const {
-  if (declared_entries_.empty()) return print(options.normalize);
+  if (declared_entries_.empty() && counted_last_.empty()) return print(options.normalize);
   pb::FileDescriptorProto proto;
   root_->CopyTo(&proto);
-  entry_placer placer{.declared = declared_entries_, .skips_entries = options.skips_entries};
+  entry_placer placer{
+      .declared = declared_entries_, .counted_last = counted_last_, .skips_entries = options.skips_entries};
   for (int i = 0; i < proto.message_type_size(); ++i) {
     placer.place(*proto.mutable_message_type(i), *root_->message_type(i));
     if (options.normalize) sort_all_fields(*proto.mutable_message_type(i));
@@ -197,7 +201,9 @@ std::string file::print_comparable(bool normalize) const {
   for (pb::EnumDescriptorProto& each : *proto.mutable_enum_type()) make_comparable(each, normalize);
   for (pb::DescriptorProto& each : *proto.mutable_message_type()) make_comparable(each, normalize);
   pb::DescriptorPool other;
-  return without_aliases(rebuild(proto, other).DebugString());
+  std::string out = without_aliases(rebuild(proto, other).DebugString());
+  for (const std::string& each : source_.undeclared_options) out.append("// ").append(each).append("\n");
+  return out;
 }
 
 }  // namespace moldau::schema::protobuf
