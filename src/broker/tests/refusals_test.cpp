@@ -77,7 +77,8 @@ TEST_F(RefusalsTest, OtherProtocolsAreNamedInTheLog) {
 
 TEST_F(RefusalsTest, AMissingApiIsNamedInTheLog) {
   start();
-  send_request(72, 0, "old");
+  // Key 72, version 0, the client id "new", and no tagged fields.
+  send_refused(std::string_view("\0\0\0\16\0\110\0\0\0\0\0\1\0\3new\0", 18));
   EXPECT_EQ(warnings("it asked for PushTelemetry"), 1) << world_.report();
 }
 
