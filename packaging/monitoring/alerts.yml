@@ -169,6 +169,11 @@ groups:
 
   - name: moldau-connect
     rules:
+      - alert: MoldauConnectorFailed
+        expr: max by (job, connector) (moldau_connect_connector_status{state="FAILED"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The connector {{ $labels.connector }} has failed."
       - alert: MoldauConnectTaskFailed
         # Every worker reports the tasks of all workers.
         expr: max by (job, connector, task) (moldau_connect_task_status{state="FAILED"}) == 1

@@ -29,6 +29,7 @@ tests:
       - {series: 'kafka_log_logflushstats_logflush_seconds_bucket{job="moldau",instance="a",le="+Inf"}', values: 0+10x119}
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="RUNNING"}', values: 1x59}
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="FAILED"}', values: _x60 1x59}
+      - {series: 'moldau_connect_connector_status{job="moldau-connect",instance="w",connector="c",state="FAILED"}', values: _x60 1x59}
       - {series: 'moldau_registry_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
       - {series: 'moldau_rest_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
       - {series: 'moldau_rest_dropped_records_total{job="moldau",instance="a",topic="t"}', values: _x60 1x59}
@@ -132,6 +133,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a}
             exp_annotations: {summary: "Over 1% of the syncs on a take more than half a second."}
+      - alertname: MoldauConnectorFailed
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: moldau-connect, connector: c}
+            exp_annotations: {summary: "The connector c has failed."}
       - alertname: MoldauConnectTaskFailed
         eval_time: 65m
         exp_alerts:

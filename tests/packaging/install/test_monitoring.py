@@ -1,5 +1,6 @@
 """The dashboard and the alert rules, in a real Prometheus that scrapes three nodes, a worker and a Streams application."""
 
+import contextlib
 import http.server
 import json
 import os
@@ -21,6 +22,7 @@ from testbed.node import Node
 from testbed.ports import free_ports
 from testbed.process import die_with_parent
 from testbed.waiting import wait_until
+from testbed.worker import call
 
 MOLDAU = os.environ["MOLDAU_BIN"]
 BUILD = Path(os.environ["MOLDAU_BUILD"])
@@ -55,7 +57,7 @@ def with_variables(expression):
 
 def selectors(expression):
     """The metrics of an expression, each with its matchers: every word that is no function, operator or label."""
-    bare = re.sub(GROUPING + r"|\[\w+\]|\b(?:and|or|unless)\b", " ", expression)
+    bare = re.sub(GROUPING + r"|\[\w+\]|\b(?:and|or|unless|offset)\b", " ", expression)
     words = re.findall(r"\b([a-zA-Z_]\w*)(\{[^}]*\})?(\s*\()?", bare)
     return [name + matchers for name, matchers, call in words if not call]
 
@@ -110,15 +112,28 @@ class Served(unittest.TestCase):
                    details=lambda: self.try_tool(*words).stderr)
 
     def start_worker(self, port):
-        """One connector runs, and one fails: the records aren't JSON with a schema."""
+        """One connector runs. One's task fails: the records aren't JSON with a schema. One loses a file that it needs."""
         files = {"worker": f"bootstrap.servers={self.bootstrap}\nlisteners=http://127.0.0.1:{port}\n"
-                           "moldau.log.level=error\n"}
+                           "moldau.log.level=error\nconfig.providers=file\n"
+                           "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"}
         for name, converter in (("good", "storage.StringConverter"), ("bad", "json.JsonConverter")):
             files[name] = (f"name={name}\nconnector.class=FileStreamSink\ntopics=orders\nfile={name}.txt\n" +
                            "".join(f"{part}.converter=org.apache.kafka.connect.{converter}\n" for part in ("key", "value")))
+        secrets = self.folder / "secrets"
+        secrets.write_text("file=lost.txt\n")
+        files["lost"] = files["good"].replace("good.txt", f"${{file:{secrets}:file}}").replace("good", "lost", 1)
         for name, text in files.items():
             (self.folder / f"{name}.properties").write_text(text)
         self.launch(MOLDAU, "connect", "standalone", *(f"{name}.properties" for name in files))
+        url = f"http://127.0.0.1:{port}"
+
+        def is_running():
+            with contextlib.suppress(OSError):
+                return "RUNNING" in call(url, "GET", "/connectors/lost/status").text
+
+        wait_until("the third connector runs", is_running)
+        secrets.unlink()
+        call(url, "POST", "/connectors/lost/restart")
 
     def start_mirror(self, port):
         standby = Node("moldau", self.folder / "standby", {"moldau.cores": 1})
@@ -203,6 +218,7 @@ class Served(unittest.TestCase):
             self.check_expression(rule["expr"], re.findall(r"\$labels\.(\w+)", rule["annotations"]["summary"]))
 
         self.labels_of('ALERTS{alertname="MoldauConnectTaskFailed",connector="bad"}')
+        self.labels_of('ALERTS{alertname="MoldauConnectorFailed",connector="lost"}')
         self.labels_of('ALERTS{alertname="MoldauGroupLagging",alertstate="firing",group="billing",topic="invoices"}')
         self.nodes[2].kill()
         port = self.nodes[2].properties["moldau.admin.port"]
