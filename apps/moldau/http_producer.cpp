@@ -42,6 +42,25 @@ std::optional<bytes_view> optional_bytes(const std::optional<std::string>& text)
   return text ? std::optional(as_bytes(*text)) : std::nullopt;
 }
 
+/// The bytes of all requests that may be in the producer at once.
+std::size_t reserved_bytes_max(std::size_t request_bytes_max) {
+  return std::max(std::size_t{32} << 20U, 4 * request_bytes_max);
+}
+
+/// At least the size of the records in their batches.
+std::size_t encoded_bytes_max(std::span<const rest::record> records) {
+  constexpr std::size_t record_overhead = 32;
+  constexpr std::size_t header_overhead = 10;
+  const auto size_of = [](const std::optional<std::string>& text) { return text ? text->size() : 0; };
+  std::size_t out = 0;
+  for (const rest::record& one : records) {
+    if (one.failure) continue;
+    out += record_overhead + size_of(one.key.data) + size_of(one.value.data);
+    for (const auto& [name, value] : one.headers) out += header_overhead + name.size() + size_of(value);
+  }
+  return out;
+}
+
 async<client::delivery> send_record(client::producer& with, const std::string& topic, const rest::record& one) {
   std::vector<header_view> headers;
   headers.reserve(one.headers.size());
@@ -76,7 +95,8 @@ result<client::producer> http_producer::make_producer(const config::settings& cr
   options.linger_ms = 0;
   // Room for a record's key and headers, which may come from the URL.
   options.request_bytes_max = request_bytes_max_ + (std::size_t{64} << 10U);
-  options.buffer_memory_bytes = std::max(options.buffer_memory_bytes, 4 * options.request_bytes_max);
+  // `write` limits the bytes. This leaves room for the batches' own overhead.
+  options.buffer_memory_bytes = 2 * reserved_bytes_max(options.request_bytes_max);
   options.when_full = client::when_full::fail;
   options.max_block_ms = 0;
   return client::producer::make(std::move(options));
@@ -110,6 +130,16 @@ rt::task<void> http_producer::retire(client::producer old) {
 
 rt::task<void> http_producer::write(const std::string& topic, std::span<rest::record> records) {
   const auto ready = co_await update_producer();
+  // A request is taken whole or not at all, because its sender repeats all of it.
+  const std::size_t bytes = encoded_bytes_max(records);
+  if (reserved_bytes_ > 0 && reserved_bytes_ + bytes > reserved_bytes_max(request_bytes_max_)) {
+    for (rest::record& one : records) {
+      if (!one.failure)
+        one.failure = {rest::error_code::busy, "The node is busy with other requests. Nothing was written."};
+    }
+    co_return;
+  }
+  reserved_bytes_ += bytes;
   std::vector<std::pair<rest::record*, async<client::delivery>>> pending;
   for (rest::record& one : records) {
     if (one.failure) continue;
@@ -123,6 +153,7 @@ rt::task<void> http_producer::write(const std::string& topic, std::span<rest::re
       one->failure = delivery_failure(delivered.error());
     }
   }
+  reserved_bytes_ -= bytes;
 }
 
 rt::task<void> http_producer::stop() {

@@ -39,6 +39,8 @@ class http_producer final : public rest::writer {
   std::optional<client::producer> producer_;
   config::settings credentials_;
   rt::time_point next_check_ = {};
+  /// Of the requests that are being written.
+  std::size_t reserved_bytes_ = 0;
   rt::gate retiring_;
   bool is_stopped_ = false;
 };

@@ -114,8 +114,17 @@ class schema_finder {
   rt::task<result<void>> find_version(used_schema& of) {
     const std::string target = fmt::format("/schemas/ids/{}/versions", of.id);
     MOLDAU_CO_TRY_ASSIGN(const connect::value uses, co_await ask({.target = target}));
-    for (const connect::value& one : uses.items()) {
-      if (one["subject"].text() == of.subject) of.version = schema::read_count(one["version"]);
+    const auto find_in = [&](std::string_view subject) {
+      for (const connect::value& one : uses.items()) {
+        if (one["subject"].text() == subject) of.version = schema::read_count(one["version"]);
+      }
+    };
+    find_in(of.subject);
+    if (!of.version) {
+      // The subject may be an alias. Its versions name the real one.
+      const std::string latest = fmt::format("/subjects/{}/versions/latest", schema::percent_encoded(of.subject));
+      const auto real = co_await ask({.target = latest});
+      if (real) find_in((*real)["subject"].text());
     }
     if (of.version) co_return result<void>();
     co_return fail(errc::invalid_argument, fmt::format("The subject {:?} has no schema {}.", of.subject, of.id));

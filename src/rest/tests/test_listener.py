@@ -155,6 +155,8 @@ class OpenNode(unittest.TestCase):
         by_id = {"value_schema_id": done["value_schema_id"], "records": [good, {"value": {"raw": 1}}]}
         self.assertEqual(ask(f"{self.url}/topics/rows", by_id, V2("avro"))[1]["error_code"], 42203)
         self.assertEqual(ask(f"{self.url}/topics/others", by_id, V2("avro"))[1]["error_code"], 42205)
+        ask(f"{self.registry}/config/others-value", {"alias": "rows-value"}, method="PUT")
+        self.assertEqual(ask(f"{self.url}/topics/others", {**by_id, "records": [good]}, V2("avro"))[0], 200)
         status, latest = ask(f"{self.url}/v3/clusters/any/topics/rows/records", {"value": {"data": good["value"]}})
         self.assertEqual((status, latest["offset"], latest["value"]["type"], latest["value"]["schema_version"]),
                          (200, 1, "AVRO", 1))
@@ -188,6 +190,15 @@ class OpenNode(unittest.TestCase):
             self.assertIn(f'\nmoldau_rest_dropped_records_total{{topic="{topic}"}} {count}\n',
                           self.node.http_get("/metrics")[1])
             self.assertIn(f"dropped 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+
+    def test_concurrent_batches_with_a_large_header_are_written_whole_or_not_at_all(self):
+        self.tool("topic", "create", "wide", "-p", 1)
+        url = f"{self.url}/topics/wide/lines?header=X-Wide"
+        with ThreadPoolExecutor(4) as pool:
+            sent = list(pool.map(lambda _: ask(url, b"ok\n" * 2000, headers={"X-Wide": "w" * 8000}), range(4)))
+        outcomes = {(status, sum("offset" in one for one in reports)) for status, *reports in sent}
+        self.assertIn((200, 2000), outcomes)
+        self.assertLessEqual(outcomes, {(200, 2000), (503, 0)})
 
     def test_the_key_and_headers_of_a_url_go_to_each_of_many_lines(self):
         query = "key=web-01.example.org&header=Host&header=User-Agent&header=Content-Type"
