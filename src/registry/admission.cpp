@@ -108,7 +108,7 @@ api_result<void> check_new_schema(const store& state, const std::string& subject
   const auto invalid = [](const std::string& why) {
     return refuse(api_code::invalid_schema, "Invalid schema: " + why);
   };
-  MOLDAU_API_TRY(check_positions(offer));
+  MOLDAU_API_TRY(check_positions(state, nullptr, offer));
   const value validates = effective_setting(state, subject, "validateNewSchemas");
   if (validates != value(false)) {
     if (const auto valid = offer.parsed->check_new(); !valid) return invalid(valid.error().message);

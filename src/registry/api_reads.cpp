@@ -32,21 +32,22 @@ void update_former_text(const store& state, schema::definition& protobuf) {
   protobuf.text = schema::printed_protobuf_text(**parsed, {});
 }
 
-/// Go's deserializers refuse a text that declares a map's entry. They count `map<>` in its place, so the positions
-/// stay. They fetch a record's schema by id, and its imports by version, as a tool that copies versions might do too.
-/// So a version is folded only if no nested message is likely to be the type of records, which Java's client would
-/// misread.
-void fold_maps_for_go(const store& state, const http::request& request, schema::definition& protobuf) {
-  if (!request.header("User-Agent").value_or("").starts_with("Go-http-client")) return;
+/// Go's deserializers count each `map<>` in its place, and refuse a text that declares a map's entry. So they get a
+/// text in which that count gives the id's positions. They fetch a record's schema by id, and its imports by version.
+void print_for_go(const store& state, const http::request& request, schema::definition& protobuf) {
+  // Other Go programs may copy the text. Older releases of Confluent's client send only the content type.
+  const bool is_confluents = request.header("Confluent-Client-Version") ||
+                             request.header("Confluent-Accept-Unknown-Properties") ||
+                             request.header("Content-Type") == "application/vnd.schemaregistry.v1+json";
   const bool is_by_id = request.path.starts_with("/schemas/");
-  if (!protobuf.text.contains("map_entry") || !(is_by_id || query_flag(request, "deleted"))) return;
+  if (!is_from_go(request) || !is_confluents || !(is_by_id || query_flag(request, "deleted"))) return;
   const auto parsed = state.parse(protobuf);
   if (!parsed) return;
   const schema::protobuf_source& source = schema::source_of(**parsed);
-  if (!source.declares_entries || source.has_uncounted_entries) return;
-  if (is_by_id || std::ranges::all_of(source.nested, &schema::nested_message::is_field_type)) {
-    protobuf.text = (*parsed)->text(false);
-  }
+  if (!source.declares_entries && !(is_by_id && source.has_uncounted_entries)) return;
+  const auto ordered =
+      state.parse({.type = protobuf.type, .text = (*parsed)->serialized(), .references = protobuf.references});
+  if (ordered) protobuf.text = (*ordered)->text(false);
 }
 
 /// The version with its text in the `format` that the request asks for.
@@ -59,7 +60,7 @@ api_result<stored_version> as_requested(const store& state, const http::request&
   }
   if (!resolves && !(is_protobuf && wanted == "serialized")) {
     if (is_protobuf) update_former_text(state, version.schema);
-    if (is_protobuf) fold_maps_for_go(state, request, version.schema);
+    if (is_protobuf) print_for_go(state, request, version.schema);
     return version;
   }
   const auto parsed = state.parse(version.schema);
@@ -106,6 +107,7 @@ std::vector<std::string> matching_subjects(const store& state, const http::reque
 }
 
 api_result<api_reply> list_subjects(const store& state, const http::request& request, const subject_rights& rights) {
+  if (names_context(subject_prefix(request))) return contexts_unsupported();
   const std::vector<std::string> names = matching_subjects(state, request, rights);
   return page_reply(request, std::vector<value>(names.begin(), names.end()));
 }
@@ -148,6 +150,7 @@ bool has_rule_of_type(const stored_version& version, std::string_view type) {
 }
 
 api_result<api_reply> list_schemas(const store& state, const http::request& request, const subject_rights& rights) {
+  if (names_context(subject_prefix(request))) return contexts_unsupported();
   const std::string_view rule_type = request.query_value("ruleType").value_or("");
   std::vector<value> out;
   for (const auto& [subject, aliases] : subjects_with_aliases(state, request, rights)) {
@@ -191,6 +194,9 @@ api_result<api_reply> look_up_schema(const store& state, const http::request& re
   const stored_version* found = find_offer(state, subject, offer, offer_use::lookup);
   if (found == nullptr && with_deleted) found = find_offer(state, subject, offer, offer_use::lookup_with_deleted);
   if (found != nullptr) {
+    if (auto safe = check_positions(state, found, offer); !safe) {
+      return refuse(api_code::schema_not_found, std::move(safe.error().message));
+    }
     MOLDAU_API_ASSIGN(api_reply out, version_reply(state, request, *found));
     out.warning = position_warning(state, *found, offer);
     return out;
@@ -228,6 +234,11 @@ api_result<api_reply> find_by_metadata(const store& state, const http::request& 
 api_result<store::version_list> uses_of_id(const store& state, const http::request& request) {
   const auto id = connect::detail::parse<std::int32_t>(request.parameter("id"));
   auto found = id ? state.versions_with_id(*id) : state.versions_with_guid(std::string(request.parameter("guid")));
+  // Each context counts its own ids. Confluent's server also searches the contexts for a subject that lacks the id.
+  const std::string_view subject = without_default_context(request.query_value("subject").value_or(""));
+  const bool is_elsewhere = id && state.is_in_other_context(*id, subject) &&
+                            std::ranges::count(found, subject, &stored_version::subject) == 0;
+  if (id && (names_context(subject) || is_elsewhere)) return contexts_unsupported();
   if (!found.empty()) return found;
   return refuse(api_code::schema_not_found, id ? fmt::format("Schema {} not found", *id) : "Schema not found");
 }

@@ -75,6 +75,15 @@ api_result<void> read_imported(const store& state, const offered_schema& offer, 
                                     : parse_guid(given.text());
   if (!guid) return refuse(api_code::invalid_schema, "Invalid schema: \"guid\" must be a UUID");
   to.guid = *guid;
+  // Such a text is from release 0.5, whose GUID fits it, or was printed for Go, and then Java's client would misread
+  // it.
+  if (!given.is_null() && !offer.is_descriptor() &&
+      offer.layout.declared_positions != offer.layout.compiled_positions && to.guid != guid_of(to.schema) &&
+      to.guid != guid_of(to.schema, to.metadata, to.rule_set)) {
+    return refuse(api_code::invalid_schema,
+                  "Invalid schema: this text was printed for Go's deserializer, and isn't the one with this GUID. "
+                  "Copy the version from GET /schemas");
+  }
   for (const stored_version* each : state.versions_with_guid(to.guid)) {
     if (each->guid != to.guid || each->id == to.id) continue;
     if (contract::of(*each) == offer.terms && (each->schema == to.schema || is_same_schema(state, *each, offer)))
@@ -183,6 +192,7 @@ api_result<api_reply> register_version(const store& state, const http::request& 
     return import_version(state, offer, std::move(made));
   }
   if (const stored_version* const known = find_registered(state, subject, offer)) {
+    MOLDAU_API_TRY(check_positions(state, known, offer));
     api_reply out = registered_reply(*known, false);
     out.warning = position_warning(state, *known, offer);
     if (wanted_id.value_or(known->id) == known->id) return out;

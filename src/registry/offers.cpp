@@ -98,7 +98,9 @@ std::vector<schema::nested_message> displaced_messages(const schema::protobuf_so
     const std::string& name = stored.nested[i].full_name;
     const bool is_inside = !displaced_scope.empty() && name.starts_with(displaced_scope);
     const int position = sent.compiled_positions[i];
-    if (!is_inside && position == stored.declared_positions[i] && position == stored.compiled_positions[i]) continue;
+    const bool is_unknown = offer.has_unknown_positions && schema::source_of(*offer.parsed).nested[i].follows_implied;
+    const bool is_in_place = position == stored.declared_positions[i] && position == stored.compiled_positions[i];
+    if (!is_inside && !is_unknown && is_in_place) continue;
     if (!is_inside) displaced_scope = name + ".";
     out.push_back(stored.nested[i]);
   }
@@ -114,6 +116,22 @@ bool displaces_only_field_types(const store& state, const stored_version& stored
   return parsed && std::ranges::all_of(displaced_messages(schema::source_of(*parsed), offer), [&](const auto& each) {
            return each.is_field_type && !stored.subject.ends_with(each.full_name);
          });
+}
+
+/// A likely type of records whose position depends on whether a writer counts the maps before it; or null.
+const schema::nested_message* find_ambiguous_message(const schema::protobuf_source& of) {
+  const auto found = std::ranges::find_if(
+      of.nested, [](const schema::nested_message& each) { return each.follows_implied && !each.is_field_type; });
+  return of.has_uncounted_entries && found != of.nested.end() ? &*found : nullptr;
+}
+
+/// A file with its nested messages first gets a version of its own, because it lets Go's serializer write them.
+bool removes_ambiguity(const store& state, const stored_version& stored, const offered_schema& offer) {
+  if (offer.layout.nested.empty() || stored.schema.type != schema::format::protobuf) return false;
+  const schema::protobuf_source& sent = schema::source_of(*offer.parsed);
+  if (sent.is_descriptor || sent.declares_entries || sent.has_uncounted_entries) return false;
+  const auto parsed = parse_if_equivalent(state, stored, offer);
+  return parsed && find_ambiguous_message(schema::source_of(*parsed)) != nullptr;
 }
 
 /// `confluent:version` counts only if the request has it.
@@ -189,6 +207,7 @@ api_result<offered_schema> read_offer(const store& state, const http::request& r
   if (!again) return schema_refusal(again.error());
   if (!is_protobuf) return out;
   out.layout = schema::source_of(**again);
+  out.has_unknown_positions = is_from_go(request) && schema::source_of(*out.parsed).has_uncounted_entries;
   if (!schema::source_of(*out.parsed).declares_entries && out.layout.undeclared_options.empty()) {
     out.former_text = schema::former_protobuf_text(*out.parsed, out.is_normalized);
   }
@@ -215,8 +234,21 @@ bool is_same_schema(const store& state, const stored_version& stored, const offe
          (may_count_maps || layout.compiled_positions == offer.layout.compiled_positions);
 }
 
-api_result<void> check_positions(const offered_schema& offer) {
-  if (!offer.is_descriptor()) return {};
+api_result<void> check_positions(const store& state, const stored_version* stored, const offered_schema& offer) {
+  if (const auto* const ambiguous =
+          offer.has_unknown_positions ? find_ambiguous_message(schema::source_of(*offer.parsed)) : nullptr) {
+    // A stored text without that ambiguity is taken for the sender's source file, or is what release 0.5 gave it.
+    if (stored != nullptr) {
+      const auto parsed = state.parse(stored->schema);
+      if (parsed && !schema::source_of(**parsed).has_uncounted_entries) return {};
+    }
+    return refuse(
+        api_code::invalid_schema,
+        fmt::format("Invalid schema: Go's text doesn't tell the position of {}, so readers could mistake it for "
+                    "another message. Declare it before the maps, and register that file first",
+                    ambiguous->full_name));
+  }
+  if (stored != nullptr || !offer.is_descriptor()) return {};
   for (const schema::nested_message& each : displaced_messages(offer.layout, offer)) {
     if (each.is_field_type) continue;
     return refuse(
@@ -261,6 +293,7 @@ const stored_version* find_offer(const store& state, const std::string& subject,
     const contract own = contract::of(*each);
     // A version that lacks a configured rule must not take new records.
     if (is_registration && with_configured(state, subject, own) != own) return true;
+    if (is_registration && removes_ambiguity(state, *each, offer)) return true;
     return offer.has_rules() && !have_same_rules(offer.terms.rule_set, own.rule_set) &&
            !have_same_rules(configured_rules, own.rule_set);
   });
@@ -290,7 +323,7 @@ const stored_version* find_in_any_subject(const store& state, const offered_sche
     if (!is_identical && (equivalent != nullptr || !may_be_equal)) continue;
     if (contract::of(*each) != terms || !is_same_schema(state, *each, offer)) continue;
     if (is_identical) return each;
-    if (!position_warning(state, *each, offer).empty()) continue;
+    if (!position_warning(state, *each, offer).empty() || removes_ambiguity(state, *each, offer)) continue;
     equivalent = each;
   }
   return equivalent;

@@ -26,6 +26,8 @@ struct offered_schema {
   schema::protobuf_source layout;
   std::string former_text;
   contract terms;
+  /// Go's serializer prints maps first, but counts them where its source file has them.
+  bool has_unknown_positions = false;
 
   [[nodiscard]] bool is_descriptor() const;
   /// Empty metadata differs from none: a new version then inherits none.
@@ -43,8 +45,10 @@ struct offered_schema {
 
 /// Whether both mean the same, and readers of `stored` find the messages that the offer's sender names by position.
 [[nodiscard]] bool is_same_schema(const store& state, const stored_version& stored, const offered_schema& offer);
-/// Refuses a descriptor for which no text gives every likely type of records its position.
-[[nodiscard]] api_result<void> check_positions(const offered_schema& offer);
+/// Refuses to give the sender the id of `stored`, or of a new version if that is null, if readers could mistake a
+/// likely type of its records for another.
+[[nodiscard]] api_result<void> check_positions(const store& state, const stored_version* stored,
+                                               const offered_schema& offer);
 /// Empty unless readers of `stored` could mistake one of the sender's nested messages for another.
 [[nodiscard]] std::string position_warning(const store& state, const stored_version& stored,
                                            const offered_schema& offer);

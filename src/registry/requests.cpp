@@ -27,6 +27,10 @@ bool query_flag(const http::request& request, std::string_view name) {
   return connect::detail::equals_without_case(request.query_value(name).value_or(""), "true");
 }
 
+bool is_from_go(const http::request& request) {
+  return request.header("User-Agent").value_or("").starts_with("Go-http-client");
+}
+
 api_result<value> body_object(const http::request& request) {
   auto json = data::parse_json(request.body);
   if (json && json->kind() == connect::value_kind::map) return *std::move(json);
@@ -35,7 +39,7 @@ api_result<value> body_object(const http::request& request) {
 
 api_result<std::string> read_subject(std::string_view name) {
   const std::string_view subject = without_default_context(name);
-  if (names_context(subject)) return refuse(api_code::invalid_subject, "Contexts aren't supported");
+  if (names_context(subject)) return contexts_unsupported();
   const auto is_control = [](unsigned char each) { return each < ' ' || each == 0x7f; };
   if (subject.empty() || subject.size() > subject_bytes_max || !connect::is_utf8(subject) ||
       std::ranges::any_of(subject, is_control)) {
@@ -67,6 +71,10 @@ std::unexpected<api_error> subject_not_found(std::string_view subject) {
   return refuse(api_code::subject_not_found, fmt::format("Subject '{}' not found.", subject));
 }
 
+std::unexpected<api_error> contexts_unsupported() {
+  return refuse(api_code::invalid_subject, "Contexts aren't supported");
+}
+
 api_result<const stored_version*> version_of(const store& state, const http::request& request, bool with_deleted) {
   MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   MOLDAU_API_ASSIGN(const std::int32_t number, version_number_of(request));
@@ -76,8 +84,10 @@ api_result<const stored_version*> version_of(const store& state, const http::req
 }
 
 value effective_setting(const store& state, const scope& of, std::string_view name) {
-  const value own = state.config(of)[name];
-  return own.is_null() ? state.config({})[name] : own;
+  const value own = state.config(of);
+  // In Confluent's registry a subject's configuration replaces the global one. Release 0.5 let it inherit these two.
+  const bool inherits = own.is_null() || (own[name].is_null() && (name == "compatibilityLevel" || name == "normalize"));
+  return inherits ? state.config({})[name] : own[name];
 }
 
 std::string effective_compatibility(const store& state, const scope& of) {

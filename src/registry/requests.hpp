@@ -28,6 +28,8 @@ namespace moldau::registry {
 
 /// Clients write "true" and "True".
 [[nodiscard]] bool query_flag(const http::request& request, std::string_view name);
+/// Whether it comes from Go's standard client, which Go's serializers and deserializers use.
+[[nodiscard]] bool is_from_go(const http::request& request);
 [[nodiscard]] api_result<connect::value> body_object(const http::request& request);
 /// Returns the name without the default context.
 [[nodiscard]] api_result<std::string> read_subject(std::string_view name);
@@ -41,6 +43,7 @@ namespace moldau::registry {
 [[nodiscard]] api_result<const stored_version*> version_of(const store& state, const http::request& request,
                                                            bool with_deleted);
 [[nodiscard]] std::unexpected<api_error> subject_not_found(std::string_view subject);
+[[nodiscard]] std::unexpected<api_error> contexts_unsupported();
 
 /// The subject's setting, or else the registry's, or else the default.
 [[nodiscard]] connect::value effective_setting(const store& state, const scope& of, std::string_view name);

@@ -58,7 +58,12 @@ result<void> store::apply(const log_record& record) {
   }
   if (record.value && json.kind() != value_kind::map) return fail(errc::malformed, "its value isn't a JSON object");
   const scope subject = key["subject"].is_null() ? scope() : scope(key["subject"].text());
-  if (subject && names_context(*subject)) return fail(errc::malformed, "contexts aren't supported");
+  if (subject && names_context(*subject)) {
+    if (const auto id = schema::read_count(json["id"]); id && type == "SCHEMA") {
+      context_ids_.emplace(subject->substr(subject->find(':', 1) + 1), *id);
+    }
+    return fail(errc::malformed, "contexts aren't supported");
+  }
   const auto version = schema::read_count(type == "SCHEMA" ? key["version"] : json["version"]);
   if (type == "SCHEMA" && subject && version) return apply_version({*subject, *version}, json, record.timestamp_ms);
   if (type == "CONFIG") {

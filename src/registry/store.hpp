@@ -21,7 +21,7 @@ class store {
  public:
   using version_list = std::vector<const stored_version*>;
 
-  /// Errors: `malformed` for a record that can't be used; it changes nothing but the highest id.
+  /// Errors: `malformed` for a record that can't be used; it changes no version or setting.
   [[nodiscard]] result<void> apply(const log_record& record);
   /// Forgets all records, but keeps the highest id.
   void clear();
@@ -36,6 +36,10 @@ class store {
   [[nodiscard]] version_list versions_with_id(std::int32_t id) const;
   /// A version's own GUID takes precedence over the `other_guids` of another.
   [[nodiscard]] version_list versions_with_guid(const std::string& guid) const;
+  /// Whether an ignored record gives the id to a subject of this name in one of Confluent's contexts.
+  [[nodiscard]] bool is_in_other_context(std::int32_t id, std::string_view subject) const {
+    return context_ids_.contains({std::string(subject), id});
+  }
   /// One version for each id.
   [[nodiscard]] version_list distinct_schemas() const;
   /// Versions that refer to this one directly, soft-deleted ones too.
@@ -75,6 +79,7 @@ class store {
   std::map<std::int32_t, std::set<version_key>> by_id_;
   std::map<std::string, std::set<version_key>> by_guid_;
   std::map<std::string, std::set<version_key>> by_other_guid_;
+  std::set<std::pair<std::string, std::int32_t>> context_ids_;
   std::map<scope, connect::value> configs_;
   std::map<scope, std::string> modes_;
   std::int32_t highest_id_ = 0;

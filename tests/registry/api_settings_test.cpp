@@ -169,6 +169,14 @@ TEST_F(RegistrySettings, ConfiguredAndImportedRulesReachClients) {
   EXPECT_EQ(add_with("b", second_, R"("ruleSet":{},"id":7)"), "42205");
 }
 
+TEST_F(RegistrySettings, ASubjectsOwnSettingsReplaceTheGlobalOnesButForTheLevelAndNormalize) {
+  call(put, "/config", R"({"compatibility":"FULL","normalize":true,"overrideRuleSet":)" + stored_rules_ + "}");
+  call(put, "/config/own", R"({"validateFields":false})");
+  EXPECT_EQ(call(get, "/config/own"), R"({"compatibilityLevel":"FULL","normalize":true,"validateFields":false})");
+  EXPECT_EQ(member_of("/schemas/ids/" + add("own", first_), "ruleSet"), "null");
+  EXPECT_EQ(member_of("/schemas/ids/" + add("other", first_), "ruleSet"), stored_rules_);
+}
+
 TEST_F(RegistrySettings, MalformedRulesAreRefused) {
   for (const char* rules :
        {R"([])", R"({"domainRule":[]})", R"({"domainRules":[{"name":"a"}]})",

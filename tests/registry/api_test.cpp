@@ -162,10 +162,9 @@ TEST_F(RegistryApi, ANewVersionInheritsRulesAndMetadata) {
 
 TEST_F(RegistryApi, ConfiguredRulesLieBelowAndAboveInheritedOnes) {
   store_version("a", 1, first_, R"("ruleSet":{"domainRules":[{"name":"x","n":1},{"name":"y","n":1}]},)");
-  append({R"({"keytype":"CONFIG","subject":null,"magic":0})",
-          R"({"defaultRuleSet":{"domainRules":[{"name":"w"},{"name":"x","n":0}]}})"});
   append({R"({"keytype":"CONFIG","subject":"a","magic":0})",
-          R"({"overrideRuleSet":{"domainRules":[{"name":"y","n":2}]},"overrideMetadata":{"sensitive":["s"]}})"});
+          R"({"defaultRuleSet":{"domainRules":[{"name":"w"},{"name":"x","n":0}]},)"
+          R"("overrideRuleSet":{"domainRules":[{"name":"y","n":2}]},"overrideMetadata":{"sensitive":["s"]}})"});
   call(put, "/config/a", R"({"compatibility":"FULL"})");
   EXPECT_EQ(add("a", first_), "2");
   EXPECT_EQ(add("a", first_), "2");
@@ -310,7 +309,7 @@ TEST_F(ProtobufRegistry, AFoldedSchemaKeepsItsIdUntilARegistrationReplacesIt) {
   EXPECT_EQ(look_up(from_java_), "3");
   EXPECT_EQ(message_, "");
   EXPECT_EQ(call(get, "/schemas/ids/1/schema"), folded_.text);
-  EXPECT_EQ(add("a", cart(events_ + "map<string, string> tags = 1;")), "2");
+  EXPECT_EQ(add("a", cart(events_ + "map<string, string> tags = 1;")), "4");
   EXPECT_EQ(call(get, "/schemas/guids/old"), call(get, "/schemas/ids/1"));
 }
 
@@ -374,11 +373,38 @@ TEST_F(ProtobufRegistry, GosDeserializerGetsMapsInPlaceOfTheirEntries) {
   add("b", cart("repeated MEntry m = 1; message MEntry { option map_entry = true; int32 key = 1; int32 value = 2; }"));
   add("c", file_);
   headers_ = {{"User-Agent", "Go-http-client/1.1"}};
+  EXPECT_EQ(call(get, "/schemas/ids/1/schema"), from_java_.text);
+  headers_.emplace_back("Confluent-Client-Version", "go/2.14.1");
   EXPECT_EQ(call(get, "/schemas/ids/1/schema"), folded_.text);
   EXPECT_EQ(member_of("/schemas/ids/1", "guid"), '"' + registry::guid_of(from_java_) + '"');
   EXPECT_THAT(call(get, "/subjects/b/versions/1?deleted=true"), HasSubstr("map<int32, int32> m = 1"));
-  EXPECT_EQ(call(get, "/subjects/a/versions/1/schema?deleted=true"), from_java_.text);
-  EXPECT_EQ(call(get, "/schemas/ids/3/schema"), file_.text);
+  EXPECT_EQ(call(get, "/subjects/a/versions/1/schema?deleted=true"), folded_.text);
+  EXPECT_EQ(call(get, "/subjects/a/versions/1/schema"), from_java_.text);
+  EXPECT_THAT(call(get, "/schemas/ids/3/schema"), ::testing::ContainsRegex("message Added.*message Removed.*map<"));
+  EXPECT_EQ(call(get, "/subjects/c/versions/1/schema?deleted=true"), file_.text);
+  const std::string copy = call(get, "/subjects/a/versions/1?deleted=true");
+  state_ = {};
+  call(put, "/mode", R"({"mode":"IMPORT"})");
+  EXPECT_EQ(call(post, "/subjects/a/versions", copy), "42201");
+}
+
+TEST_F(ProtobufRegistry, GosSerializerNeedsAVersionWhosePositionsAreKnown) {
+  store_version("old", 1, folded_);
+  EXPECT_EQ(add("a", file_), "2");
+  const std::vector<http::name_value> go = {{"User-Agent", "Go-http-client/1.1"}};
+  headers_ = go;
+  EXPECT_EQ(add("old", file_), "1");
+  EXPECT_EQ(look_up(file_), "40403");
+  for (const char* subject : {"a", "new"}) EXPECT_EQ(add(subject, file_), "42201");
+  EXPECT_THAT(message_, HasSubstr("the position of shop.Cart.Added"));
+  headers_.clear();
+  const schema::definition map_last = cart(events_ + "map<string, string> tags = 1;");
+  for (const char* subject : {"a", "a", "new"}) EXPECT_EQ(add(subject, map_last), "3");
+  headers_ = go;
+  EXPECT_EQ(look_up(file_), "3");
+  EXPECT_EQ(add("new", file_), "3");
+  EXPECT_EQ(add("values", cart("map<string, Value> tags = 1; message Value {}")), "4");
+  EXPECT_THAT(message_, HasSubstr("shop.Cart.Value"));
 }
 
 TEST_F(ProtobufRegistry, KeepsStandardOptionsOfNewerCompilers) {
@@ -391,6 +417,22 @@ TEST_F(ProtobufRegistry, KeepsStandardOptionsOfNewerCompilers) {
       ::testing::ContainsRegex("debug_redact.*RETENTION_SOURCE.*TARGET_TYPE_FILE|TARGET_TYPE_FILE.*debug_redact"));
   EXPECT_EQ(add("a", file, "?normalize=true"), "1");
   EXPECT_EQ(add("a", cart("string a = 1; enum E { X = 0; }")), "2");
+}
+
+TEST_F(RegistryApi, AnIdOfAnotherContextIsNeverTakenForOneOfTheDefaultContext) {
+  add("orders", first_);
+  for (const char* subject : {"stock", "orders"}) {
+    EXPECT_FALSE(state_.apply(registry::version_record(
+        {.subject = std::string(":.staging:") + subject, .version = 1, .id = 1, .schema = second_})));
+  }
+  for (const char* target : {"/schemas/ids/1?subject=:.staging:orders",
+                             "/schemas/ids/1/schema?subject=:.staging:", "/schemas/ids/1/versions?subject=stock",
+                             "/schemas?subjectPrefix=:.staging:", "/subjects?subjectPrefix=:.staging:"}) {
+    EXPECT_EQ(call(get, target), "42208") << target;
+  }
+  for (const std::string subject : {"orders", ":.:orders", "other"}) {
+    EXPECT_EQ(call(get, "/schemas/ids/1/schema?subject=" + subject), first_.text);
+  }
 }
 
 TEST_F(RegistryApi, AnImportedVersionStaysDeleted) {

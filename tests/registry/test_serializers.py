@@ -224,7 +224,8 @@ class Serializers(RegistryTest):
         avro = AvroSerializer(self.client, json.dumps({"type": "record", "name": "Flags", "fields": fields}), conf=conf)
         row = row_message()
         producer = Producer({"bootstrap.servers": self.broker.bootstrap})
-        for topic, writer, value in (("flags", avro, flags), ("rows", ProtobufSerializer(row, self.client, conf), row(id=7))):
+        protobuf = ProtobufSerializer(row, self.client, conf)
+        for topic, writer, value in (("flags", avro, flags), ("rows", protobuf, row(id=7))):
             sent = SerializationContext(topic, MessageField.VALUE, [])
             producer.produce(topic, writer(value, sent), headers=sent.headers)
         producer.produce("broken", b"\0\0\0\0\1\4hi", headers=[("__value_schema_id", b"?")])

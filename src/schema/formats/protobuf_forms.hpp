@@ -18,6 +18,8 @@ struct nested_message {
   std::string full_name;
   /// A field of another message has this type. Otherwise it is of use only as the type of a record.
   bool is_field_type = false;
+  /// A `map<>` or a group precedes it or a message around it, so protoc gives it another position than the text does.
+  bool follows_implied = false;
 };
 
 /// How a schema was written.

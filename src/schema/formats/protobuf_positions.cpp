@@ -50,10 +50,14 @@ void file::note_positions(const pb::DescriptorProto& parsed, const pb::Descripto
     if (nested.options().map_entry()) {
       if (!is_implied) declared_entries_.insert(&nested);
     } else if (!is_implied) {
+      const std::size_t first = source_.nested.size();
       source_.nested.push_back({.full_name = nested.full_name(), .is_field_type = field_types.contains(&nested)});
       source_.declared_positions.push_back(declared);
       source_.compiled_positions.push_back(i);
       note_positions(parsed.nested_type(i), nested, field_types);
+      for (std::size_t each = first; declared != i && each < source_.nested.size(); ++each) {
+        source_.nested[each].follows_implied = true;
+      }
     }
     if (is_implied) {
       counted_last_.insert(&nested);
