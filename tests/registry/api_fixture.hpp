@@ -32,8 +32,8 @@ class RegistryApi : public ::testing::Test {
         const http::request request{.verb = verb,
                                     .path = where->path,
                                     .query = where->query,
-                                    .parameters = match.parameters,
                                     .headers = headers_,
+                                    .parameters = match.parameters,
                                     .body = std::move(body)};
         if (rights_ && !registry::check_rights(route, state_, request, *rights_)) return "40301";
         const auto reply = route.handler(state_, request, rights_.value_or(registry::subject_rights()));
