@@ -27,17 +27,19 @@ bool query_flag(const http::request& request, std::string_view name) {
   return connect::detail::equals_without_case(request.query_value(name).value_or(""), "true");
 }
 
+bool is_from_go(const http::request& request) {
+  return request.header("User-Agent").value_or("").starts_with("Go-http-client");
+}
+
 api_result<value> body_object(const http::request& request) {
   auto json = data::parse_json(request.body);
   if (json && json->kind() == connect::value_kind::map) return *std::move(json);
   return refuse(api_code::bad_request, "The request's body must be a JSON object");
 }
 
-api_result<std::string> subject_of(const http::request& request) {
-  std::string_view subject = request.parameter("subject");
-  // The default context may be spelled out.
-  if (subject.starts_with(":.:")) subject.remove_prefix(3);
-  if (names_context(subject)) return refuse(api_code::invalid_subject, "Contexts aren't supported");
+api_result<std::string> read_subject(std::string_view name) {
+  const std::string_view subject = without_default_context(name);
+  if (names_context(subject)) return contexts_unsupported();
   const auto is_control = [](unsigned char each) { return each < ' ' || each == 0x7f; };
   if (subject.empty() || subject.size() > subject_bytes_max || !connect::is_utf8(subject) ||
       std::ranges::any_of(subject, is_control)) {
@@ -48,9 +50,14 @@ api_result<std::string> subject_of(const http::request& request) {
   return std::string(subject);
 }
 
+api_result<std::string> subject_of(const store& state, const http::request& request) {
+  MOLDAU_API_ASSIGN(const std::string named, read_subject(request.parameter("subject")));
+  return read_subject(state.resolve_alias(named));
+}
+
 api_result<scope> scope_of(const http::request& request) {
-  if (request.parameters.empty()) return scope();
-  return subject_of(request);
+  if (request.parameters.empty() || request.parameter("subject") == ":.:") return scope();
+  return read_subject(request.parameter("subject"));
 }
 
 api_result<std::int32_t> version_number_of(const http::request& request) {
@@ -64,8 +71,12 @@ std::unexpected<api_error> subject_not_found(std::string_view subject) {
   return refuse(api_code::subject_not_found, fmt::format("Subject '{}' not found.", subject));
 }
 
+std::unexpected<api_error> contexts_unsupported() {
+  return refuse(api_code::invalid_subject, "Contexts aren't supported");
+}
+
 api_result<const stored_version*> version_of(const store& state, const http::request& request, bool with_deleted) {
-  MOLDAU_API_ASSIGN(const std::string subject, subject_of(request));
+  MOLDAU_API_ASSIGN(const std::string subject, subject_of(state, request));
   MOLDAU_API_ASSIGN(const std::int32_t number, version_number_of(request));
   if (const stored_version* const found = state.find(subject, number, with_deleted)) return found;
   if (state.versions(subject, with_deleted).empty()) return subject_not_found(subject);
@@ -73,13 +84,15 @@ api_result<const stored_version*> version_of(const store& state, const http::req
 }
 
 value effective_setting(const store& state, const scope& of, std::string_view name) {
-  const value own = state.config(of)[name];
-  return own.is_null() ? state.config({})[name] : own;
+  const value own = state.config(of);
+  // In Confluent's registry a subject's configuration replaces the global one. Release 0.5 let it inherit these two.
+  const bool inherits = own.is_null() || (own[name].is_null() && (name == "compatibilityLevel" || name == "normalize"));
+  return inherits ? state.config({})[name] : own[name];
 }
 
 std::string effective_compatibility(const store& state, const scope& of) {
   const value level = effective_setting(state, of, "compatibilityLevel");
-  return std::string(level.text().empty() ? "BACKWARD" : level.text());
+  return level.text().empty() ? state.default_compatibility() : std::string(level.text());
 }
 
 std::string effective_mode(const store& state, const scope& of) {

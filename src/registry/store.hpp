@@ -21,9 +21,9 @@ class store {
  public:
   using version_list = std::vector<const stored_version*>;
 
-  /// Errors: `malformed` for a record that can't be used; it changes nothing but the highest id.
+  /// Errors: `malformed` for a record that can't be used; it changes no version or setting.
   [[nodiscard]] result<void> apply(const log_record& record);
-  /// Forgets everything but the highest id.
+  /// Forgets all records, but keeps the highest id.
   void clear();
 
   /// Subjects that have a version, in order.
@@ -36,6 +36,10 @@ class store {
   [[nodiscard]] version_list versions_with_id(std::int32_t id) const;
   /// A version's own GUID takes precedence over the `other_guids` of another.
   [[nodiscard]] version_list versions_with_guid(const std::string& guid) const;
+  /// Whether an ignored record gives the id to a subject of this name in one of Confluent's contexts.
+  [[nodiscard]] bool is_in_other_context(std::int32_t id, std::string_view subject) const {
+    return context_ids_.contains({std::string(subject), id});
+  }
   /// One version for each id.
   [[nodiscard]] version_list distinct_schemas() const;
   /// Versions that refer to this one directly, soft-deleted ones too.
@@ -46,9 +50,17 @@ class store {
   [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
   void set_cluster_id(std::string id) { cluster_id_ = std::move(id); }
 
+  /// The level of a registry without a global configuration.
+  [[nodiscard]] const std::string& default_compatibility() const { return default_compatibility_; }
+  void set_default_compatibility(std::string level) { default_compatibility_ = std::move(level); }
+
   /// The scope's own configuration as a JSON object, or null.
   [[nodiscard]] connect::value config(const scope& of) const;
   [[nodiscard]] std::optional<std::string> mode(const scope& of) const;
+  [[nodiscard]] const std::map<scope, connect::value>& configs() const { return configs_; }
+  [[nodiscard]] const std::map<scope, std::string>& modes() const { return modes_; }
+  /// The subject that this one is an alias of, or else itself. An alias of an alias isn't followed.
+  [[nodiscard]] std::string resolve_alias(std::string_view subject) const;
 
   /// Parses a schema with the stored ones that it refers to. Errors: those of `schema::parse_schema`.
   [[nodiscard]] result<std::unique_ptr<schema::parsed_schema>> parse(const schema::definition& schema) const;
@@ -58,7 +70,7 @@ class store {
  private:
   using version_key = std::pair<std::string, std::int32_t>;
 
-  result<void> apply_version(const version_key& key, const connect::value& json);
+  result<void> apply_version(const version_key& key, const connect::value& json, std::int64_t timestamp_ms);
   void erase(const version_key& key);
   void soft_delete(std::string_view subject, std::int32_t last_version);
   [[nodiscard]] version_list listed(const std::set<version_key>& keys) const;
@@ -67,10 +79,12 @@ class store {
   std::map<std::int32_t, std::set<version_key>> by_id_;
   std::map<std::string, std::set<version_key>> by_guid_;
   std::map<std::string, std::set<version_key>> by_other_guid_;
+  std::set<std::pair<std::string, std::int32_t>> context_ids_;
   std::map<scope, connect::value> configs_;
   std::map<scope, std::string> modes_;
   std::int32_t highest_id_ = 0;
   std::string cluster_id_;
+  std::string default_compatibility_ = "BACKWARD";
   /// By id and `normalize`.
   mutable std::map<std::pair<std::int32_t, bool>, std::string> fingerprints_;
 };
@@ -82,6 +96,11 @@ class store {
 /// Whether a subject names one of Confluent's contexts, which have ids of their own.
 [[nodiscard]] inline bool names_context(std::string_view subject) {
   return subject.starts_with(":.") || subject.starts_with(":*:");
+}
+
+/// Clients may spell out the default context.
+[[nodiscard]] inline std::string_view without_default_context(std::string_view subject) {
+  return subject.substr(subject.starts_with(":.:") ? 3 : 0);
 }
 
 }  // namespace moldau::registry

@@ -12,6 +12,7 @@
 #include "base/metrics.hpp"
 #include "http/client.hpp"
 #include "http/server.hpp"
+#include "rest/dropped_records.hpp"
 #include "rest/requests.hpp"
 #include "rest/writer.hpp"
 #include "security/basic_auth.hpp"
@@ -63,15 +64,12 @@ class service {
 
   /// Logs a write to a topic in `moldau.audit.topics`, once a minute for each user and address.
   void audit_write(const http::request& request, const user_rights& of, const std::string& topic);
-  /// A sender that reads only the status doesn't learn of these records.
-  void report_dropped(rt::world& world, const std::string& topic, std::span<const record> records);
 
   broker::control_plane& node_;
   const options options_;
   storage::async_mutex large_schemas_;
   base::metrics& metrics_;
-  const std::unique_ptr<base::counter> dropped_;
-  rt::time_point next_warning_ = {};
+  dropped_records dropped_;
   std::set<std::string> audited_writes_;
   rt::time_point audited_writes_expiry_ = {};
   /// See `uncovered_records_max`.

@@ -155,6 +155,8 @@ class OpenNode(unittest.TestCase):
         by_id = {"value_schema_id": done["value_schema_id"], "records": [good, {"value": {"raw": 1}}]}
         self.assertEqual(ask(f"{self.url}/topics/rows", by_id, V2("avro"))[1]["error_code"], 42203)
         self.assertEqual(ask(f"{self.url}/topics/others", by_id, V2("avro"))[1]["error_code"], 42205)
+        ask(f"{self.registry}/config/others-value", {"alias": "rows-value"}, method="PUT")
+        self.assertEqual(ask(f"{self.url}/topics/others", {**by_id, "records": [good]}, V2("avro"))[0], 200)
         status, latest = ask(f"{self.url}/v3/clusters/any/topics/rows/records", {"value": {"data": good["value"]}})
         self.assertEqual((status, latest["offset"], latest["value"]["type"], latest["value"]["schema_version"]),
                          (200, 1, "AVRO", 1))
@@ -182,8 +184,26 @@ class OpenNode(unittest.TestCase):
         self.assertEqual((status, [one.get("error_code") for one in reports]), (200, [413, None]))
         self.assertEqual([ask(f"{url}/{route}", long.encode())[0] for route in ("lines", "raw")], [422, 413])
         self.assertEqual([one["value"] for one in records_of(self.node, "small")], ["a", long[1:], "b"])
-        self.assertIn("\nmoldau_rest_dropped_records_total 2\n", self.node.http_get("/metrics")[1])
-        self.assertIn("dropped 1 of the 3 records of an HTTP request for the topic small", self.node.said())
+        self.tool("topic", "create", "smaller", "-c", "max.message.bytes=1000")
+        self.assertEqual(ask(f"{url}er/lines", f"{long}\nb".encode())[0], 200)
+        for topic, count, first in (("small", 2, 3), ("smaller", 1, 2)):
+            self.assertIn(f'\nmoldau_rest_dropped_records_total{{topic="{topic}"}} {count}\n',
+                          self.node.http_get("/metrics")[1])
+            self.assertIn(f"dropped 1 of the {first} records of an HTTP request for the topic {topic} ", self.node.said())
+
+    def test_concurrent_batches_with_a_large_header_are_written_whole_or_not_at_all(self):
+        self.tool("topic", "create", "wide", "-p", 1)
+        url = f"{self.url}/topics/wide/lines?header=X-Wide"
+        with ThreadPoolExecutor(4) as pool:
+            sent = list(pool.map(lambda _: ask(url, b"ok\n" * 2000, headers={"X-Wide": "w" * 8000}), range(4)))
+        outcomes = {(status, sum("offset" in one for one in reports)) for status, *reports in sent}
+        self.assertIn((200, 2000), outcomes)
+        self.assertLessEqual(outcomes, {(200, 2000), (503, 0)})
+
+    def test_the_key_and_headers_of_a_url_go_to_each_of_many_lines(self):
+        query = "key=web-01.example.org&header=Host&header=User-Agent&header=Content-Type"
+        status, *reports = ask(f"{self.url}/topics/tagged/lines?{query}", b"ok\n" * 50_000)
+        self.assertEqual((status, len(reports), reports[-1]["offset"]), (200, 50_000, 49_999))
 
     def test_batches_of_many_short_lines_are_taken_one_after_another(self):
         for first in (0, 70_000):

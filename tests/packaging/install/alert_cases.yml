@@ -29,8 +29,10 @@ tests:
       - {series: 'kafka_log_logflushstats_logflush_seconds_bucket{job="moldau",instance="a",le="+Inf"}', values: 0+10x119}
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="RUNNING"}', values: 1x59}
       - {series: 'moldau_connect_task_status{job="moldau-connect",instance="w",connector="c",task="0",state="FAILED"}', values: _x60 1x59}
+      - {series: 'moldau_connect_connector_status{job="moldau-connect",instance="w",connector="c",state="FAILED"}', values: _x60 1x59}
       - {series: 'moldau_registry_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
       - {series: 'moldau_rest_requests_total{job="moldau",instance="a",status="5xx"}', values: 0x59 1+1x59}
+      - {series: 'moldau_rest_dropped_records_total{job="moldau",instance="a",topic="t"}', values: _x60 1x59}
       - {series: 'moldau_group_lag_seconds{job="moldau",instance="a",group="g",topic="t"}', values: 5x59 65+60x59}
       - {series: 'moldau_group_lag_records{job="moldau",instance="a",group="g",topic="t"}', values: 5x119}
       - {series: 'moldau_group_expired_records{job="moldau",instance="a",group="g",topic="t"}', values: 0x59 7x59}
@@ -131,6 +133,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a}
             exp_annotations: {summary: "Over 1% of the syncs on a take more than half a second."}
+      - alertname: MoldauConnectorFailed
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: moldau-connect, connector: c}
+            exp_annotations: {summary: "The connector c has failed."}
       - alertname: MoldauConnectTaskFailed
         eval_time: 65m
         exp_alerts:
@@ -146,6 +153,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: moldau, instance: a, status: 5xx}
             exp_annotations: {summary: "The schema registry on a fails requests; its log says why."}
+      - alertname: MoldauHttpRecordsDropped
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a, topic: t}
+            exp_annotations: {summary: "a has dropped records of HTTP producers; its log says why."}
       - alertname: MoldauHttpProducersFailing
         eval_time: 70m
         exp_alerts:
