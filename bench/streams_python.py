@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """moldau.streams beside Quix Streams, on JSON and one moldau broker: `./dev bench python`.
 
-Rows: python.{filter,count,window}.{functions,native} and python.join.functions, in input records per processor second of
-the application's process. Quix Streams has no native steps, so it runs the same program for both kinds of rows.
+Rows: python.WORKLOAD.STYLE, as in STYLES, in input records per processor second of the application's process. Quix Streams
+runs one program for each workload. It counts with get and put as the style `processor` does, and joins as `versioned` does.
 """
 
 import argparse
@@ -25,8 +25,8 @@ from tools.pinned import install_pinned
 QUIX = "quix"
 PROGRAMS = machine.HERE / "python_streams"
 SCRIPTS = {OURS: "run_moldau.py", QUIX: "run_quix.py"}
-STYLES = {"filter": ("functions", "native"), "count": ("functions", "native"), "window": ("functions", "native"),
-          "join": ("functions",)}
+STYLES = {"filter": ("functions", "native"), "map": ("dataclasses",), "count": ("functions", "native", "processor"),
+          "window": ("functions", "native"), "join": ("functions", "versioned")}
 RECORDS = 500_000
 RECORDS_PER_KEY = 50
 
@@ -62,6 +62,9 @@ class PythonBench(Figures):
     def expected_values(self, workload: str) -> list[Any]:
         if workload == "filter":
             return [order for _, _, order in self.orders if int(str(order["amount"])) >= 50]
+        if workload == "map":
+            return [{"order": order["id"], "item": order["item"], "cents": 100 * int(str(order["amount"]))}
+                    for _, _, order in self.orders]
         if workload == "join":
             users = {key: user for key, _, user in self.users}
             return [{**order, **users[key]} for key, _, order in self.orders]

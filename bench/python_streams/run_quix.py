@@ -6,6 +6,7 @@ import time
 from datetime import timedelta
 from typing import Any
 
+from invoices import Order, invoice_of
 from quixstreams import Application, State
 from quixstreams.dataframe.windows import Sum
 
@@ -26,6 +27,8 @@ app = Application(broker_address=servers, consumer_group=name, auto_offset_reset
 orders = app.dataframe(app.topic(topic))
 if workload == "filter":
     results = orders.filter(lambda order: order["amount"] >= 50)
+elif workload == "map":
+    results = orders.apply(lambda order: vars(invoice_of(Order(**order))))
 elif workload == "count":
     results = orders.apply(count, stateful=True)
 elif workload == "window":
