@@ -17,7 +17,7 @@ struct aggregate_functions {
 };
 
 void add_to_count(any_value& count, std::int64_t more) {
-  set_room(count, int64_datum(int64_of(datum_at(count.get())) + more));
+  set_room(count, int64_datum(streams::detail::checked_count(int64_of(datum_at(count.get()))) + more));
 }
 
 aggregate_functions make_counting(const codec_ptr& values) {

@@ -10,6 +10,11 @@ namespace {
 
 thread_local const record_view* record_that_failed = nullptr;
 
+const codec& without_windows(const streams::any_serde& serde) {
+  const auto& outer = static_cast<const codec&>(serde);
+  return outer.inner() ? without_windows(*outer.inner()) : outer;
+}
+
 class python_hooks final : public streams::interpreter_hooks {
  public:
   void begin_batch() override { begin_gil_batch(); }
@@ -17,10 +22,18 @@ class python_hooks final : public streams::interpreter_hooks {
   void set_failed_record(const record_view* record) override { record_that_failed = record; }
 
   [[nodiscard]] streams::value_encoding encoding_of(const streams::any_serde& serde) const override {
-    const auto& values = static_cast<const codec&>(serde);
-    if (values.is_json() || values.kind() == codec_kind::text) return streams::value_encoding::text;
-    if (values.kind() == codec_kind::int64) return streams::value_encoding::int64;
-    return values.kind() == codec_kind::float64 ? streams::value_encoding::float64 : streams::value_encoding::unknown;
+    const codec& plain = without_windows(serde);
+    if (plain.kind() == codec_kind::json) return streams::value_encoding::json;
+    if (plain.kind() == codec_kind::json_floats) return streams::value_encoding::json_floats;
+    if (plain.kind() == codec_kind::text) return streams::value_encoding::text;
+    if (plain.kind() == codec_kind::int64) return streams::value_encoding::int64;
+    return plain.kind() == codec_kind::float64 ? streams::value_encoding::float64 : streams::value_encoding::other;
+  }
+  [[nodiscard]] std::uint32_t key_schema_of(const streams::any_serde& serde) const override {
+    return without_windows(serde).options().key_schema;
+  }
+  [[nodiscard]] const void* inner_key_of(const void* windowed_key, streams::any_value& room) const override {
+    return set_room(room, split_window(datum_at(windowed_key)).first);
   }
 
   [[nodiscard]] bool has_ambiguous_keys() const override { return has_ambiguous_keys_; }
@@ -66,10 +79,12 @@ python_topology make_topology(bool has_canonical_keys) {
   return out;
 }
 
-codec_ptr make_key_codec(const python_topology& in, const codec_ptr& like, const std::optional<object>& canonical_key) {
+codec_ptr make_key_codec(const python_topology& in, const codec_ptr& like, const std::optional<object>& canonical_key,
+                         std::int64_t schema) {
   codec_options options = like->options();
   options.reencodes = static_cast<python_hooks&>(*in.graph->parts().interpreter).add_ambiguous_keys();
   options.canonical_key = canonical_key.value_or(object());
+  options.key_schema = static_cast<std::uint32_t>(schema);
   return std::make_shared<codec>(std::move(options));
 }
 
@@ -77,6 +92,11 @@ object topology_warnings(const python_topology& in) {
   object out = make_list();
   for (const std::string& warning : in.graph->parts().warnings) append(out, make_message(warning));
   return out;
+}
+
+void add_topology_warning(const python_topology& in, const std::string& text) {
+  std::vector<std::string>& warnings = in.graph->parts().warnings;
+  if (std::ranges::count(warnings, text) == 0) warnings.push_back(text);
 }
 
 /// `aggregate` is the number of a `built_in_aggregate`.
@@ -138,10 +158,13 @@ std::int64_t event_time_ms(const step_function& time_of, const codec& keys, cons
 
 streams::source_spec make_source(const std::vector<std::string>& topics, const std::string& pattern,
                                  const codec_ptr& keys, const codec_ptr& values,
-                                 const std::optional<function_ptr>& time_of, const std::optional<std::string>& reset) {
+                                 const std::optional<function_ptr>& time_of, const std::optional<std::string>& reset,
+                                 bool keeps_deletion_time) {
   streams::source_spec out{.topics = topics, .key = keys, .value = values, .pattern = pattern};
   if (time_of) {
-    out.timestamp_of = [time_of = *time_of, keys, values](const record_view& record, std::int64_t partition_time_ms) {
+    out.timestamp_of = [time_of = *time_of, keys, values, keeps_deletion_time](const record_view& record,
+                                                                               std::int64_t partition_time_ms) {
+      if (keeps_deletion_time && !record.value) return record.timestamp_ms;
       return event_time_ms(*time_of, *keys, *values, record, partition_time_ms);
     };
   }
@@ -163,8 +186,9 @@ streams::table_position source_table(const python_topology& in, const streams::s
   return (is_global ? streams::read_global_table : streams::read_table)(in.graph, source, options);
 }
 
-void add_processor_store(const python_topology& in, const streams::store_options& options, const codec_ptr& values) {
-  in.graph->parts().contents[options.name].values = values;
+void add_processor_store(const python_topology& in, const streams::store_options& options, const codec_ptr& keys,
+                         const codec_ptr& values) {
+  in.graph->parts().contents[options.name] = {.keys = keys, .values = values, .is_state = true};
   streams::store_spec spec = streams::make_key_value_store(options.name);
   options.apply_to(spec);
   in.graph->add_store(std::move(spec));
@@ -207,6 +231,7 @@ void bind_builder(module_functions& to) {
   to.add<make_topology>("topology");
   to.add<make_key_codec>("key_codec");
   to.add<topology_warnings>("warnings");
+  to.add<add_topology_warning>("warn");
   to.add<name_aggregate>("name_aggregate");
   to.add<copy_arguments>("copy_arguments");
   to.add<describe_topology>("describe");

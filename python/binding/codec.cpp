@@ -166,6 +166,19 @@ datum in_window(datum key, window_bounds window) {
   return key;
 }
 
+std::pair<datum, window_bounds> split_window(const datum& key) {
+  datum inner_key = key;
+  if (const auto window = std::exchange(inner_key.window, std::nullopt)) return {std::move(inner_key), *window};
+  const with_gil held;
+  const object given = to_python(&key);
+  if (!given.is_instance(python_support().windowed))
+    refuse_value("a windowed key can't be of type " + given.type_name());
+  inner_key = datum(given.attribute("key"));
+  if (inner_key.is_null()) refuse_value("the key of a window can't be None");
+  return {std::move(inner_key),
+          {.start_ms = given.attribute("start_ms").integer(), .end_ms = given.attribute("end_ms").integer()}};
+}
+
 datum int64_datum(std::int64_t number) {
   return {codec::plain(codec_kind::int64), int64_bytes(number)};
 }
@@ -209,6 +222,7 @@ const std::type_info* codec::value_type() const {
 }
 
 bool codec::writes_like(const any_serde& other) const {
+  if (dynamic_cast<const codec*>(&other) == nullptr) return false;
   const auto& theirs = static_cast<const codec&>(other);
   if (options_.inner) return kind() == theirs.kind() && options_.inner->writes_like(*theirs.options_.inner);
   return can_copy_bytes_of(theirs) && theirs.can_copy_bytes_of(*this);
@@ -278,32 +292,21 @@ std::string codec::encode(const datum& value) const {
   if (options_.inner) return encode_windowed(value);
   if (std::optional<std::string> bytes = convert_without_python(value)) return *std::move(bytes);
   const with_gil held;
-  object given = to_python(&value);
-  if (options_.canonical_key && reencodes() && !PyUnicode_Check(given.get()) && !PyLong_Check(given.get())) {
-    given = options_.canonical_key(given);
-  }
+  const object given = to_python(&value);
+  const bool is_plain_scalar = !has_functions() && (PyUnicode_Check(given.get()) || PyLong_Check(given.get()));
+  if (options_.canonical_key && reencodes() && !is_plain_scalar) return encode_object(options_.canonical_key(given));
   return encode_object(has_functions() ? options_.before_write(given) : given);
 }
 
 std::string codec::encode_windowed(const datum& key) const {
-  datum inner_key = key;
-  std::optional<window_bounds> window = std::exchange(inner_key.window, std::nullopt);
-  if (!window) {
-    const with_gil held;
-    const object given = to_python(&key);
-    if (!given.is_instance(python_support().windowed))
-      refuse_value("a windowed key can't be of type " + given.type_name());
-    inner_key = datum(given.attribute("key"));
-    if (inner_key.is_null()) refuse_value("the key of a window can't be None");
-    window = {.start_ms = given.attribute("start_ms").integer(), .end_ms = given.attribute("end_ms").integer()};
-  }
+  const auto [inner_key, window] = split_window(key);
   std::string inner_bytes = options_.inner->encode(inner_key);
   std::vector<std::byte> out;
-  value_or_throw(kind() == codec_kind::session_window
-                     ? serde<streams::session<std::string>>().write(
-                           {std::move(inner_bytes), window->start_ms, window->end_ms}, out)
-                     : serde<streams::windowed<std::string>>().write(
-                           {std::move(inner_bytes), window->start_ms, window->end_ms}, out));
+  value_or_throw(
+      kind() == codec_kind::session_window
+          ? serde<streams::session<std::string>>().write({std::move(inner_bytes), window.start_ms, window.end_ms}, out)
+          : serde<streams::windowed<std::string>>().write({std::move(inner_bytes), window.start_ms, window.end_ms},
+                                                          out));
   return std::string(as_text(out));
 }
 

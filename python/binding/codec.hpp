@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "moldau/streams/values.hpp"
@@ -82,8 +83,11 @@ struct codec_options {
   /// While this is true, bytes are copied only if decoding and encoding them is known to give an equal value, or for a
   /// key the same bytes.
   std::shared_ptr<const std::atomic<bool>> reencodes = {};
-  /// Of keys in plain JSON, with `reencodes`: returns the one object that stands for all keys that equal its argument.
+  /// Of keys, with `reencodes`: returns the one object of `kind` that stands for all keys that equal its argument. It
+  /// replaces `before_write`.
   object canonical_key = {};
+  /// As `interpreter_hooks::key_schema_of`.
+  std::uint32_t key_schema = 0;
 };
 
 /// The serde of a `datum`. It takes the GIL only where it needs Python.
@@ -129,6 +133,9 @@ using codec_ptr = std::shared_ptr<const codec>;
 
 /// Adds a window to a key.
 [[nodiscard]] datum in_window(datum key, window_bounds window);
+
+/// The reverse. Throws `streams::record_refused` for a key without a window.
+[[nodiscard]] std::pair<datum, window_bounds> split_window(const datum& key);
 
 [[nodiscard]] datum int64_datum(std::int64_t number);
 /// Of an integer in any format. Throws for anything else.

@@ -2,6 +2,7 @@
 
 #include "python/binding/builder.hpp"
 #include "streams/operators/operator_time.hpp"
+#include "streams/topology/topology_parts.hpp"
 
 /// The Processor API. Python sees a processor's context as a handle that works only during that processor's calls.
 namespace moldau::python {
@@ -94,6 +95,7 @@ class python_processor final : public streams::processor {
 streams::flow_position add_python_processor(const streams::flow_position& from, const function_ptr& start,
                                             const std::string& kind, const std::vector<std::string>& stores,
                                             const std::string& name) {
+  if (kind == "BATCH") from.in->parts().batch_stores.insert(stores.begin(), stores.end());
   return streams::add_step(
       from, "KSTREAM-" + kind + "-", name, [start] { return std::make_unique<python_processor>(start); }, stores);
 }
@@ -139,12 +141,26 @@ void run_for_stored(const context_token& token, const std::string& store, const 
 std::weak_ptr<streams::punctuation> schedule_punctuation(const context_token& token, std::int64_t every_ms,
                                                          bool uses_wall_clock, const object& callback) {
   streams::context& node = node_of(token);
-  return node.schedule(std::chrono::milliseconds(every_ms),
-                       uses_wall_clock ? streams::time_kind::wall_clock : streams::time_kind::stream,
-                       [token, &node, callback](std::int64_t now_ms) {
-                         const call_scope scope({.token = token.id.get(), .node = &node, .timestamp_ms = now_ms});
-                         check_finished(callback(make_int(now_ms)));
-                       });
+  const streams::time_kind clock = uses_wall_clock ? streams::time_kind::wall_clock : streams::time_kind::stream;
+  return node.schedule(
+      std::chrono::milliseconds(every_ms), clock, [token, &node, clock, callback](std::int64_t now_ms) {
+        const call_scope scope({.token = token.id.get(),
+                                .node = &node,
+                                .timestamp_ms = streams::punctuation_timestamp_ms(node, clock, now_ms)});
+        check_finished(callback(make_int(now_ms)));
+      });
+}
+
+void hold_processor_records(const context_token& token, std::optional<std::int64_t> earliest_ms) {
+  streams::as_operator_context(node_of(token)).hold_records(earliest_ms);
+}
+
+void call_at_stop(const context_token& token, const object& release) {
+  streams::context& node = node_of(token);
+  streams::as_operator_context(node).on_stop([token, &node, release] {
+    const call_scope scope({.token = token.id.get(), .node = &node, .timestamp_ms = node.wall_clock_ms()});
+    release();
+  });
 }
 
 void cancel_punctuation(const context_token& token, const std::weak_ptr<streams::punctuation>& punctuation) {
@@ -207,6 +223,8 @@ void bind_processors(module_functions& to) {
   to.add<forward_record>("forward");
   to.add<run_for_stored>("run_for_stored");
   to.add<schedule_punctuation>("schedule");
+  to.add<hold_processor_records>("hold_records");
+  to.add<call_at_stop>("on_stop");
   to.add<cancel_punctuation>("cancel");
   to.add<context_position>("position");
   to.add<request_commit>("request_commit");

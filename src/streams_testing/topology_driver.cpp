@@ -9,6 +9,7 @@
 
 #include "streams/runtime/task.hpp"
 #include "streams/state/big_endian.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams_testing {
 namespace {
@@ -100,8 +101,12 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     const streams::topology_parts& parts = flow_->parts();
     idle_ms_ += by.count();
     if (!parts.wall_clock_delay_ms || idle_ms_ < parts.watermark_idle_ms) return;
+    if (std::ranges::any_of(tasks_, [](const auto& each) { return each->held_from_ms().has_value(); })) return;
     for (const auto& each : tasks_) {
-      each->announce_watermark(wall_clock_ms_ - *parts.wall_clock_delay_ms);
+      const streams::subtopology& nodes = groups_.at(static_cast<std::size_t>(each->id().subtopology));
+      const std::int64_t closed_ms = wall_clock_ms_ - streams::wall_clock_lag_ms(parts, nodes);
+      while (each->announce_watermark(closed_ms)) {
+      }
       finish_round(*each);
       process_waiting();
     }

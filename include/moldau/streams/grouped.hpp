@@ -93,13 +93,25 @@ template <typename V, typename F>
   };
 }
 
+/// No count gets this high, but eight bytes of text or a float read as such a number.
+inline constexpr std::int64_t plausible_count_max = std::int64_t{1} << 56;
+
+[[nodiscard]] inline std::int64_t checked_count(std::int64_t count) {
+  if (count < plausible_count_max && count > -plausible_count_max) return count;
+  throw record_refused("the store holds a value that is no count: give it a new name, or reset the application");
+}
+
+inline void add_to_count(any_value& sum, std::int64_t more) {
+  std::int64_t& count = static_cast<value_of<std::int64_t>&>(sum).value();
+  count = checked_count(count) + more;
+}
+
 [[nodiscard]] inline aggregation counting(serde_ptr key) {
-  return {
-      .key = std::move(key),
-      .value = make_serde<std::int64_t>(),
-      .begin = begin_with(std::int64_t{0}),
-      .add = [](any_value& sum, const untyped_record&) { ++static_cast<value_of<std::int64_t>&>(sum).value(); },
-      .subtract = [](any_value& sum, const untyped_record&) { --static_cast<value_of<std::int64_t>&>(sum).value(); }};
+  return {.key = std::move(key),
+          .value = make_serde<std::int64_t>(),
+          .begin = begin_with(std::int64_t{0}),
+          .add = [](any_value& sum, const untyped_record&) { add_to_count(sum, 1); },
+          .subtract = [](any_value& sum, const untyped_record&) { add_to_count(sum, -1); }};
 }
 
 /// Adds the node of `table::group_by`. The position has no serdes for the new keys and values yet.

@@ -191,8 +191,8 @@ class MOLDAU_API typed_processor : public processor {
   /// Calls `what(now_ms)` again and again, between two records.
   std::shared_ptr<punctuation> every(std::chrono::milliseconds time, time_kind clock,
                                      std::function<void(std::int64_t now_ms)> what) {
-    return here().schedule(time, clock, [this, what = std::move(what)](std::int64_t now_ms) {
-      now_ms_ = now_ms;
+    return here().schedule(time, clock, [this, clock, what = std::move(what)](std::int64_t now_ms) {
+      now_ms_ = punctuation_timestamp_ms(here(), clock, now_ms);
       what(now_ms);
     });
   }

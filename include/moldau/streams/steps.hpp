@@ -110,6 +110,9 @@ struct table_position {
 [[nodiscard]] MOLDAU_API flow_position add_step(const flow_position& from, std::string_view prefix, std::string name,
                                                 processor_supplier make,
                                                 std::vector<std::string> stores = std::vector<std::string>());
+/// The default timestamp of a record that a node forwards in a punctuation: `now_ms`. But the wall clock must not close
+/// windows of event time, so before those it is the stream's time.
+[[nodiscard]] MOLDAU_API std::int64_t punctuation_timestamp_ms(context& node, time_kind clock, std::int64_t now_ms);
 /// The stream with these serdes. A key serde of another type counts as a change of the key, whose bytes choose the
 /// partition.
 [[nodiscard]] MOLDAU_API flow_position name_serdes(const flow_position& from, serde_ptr key, serde_ptr value);

@@ -90,7 +90,7 @@ using any_windows = std::variant<time_windows, sliding_windows, session_windows,
 /// An aggregation in windows, by functions whose types only they know.
 struct windowed_aggregation {
   aggregation how;
-  /// Of the results' keys.
+  /// Of the results' keys, whose type is `windowed<K>` or `session<K>`.
   serde_ptr result_key;
   std::function<std::unique_ptr<any_value>()> make_key_room;
   /// Puts a record's key and a window into such a room.

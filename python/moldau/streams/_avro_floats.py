@@ -7,10 +7,10 @@ import struct
 from decimal import Decimal
 from typing import Any
 
-from ._dataclasses import Convert, converter_of
+from ._dataclasses import Convert, Converters, converter_of
 
 _FLOAT32 = struct.Struct("<f")
-_FLOAT64 = converter_of(float)
+_FLOAT64 = converter_of(float, Converters())
 
 
 def _to_float32(value: Any) -> Any:

@@ -1,7 +1,7 @@
 """The processors behind `Stream.map_batches` and `Stream.map_async`.
 
 Waiting records are kept in a store, which is committed with their offsets. So both steps keep the application's
-guarantee, and a commit never waits for a batch.
+guarantee, and a commit never waits for a batch. Closing the application finishes the batches.
 """
 
 from __future__ import annotations
@@ -69,6 +69,7 @@ class Batcher(Processor):
         self._waiting: list[_Waiting] = []
         self._keys: set[bytes | None] = set()
         self._due_ms = 0
+        self._earliest_ms = 0
 
     def init(self) -> None:
         self._store = self.context.store(self._store_name)
@@ -77,6 +78,7 @@ class Batcher(Processor):
                                [(name, _to_bytes(text)) for name, text in headers]))
         interval = timedelta(milliseconds=max(1, to_ms(self._rule.wait) // _CHECKS_PER_WAIT))
         self.context.every(interval, self._run_if_due, clock="wall_clock")
+        _native.on_stop(self.context._handle, self._run)
 
     def process(self, record: Record) -> None:
         key, value = self._formats.key.encode(record.key), self._formats.value.encode(record.value)
@@ -92,6 +94,9 @@ class Batcher(Processor):
     def _add(self, waiting: _Waiting) -> None:
         if not self._waiting:
             self._due_ms = self.context.wall_clock_ms + to_ms(self._rule.wait)
+        if not self._waiting or waiting.timestamp_ms < self._earliest_ms:
+            self._earliest_ms = waiting.timestamp_ms
+            _native.hold_records(self.context._handle, self._earliest_ms)
         self._waiting.append(waiting)
         self._keys.add(waiting.key)
 
@@ -109,6 +114,7 @@ class Batcher(Processor):
                 self._store.erase(each.number)
                 _native.run_for_stored(self.context._handle, self._store_name, each.key, each.value, each.timestamp_ms,
                                        each.headers, functools.partial(self._forward, each, result))
+        _native.hold_records(self.context._handle, None)
 
     def _results_of(self, batch: list[_Waiting]) -> list[Any]:
         results: list[Any] = [None] * len(batch)

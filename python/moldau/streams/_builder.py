@@ -8,12 +8,14 @@ from typing import Any, Literal, overload
 
 from .. import _native
 from ._graph import Formats, Function, Graph
-from ._options import Store, to_ms
+from ._options import Store, as_store, to_ms
 from ._serdes import JSON, TEXT, SerdeLike, as_serde
-from ._stream import K, Stream, V
+from ._stream import Stream
 from ._table import GlobalTable, Table
+from ._types import K, V
 
 OffsetReset = Literal["earliest", "latest", "none", None]
+DeletionTime = Literal["partition", "record", None]
 
 
 class Builder:
@@ -54,6 +56,19 @@ class Builder:
         source = self._source(names, "", formats, timestamp_of, offset_reset, nulls)
         return Stream(self._graph, _native.read_stream(self._graph.native, source, name), formats, nulls)
 
+    @overload
+    def stream_matching(self, pattern: str, *, key: type[K], value: type[V], nulls: Literal[False] = False,
+                        timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+                        name: str = "") -> Stream[K, V]: ...
+    @overload
+    def stream_matching(self, pattern: str, *, key: SerdeLike = None, value: type[V], nulls: Literal[False] = False,
+                        timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+                        name: str = "") -> Stream[Any, V]: ...
+    @overload
+    def stream_matching(self, pattern: str, *, key: SerdeLike = None, value: SerdeLike = None, nulls: bool = False,
+                        timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+                        name: str = "") -> Stream: ...
+
     def stream_matching(self, pattern: str, *, key: SerdeLike = None, value: SerdeLike = None, nulls: bool = False,
                         timestamp_of: Function | None = None, offset_reset: OffsetReset = None, name: str = "") -> Stream:
         """Reads every topic whose whole name matches a regular expression (Java's), also topics created later."""
@@ -61,13 +76,47 @@ class Builder:
         source = self._source([], pattern, formats, timestamp_of, offset_reset, nulls)
         return Stream(self._graph, _native.read_stream(self._graph.native, source, name), formats, nulls)
 
+    @overload
+    def table(self, topic: str, store: Store | str = "", *, key: type[K], value: type[V],
+              timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+              deletion_time: DeletionTime = None) -> Table[K, V]: ...
+    @overload
+    def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: type[V],
+              timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+              deletion_time: DeletionTime = None) -> Table[Any, V]: ...
+    @overload
     def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: SerdeLike = None,
-              timestamp_of: Function | None = None, offset_reset: OffsetReset = None) -> Table:
-        """Reads a topic as a table: each record replaces its key's row, and a null value deletes it."""
+              timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+              deletion_time: DeletionTime = None) -> Table: ...
+
+    def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: SerdeLike = None,
+              timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
+              deletion_time: DeletionTime = None) -> Table:
+        """Reads a topic as a table: each record replaces its key's row, and a null value deletes it.
+
+        `timestamp_of` can't read a deletion's time. It gets the highest time of its "partition", by default, or the
+        timestamp of its "record".
+        """
+        if deletion_time not in ("partition", "record", None):
+            raise ValueError(f"deletion_time is 'partition' or 'record', not {deletion_time!r}")
+        if deletion_time == "partition" and timestamp_of is None:
+            raise ValueError("deletion_time='partition' needs timestamp_of")
+        if deletion_time is None and timestamp_of is not None and as_store(store).history is not None:
+            _native.warn(self._graph.native, f"a deletion in {topic} takes effect at the time of its partition's latest "
+                         "row: confirm that with deletion_time='partition', or use its own timestamp with 'record'")
         formats = self._formats(key, value)
-        source = self._source([topic], "", formats, timestamp_of, offset_reset)
+        source = self._source([topic], "", formats, timestamp_of, offset_reset, deletion_time=deletion_time)
         rows = _native.read_table(self._graph.native, source, False, self._graph.store(store, formats))
         return Table(self._graph, rows, formats)
+
+    @overload
+    def global_table(self, topic: str, store: Store | str = "", *, key: type[K], value: type[V]) -> GlobalTable[K, V]: ...
+    @overload
+    def global_table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None,
+                     value: type[V]) -> GlobalTable[Any, V]: ...
+    @overload
+    def global_table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None,
+                     value: SerdeLike = None) -> GlobalTable: ...
 
     def global_table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None,
                      value: SerdeLike = None) -> GlobalTable:
@@ -80,10 +129,11 @@ class Builder:
     def add_store(self, store: Store | str, *, key: SerdeLike = None, value: SerdeLike = None) -> None:
         """Adds a key-value store for processors. With a `history` it is versioned."""
         formats = self._formats(key, value)
+        formats = Formats(formats.key, formats.value._lossless())
         options = self._graph.store(store, formats)
         if not options.name or options.retention is not None:
             raise ValueError("a processor's store needs a name, and has no retention")
-        _native.add_store(self._graph.native, options, formats.value._codec)
+        _native.add_store(self._graph.native, options, self._graph.keys(formats.key)._codec, formats.value._codec)
 
     def use_watermarks(self, idle: timedelta = timedelta(seconds=10)) -> None:
         """Behind a repartition topic, a window closes only once every task that writes the topic has passed it.
@@ -117,7 +167,7 @@ class Builder:
         return Formats(as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value))
 
     def _source(self, topics: list[str], pattern: str, formats: Formats, timestamp_of: Function | None,
-                offset_reset: OffsetReset, nulls: bool = False) -> _native.Source:
+                offset_reset: OffsetReset, nulls: bool = False, deletion_time: DeletionTime = None) -> _native.Source:
         if offset_reset not in ("earliest", "latest", "none", None):
             raise ValueError(f"offset_reset is 'earliest', 'latest' or 'none', not {offset_reset!r}")
         # The engine reads a topic once, with the settings that came first.
@@ -129,4 +179,5 @@ class Builder:
             self._graph.patterns[pattern] = formats
         time_of = None if timestamp_of is None else self._graph.function(timestamp_of, nulls=nulls)
         keys = self._graph.keys(formats.key)
-        return _native.source(topics, pattern, keys._codec, formats.value._codec, time_of, offset_reset)
+        return _native.source(topics, pattern, keys._codec, formats.value._codec, time_of, offset_reset,
+                              deletion_time == "record")

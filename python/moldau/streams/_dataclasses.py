@@ -6,7 +6,6 @@ import copy
 import dataclasses
 import enum
 import functools
-import json
 import math
 import types
 import typing
@@ -16,6 +15,8 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+from ._forms import is_model, is_named_tuple, refuse_loss
+from ._models import output_form, read_model, read_stored_model, stored_form
 from ._numbers import exact, from_numpy
 
 Convert = Callable[[Any], Any]
@@ -87,11 +88,38 @@ _SIMPLE: dict[object, Converter] = {
 }
 
 
+def _read_stored_float(value: Any) -> float:
+    number = _read_float(value)
+    if value not in (number, exact(number)):
+        raise refuse_loss(float, f"digits of {value}")
+    return number
+
+
+class Converters(dict[object, Converter]):
+    """The converters that are known so far, for one use.
+
+    `is_lossless`: reading refuses members and digits that it would drop. `is_output`: written values needn't come back.
+    """
+
+    def __init__(self, *, is_json: bool = True, is_lossless: bool = False, is_output: bool = False) -> None:
+        super().__init__(_SIMPLE)
+        self.is_json = is_json
+        self.is_lossless = is_lossless
+        self.is_output = is_output
+        if is_lossless:
+            self[float] = Converter(_read_stored_float, _write_float)
+
+
+def _check_members(kind: type, plain: dict[str, Any], members: dict[str, Converter]) -> None:
+    if not plain.keys() <= members.keys():
+        raise refuse_loss(kind, f"its member {min(plain.keys() - members.keys())}")
+
+
 def _both(make: Callable[[Convert], Convert], inner: Converter) -> Converter:
     return Converter(make(inner.read), make(inner.write))
 
 
-def _of_dataclass(kind: type, known: dict[object, Converter]) -> Converter:
+def _of_dataclass(kind: type, known: Converters) -> Converter:
     members: dict[str, Converter] = {}
     late = [each.name for each in dataclasses.fields(kind) if not each.init]
     has_post_init = hasattr(kind, "__post_init__")
@@ -99,6 +127,8 @@ def _of_dataclass(kind: type, known: dict[object, Converter]) -> Converter:
 
     def read(plain: Any) -> Any:
         _expect(plain, dict)
+        if known.is_lossless:
+            _check_members(kind, plain, members)
         values = {name: convert(name, member.read, plain[name]) for name, member in members.items() if name in plain}
         later = {name: values.pop(name) for name in late if name in values}
         made = kind(**values)
@@ -130,15 +160,6 @@ def _of_dataclass(kind: type, known: dict[object, Converter]) -> Converter:
     return known[kind]
 
 
-def is_model(kind: Any) -> bool:
-    """Of pydantic 2, which this package doesn't import."""
-    return isinstance(kind, type) and hasattr(kind, "model_validate") and hasattr(kind, "model_fields")
-
-
-def _is_named_tuple(kind: Any) -> bool:
-    return isinstance(kind, type) and issubclass(kind, tuple) and hasattr(kind, "_fields")
-
-
 def _is_typed_dict(kind: Any) -> bool:
     """Also of typing_extensions, which `typing.is_typeddict` doesn't know."""
     return isinstance(kind, type) and issubclass(kind, dict) and hasattr(kind, "__required_keys__")
@@ -150,7 +171,7 @@ def _member_names(kind: Any) -> set[str] | None:
         return {each.name for each in dataclasses.fields(kind)}
     if is_model(kind):
         return {each.alias or name for name, each in kind.model_fields.items()}
-    if _is_named_tuple(kind):
+    if is_named_tuple(kind):
         return set(kind._fields)
     return set(kind.__annotations__) if _is_typed_dict(kind) else None
 
@@ -170,33 +191,26 @@ def _convert_member(kind: type, name: str, function: Convert, value: Any) -> Any
         raise TypeError(f"{kind.__name__}.{name}: {error}") from None
 
 
-def _of_model(kind: Any) -> Converter:
-    def read(plain: Any) -> Any:
-        try:
-            return kind.model_validate(plain)
-        except ValueError:
-            # A strict model takes dates and floats only from JSON's text.
-            return kind.model_validate_json(json.dumps(plain, default=float))
+def _of_model(kind: Any, known: Converters) -> Converter:
+    read_json = read_stored_model if known.is_lossless else read_model
+    read = functools.partial(read_json, kind) if known.is_json else kind.model_validate
 
     def write(value: Any) -> Any:
         if type(value) is not kind:
             raise TypeError(f"expected {kind.__name__}, not {value!r:.80}")
-        plain = value.model_dump(mode="json", by_alias=True, round_trip=True)
-        before, after = dict(value), dict(read(plain))
-        if changed := [name for name in before if [after.get(name)] != [before[name]]]:
-            raise TypeError(f"{kind.__name__}.{changed[0]} wouldn't come back from JSON unchanged: it is excluded or "
-                            "secret, or a validator changes it at every read")
-        return plain
+        return output_form(value) if known.is_output else stored_form(value, read)
 
     return Converter(read, write)
 
 
-def _of_named_tuple(kind: Any, known: dict[object, Converter]) -> Converter:
+def _of_named_tuple(kind: Any, known: Converters) -> Converter:
     members: dict[str, Converter] = {}
 
     def read(plain: Any) -> Any:
         # Plain JSON writes a tuple as a list.
         given = dict(zip(members, plain, strict=True)) if isinstance(plain, list) else _expect(plain, dict)
+        if known.is_lossless:
+            _check_members(kind, given, members)
         return kind(**{name: _convert_member(kind, name, member.read, given[name])
                        for name, member in members.items() if name in given})
 
@@ -210,7 +224,7 @@ def _of_named_tuple(kind: Any, known: dict[object, Converter]) -> Converter:
     return known[kind]
 
 
-def _of_typed_dict(kind: Any, known: dict[object, Converter]) -> Converter:
+def _of_typed_dict(kind: Any, known: Converters) -> Converter:
     """Members that the type doesn't name stay, as plain JSON."""
     members: dict[str, Converter] = {}
     # `__required_keys__` overlooks these two in annotations that are strings.
@@ -249,7 +263,7 @@ def _of_scalars(kinds: list[type]) -> Converter:
     return Converter(read, write)
 
 
-def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]]) -> Converter:
+def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]], is_output: bool) -> Converter:
     """JSON doesn't name the type. So of the records that accept an object, the one with the most of its members wins."""
     def first_accepting(functions: list[Convert], value: Any) -> Any:
         reasons = []
@@ -267,6 +281,8 @@ def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]]) 
 
     def write(value: Any) -> Any:
         plain = first_accepting([converter.write for _, converter in alternatives], value)
+        if is_output and is_model(type(value)):
+            return plain
         if isinstance(plain, (dict, list)) and type(again := read(plain)) is not type(value):
             raise TypeError(f"a {type(value).__name__} would come back as a {type(again).__name__}: give each type of the "
                             "union a Literal member that tells it apart")
@@ -275,7 +291,7 @@ def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]]) 
     return Converter(read, write)
 
 
-def _of_union(kind: Any, known: dict[object, Converter]) -> Converter:
+def _of_union(kind: Any, known: Converters) -> Converter:
     kinds = [each for each in typing.get_args(kind) if each is not type(None)]
     scalars = [each for each in kinds if each in (str, int, float, bool)]
     others = [each for each in kinds if each not in scalars]
@@ -285,7 +301,8 @@ def _of_union(kind: Any, known: dict[object, Converter]) -> Converter:
         present = _of_scalars(scalars)
     elif all(is_record_type(each) or (typing.get_origin(each) or each) in (list, dict) for each in others):
         alternatives = [(_member_names(each) or set(), converter_of(each, known)) for each in others]
-        present = _of_alternatives(kind, alternatives + ([(set(), _of_scalars(scalars))] if scalars else []))
+        present = _of_alternatives(kind, alternatives + ([(set(), _of_scalars(scalars))] if scalars else []),
+                                   known.is_output)
     else:
         raise _unsupported(kind)
     if type(None) not in typing.get_args(kind):
@@ -299,26 +316,33 @@ def _of_tuple(items: list[Converter]) -> Converter:
         lambda value: [item.write(each) for item, each in zip(items, _expect(value, tuple), strict=True)])
 
 
+def _of_integer_map(item: Converter) -> Converter:
+    return Converter(
+        lambda plain: {int(name): item.read(each) for name, each in _expect(plain, dict).items()},
+        lambda items: {f"{_expect(key, int):d}": item.write(each) for key, each in _expect(items, dict).items()})
+
+
 def _unsupported(kind: Any) -> TypeError:
     return TypeError(f"{kind!r} has no plain form that reads back unchanged: use another type, or a Custom serde")
 
 
-def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Converter:
+def converter_of(kind: Any, known: Converters) -> Converter:
     """Raises TypeError for a type whose values wouldn't come back unchanged."""
-    known = dict(_SIMPLE) if known is None else known
-    if kind in known:
+    if typing.get_origin(kind) is None and kind in known:
         return known[kind]
     if isinstance(kind, type) and dataclasses.is_dataclass(kind):
         return _of_dataclass(kind, known)
     if is_model(kind):
-        return _of_model(kind)
-    if _is_named_tuple(kind):
+        return _of_model(kind, known)
+    if is_named_tuple(kind):
         return _of_named_tuple(kind, known)
     if _is_typed_dict(kind):
         return _of_typed_dict(kind, known)
     if isinstance(kind, type) and issubclass(kind, enum.Enum):
         return Converter(kind, lambda member: _expect(member, kind).value)
     origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
+    if origin is typing.Annotated:
+        return converter_of(arguments[0], known)
     if hasattr(kind, "__supertype__"):
         return converter_of(kind.__supertype__, known)
     if origin is typing.Literal and all(type(each) in (str, int, bool, type(None)) for each in arguments):
@@ -331,6 +355,8 @@ def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Con
         item = converter_of(arguments[1] if arguments else Any, known)
         return _both(lambda function: lambda items: {name: function(each) for name, each in _expect(items, dict).items()},
                      item)
+    if origin is dict and arguments[:1] == (int,):
+        return _of_integer_map(converter_of(arguments[1], known))
     if origin in (list, set, frozenset) or (origin is tuple and arguments[1:] == (...,)):
         item = converter_of(arguments[0] if arguments else Any, known)
         return Converter(lambda items: origin(map(item.read, _expect(items, list))),
@@ -338,12 +364,37 @@ def converter_of(kind: Any, known: dict[object, Converter] | None = None) -> Con
     raise _unsupported(kind)
 
 
+def tuple_restorer(kind: Any) -> Convert:
+    """Makes a NamedTuple of the list that plain JSON gives for it. Other values stay as they are."""
+    hints = typing.get_type_hints(kind)
+    members = [tuple_restorer(hint) if is_named_tuple(hint := hints.get(name)) and hint is not kind else _unchanged
+               for name in kind._fields]
+
+    def restore(plain: Any) -> Any:
+        if not isinstance(plain, list) or len(plain) != len(members):
+            return plain
+        return kind(*(member(each) for member, each in zip(members, plain)))
+
+    return restore
+
+
+def member_paths(kind: Any, outer: tuple[Any, ...] = ()) -> list[str]:
+    """The members of a record type, with those of the records among them."""
+    names = _member_names(kind) if kind not in outer else None
+    if names is None:
+        return []
+    hints = ({each.alias or name: each.annotation for name, each in kind.model_fields.items()} if is_model(kind)
+             else typing.get_type_hints(kind))
+    nested = [f"{name}.{inner}" for name in names for inner in member_paths(hints.get(name), (*outer, kind))]
+    return sorted([*names, *nested])
+
+
 def plain_form(value: Any) -> Any:
     """For a value that leaves the application, and so needn't come back with its type."""
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
     if is_model(type(value)):
-        return value.model_dump(mode="json", by_alias=True)
+        return output_form(value)
     if (number := from_numpy(value)) is not value:
         return number
     if isinstance(value, enum.Enum):

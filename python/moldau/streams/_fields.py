@@ -15,7 +15,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Any, NoReturn, cast
 
-from ._numbers import exact, from_numpy
+from ._numbers import JsonNumber, exact, from_numpy
 from ._serdes import JSON, JSON_FLOATS
 
 _REQUIRED = object()
@@ -199,6 +199,7 @@ def fold(operation: Operation, of: Field | Callable[[Any], Any] | str | None = N
     read = field() if of is None else field(of) if isinstance(of, str) else of
 
     def add(aggregate: Any, value: Any) -> Any:
-        return _FOLDS[operation](aggregate, _number(read(value)))
+        result = _FOLDS[operation](aggregate, _number(read(value)))
+        return JsonNumber(result) if isinstance(result, Decimal) else result
 
     return NativeStep(operation, read._path, add) if isinstance(read, Field) else add

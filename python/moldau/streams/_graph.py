@@ -10,7 +10,7 @@ from .. import _native
 from ._fields import NativeStep, Operation
 from ._keys import KeySerde
 from ._options import Store, as_store
-from ._serdes import Serde
+from ._serdes import Serde, WindowedKeys
 
 Function = Callable[..., Any]
 INNER, LEFT, OUTER = range(3)
@@ -78,11 +78,24 @@ class Graph:
     def store(self, given: Store | str, formats: Formats) -> Store:
         """Remembers a named store's formats, for processors, queries and tests."""
         store = as_store(given)
+        self.warn_of_keys(formats.key)
         if store.name:
             self.stores[store.name] = Formats(self.keys(formats.key), formats.value)
             if store.history is not None:
                 self.versioned_stores.add(store.name)
         return store
+
+    def warn_of_keys(self, serde: Serde) -> None:
+        """For a step that keeps rows by keys of this serde."""
+        while isinstance(serde, (WindowedKeys, KeySerde)):
+            serde = serde.inner if isinstance(serde, WindowedKeys) else serde.serde
+        if serde._key_warning:
+            _native.warn(self.native, serde._key_warning)
+
+    def state_serde(self, serde: Serde) -> Serde:
+        """For a store of a step's results. Rows that are copied from a topic may well have further members."""
+        sources = (*self.inputs.values(), *self.patterns.values())
+        return serde if any(serde is each.value for each in sources) else serde._lossless()
 
     def formats_of_store(self, name: str) -> Formats:
         if name not in self.stores:

@@ -5,16 +5,19 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Union
+from typing import Any, Generic, Union, overload
 
 from .. import _native
 from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, fold
 from ._graph import Formats, Function, Graph
 from ._options import Store, Windows
+from ._records import Windowed
 from ._serdes import INT64, JSON, JSON_FLOATS, Serde, SerdeLike, WindowedKeys, aggregate_serde, reads_floats
+from ._support import Delete
 from ._table import Table
+from ._types import K, R, Untyped, V, W
 
-Number = Union[str, Callable[[Any], Any], None]
+Number = Union[str, Callable[[V], Any], None]
 """The name of a field, a `field`, a function of the value, or None for the value itself."""
 
 # As `built_in_aggregate` in src/streams/topology/value_kinds.hpp.
@@ -68,7 +71,7 @@ class _Windowing:
         return None if merge is None else graph.function(merge, 2, may_take_key=False)
 
 
-class GroupedStream:
+class GroupedStream(Generic[K, V]):
     """The records of a stream, gathered by key and perhaps by window: Kafka's KGroupedStream and its windowed kinds.
 
     Records with a null key are dropped. The results of windows have `Windowed` keys.
@@ -82,42 +85,56 @@ class GroupedStream:
         self._nulls = nulls
         self._windowing = windowing
 
-    def windowed(self, windows: Windows) -> GroupedStream:
+    def windowed(self, windows: Windows) -> GroupedStream[Windowed[K], V]:
         """Gathers the records of each window. Records that come after a window's grace period are dropped."""
         return GroupedStream(self._graph, self._at, self._formats, self._nulls, self._windowing.begin(self._graph, windows))
 
-    def emit_on_close(self) -> GroupedStream:
+    def emit_on_close(self) -> GroupedStream[K, V]:
         """The aggregate that follows sends one final result for each window, once the stream's time has closed it."""
         if self._windowing.windows is None or self._windowing.windows.kind == "unlimited":
             raise TypeError("emit_on_close needs windows that close")
         return GroupedStream(self._graph, self._at, self._formats, self._nulls,
                              dataclasses.replace(self._windowing, emits_on_close=True))
 
-    def count(self, store: Store | str = "") -> Table:
+    def count(self, store: Store | str = "") -> Table[K, int]:
         """The number of records of each key, as INT64."""
         return _remembered_as("count", self._table("KSTREAM-AGGREGATE", _native.counting(INT64._codec), INT64, store))
 
-    def sum(self, of: Number = None, store: Store | str = "") -> Table:
+    def sum(self, of: Number[V] = None, store: Store | str = "") -> Table[K, Any]:
         """The exact sum of a field, or of the values themselves, as JSON."""
         return self._fold_numbers(Operation.ADD, of, store)
 
-    def min(self, of: Number = None, store: Store | str = "") -> Table:
+    def min(self, of: Number[V] = None, store: Store | str = "") -> Table[K, Any]:
         """The least number of a field, as JSON."""
         return self._fold_numbers(Operation.MINIMUM, of, store)
 
-    def max(self, of: Number = None, store: Store | str = "") -> Table:
+    def max(self, of: Number[V] = None, store: Store | str = "") -> Table[K, Any]:
         """The greatest number of a field, as JSON."""
         return self._fold_numbers(Operation.MAXIMUM, of, store)
 
-    def mean(self, of: Number = None, store: Store | str = "") -> Table:
+    def mean(self, of: Number[V] = None, store: Store | str = "") -> Table[K, float]:
         """The mean of a field, as a float. The store holds the exact `[sum, count]`."""
         return self._fold(Operation.ADD_TO_MEAN, of, MERGE_MEANS, store).map_values(FINISH_MEAN, value=JSON_FLOATS)
 
-    def reduce(self, join: Function, store: Store | str = "") -> Table:
+    def reduce(self, join: Callable[[V, V], V | Delete], store: Store | str = "") -> Table[K, V]:
         """Makes one value of all: `join(so_far, value)` returns the next."""
         function = self._graph.function(join, 2, nulls=self._nulls, may_take_key=False)
-        how = _native.aggregating(self._formats.value._codec, None, True, function, None, function)
-        return self._table("KSTREAM-REDUCE", how, self._formats.value, store)
+        serde = self._graph.state_serde(self._formats.value)
+        how = _native.aggregating(serde._codec, None, True, function, None, function)
+        return self._table("KSTREAM-REDUCE", how, serde, store)
+
+    @overload
+    def aggregate(self, first: Untyped, add: Callable[[Any, V], object], store: Store | str = "", *,
+                  merge: Function | None = None, value: SerdeLike = None) -> Table[K, Any]: ...
+    @overload
+    def aggregate(self, first: Untyped, add: Callable[[Any, Any, V], object], store: Store | str = "", *,
+                  merge: Function | None = None, value: SerdeLike = None) -> Table[K, Any]: ...
+    @overload
+    def aggregate(self, first: R, add: Callable[[R, V], R | Delete], store: Store | str = "", *,
+                  merge: Function | None = None, value: SerdeLike = None) -> Table[K, R]: ...
+    @overload
+    def aggregate(self, first: R, add: Callable[[R, Any, V], R | Delete], store: Store | str = "", *,
+                  merge: Function | None = None, value: SerdeLike = None) -> Table[K, R]: ...
 
     def aggregate(self, first: object, add: Function, store: Store | str = "", *, merge: Function | None = None,
                   value: SerdeLike = None) -> Table:
@@ -131,14 +148,19 @@ class GroupedStream:
                                   None, self._windowing.merger(self._graph, merge))
         return self._table("KSTREAM-AGGREGATE", how, serde, store)
 
+    @overload
+    def cogroup(self, add: Callable[[Any, V], object]) -> CogroupedStream[K]: ...
+    @overload
+    def cogroup(self, add: Callable[[Any, Any, V], object]) -> CogroupedStream[K]: ...
+
     def cogroup(self, add: Function) -> CogroupedStream:
         """Begins an aggregate that further streams add to. `add` is as for `aggregate`."""
         return CogroupedStream(self._graph, self._formats.key, ()).cogroup(self, add)
 
-    def _fold_numbers(self, operation: Operation, of: Number, store: Store | str) -> Table:
+    def _fold_numbers(self, operation: Operation, of: Number[V], store: Store | str) -> Table:
         return _with_numbers_like(self._formats.value, self._fold(operation, of, fold(operation), store))
 
-    def _fold(self, operation: Operation, of: Number, merge: Function, store: Store | str) -> Table:
+    def _fold(self, operation: Operation, of: Number[V], merge: Function, store: Store | str) -> Table:
         how = _native.aggregating(JSON._codec, None, False, self._graph.function(fold(operation, of), 2), None,
                                   self._graph.function(merge, 2))
         return _remembered_as(operation, self._table("KSTREAM-AGGREGATE", how, JSON, store))
@@ -150,7 +172,7 @@ class GroupedStream:
         return Table(self._graph, rows, formats)
 
 
-class CogroupedStream:
+class CogroupedStream(Generic[K]):
     """Several streams that add to one aggregate for each key: Kafka's CogroupedKStream."""
 
     def __init__(self, graph: Graph, key: Serde, inputs: tuple[tuple[_native.Position, _native.Function], ...],
@@ -160,6 +182,11 @@ class CogroupedStream:
         self._inputs = inputs
         self._windowing = windowing
 
+    @overload
+    def cogroup(self, other: GroupedStream[Any, W], add: Callable[[Any, W], object]) -> CogroupedStream[K]: ...
+    @overload
+    def cogroup(self, other: GroupedStream[Any, W], add: Callable[[Any, Any, W], object]) -> CogroupedStream[K]: ...
+
     def cogroup(self, other: GroupedStream, add: Function) -> CogroupedStream:
         """Adds a stream, with the function for its records."""
         self._graph.check_same(other._graph)
@@ -168,16 +195,23 @@ class CogroupedStream:
         added = (other._at, self._graph.function(add, 2, nulls=other._nulls))
         return CogroupedStream(self._graph, self._key, (*self._inputs, added), self._windowing)
 
-    def windowed(self, windows: Windows) -> CogroupedStream:
+    def windowed(self, windows: Windows) -> CogroupedStream[Windowed[K]]:
         """An aggregate for each key and window. A window closes for all streams at once."""
         return CogroupedStream(self._graph, self._key, self._inputs, self._windowing.begin(self._graph, windows))
 
-    def with_time_per_input(self) -> CogroupedStream:
+    def with_time_per_input(self) -> CogroupedStream[K]:
         """A window closes for each stream by that stream's own time, as in Kafka Streams."""
         if self._windowing.windows is None:
             raise TypeError("with_time_per_input follows windowed")
         return CogroupedStream(self._graph, self._key, self._inputs,
                                dataclasses.replace(self._windowing, has_time_per_input=True))
+
+    @overload
+    def aggregate(self, first: Untyped, store: Store | str = "", *, merge: Function | None = None,
+                  value: SerdeLike = None) -> Table[K, Any]: ...
+    @overload
+    def aggregate(self, first: R, store: Store | str = "", *, merge: Function | None = None,
+                  value: SerdeLike = None) -> Table[K, R]: ...
 
     def aggregate(self, first: object, store: Store | str = "", *, merge: Function | None = None,
                   value: SerdeLike = None) -> Table:
@@ -190,28 +224,50 @@ class CogroupedStream:
         return Table(self._graph, rows, formats)
 
 
-class GroupedTable:
-    """The rows of a table, gathered by another key: Kafka's KGroupedTable. An update takes back the row before it."""
+class GroupedTable(Generic[K, V]):
+    """The rows of a table, gathered by another key: Kafka's KGroupedTable. An update takes back the row before it.
 
-    def __init__(self, graph: Graph, at: _native.Position, formats: Formats) -> None:
+    A key that has lost its last row keeps its aggregate, such as a count of 0. Filter those before you count the keys.
+    """
+
+    def __init__(self, graph: Graph, at: _native.Position, formats: Formats, has_empty_groups: bool = False) -> None:
+        self._has_empty_groups = has_empty_groups
         self._graph = graph
         self._at = at
         self._formats = formats
 
-    def count(self, store: Store | str = "") -> Table:
+    def count(self, store: Store | str = "") -> Table[K, int]:
         """The number of rows of each key, as INT64."""
+        if self._has_empty_groups:
+            _native.warn(self._graph.native, "a count of a regrouped table's aggregates includes the keys that have lost "
+                         "their last row: filter them out before group_by, such as with filter(lambda count: count > 0)")
         return _remembered_as("count", self._table("KTABLE-AGGREGATE", _native.counting(INT64._codec), INT64, store))
 
-    def sum(self, of: Number = None, store: Store | str = "") -> Table:
+    def sum(self, of: Number[V] = None, store: Store | str = "") -> Table[K, Any]:
         """The exact sum of a field of the rows, or of the rows themselves, as JSON."""
         exact = self.aggregate(None, fold(Operation.ADD, of), fold(Operation.SUBTRACT, of), store, value=JSON)
         return _with_numbers_like(self._formats.value, _remembered_as(Operation.ADD, exact))
 
-    def reduce(self, add: Function, subtract: Function, store: Store | str = "") -> Table:
+    def reduce(self, add: Callable[[V, V], V | Delete], subtract: Callable[[V, V], V | Delete],
+               store: Store | str = "") -> Table[K, V]:
         """Makes one value of all rows of a key: `add(so_far, row)` and `subtract(so_far, old_row)` return the next."""
-        how = _native.aggregating(self._formats.value._codec, None, True, self._graph.function(add, 2, may_take_key=False),
+        serde = self._graph.state_serde(self._formats.value)
+        how = _native.aggregating(serde._codec, None, True, self._graph.function(add, 2, may_take_key=False),
                                   self._graph.function(subtract, 2, may_take_key=False), None)
-        return self._table("KTABLE-REDUCE", how, self._formats.value, store)
+        return self._table("KTABLE-REDUCE", how, serde, store)
+
+    @overload
+    def aggregate(self, first: Untyped, add: Callable[[Any, V], object], subtract: Function, store: Store | str = "", *,
+                  value: SerdeLike = None) -> Table[K, Any]: ...
+    @overload
+    def aggregate(self, first: Untyped, add: Callable[[Any, Any, V], object], subtract: Function, store: Store | str = "",
+                  *, value: SerdeLike = None) -> Table[K, Any]: ...
+    @overload
+    def aggregate(self, first: R, add: Callable[[R, V], R | Delete], subtract: Function, store: Store | str = "", *,
+                  value: SerdeLike = None) -> Table[K, R]: ...
+    @overload
+    def aggregate(self, first: R, add: Callable[[R, Any, V], R | Delete], subtract: Function, store: Store | str = "", *,
+                  value: SerdeLike = None) -> Table[K, R]: ...
 
     def aggregate(self, first: object, add: Function, subtract: Function, store: Store | str = "", *,
                   value: SerdeLike = None) -> Table:
@@ -223,4 +279,5 @@ class GroupedTable:
 
     def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str) -> Table:
         formats = Formats(self._formats.key, value)
-        return Table(self._graph, _native.aggregate(self._at, kind, how, None, self._graph.store(store, formats)), formats)
+        rows = _native.aggregate(self._at, kind, how, None, self._graph.store(store, formats))
+        return Table(self._graph, rows, formats, has_empty_groups=True)

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import zlib
+from datetime import datetime, timezone
 from decimal import Decimal
 from typing import Any
 
 from .. import _native
+from ._dataclasses import Convert, Converters, converter_of, member_paths
+from ._forms import rebuild
 from ._numbers import exact, from_numpy
-from ._serdes import Json, Serde
+from ._serdes import JSON, Json, Serde
 
 # Beyond this, a whole number keeps its exponent: 1e999999999 has too many digits to write out.
 _WHOLE_DIGITS_MAX = 400
@@ -38,15 +42,38 @@ def canonical_key(key: Any) -> Any:
     return _canonical_number(number) if isinstance(number, Decimal) else key
 
 
+def _canonical_part(value: Any, plain: Any) -> Any:
+    if isinstance(plain, dict):
+        return dict(sorted(plain.items()))
+    if isinstance(plain, list):
+        return sorted(plain, key=lambda item: JSON.encode(item) or b"") if isinstance(value, (set, frozenset)) else plain
+    if isinstance(plain, str) and isinstance(value, datetime) and value.utcoffset() is not None:
+        return value.astimezone(timezone.utc).isoformat()
+    if isinstance(plain, str) and isinstance(value, Decimal):
+        return str(_canonical_number(value))
+    return canonical_key(plain)
+
+
+def _typed_key_writer(kind: Any) -> Convert:
+    """Also sorts sets, and writes an instant in UTC."""
+    write = converter_of(kind, Converters()).write
+    return lambda key: rebuild(key, write(key), _canonical_part)
+
+
 class KeySerde(Serde):
     """A serde as one topology uses it for keys. It writes what it has read again, instead of copying the bytes."""
 
     def __init__(self, topology: _native.Topology, serde: Serde) -> None:
         self.serde = serde
         is_plain_json = isinstance(serde, Json) and serde._of is None
-        canonical = canonical_key if is_plain_json else None
-        self._codec = _native.key_codec(topology, serde._codec, canonical)
-        self._output = _native.key_codec(topology, serde._output_codec(), canonical) if is_plain_json else self._codec
+        canonical, schema = canonical_key if is_plain_json else serde._write_key, serde._key_schema
+        if isinstance(serde, Json) and not is_plain_json:
+            canonical, schema = _typed_key_writer(serde._of), " ".join(member_paths(serde._of))
+        # Commits have room for 24 bits.
+        schema_hash = zlib.crc32(schema.encode()) % 0xFFFFFF + 1 if schema else 0
+        self._codec = self._output = _native.key_codec(topology, serde._codec, canonical, schema_hash)
+        if is_plain_json:
+            self._output = _native.key_codec(topology, serde._output_codec(), canonical, 0)
 
     def _output_codec(self) -> _native.Codec:
         return self._output

@@ -51,5 +51,6 @@ for _name in ("eq", "ne", "lt", "le", "gt", "ge"):
 for _name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "divmod", "pow"):
     for _method in (f"__{_name}__", f"__r{_name}__"):
         setattr(JsonNumber, _method, _arithmetic(getattr(Decimal, _method)))
-for _method in ("__neg__", "__pos__", "__abs__", "__round__", "quantize", "sqrt"):
+for _method in ("__neg__", "__pos__", "__abs__", "__round__", "quantize", "sqrt", "exp", "ln", "log10", "normalize",
+                "copy_abs", "copy_negate", "max", "min", "scaleb", "to_integral_value"):
     setattr(JsonNumber, _method, _arithmetic(getattr(Decimal, _method)))

@@ -104,7 +104,10 @@ class Context:
 
     def forward(self, key: object, value: object, *, timestamp_ms: int | None = None,
                 headers: Headers | None = None) -> None:
-        """Passes a record on. By default it has the current record's timestamp and headers."""
+        """Passes a record on. By default it has the current record's timestamp and headers.
+
+        A punctuation's record has the punctuation's time. But before windows of event time it has the stream's.
+        """
         if self._keeps_key:
             raise TypeError("a processor of process_values can't choose the key: call forward_value")
         _native.forward(self._handle, False, key, value, timestamp_ms, headers)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any, Generic, NamedTuple
+
+from ._types import K
 
 Headers = Sequence[tuple[str, "bytes | None"]]
 
@@ -29,9 +31,9 @@ class RecordDetails(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Windowed:
+class Windowed(Generic[K]):
     """A key in a window, in ms since 1970. The end lies inside of sliding windows and sessions, and outside of others."""
 
-    key: Any
+    key: K
     start_ms: int
     end_ms: int

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import dataclasses
 import enum
 import functools
@@ -13,7 +14,8 @@ from typing import Any, Union
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
-from ._dataclasses import Convert, converter_of, is_model, is_record_type, is_union, plain_form
+from ._dataclasses import Convert, Converters, converter_of, is_record_type, is_union, plain_form, tuple_restorer
+from ._forms import is_model, is_named_tuple
 from ._numbers import from_numpy
 
 
@@ -40,6 +42,12 @@ class Serde:
 
     # Whether it can read other bytes for a value than it writes. A serde that can't write has only bytes to copy.
     _has_several_encodings = False
+    # Of keys: changes with the type or schema by which they are written. Empty if there is none.
+    _key_schema = ""
+    # Of keys: replaces the function that writes them, and gives equal keys one form.
+    _write_key: Convert | None = None
+    # The reason why stores can't find equal keys of this serde, for a warning.
+    _key_warning = ""
 
     def __init__(self, kind: Kind, read: Convert | None = None, write: Convert | None = None) -> None:
         self._has_several_encodings = write is not None or kind in (Kind.JSON, Kind.JSON_FLOATS)
@@ -64,24 +72,47 @@ class Serde:
     def _writes_like(self, other: Serde) -> bool:
         return self is other
 
+    def _lossless(self) -> Serde:
+        """For rows that only the program writes: reading refuses the parts of a row that an earlier type has left."""
+        return self
+
 
 class Json(Serde):
     """JSON in UTF-8. Integers have any size, and other numbers are read as `Decimal`, or with `floats` as `float`.
 
     `of` is a dataclass, a pydantic model or another annotation, such as `set[str]`. Values are then checked and converted.
-    Members of an object that the dataclass lacks are ignored.
+    Members of an object that the dataclass lacks are ignored in topics. In the program's own state they are refused, as
+    are numbers that a `float` member would round, unless `allow_loss` is set.
     """
 
-    def __init__(self, of: Any = None, *, floats: bool = False) -> None:
+    def __init__(self, of: Any = None, *, floats: bool = False, allow_loss: bool = False) -> None:
         self._of = of
         self._kind = Kind.JSON_FLOATS if floats else Kind.JSON
-        super().__init__(self._kind, *(() if of is None else converter_of(of)))
+        self._for_state = self if of is None or allow_loss else None
+        super().__init__(self._kind, *(() if of is None else converter_of(of, Converters())))
 
     def _output_codec(self) -> _native.Codec:
-        return _native.codec(self._kind, None, None, plain_form) if self._of is None else self._codec
+        if self._of is None:
+            return _native.codec(self._kind, None, None, plain_form)
+        return _native.codec(self._kind, *converter_of(self._of, Converters(is_output=True)), _refuse_other_type)
+
+    def _lossless(self) -> Serde:
+        if self._for_state is None:
+            own = self._for_state = copy.copy(self)
+            own._for_state = own
+            Serde.__init__(own, self._kind, *converter_of(self._of, Converters(is_lossless=True)))
+        return self._for_state
 
     def _writes_like(self, other: Serde) -> bool:
         return isinstance(other, Json) and self._of == other._of
+
+
+class JsonTuples(Json):
+    """Plain JSON for the results of a function that returns a NamedTuple. It is written as a list, as any tuple is."""
+
+    def __init__(self, kind: type, floats: bool) -> None:
+        super().__init__(floats=floats)
+        Serde.__init__(self, self._kind, tuple_restorer(kind), lambda value: value)
 
 
 class Custom(Serde):
@@ -113,8 +144,11 @@ FLOAT64 = Serde(Kind.FLOAT64)
 JSON = Json()
 JSON_FLOATS = Json(floats=True)
 
-SerdeLike = Union[Serde, type, types.UnionType, None]
-"""A dataclass, pydantic model, NamedTuple, TypedDict or union stands for `Json(that_type)`, and None for the default."""
+SerdeLike = Union[Serde, type, types.UnionType, types.GenericAlias, None]
+"""A dataclass, pydantic model, NamedTuple, TypedDict, union or type such as `list[Order]` stands for `Json(that_type)`.
+
+None stands for the default.
+"""
 
 
 @functools.cache
@@ -127,23 +161,36 @@ def as_serde(given: SerdeLike, default: Serde) -> Serde:
         return default
     if isinstance(given, Serde):
         return given
-    if is_record_type(given) or is_union(given):
+    if is_record_type(given) or is_union(given) or isinstance(given, types.GenericAlias):
         return _json_of(given)
     raise TypeError(f"a serde is a dataclass or a similar class, a union, or a Serde, such as TEXT or JSON, not {given!r}")
 
 
 def _implies_serde(kind: object, default: Serde) -> bool:
-    """Plain JSON can write a NamedTuple or a TypedDict, and a default of another format may be able to write a model."""
+    """A default of another format may be able to write a model."""
     return isinstance(kind, type) and (dataclasses.is_dataclass(kind) or (is_model(kind) and isinstance(default, Json)))
 
 
-def result_serde(function: Callable[..., Any], given: SerdeLike, default: Serde) -> Serde:
-    """A function that is a dataclass or a pydantic model, or is annotated to return one, needs no serde."""
+def _implies_tuples(kind: object, default: Serde) -> bool:
+    return is_named_tuple(kind) and isinstance(default, Json) and default._of is None
+
+
+def _serde_of_results(kind: Any, default: Serde) -> Serde:
+    if _implies_tuples(kind, default):
+        return JsonTuples(kind, reads_floats(default))
+    return _json_of(kind) if _implies_serde(kind, default) else default
+
+
+def result_serde(function: Callable[..., Any], given: SerdeLike, default: Serde, *,
+                 returns_list: bool = False) -> Serde:
+    """A function that is a dataclass, a pydantic model or a NamedTuple, or is annotated to return one, needs no serde."""
     if given is not None:
         return as_serde(given, default)
     try:
         returned = function if isinstance(function, type) else typing.get_type_hints(function).get("return")
-        return _json_of(returned) if _implies_serde(returned, default) else default
+        if returns_list:
+            returned = next(iter(typing.get_args(returned)), None)
+        return _serde_of_results(returned, default)
     except (NameError, TypeError):
         # The default serde refuses such a value if it is ever stored.
         return default
@@ -163,7 +210,9 @@ def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:
     """The serde that gives an aggregate back with the types of its first value."""
     kind: type = Decimal if isinstance(first, Decimal) else type(first)
     if given is None and (kind is Decimal or _implies_serde(kind, default)):
-        return _json_of(kind)
+        return _json_of(kind)._lossless()
+    if given is None and _implies_tuples(kind, default):
+        return JsonTuples(kind, reads_floats(default) or _has_floats(first))
     if given is None and _has_floats(first):
         return JSON_FLOATS
-    return as_serde(given, default)
+    return as_serde(given, default)._lossless()

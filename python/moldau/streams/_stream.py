@@ -6,7 +6,7 @@ import dataclasses
 import functools
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Generic, overload
+from typing import Any, Generic, overload
 
 from .. import _native
 from ._batches import Batcher, BatchRule, compute_batch, compute_concurrently
@@ -15,21 +15,11 @@ from ._grouped import GroupedStream
 from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
-from ._serdes import INT64, JSON, SerdeLike, aggregate_serde, as_serde, result_serde
+from ._serdes import INT64, JSON, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, reads_floats, result_serde
 from ._stateful import StatefulMapper
+from ._support import Delete
 from ._table import GlobalTable, Table
-
-# With the defaults, a plain `Stream` stays a complete annotation. Python has them from 3.13 on.
-if TYPE_CHECKING:
-    from typing_extensions import TypeVar
-
-    K = TypeVar("K", default=Any)
-    V = TypeVar("V", default=Any)
-    R = TypeVar("R")
-else:
-    from typing import TypeVar
-
-    K, V, R = TypeVar("K"), TypeVar("V"), TypeVar("R")
+from ._types import K2, K, R, Untyped, V, W
 
 
 def OTHERWISE(value: object) -> bool:
@@ -65,11 +55,11 @@ class Stream(Generic[K, V]):
         return self._next(self._step("FILTER", keep, name), self._formats)
 
     @overload
-    def map(self, change: Callable[[V], Any],
-            *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+    def map(self, change: Callable[[V], tuple[K2, R] | list[Any]], *, key: SerdeLike = None, value: SerdeLike = None,
+            name: str = "") -> Stream[K2, R]: ...
     @overload
-    def map(self, change: Callable[[K, V], Any],
-            *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+    def map(self, change: Callable[[K, V], tuple[K2, R] | list[Any]], *, key: SerdeLike = None, value: SerdeLike = None,
+            name: str = "") -> Stream[K2, R]: ...
 
     def map(self, change: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream:
         """Replaces each record by the pair of key and value that `change` returns."""
@@ -85,11 +75,11 @@ class Stream(Generic[K, V]):
         return self._next(self._step("MAPVALUES", change, name), self._result_formats(change, value))
 
     @overload
-    def flat_map(self, change: Callable[[V], Any],
-                 *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+    def flat_map(self, change: Callable[[V], Iterable[tuple[K2, R] | list[Any]]], *, key: SerdeLike = None,
+                 value: SerdeLike = None, name: str = "") -> Stream[K2, R]: ...
     @overload
-    def flat_map(self, change: Callable[[K, V], Any],
-                 *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream: ...
+    def flat_map(self, change: Callable[[K, V], Iterable[tuple[K2, R] | list[Any]]], *, key: SerdeLike = None,
+                 value: SerdeLike = None, name: str = "") -> Stream[K2, R]: ...
 
     def flat_map(self, change: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream:
         """Makes any number of records of each: `change` returns or yields pairs of key and value."""
@@ -106,6 +96,19 @@ class Stream(Generic[K, V]):
         """Makes any number of records of each, with its key: `change` returns or yields their values."""
         formats = Formats(self._formats.key, as_serde(value, self._graph.defaults.value))
         return self._next(self._step("FLATMAPVALUES", change, name), formats)
+
+    @overload
+    def map_with_state(self, first: Untyped, change: Callable[[Any, V], tuple[Any, R]], store: Store | str, *,
+                       state: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
+    @overload
+    def map_with_state(self, first: Untyped, change: Callable[[Any, K, V], tuple[Any, R]], store: Store | str, *,
+                       state: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
+    @overload
+    def map_with_state(self, first: W, change: Callable[[W, V], tuple[W | Delete | None, R]], store: Store | str, *,
+                       state: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
+    @overload
+    def map_with_state(self, first: W, change: Callable[[W, K, V], tuple[W | Delete | None, R]], store: Store | str, *,
+                       state: SerdeLike = None, value: SerdeLike = None, name: str = "") -> Stream[K, R]: ...
 
     def map_with_state(self, first: object, change: Function, store: Store | str, *, state: SerdeLike = None,
                        value: SerdeLike = None, name: str = "") -> Stream[K, Any]:
@@ -131,7 +134,8 @@ class Stream(Generic[K, V]):
         """
         count_parameters(change, 1, 1)
         rule = BatchRule(functools.partial(compute_batch, change), size, wait, False, self._nulls)
-        return self._batched(rule, store, Formats(self._formats.key, as_serde(value, self._graph.defaults.value)), name)
+        results = result_serde(change, value, self._graph.defaults.value, returns_list=True)
+        return self._batched(rule, store, Formats(self._formats.key, results), name)
 
     def map_async(self, change: Callable[..., Awaitable[R]], *, concurrency: int = 16,
                   wait: timedelta = timedelta(milliseconds=20), store: Store | str = "", value: SerdeLike = None,
@@ -189,13 +193,13 @@ class Stream(Generic[K, V]):
         """As `branch`, with names for the splitter and its branches."""
         return dict(zip(conditions, self._split(name, list(conditions.items()))))
 
-    def merge(self, other: Stream, *, name: str = "") -> Stream:
+    def merge(self, other: Stream[Any, W], *, name: str = "") -> Stream[K, V | W]:
         """Both streams in one, with the serdes of this one, and without any order between them."""
         self._graph.check_same(other._graph)
         return self._next(_native.merge(self._at, other._at, name), self._formats,
                           changes_key=not self._formats.key._writes_like(other._formats.key))
 
-    def serialized_with(self, *, key: SerdeLike = None, value: SerdeLike = None) -> Stream:
+    def serialized_with(self, *, key: SerdeLike = None, value: SerdeLike = None) -> Stream[K, V]:
         """The same records with other serdes. After a new key serde, the next grouping or join repartitions."""
         formats = Formats(as_serde(key, self._formats.key), as_serde(value, self._formats.value))
         return self._next(self._at, formats, changes_key=not formats.key._writes_like(self._formats.key))
@@ -224,9 +228,10 @@ class Stream(Generic[K, V]):
 
         self._sink(topic_of, key, value, name)
 
-    def to_table(self, store: Store | str = "") -> Table:
+    def to_table(self, store: Store | str = "") -> Table[K, V]:
         """A table of each key's last value."""
-        return Table(self._graph, _native.to_table(self._at, self._graph.store(store, self._formats)), self._formats)
+        rows = self._next(self._at, Formats(self._formats.key, self._graph.state_serde(self._formats.value)))
+        return Table(self._graph, _native.to_table(rows._at, self._graph.store(store, rows._formats)), rows._formats)
 
     def process(self, processor: Callable[[], Processor], *, stores: Sequence[str] = (), key: SerdeLike = None,
                 value: SerdeLike = None, name: str = "") -> Stream:
@@ -239,18 +244,27 @@ class Stream(Generic[K, V]):
         formats = Formats(self._formats.key, as_serde(value, self._graph.defaults.value))
         return self._next(self._process(processor, True, stores, name), formats)
 
-    def group_by_key(self) -> GroupedStream:
+    def group_by_key(self) -> GroupedStream[K, V]:
         """Gathers the records of each key, for aggregates and windows."""
         return GroupedStream(self._graph, self._at, self._formats, self._nulls)
 
     @overload
-    def group_by(self, choose: Callable[[V], object], *, key: SerdeLike = None, name: str = "") -> GroupedStream: ...
+    def group_by(self, choose: Callable[[V], K2], *, key: SerdeLike = None, name: str = "") -> GroupedStream[K2, V]: ...
     @overload
-    def group_by(self, choose: Callable[[K, V], object], *, key: SerdeLike = None, name: str = "") -> GroupedStream: ...
+    def group_by(self, choose: Callable[[K, V], K2], *, key: SerdeLike = None, name: str = "") -> GroupedStream[K2, V]: ...
 
     def group_by(self, choose: Function, *, key: SerdeLike = None, name: str = "") -> GroupedStream:
         """Gathers the records by the key that `choose` returns."""
         return self.select_key(choose, key=key, name=name).group_by_key()
+
+    @overload
+    def join(self, other: Stream[Any, W] | Table[Any, W] | GlobalTable[Any, W], make: Callable[[V, W], R],
+             windows: JoinWindows | None = None, *, on: Function | None = None, grace: timedelta | None = None,
+             value: SerdeLike = None, name: str = "", store: str = "") -> Stream[K, R]: ...
+    @overload
+    def join(self, other: Stream[Any, W] | Table[Any, W] | GlobalTable[Any, W], make: Callable[[K, V, W], R],
+             windows: JoinWindows | None = None, *, on: Function | None = None, grace: timedelta | None = None,
+             value: SerdeLike = None, name: str = "", store: str = "") -> Stream[K, R]: ...
 
     def join(self, other: Stream | Table | GlobalTable, make: Function, windows: JoinWindows | None = None, *,
              on: Function | None = None, grace: timedelta | None = None, value: SerdeLike = None, name: str = "",
@@ -264,11 +278,27 @@ class Stream(Generic[K, V]):
         """
         return self._join(INNER, other, make, windows, on, grace, value, name, store)
 
+    @overload
+    def left_join(self, other: Stream[Any, W] | Table[Any, W] | GlobalTable[Any, W], make: Callable[[V, W | None], R],
+                  windows: JoinWindows | None = None, *, on: Function | None = None, grace: timedelta | None = None,
+                  value: SerdeLike = None, name: str = "", store: str = "") -> Stream[K, R]: ...
+    @overload
+    def left_join(self, other: Stream[Any, W] | Table[Any, W] | GlobalTable[Any, W], make: Callable[[K, V, W | None], R],
+                  windows: JoinWindows | None = None, *, on: Function | None = None, grace: timedelta | None = None,
+                  value: SerdeLike = None, name: str = "", store: str = "") -> Stream[K, R]: ...
+
     def left_join(self, other: Stream | Table | GlobalTable, make: Function, windows: JoinWindows | None = None, *,
                   on: Function | None = None, grace: timedelta | None = None, value: SerdeLike = None, name: str = "",
                   store: str = "") -> Stream:
         """As `join`, and a record of this stream without a partner is joined with None."""
         return self._join(LEFT, other, make, windows, on, grace, value, name, store)
+
+    @overload
+    def outer_join(self, other: Stream[Any, W], make: Callable[[V | None, W | None], R], windows: JoinWindows, *,
+                   value: SerdeLike = None, name: str = "", store: str = "") -> Stream[K, R]: ...
+    @overload
+    def outer_join(self, other: Stream[Any, W], make: Callable[[K, V | None, W | None], R], windows: JoinWindows, *,
+                   value: SerdeLike = None, name: str = "", store: str = "") -> Stream[K, R]: ...
 
     def outer_join(self, other: Stream, make: Function, windows: JoinWindows, *, value: SerdeLike = None, name: str = "",
                    store: str = "") -> Stream:
@@ -299,7 +329,7 @@ class Stream(Generic[K, V]):
         keys = self._graph.keys(formats.key)
         at = _native.with_codecs(self._at, keys._output_codec(), formats.value._value_output_codec(), False)
         _native.sink(at, topic, name)
-        return formats
+        return Formats(*(Json(floats=reads_floats(each)) if isinstance(each, JsonTuples) else each for each in formats))
 
     def _process(self, processor: Callable[[], Processor], keeps_key: bool, stores: Sequence[str],
                  name: str) -> _native.Position:
@@ -327,13 +357,15 @@ class Stream(Generic[K, V]):
     def _add_store(self, options: Store, formats: Formats) -> None:
         if not options.name or options.retention is not None or options.history is not None:
             raise ValueError("this step's store needs a name, and has neither a retention nor a history")
-        _native.add_store(self._graph.native, self._graph.store(options, formats), formats.value._codec)
+        _native.add_store(self._graph.native, self._graph.store(options, formats),
+                          self._graph.keys(formats.key)._codec, formats.value._codec)
 
     def _join(self, kind: int, other: Stream | Table | GlobalTable, make: Function, windows: JoinWindows | None,
               on: Function | None, grace: timedelta | None, value: SerdeLike, name: str, store: str) -> Stream:
         self._graph.check_same(other._graph)
         joiner = self._graph.function(make, 2)
         if isinstance(other, Stream) and isinstance(windows, JoinWindows) and on is None and grace is None:
+            self._graph.warn_of_keys(self._formats.key)
             # One record may meet several partners.
             _native.copy_arguments(self._graph.native)
             at = _native.join_streams(self._at, other._at, joiner, kind, windows.before_ms, windows.after_ms,

@@ -9,7 +9,7 @@ from decimal import Decimal
 
 from .. import _native
 from ._errors import describe_exception, make_error
-from ._numbers import JsonNumber
+from ._numbers import JsonNumber, from_numpy
 from ._records import Windowed
 
 __all__ = ["DELETE", "Decimal", "JsonNumber", "Windowed", "deepcopy", "describe_exception", "make_error", "to_epoch_ms"]
@@ -17,18 +17,19 @@ __all__ = ["DELETE", "Decimal", "JsonNumber", "Windowed", "deepcopy", "describe_
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
 
-class _Delete:
+class Delete:
     def __repr__(self) -> str:
         return "DELETE"
 
 
-DELETE = _Delete()
+DELETE = Delete()
 """An aggregate's function returns this to delete the row."""
 
 
 def to_epoch_ms(time: object) -> int:
     if isinstance(time, datetime) and time.utcoffset() is not None:
         return (time - _EPOCH) // timedelta(milliseconds=1)
+    time = from_numpy(time)
     if isinstance(time, int) and not isinstance(time, bool):
         return time
     raise TypeError(f"a time is an int of ms since 1970, or a datetime with a time zone, not {time!r}")

@@ -205,7 +205,7 @@ table_position aggregated_table(const flow_position& at, const std::shared_ptr<t
   if (const auto added = at.in->parts().nodes.find(at.node); added != at.in->parts().nodes.end()) {
     added->second.results = {.store = state->store, .key = at.key, .value = at.value};
   }
-  at.in->parts().contents[state->store].values = at.value;
+  at.in->parts().contents[state->store] = {.keys = at.key, .values = at.value, .is_state = true};
   return {.at = at, .rows = std::make_shared<stored_table>(at, state)};
 }
 

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "moldau/streams/joins.hpp"
+#include "moldau/streams/windows.hpp"
 #include "streams/operators/foreign_key_format.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/table_state.hpp"
+#include "streams/operators/windowed_tables.hpp"
 #include "streams/runtime/failures.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -401,6 +403,14 @@ table_position join_by_foreign_key(const table_position& left, const table_posit
   if (left.at.in != right.at.in) in.add_mistake("a join needs streams and tables of one builder");
   if (!left.at.value || !right.at.value) {
     in.add_mistake(fmt::format("{}: a foreign-key join needs serdes for the values of both tables", names.output));
+  }
+  for (const window_origin* windows : windows_above(in.parts(), left.at.node)) {
+    if (windows->size_ms == unlimited_windows::size_ms || std::ranges::count(left.rows->stores(), windows->store) == 0)
+      continue;
+    in.parts().warnings.push_back(
+        fmt::format("{} misses the windows that expire from store {} before the other table responds: call "
+                    "to_stream().to_table() before the join",
+                    names.output, windows->store));
   }
   right.rows->send_old_values(true);
   left.rows->send_old_values(true);

@@ -42,6 +42,13 @@ class join_buffer final : public processor {
       sequence_ = std::max(sequence_, number_at<std::int32_t>(row, row.size() - sizeof(std::int32_t)));
       return true;
     });
+    as_operator_context(here()).on_watermark([this](std::int64_t seen_ms) {
+      seen_ms = std::min(seen_ms, as_operator_context(here()).watermark_ms());
+      const std::int64_t step_ms = std::min(seen_ms, add_saturated(earliest_ms_, rule_.grace_ms));
+      if (step_ms < 0) return false;
+      release_until(step_ms);
+      return step_ms < seen_ms;
+    });
   }
 
   void process(const untyped_record& in) override {
@@ -54,13 +61,17 @@ class join_buffer final : public processor {
     row_.insert(row_.end(), key.begin(), key.end());
     append_number(row_, sequence_);
     rows_->put(row_, write_held_record(*value_bytes_.write(in.value), in, here().origin()), -1);
-    *time_ms_ = std::max(*time_ms_, in.timestamp_ms);
     earliest_ms_ = std::min(earliest_ms_, in.timestamp_ms);
+    release_until(in.timestamp_ms);
+  }
+
+ private:
+  void release_until(std::int64_t now_ms) {
+    *time_ms_ = std::max(*time_ms_, now_ms);
     while (earliest_ms_ <= due_ms() && release_some()) {
     }
   }
 
- private:
   [[nodiscard]] std::int64_t due_ms() const { return add_saturated(*time_ms_, -rule_.grace_ms); }
 
   void begin_row(std::int64_t time_ms) {

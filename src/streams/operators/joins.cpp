@@ -9,6 +9,7 @@
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/typed_rows.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/state/timed_store.hpp"
 #include "streams/state/unmatched_records.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -70,22 +71,31 @@ class joining_side final : public processor {
 
   void init() override {
     partners_ = &here().store<window_store>(is_left_ ? join_->right_store : join_->left_store);
+    partners_time_ = &dynamic_cast<const timed_store&>(*partners_);
+    node_ = &as_operator_context(here());
     if (join_->kept_store.empty()) return;
     kept_ = &here().store<unmatched_records>(join_->kept_store);
-    node_ = &as_operator_context(here());
     time_ms_ = find_operator_time(here(), join_->kept_store);
+    seen_ms_ = &node_->time_seen_by(join_->kept_store);
+    if (is_left_) node_->on_watermark([this](std::int64_t seen_ms) { return follow_watermark(seen_ms); });
   }
 
   void process(const untyped_record& in) override {
-    if (kept_ != nullptr) kept_->see(*time_ms_ = std::max(*time_ms_, std::min(in.timestamp_ms, node_->watermark_ms())));
+    if (kept_ != nullptr) move_time_to(std::min(in.timestamp_ms, see(in.timestamp_ms)));
     if (may_stay_alone_ && in.key == nullptr && in.value != nullptr) return forward_alone(in);
     if (in.key == nullptr || in.value == nullptr) return here().drop("its key or value is null");
     // Late records move no time, so they make none of the others due.
-    if (kept_ != nullptr && in.timestamp_ms >= kept_->time_ms()) forward_closed(in);
+    if (kept_ != nullptr && in.timestamp_ms >= kept_->time_ms() &&
+        kept_->may_be_due(add_saturated(forward_ms_, join_->windows.grace_ms))) {
+      forward_closed(in, INT64_MAX);
+    }
 
     const bytes_view key = *key_.write(in.key);
     const std::int64_t from_ms = std::max(std::int64_t{0}, add_saturated(in.timestamp_ms, -back_ms_));
     const std::int64_t to_ms = std::max(std::int64_t{0}, add_saturated(in.timestamp_ms, forward_ms_));
+    if (from_ms < partners_time_->timed_contents().oldest_ms) {
+      node_->drop_late("its join window has closed, so it may miss partners");
+    }
     const join_side other = is_left_ ? join_side::right : join_side::left;
     bool is_alone = may_stay_alone_;
     partners_->walk(key, from_ms, to_ms, [&](bytes_view, std::int64_t time_ms, bytes_view value, std::int64_t) {
@@ -114,10 +124,35 @@ class joining_side final : public processor {
     forward(out);
   }
 
-  /// Sends what has waited for a partner in vain.
-  void forward_closed(const untyped_record& in) {
+  /// Returns how far the join's time may move.
+  std::int64_t see(std::int64_t timestamp_ms) {
+    *seen_ms_ = std::max(*seen_ms_, timestamp_ms);
+    return std::min(*seen_ms_, node_->watermark_ms());
+  }
+
+  void move_time_to(std::int64_t now_ms) { kept_->see(*time_ms_ = std::max(*time_ms_, now_ms)); }
+
+  bool follow_watermark(std::int64_t seen_ms) {
     const join_windows& windows = join_->windows;
-    if (!kept_->may_be_due(add_saturated(forward_ms_, windows.grace_ms))) return;
+    // Only the left records of a left join wait.
+    const std::int64_t right_reach_ms = join_->kind == join_kind::outer ? windows.before_ms : windows.after_ms;
+    const std::int64_t longest_ms = add_saturated(std::max(windows.after_ms, right_reach_ms), windows.grace_ms);
+    const std::int64_t shortest_ms = add_saturated(std::min(windows.after_ms, right_reach_ms), windows.grace_ms);
+    const std::int64_t target_ms = see(seen_ms);
+    // This finds the records of an earlier run.
+    move_time_to(-1);
+    const std::int64_t due_ms =
+        kept_->first_ms() == INT64_MAX ? target_ms : add_saturated(kept_->first_ms(), longest_ms);
+    const std::int64_t step_ms = due_ms < target_ms ? due_ms + 1 : target_ms;
+    move_time_to(step_ms);
+    const std::int64_t last_ms = add_saturated(*time_ms_, -shortest_ms);
+    if (kept_->first_ms() < last_ms) forward_closed({.timestamp_ms = *time_ms_}, last_ms);
+    return step_ms < target_ms;
+  }
+
+  /// Sends the records up to `last_ms` that have waited for a partner in vain.
+  void forward_closed(const untyped_record& in, std::int64_t last_ms) {
+    const join_windows& windows = join_->windows;
     kept_->take_closed(
         [&](join_side side, std::int64_t timestamp_ms) {
           const std::int64_t reach_ms = side == join_side::left ? windows.after_ms : windows.before_ms;
@@ -137,7 +172,7 @@ class joining_side final : public processor {
             forward(out);
           });
         },
-        in.timestamp_ms);
+        in.timestamp_ms, last_ms);
   }
 
   std::shared_ptr<const stream_join> join_;
@@ -155,9 +190,11 @@ class joining_side final : public processor {
   std::unique_ptr<any_value> result_;
   window_store* partners_ = nullptr;
   unmatched_records* kept_ = nullptr;
-  const operator_context* node_ = nullptr;
+  const timed_store* partners_time_ = nullptr;
+  operator_context* node_ = nullptr;
   /// Shared by both sides, as `kept_` is.
   std::int64_t* time_ms_ = nullptr;
+  std::int64_t* seen_ms_ = nullptr;
 };
 
 /// The names of a join's nodes and stores, in the order in which Kafka Streams counts them.
@@ -217,8 +254,12 @@ flow_position join_streams(const flow_position& left, const flow_position& right
   const join_names names(in, kind, options);
 
   const std::int64_t retention_ms = add_saturated(width_ms, windows.grace_ms);
-  in.add_store(make_window_store(names.left_store, retention_ms, true));
-  in.add_store(make_window_store(names.right_store, retention_ms, true));
+  for (const std::string& name : {names.left_store, names.right_store}) {
+    store_spec store = make_window_store(name, retention_ms, true);
+    // A join window includes both its ends. The changelog's retention has a day to spare.
+    store.make = make_window_store(name, add_saturated(retention_ms, 1), true).make;
+    in.add_store(std::move(store));
+  }
   if (!names.kept_store.empty()) in.add_store(make_unmatched_records(names.kept_store));
   const auto join = std::make_shared<const stream_join>(stream_join{.how = std::move(how),
                                                                     .kind = kind,
@@ -250,6 +291,10 @@ flow_position join_streams(const flow_position& left, const flow_position& right
   in.add_processor(names.merge,
                    detail::supply([](const untyped_record& record, context& here) { here.forward(record); }),
                    {names.left, names.right});
+  if (const auto added = in.parts().nodes.find(names.merge); added != in.parts().nodes.end()) {
+    added->second.closes_windows = true;
+    if (kind != join_kind::inner) added->second.result_delay_ms = add_saturated(retention_ms, 1);
+  }
   if (kind != join_kind::inner) want_null_keys(in, names.merge);
   return {.in = left.in, .node = names.merge, .key = left.key};
 }

@@ -10,6 +10,7 @@
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_join.hpp"
 #include "streams/operators/table_state.hpp"
+#include "streams/operators/windowed_tables.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -228,6 +229,17 @@ void check_grace(topology& in, const std::string& node, std::int64_t grace_ms, s
   }
 }
 
+void warn_of_open_windows(topology_parts& parts, const std::string& node, const std::string& left_node,
+                          const std::string& right_node) {
+  const auto has_final_results = [&](const std::string& side) {
+    return std::ranges::any_of(windows_above(parts, side), &window_origin::emits_on_close);
+  };
+  if (!has_final_results(left_node) || !has_final_results(right_node)) return;
+  parts.warnings.push_back(fmt::format(
+      "{} misses the windows that close in its stream before they close in its table: join the two tables instead",
+      node));
+}
+
 }  // namespace
 
 flow_position join_table(const flow_position& left, const table_position& right, value_joiner how, join_kind kind,
@@ -242,6 +254,8 @@ flow_position join_table(const flow_position& left, const table_position& right,
     return std::make_unique<row_joiner>(rows, how, may_miss, key_chooser(), nullptr);
   };
   std::vector<std::string> stores = right.rows->stores();
+  keep_joined_windows(in.parts(), at.node, right.at.node, stores);
+  warn_of_open_windows(in.parts(), node, at.node, right.at.node);
   if (grace) {
     check_grace(in, node, grace->time_ms, right.rows->history_ms());
     const std::string buffer = node + "-Buffer";
@@ -253,6 +267,9 @@ flow_position join_table(const flow_position& left, const table_position& right,
         buffer_before(std::move(make), {.store = buffer, .grace_ms = grace->time_ms, .key = at.key, .value = at.value});
   }
   in.add_processor(node, check_key_bytes(std::move(make), {at, right.at}), {at.node}, std::move(stores));
+  if (const auto added = in.parts().nodes.find(node); grace && added != in.parts().nodes.end()) {
+    added->second.result_delay_ms = grace->time_ms;
+  }
   if (may_miss) want_null_keys(in, node);
   return {.in = left.in, .node = node, .key = left.key};
 }
@@ -290,6 +307,8 @@ table_position join_tables(const table_position& left, const table_position& rig
   const auto state = std::make_shared<table_state>(table_state{.store = options.name});
   const std::vector<std::string> right_stores = right.rows->stores();
   const std::vector<std::string> left_stores = left.rows->stores();
+  keep_joined_windows(in.parts(), left.at.node, right.at.node, left_stores);
+  keep_joined_windows(in.parts(), left.at.node, right.at.node, right_stores);
   const bool is_shared = have_shared_source(left, right);
   if (is_shared) {
     left.rows->send_old_values(true);

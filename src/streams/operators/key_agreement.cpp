@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "streams/operators/operator_time.hpp"
+#include "streams/operators/windowed_tables.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -24,22 +25,33 @@ bool have_same_value_type(const serde_ptr& one, const serde_ptr& other) {
          *one->value_type() == *other->value_type();
 }
 
-/// The topics that a stream's records come from. Behind windows the keys have another type, and there are none.
-std::vector<keyed_topic> keyed_topics_of(const flow_position& from) {
-  const topology_parts& parts = from.in->parts();
+/// The topics that the records of these nodes come from, if their keys have the type of `key`. Behind windows, the
+/// record's key within the windowed one has chosen the partition.
+std::vector<keyed_topic> keyed_topics_of(const topology_parts& parts, std::vector<std::string> next,
+                                         const serde_ptr& key) {
   std::vector<keyed_topic> out;
   std::set<std::string> seen;
-  for (std::vector<std::string> next{from.node}; !next.empty();) {
+  while (!next.empty()) {
     const auto found = parts.nodes.find(next.back());
     next.pop_back();
     if (found == parts.nodes.end() || !seen.insert(found->first).second) continue;
     const node_spec& node = found->second;
+    if (node.windows && have_same_value_type(node.windows->result_key, key)) {
+      for (const keyed_topic& topic : keyed_topics_of(parts, node.parents, node.windows->record_key)) {
+        out.push_back({.name = topic.name, .key = make_inner_key_writer(parts, *node.windows, topic.key)});
+      }
+      continue;
+    }
     next.insert(next.end(), node.parents.rbegin(), node.parents.rend());
-    if (node.kind != node_kind::source || !have_same_value_type(node.partitioning_serde(), from.key)) continue;
+    if (node.kind != node_kind::source || !have_same_value_type(node.partitioning_serde(), key)) continue;
     out.push_back({.name = node.source.topics.empty() ? node.source.pattern : node.source.topics.front(),
                    .key = node.partitioning_serde()});
   }
   return out;
+}
+
+std::vector<keyed_topic> keyed_topics_of(const flow_position& from) {
+  return keyed_topics_of(from.in->parts(), {from.node}, from.key);
 }
 
 class key_bytes_check final : public processor {
@@ -115,6 +127,12 @@ processor_supplier check_key_bytes(processor_supplier make, const std::vector<fl
       const auto agrees = [&](const keyed_topic& each) { return each.key->writes_like(*topic.key); };
       if (std::ranges::none_of(topics, agrees)) topics.push_back(std::move(topic));
     }
+  }
+  // Sinks partition windowed keys by the record's key, so a user's topic may well agree with a windowed table.
+  if (std::ranges::any_of(topics, is_inner_key_writer, &keyed_topic::key)) {
+    std::erase_if(topics, [&](const keyed_topic& each) {
+      return !is_inner_key_writer(each.key) && !inputs.front().in->parts().is_internal(each.name);
+    });
   }
   if (topics.size() < 2) return make;
   return [make = std::move(make), topics] { return std::make_unique<key_bytes_check>(make(), topics); };

@@ -4,6 +4,7 @@
 #include <functional>
 #include <limits>
 #include <map>
+#include <optional>
 #include <string_view>
 
 #include "moldau/streams/processor.hpp"
@@ -39,6 +40,9 @@ class operator_context : public context {
  public:
   /// The time of the operator with this store. Valid as long as the node.
   [[nodiscard]] virtual operator_time& time_of_operator(std::string_view store) = 0;
+  /// The highest timestamp that the operator has seen, which its time may not have reached because of the watermark.
+  /// With watermarks it is committed too. Valid as long as the node.
+  [[nodiscard]] virtual std::int64_t& time_seen_by(std::string_view store) = 0;
   /// At least once: an earlier run may have processed the current record, and sent results that it didn't commit.
   [[nodiscard]] virtual bool may_be_replayed() const = 0;
   /// The same for any record that the task has yet to finish. Its inputs may interleave differently this time.
@@ -52,7 +56,16 @@ class operator_context : public context {
   [[nodiscard]] virtual std::int64_t watermark_ms() const = 0;
   /// For `init`. `listener` is called between two records when the watermark may have moved. If windows close by the
   /// wall clock, it gets the time of a record that it should take as seen, and otherwise -1.
-  virtual void on_watermark(std::function<void(std::int64_t seen_ms)> listener) = 0;
+  ///
+  /// It moves its time only as far as the first results that are due, and returns true if it has stopped short. It is
+  /// then called again before the next record, perhaps after a commit.
+  virtual void on_watermark(std::function<bool(std::int64_t seen_ms)> listener) = 0;
+  /// The node holds records back, and this is their lowest timestamp. The task's watermarks don't pass it.
+  virtual void hold_records(std::optional<std::int64_t> earliest_ms) = 0;
+  /// For `init`. `release` is called before the last commit of an application that is closed.
+  virtual void on_stop(std::function<void()> release) = 0;
+  /// As `punctuation_timestamp_ms`, for the wall clock.
+  [[nodiscard]] virtual std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) = 0;
   /// As `drop`, for a record whose windows have all closed.
   virtual void drop_late(std::string_view why) = 0;
   /// Calls `work` once, when the current record or punctuation has reached all nodes. Nodes take their turns in the

@@ -26,10 +26,7 @@ class session_aggregator final : public processor {
     rows_ = &here().store<session_store>(state_.store);
     clock_.init(here(), state_, 0, open_ms_);
     if (what_.emits_on_close) closer_.emplace(what_, state_.store).load(*rows_, clock_.open_end_ms());
-    as_operator_context(here()).on_watermark([this](std::int64_t seen_ms) {
-      const std::int64_t closed_ms = clock_.follow_watermark(seen_ms);
-      if (closer_) closer_->emit_closed(here(), closed_ms, {});
-    });
+    close_at_watermarks(here(), clock_, closer_);
   }
 
   void process(const untyped_record& in) override {
@@ -44,7 +41,8 @@ class session_aggregator final : public processor {
     std::int64_t end_ms = now;
     found_.clear();
     // A session whose final result is out must not count again in a longer one, however long the store keeps it.
-    const std::int64_t earliest_end_ms = closer_ ? std::max(now - gap_ms_, closed_ms) : now - gap_ms_;
+    const bool is_closing_final = closer_ || state_.has_final_sessions;
+    const std::int64_t earliest_end_ms = is_closing_final ? std::max(now - gap_ms_, closed_ms) : now - gap_ms_;
     rows_->walk(key, earliest_end_ms, add_saturated(now, gap_ms_),
                 [&](bytes_view, std::int64_t start, std::int64_t end, bytes_view value) {
                   found_.push_back({.start_ms = start, .end_ms = end, .value = {value.begin(), value.end()}});
@@ -124,8 +122,9 @@ window_plan plan_windows(topology& in, const session_windows& windows, const sto
   // A session takes records for a gap longer than other windows do.
   const std::int64_t open_ms = add_saturated(usable.gap_ms, usable.grace_ms);
   return {.description = fmt::format("sessions with a gap of {} ms", usable.gap_ms),
-          .grace_ms = open_ms,
+          .wait_ms = add_saturated(open_ms, 1),
           .retention_ms = open_ms,
+          .edge_ms = 1,
           .open_retention_ms = add_saturated(open_ms, 1),
           .make_store = make_session_store,
           .make_processor = [usable](const windowed_aggregation& what, const windowed_state& state) {

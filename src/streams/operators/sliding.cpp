@@ -182,8 +182,11 @@ window_plan plan_windows(topology& in, const sliding_windows& windows, const sto
   const std::int64_t open_ms = add_saturated(usable.difference_ms, usable.grace_ms);
   return {
       .description = fmt::format("sliding windows of {} ms", usable.difference_ms),
-      .grace_ms = usable.grace_ms,
+      .size_ms = usable.difference_ms,
+      .wait_ms = add_saturated(usable.grace_ms, 1),
       .retention_ms = add_saturated(open_ms, usable.difference_ms),
+      // A record also reads the window that ends just before its first one.
+      .edge_ms = 2,
       .open_retention_ms = add_saturated(open_ms, 1),
       .make_store = [](std::string name, std::int64_t keep_ms) { return make_window_store(std::move(name), keep_ms); },
       .make_processor =

@@ -7,6 +7,7 @@
 
 #include "bytes/murmur2.hpp"
 #include "moldau/streams/calls.hpp"
+#include "streams/operators/operator_time.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/state/versioned_store.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -76,10 +77,19 @@ flow_position add_step(const flow_position& from, std::string_view prefix, std::
   flow_position next = from;
   next.node = name_step(*from.in, prefix, std::move(name));
   if (prefix == "KTABLE-SELECT-") make = regroup_without_skipped_rows(std::move(make));
-  if (from.key_changed && prefix.starts_with("KSTREAM-PROCESS"))
-    warn_of_changed_key(from.in->parts(), next.node, stores);
+  const bool is_user_processor = prefix.starts_with("KSTREAM-PROCESS");
+  topology_parts& parts = from.in->parts();
+  if (from.key_changed && is_user_processor) warn_of_changed_key(parts, next.node, stores);
   from.in->add_processor(next.node, std::move(make), {from.node}, std::move(stores));
+  if (const auto added = parts.nodes.find(next.node); added != parts.nodes.end()) {
+    added->second.is_user_processor = is_user_processor;
+  }
   return next;
+}
+
+std::int64_t punctuation_timestamp_ms(context& node, time_kind clock, std::int64_t now_ms) {
+  auto* const own = clock == time_kind::wall_clock ? dynamic_cast<operator_context*>(&node) : nullptr;
+  return own == nullptr ? now_ms : own->timestamp_for_wall_clock(now_ms);
 }
 
 flow_position name_serdes(const flow_position& from, serde_ptr key, serde_ptr value) {

@@ -5,9 +5,12 @@
 #include <algorithm>
 #include <limits>
 
+#include "moldau/streams/windows.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/typed_rows.hpp"
+#include "streams/operators/windowed_tables.hpp"
 #include "streams/state/held_changes.hpp"
+#include "streams/state/saturated.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -41,13 +44,19 @@ class change_holder final : public processor {
     held_ = &here().store<held_changes>(rule_->store);
     time_ms_ = find_operator_time(here(), rule_->store);
     node_ = &as_operator_context(here());
-    node_->on_watermark([this](std::int64_t seen_ms) { forward_due(seen_ms); });
+    seen_ms_ = &node_->time_seen_by(rule_->store);
+    node_->on_watermark([this](std::int64_t seen_ms) {
+      const std::int64_t target_ms = see(seen_ms);
+      const std::int64_t due_ms = held_->is_empty() ? target_ms : add_saturated(held_->first_due_ms(), rule_->wait_ms);
+      forward_due(std::min(due_ms, target_ms));
+      return due_ms < target_ms;
+    });
   }
 
   void process(const untyped_record& in) override {
     held_->hold(rule_->end_of ? rule_->end_of(in.key) : in.timestamp_ms, *key_bytes_.write(in.key),
                 value_bytes_.write(in.value), old_value_bytes_.write(in.old_value), in, here().origin());
-    forward_due(in.timestamp_ms);
+    forward_due(see(in.timestamp_ms));
     while (is_full()) {
       if (rule_->end_of) {
         return here().fail(
@@ -59,9 +68,14 @@ class change_holder final : public processor {
   }
 
  private:
-  void forward_due(std::int64_t timestamp_ms) {
-    seen_ms_ = std::max(seen_ms_, timestamp_ms);
-    *time_ms_ = std::max(*time_ms_, std::min(seen_ms_, node_->watermark_ms()));
+  /// Returns how far the node's time may move.
+  std::int64_t see(std::int64_t timestamp_ms) {
+    *seen_ms_ = std::max(*seen_ms_, timestamp_ms);
+    return std::min(*seen_ms_, node_->watermark_ms());
+  }
+
+  void forward_due(std::int64_t now_ms) {
+    *time_ms_ = std::max(*time_ms_, now_ms);
     while (!held_->is_empty() && held_->first_due_ms() <= *time_ms_ - rule_->wait_ms) forward_first();
   }
 
@@ -104,8 +118,7 @@ class change_holder final : public processor {
   held_changes* held_ = nullptr;
   operator_context* node_ = nullptr;
   std::int64_t* time_ms_ = nullptr;
-  /// The highest timestamp since the task's start.
-  std::int64_t seen_ms_ = -1;
+  std::int64_t* seen_ms_ = nullptr;
 };
 
 /// As others see the table: a row whose change is held back is still the one before it.
@@ -149,16 +162,6 @@ class suppressed_table final : public table_rows {
   serde_ptr key_;
 };
 
-/// The grace of the windows above a node, the longest if there are several.
-std::optional<std::int64_t> grace_above(const topology_parts& parts, const std::string& node) {
-  const auto found = parts.nodes.find(node);
-  if (found == parts.nodes.end()) return std::nullopt;
-  if (found->second.window_grace_ms) return found->second.window_grace_ms;
-  std::optional<std::int64_t> longest;
-  for (const std::string& parent : found->second.parents) longest = std::max(longest, grace_above(parts, parent));
-  return longest;
-}
-
 }  // namespace
 
 table_position suppress_changes(const table_position& from, const suppression& until,
@@ -168,7 +171,13 @@ table_position suppress_changes(const table_position& from, const suppression& u
   flow_position at = from.at;
   at.node = is_named ? std::move(name) : in.next_name("KTABLE-SUPPRESS-");
   const std::string store = is_named ? at.node + "-store" : in.next_name("KTABLE-SUPPRESS-STATE-STORE-");
-  const auto grace_ms = grace_above(in.parts(), from.at.node);
+  std::optional<std::int64_t> grace_ms;
+  std::int64_t size_ms = 0;
+  for (const window_origin* windows : windows_above(in.parts(), from.at.node)) {
+    grace_ms = std::max(grace_ms.value_or(0), windows->wait_ms);
+    if (windows->size_ms != unlimited_windows::size_ms) size_ms = std::max(size_ms, windows->size_ms);
+    *windows->has_final_sessions |= !until.wait_ms;
+  }
   if (!until.wait_ms && (!end_of || !grace_ms)) {
     in.add_mistake(fmt::format("{} waits until windows close, but no step before it makes windows", at.node));
   }
@@ -189,6 +198,11 @@ table_position suppress_changes(const table_position& from, const suppression& u
                                                                 .store = store});
   from.rows->send_old_values(true);
   in.add_processor(at.node, [rule] { return std::make_unique<change_holder>(rule); }, {from.at.node}, {store});
+  if (const auto added = in.parts().nodes.find(at.node); added != in.parts().nodes.end()) {
+    added->second.suppression_store = store;
+    added->second.closes_windows = true;
+    added->second.result_delay_ms = add_saturated(rule->wait_ms, size_ms);
+  }
   return {.at = at, .rows = std::make_shared<suppressed_table>(from.rows, store, at.key)};
 }
 

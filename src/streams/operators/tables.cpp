@@ -243,7 +243,7 @@ void stored_table::make_store() {
   state_->store = store_if_needed_.name;
   if (!value_) in_.add_mistake(fmt::format("{}: to be kept in {}, values need a serde", node_, state_->store));
   in_.add_store(store_if_needed_);
-  in_.parts().contents[state_->store].values = value_;
+  in_.parts().contents[state_->store] = {.keys = key_, .values = value_};
   in_.connect(node_, state_->store);
 }
 
@@ -272,7 +272,7 @@ std::vector<std::string> add_named_store(const flow_position& at, const store_op
   store_spec store = make_key_value_store(options.name);
   options.apply_to(store);
   in.add_store(std::move(store));
-  in.parts().contents[options.name].values = at.value;
+  in.parts().contents[options.name] = {.keys = at.key, .values = at.value};
   return {options.name};
 }
 

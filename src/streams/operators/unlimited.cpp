@@ -36,7 +36,8 @@ window_plan plan_windows(topology& in, const unlimited_windows& windows, const s
     in.add_mistake("an unlimited window is kept for ever: leave retention_ms out");
   }
   return {.description = fmt::format("an unlimited window from {} ms", windows.start_ms),
-          .grace_ms = unlimited_ms,
+          .size_ms = unlimited_ms,
+          .wait_ms = unlimited_ms,
           .retention_ms = unlimited_ms,
           .open_retention_ms = unlimited_ms,
           .make_store =

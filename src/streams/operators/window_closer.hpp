@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -31,6 +32,9 @@ class window_closer {
   /// A window may be added twice. One that the store doesn't hold when it closes has no result.
   void add(bytes_view key, std::int64_t start_ms, std::int64_t end_ms);
   void remove(bytes_view key, std::int64_t start_ms, std::int64_t end_ms);
+  [[nodiscard]] std::optional<std::int64_t> first_end_ms() const {
+    return open_.empty() ? std::nullopt : std::optional(std::get<0>(*open_.begin()));
+  }
   /// Forwards the results of windows that end before `open_end_ms`, with the headers of the record that has closed
   /// them.
   void emit_closed(context& node, std::int64_t open_end_ms, const untyped_record& trigger);

@@ -8,63 +8,11 @@
 
 #include "base/assert.hpp"
 #include "streams/operators/cogroup_nodes.hpp"
-#include "streams/state/big_endian.hpp"
+#include "streams/operators/windowed_tables.hpp"
 #include "streams/state/saturated.hpp"
 
 namespace moldau::streams {
 namespace {
-
-/// Reads the rows of a windowed table for other nodes. Their keys are bytes as in a topic, so that the types don't
-/// matter: the record's key, then the window's times.
-class window_reader final : public row_reader {
- public:
-  window_reader(state_store& in, serde_ptr key)
-      : windows_(dynamic_cast<window_store*>(&in)),
-        sessions_(dynamic_cast<session_store*>(&in)),
-        key_(std::move(key)) {}
-
-  bool get(const void* key, any_value& into, std::int64_t& timestamp_ms) override {
-    if (!find(*key_.write(key))) {
-      into.assign(nullptr);
-      return false;
-    }
-    read_stored(into, stored_.bytes);
-    timestamp_ms = stored_.timestamp_ms;
-    return true;
-  }
-
- private:
-  bool find(bytes_view key) {
-    constexpr std::size_t time = sizeof(std::int64_t);
-    const auto last = number_at<std::int64_t>(key, key.size() - time);
-    if (windows_ != nullptr) return windows_->get(key.first(key.size() - time), last, stored_);
-    const bytes_view inner = key.first(key.size() - 2 * time);
-    return sessions_->get(inner, last, number_at<std::int64_t>(key, inner.size()), stored_);
-  }
-
-  window_store* windows_;
-  session_store* sessions_;
-  value_writer key_;
-  stored_value stored_;
-};
-
-class windowed_table final : public table_rows {
- public:
-  windowed_table(std::shared_ptr<windowed_state> state, serde_ptr key, serde_ptr value)
-      : state_(std::move(state)), key_(std::move(key)), value_(std::move(value)) {}
-
-  bool send_old_values(bool) override { return state_->sends_old_values = true; }
-  std::vector<std::string> stores() override { return {state_->store}; }
-  [[nodiscard]] std::unique_ptr<row_reader> read_from(context& node) const override {
-    return std::make_unique<window_reader>(node.find_store(state_->store), key_);
-  }
-  [[nodiscard]] std::unique_ptr<any_value> make_value() const override { return value_->make_value(); }
-
- private:
-  std::shared_ptr<windowed_state> state_;
-  serde_ptr key_;
-  serde_ptr value_;
-};
 
 window_plan plan_any_windows(topology& in, const any_windows& windows, const store_options& options) {
   return std::visit([&](const auto& each) { return plan_windows(in, each, options); }, windows);
@@ -76,26 +24,50 @@ void check_retention(topology& in, const std::string& store, const window_plan& 
                              *options.retention_ms, plan.retention_ms));
 }
 
+/// The store keeps every window that a record may still need, even if `retention_ms` is shorter.
 void add_window_store(topology& in, const std::string& store, const window_plan& plan, std::int64_t retention_ms,
                       const store_options& options) {
+  if (retention_ms < plan.retention_ms) {
+    in.parts().warnings.push_back(
+        fmt::format("store {} keeps its windows for {} ms instead of {} ms, because they stay open that long", store,
+                    plan.retention_ms, retention_ms));
+    retention_ms = plan.retention_ms;
+  }
   store_spec spec = plan.make_store(store, retention_ms);
+  // The changelog's retention has a day to spare, so its setting stays that of Kafka Streams.
+  spec.make = plan.make_store(store, std::max(retention_ms, add_saturated(plan.retention_ms, plan.edge_ms))).make;
   spec.windows = plan.description;
   options.apply_to(spec);
   in.add_store(std::move(spec));
 }
 
+std::string clock_name(const std::string& store, std::optional<std::size_t> input) {
+  return input ? fmt::format("{}/{}", store, *input) : store;
+}
+
 table_position windowed_table_at(const std::shared_ptr<topology>& in, const std::string& node,
                                  const windowed_aggregation& what, const window_plan& plan,
-                                 const std::shared_ptr<windowed_state>& state) {
+                                 const std::shared_ptr<windowed_state>& state, std::vector<std::string> clocks) {
+  const window_origin origin{.store = state->store,
+                             .clocks = std::move(clocks),
+                             .record_key = what.how.key,
+                             .result_key = what.result_key,
+                             .size_ms = plan.size_ms,
+                             .wait_ms = plan.wait_ms,
+                             .emits_on_close = what.emits_on_close,
+                             .has_final_sessions = {state, &state->has_final_sessions}};
   if (const auto added = in->parts().nodes.find(node); added != in->parts().nodes.end()) {
-    added->second.window_grace_ms = plan.grace_ms;
-    if (!what.emits_on_close) {
+    added->second.windows = origin;
+    added->second.closes_windows = plan.size_ms != unlimited_windows::size_ms;
+    if (what.emits_on_close) {
+      added->second.result_delay_ms = add_saturated(plan.size_ms, plan.wait_ms);
+    } else {
       added->second.results = {.store = state->store, .key = what.result_key, .value = what.how.value};
     }
   }
-  in->parts().contents[state->store].values = what.how.value;
+  in->parts().contents[state->store] = {.keys = what.how.key, .values = what.how.value, .is_state = true};
   return {.at = {.in = in, .node = node, .key = what.result_key, .value = what.how.value},
-          .rows = std::make_shared<windowed_table>(state, what.result_key, what.how.value)};
+          .rows = make_windowed_rows(in->parts(), origin, what.how.value, {state, &state->sends_old_values})};
 }
 
 }  // namespace
@@ -103,7 +75,8 @@ table_position windowed_table_at(const std::shared_ptr<topology>& in, const std:
 void window_clock::init(context& node, const windowed_state& state, std::int64_t size_ms, std::int64_t wait_ms) {
   operator_context& here = as_operator_context(node);
   node_ = &here;
-  own_ = &here.time_of_operator(state.input ? fmt::format("{}/{}", state.store, *state.input) : state.store);
+  own_ = &here.time_of_operator(clock_name(state.store, state.input));
+  seen_ms_ = &here.time_seen_by(clock_name(state.store, state.input));
   shared_ = state.has_time_per_input ? own_ : &here.time_of_operator(state.store);
   size_ms_ = size_ms;
   own_lag_ms_ = add_saturated(size_ms, wait_ms);
@@ -120,14 +93,36 @@ std::int64_t window_clock::open_end_ms() const {
 }
 
 std::int64_t window_clock::advance(std::int64_t timestamp_ms) {
-  seen_ms_ = std::max(seen_ms_, timestamp_ms);
-  const auto move = [now_ms = std::min(seen_ms_, node_->watermark_ms())](operator_time& time, std::int64_t lag_ms) {
+  *seen_ms_ = std::max(*seen_ms_, timestamp_ms);
+  move_to(std::min(*seen_ms_, node_->watermark_ms()));
+  return open_end_ms();
+}
+
+bool window_clock::follow_watermark(std::int64_t seen_ms, std::optional<std::int64_t> first_end_ms) {
+  *seen_ms_ = std::max(*seen_ms_, seen_ms);
+  if (*seen_ms_ < 0) return false;
+  const std::int64_t target_ms = std::min(*seen_ms_, node_->watermark_ms());
+  const std::int64_t due_ms = first_end_ms ? add_saturated(*first_end_ms, own_lag_ms_ - size_ms_) : target_ms;
+  const std::int64_t step_ms = due_ms < target_ms ? due_ms + 1 : target_ms;
+  move_to(step_ms);
+  return step_ms < target_ms;
+}
+
+void window_clock::move_to(std::int64_t now_ms) {
+  const auto move = [now_ms](operator_time& time, std::int64_t lag_ms) {
     time.time_ms = std::max(time.time_ms, now_ms);
     time.open_from_ms = std::max(time.open_from_ms, add_saturated(time.time_ms, -lag_ms));
   };
   move(*own_, own_lag_ms_);
   if (shared_ != own_) move(*shared_, shared_lag_ms_);
-  return open_end_ms();
+}
+
+void close_at_watermarks(context& node, window_clock& clock, std::optional<window_closer>& closer) {
+  as_operator_context(node).on_watermark([&node, &clock, &closer](std::int64_t seen_ms) {
+    const bool has_more = clock.follow_watermark(seen_ms, closer ? closer->first_end_ms() : std::nullopt);
+    if (closer) closer->emit_closed(node, clock.open_end_ms(), {});
+    return has_more;
+  });
 }
 
 window_aggregator::window_aggregator(const windowed_aggregation& what, const windowed_state& state)
@@ -146,10 +141,7 @@ void window_aggregator::init() {
 void window_aggregator::watch_closing(std::int64_t size_ms, std::int64_t wait_ms) {
   clock_.init(here(), state_, size_ms, wait_ms);
   if (what_.emits_on_close) closer_.emplace(what_, state_.store).load(*rows_, size_ms, clock_.open_end_ms());
-  as_operator_context(here()).on_watermark([this](std::int64_t seen_ms) {
-    const std::int64_t open_end_ms = clock_.follow_watermark(seen_ms);
-    if (closer_) closer_->emit_closed(here(), open_end_ms, {});
-  });
+  close_at_watermarks(here(), clock_, closer_);
 }
 
 std::int64_t window_aggregator::advance_time(const untyped_record& in, std::int64_t reach_ms) {
@@ -219,7 +211,7 @@ table_position aggregate_windows(const flow_position& from, std::string_view kin
   const auto state = std::make_shared<windowed_state>(windowed_state{.store = store});
   in.add_processor(node, [what, state, make = plan.make_processor] { return make(what, *state); }, {gathered.node},
                    {store});
-  return windowed_table_at(from.in, node, what, plan, state);
+  return windowed_table_at(from.in, node, what, plan, state, {store});
 }
 
 table_position cogroup_windows(const std::vector<cogroup_input>& inputs, const windowed_aggregation& what,
@@ -243,7 +235,11 @@ table_position cogroup_windows(const std::vector<cogroup_input>& inputs, const w
       return make(own, of_input);
     };
   });
-  return windowed_table_at(in, merge, what, plan, state);
+  std::vector<std::string> clocks;
+  for (std::size_t input = 0; input < inputs.size(); ++input) {
+    clocks.push_back(what.has_time_per_input ? clock_name(store, input) : store);
+  }
+  return windowed_table_at(in, merge, what, plan, state, std::move(clocks));
 }
 
 }  // namespace moldau::streams

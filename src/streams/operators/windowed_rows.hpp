@@ -18,6 +18,8 @@ namespace moldau::streams {
 struct windowed_state {
   std::string store;
   bool sends_old_values = false;
+  /// As in `window_origin`.
+  bool has_final_sessions = false;
   /// Of a cogroup's node: the position of its stream.
   std::optional<std::size_t> input = {};
   /// Of a cogroup: how much longer than necessary the store keeps windows.
@@ -39,15 +41,14 @@ class window_clock {
   [[nodiscard]] std::int64_t open_end_ms() const;
   /// Moves the time up to the latest record's, as far as the watermark allows, and returns `open_end_ms()`.
   std::int64_t advance(std::int64_t timestamp_ms);
-  /// The same for `operator_context::on_watermark`. Before the first record, the time stays as it was committed.
-  std::int64_t follow_watermark(std::int64_t seen_ms) {
-    return std::max(seen_ms, seen_ms_) < 0 ? open_end_ms() : advance(seen_ms);
-  }
+  /// For `operator_context::on_watermark`. The time stops where it closes the windows that end at `first_end_ms`.
+  bool follow_watermark(std::int64_t seen_ms, std::optional<std::int64_t> first_end_ms);
 
  private:
+  void move_to(std::int64_t now_ms);
+
   const operator_context* node_ = nullptr;
-  /// The highest timestamp since the task's start.
-  std::int64_t seen_ms_ = -1;
+  std::int64_t* seen_ms_ = nullptr;
   operator_time* own_ = nullptr;
   /// The same as `own_` outside of cogroups, and with a time for each input.
   operator_time* shared_ = nullptr;
@@ -56,6 +57,9 @@ class window_clock {
   std::int64_t own_lag_ms_ = 0;
   std::int64_t shared_lag_ms_ = 0;
 };
+
+/// For `init`: lets the clock follow the watermark. The arguments must live as long as the node.
+void close_at_watermarks(context& node, window_clock& clock, std::optional<window_closer>& closer);
 
 /// The parts of a node that aggregates in windows: it reads a window's aggregate, changes it and sends it on.
 class window_aggregator : public processor {
@@ -101,11 +105,14 @@ class window_aggregator : public processor {
 struct window_plan {
   /// For `store_spec::windows`. Its hash is committed, so the words must stay.
   std::string description;
-  /// How long after its end a window may still change.
-  std::int64_t grace_ms = 0;
+  /// As in `window_origin`.
+  std::int64_t size_ms = 0;
+  std::int64_t wait_ms = 0;
   /// The store's default, and the least that Kafka Streams accepts.
   std::int64_t retention_ms = 0;
-  /// With this retention, the store hides no window before it has closed.
+  /// How much longer than that the store must keep rows, for windows that include their end.
+  std::int64_t edge_ms = 0;
+  /// The least retention with `emits_on_close`.
   std::int64_t open_retention_ms = 0;
   std::function<store_spec(std::string name, std::int64_t retention_ms)> make_store;
   std::function<std::unique_ptr<processor>(const windowed_aggregation& what, const windowed_state& state)>

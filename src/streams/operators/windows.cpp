@@ -59,7 +59,8 @@ window_plan plan_windows(topology& in, const time_windows& windows, const store_
   const std::int64_t retention_ms = add_saturated(usable.size_ms, usable.grace_ms);
   return {
       .description = fmt::format("windows of {} ms that advance by {} ms", usable.size_ms, usable.advance_ms),
-      .grace_ms = usable.grace_ms,
+      .size_ms = usable.size_ms,
+      .wait_ms = usable.grace_ms,
       .retention_ms = retention_ms,
       .open_retention_ms = retention_ms,
       .make_store = [](std::string name, std::int64_t keep_ms) { return make_window_store(std::move(name), keep_ms); },

@@ -4,7 +4,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +11,7 @@
 #include "moldau/core/ids.hpp"
 #include "rt/world.hpp"
 #include "streams/runtime/group_layout.hpp"
+#include "streams/runtime/key_placement.hpp"
 #include "streams/topology/task_id.hpp"
 
 namespace moldau::streams {
@@ -110,10 +110,7 @@ class held_state {
     const auto found = misplaced_.find(subtopology);
     return found == misplaced_.end() ? std::string() : std::exchange(found->second, {});
   }
-  [[nodiscard]] bool is_first_join_warning(const std::string& topic) {
-    const std::lock_guard held(mutex_);
-    return join_warnings_.insert(topic).second;
-  }
+  [[nodiscard]] key_placements& placements() { return placements_; }
 
  private:
   struct use {
@@ -129,7 +126,7 @@ class held_state {
   std::map<task_id, use> uses_;
   std::shared_ptr<const group_layout> layout_;
   std::map<std::int32_t, std::string> misplaced_;
-  std::set<std::string> join_warnings_;
+  key_placements placements_;
 };
 
 }  // namespace moldau::streams

@@ -211,7 +211,7 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, const appli
   constexpr std::chrono::seconds timeout{10};
   std::vector<const store_spec*> stores;
   for (const auto& [name, store] : plan.parts().stores) stores.push_back(&store);
-  if (stores.empty()) co_return result<void>();
+  if (stores.empty() && !plan.parts().interpreter) co_return result<void>();
   const auto commits = co_await admin.group_offsets(plan.application_id).within(timeout);
   // An instance may start while the group has no coordinator.
   if (!commits) co_return result<void>();

@@ -17,6 +17,11 @@ bool has_stores_on_disk(const thread_services& with, task_id task) {
   return std::ranges::any_of(with.plan.stores_of(task), [](const store_spec* store) { return !store->in_memory; });
 }
 
+/// Of the operator time that holds a partition's time, where the watermark limits the one that restores use.
+std::uint32_t partition_time_key() {
+  return operator_key(" partition time");
+}
+
 }  // namespace
 
 result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& with, sender& output,
@@ -55,7 +60,7 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
   row_map& rows = store.in_memory ? in_memory_[store.name] : storage_->rows_of(store);
   rows_[store.name] = &rows;
   std::string topic = with_.plan.changelog_of(store);
-  const std::int64_t* const watermark = watermarks_ ? &watermarks_->limit_ms() : nullptr;
+  const std::int64_t* const watermark = watermarks_ ? &watermarks_->store_limit_ms() : nullptr;
   if (topic.empty()) {
     if (!store.in_memory) defers_saving_ = false;
     return {.rows = rows, .log = no_log_, .watermark_ms = watermark};
@@ -84,15 +89,18 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   const std::string topic = with_.plan.input_of(partition.topic).value().topic;
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
-  const offset_metadata times = read_offset_metadata(start.metadata);
+  offset_metadata times = read_offset_metadata(start.metadata);
+  const auto unlimited_time = times.operators.extract(partition_time_key());
   queues_.at(partition).placement.emplace(with_, id(), *core_->find_input(topic), times.formats, formats_);
-  core_->set_partition_time(topic, times.partition_time_ms);
+  core_->set_partition_time(topic, unlimited_time ? unlimited_time.mapped().time_ms : times.partition_time_ms);
+  if (has_waiting_records(times.formats)) static_cast<void>(note_waiting_records(with_.plan.parts(), true, formats_));
   core_->add_committed_times(times.operators);
   advance_committed_times(times);
 }
 
 void live_task::advance_committed_times(const offset_metadata& committed) {
   committed_time_ms_ = std::max(committed_time_ms_, committed.partition_time_ms);
+  core_->release_joined_windows(committed.operators);
   for (auto& [name, log] : logs_) {
     if (const auto found = committed.operators.find(operator_key(name)); found != committed.operators.end()) {
       log.open_from_ms = std::max(log.open_from_ms, found->second.open_from_ms);
@@ -164,6 +172,7 @@ void live_task::start() {
   checkpoint();
   storage_->set_restoring(false);
   if (!failure()) core_->start();
+  if (watermarks_) closing_seen_ms_ = watermarks_->raise_limit(*core_, false, processed_);
 }
 
 bool live_task::has_records() const {
@@ -204,6 +213,10 @@ task_queue* live_task::choose_queue() {
 }
 
 bool live_task::process_next() {
+  if (closing_seen_ms_ && !failure()) [[unlikely]] {
+    close_next_windows();
+    return true;
+  }
   task_queue* queue = failure() ? nullptr : choose_queue();
   if (queue == nullptr) return false;
   // Also without `watermarks_`, since an earlier version of the program may have sent them.
@@ -211,6 +224,7 @@ bool live_task::process_next() {
     take_watermark(*queue);
     return true;
   }
+  if (watermarks_) watermarks_->note_record(processed_);
   ++processed_;
   output_.set_source(&queue->head_batch(), queue->head());
   core_->process(queue->from(), queue->partition().partition, *queue->head());
@@ -224,25 +238,49 @@ bool live_task::process_next() {
 
 void live_task::take_watermark(task_queue& from) {
   if (watermarks_) {
-    if (result<void> taken = watermarks_->receive(from.from().topic, *from.head()); !taken) {
+    if (result<void> taken = watermarks_->receive(*core_, from.from().topic, *from.head()); !taken) {
       return core_->fail(std::move(taken).error());
     }
-    core_->announce_watermark();
   }
   from.pop();
+  if (watermarks_) follow_watermarks();
+}
+
+void live_task::follow_watermarks() {
+  if (closing_seen_ms_) return;
+  closing_seen_ms_ = watermarks_->raise_limit(*core_, is_caught_up(), processed_);
+  if (closing_seen_ms_) close_next_windows();
+}
+
+void live_task::close_next_windows() {
+  const operator_times before = core_->times_of_operators();
+  if (!core_->announce_watermark(*closing_seen_ms_)) closing_seen_ms_.reset();
+  // The closed windows must be committed with their results.
+  if (core_->times_of_operators() != before) commit_all_partitions();
+}
+
+void live_task::commit_all_partitions() {
+  for (auto& [partition, queue] : queues_) queue.touch();
 }
 
 void live_task::tick_watermarks(rt::time_point now) {
   if (!watermarks_ || failure()) return;
-  const bool has_caught_up = is_caught_up();
-  if (has_caught_up) watermarks_->note_caught_up(*core_, processed_);
+  if (is_caught_up()) watermarks_->note_caught_up(*core_, processed_);
   if (!watermarks_->is_due(now)) return;
-  result<std::optional<std::int64_t>> closed_ms = watermarks_->tick(*core_, processed_, output_);
-  if (!closed_ms) return core_->fail(std::move(closed_ms).error());
-  if (!*closed_ms || !has_caught_up || core_->times_of_operators().empty()) return;
-  core_->announce_watermark(**closed_ms);
-  // The closed windows must be committed with their results.
-  for (auto& [partition, queue] : queues_) queue.touch();
+  follow_watermarks();
+  send_watermarks();
+}
+
+void live_task::send_watermarks() {
+  if (failure()) return;
+  if (result<void> sent = watermarks_->send_marks(*core_, closing_seen_ms_.has_value(), output_); !sent) {
+    core_->fail(std::move(sent).error());
+  }
+}
+
+void live_task::release_held_records() {
+  const interpreter_batch batch(with_.plan.parts().interpreter.get());
+  core_->release_held_records();
 }
 
 bool live_task::has_news() const {
@@ -306,13 +344,17 @@ bool live_task::send_changes() {
 
 void live_task::before_commit() {
   const interpreter_batch batch(with_.plan.parts().interpreter.get());
+  const bool had_cached_results = watermarks_ && core_->has_cached_results();
   core_->before_commit();
+  // The caches may not be empty again before the next commit.
+  if (had_cached_results) send_watermarks();
+  if (note_waiting_records(with_.plan.parts(), core_->held_from_ms().has_value(), formats_)) commit_all_partitions();
   const operator_times& times = core_->times_of_operators();
   // Twice as many always fit.
   constexpr std::size_t few_operators = 100;
   if (times.size() <= few_operators) return;
   for (const auto& [partition, queue] : queues_) {
-    const std::size_t omitted = write_offset_metadata(queue.from().time_ms, times, formats_).omitted_operators;
+    const std::size_t omitted = encode_metadata(queue).omitted_operators;
     if (omitted == 0) continue;
     return core_->fail(
         {errc::invalid_argument,
@@ -323,10 +365,18 @@ void live_task::before_commit() {
   }
 }
 
-std::string live_task::metadata_of(const task_queue& queue) const {
+encoded_offset_metadata live_task::encode_metadata(const task_queue& queue) const {
+  const std::int64_t time_ms = queue.from().time_ms;
+  if (!watermarks_ || time_ms <= watermarks_->store_limit_ms())
+    return write_offset_metadata(time_ms, core_->times_of_operators(), formats_);
   // A restore expires rows by the committed time.
-  const std::int64_t time_ms = std::min(queue.from().time_ms, watermark_ms());
-  encoded_offset_metadata out = write_offset_metadata(time_ms, core_->times_of_operators(), formats_);
+  operator_times times = core_->times_of_operators();
+  times[partition_time_key()].time_ms = time_ms;
+  return write_offset_metadata(watermarks_->store_limit_ms(), times, formats_);
+}
+
+std::string live_task::metadata_of(const task_queue& queue) const {
+  encoded_offset_metadata out = encode_metadata(queue);
   MOLDAU_ASSERT(out.omitted_operators == 0);
   return std::move(out.text);
 }

@@ -79,10 +79,12 @@ class live_task final : task_surroundings {
   /// All stores are complete: records may come.
   void start();
 
-  /// Processes the next record, if one may be.
+  /// Processes the next record, if one may be. Results that a watermark has made due come first, a few at each call.
   bool process_next();
   /// Between two records: sends the watermarks that are due, and lets the wall clock close windows.
   void tick_watermarks(rt::time_point now);
+  /// As `task::release_held_records`.
+  void release_held_records();
   /// Whether records are buffered, though the next one can't be chosen.
   [[nodiscard]] bool is_waiting() { return choose_queue() == nullptr && has_records(); }
   /// Whether it has processed all that its partitions hold.
@@ -136,13 +138,22 @@ class live_task final : task_surroundings {
   [[nodiscard]] std::int64_t watermark_ms() const override {
     return watermarks_ ? watermarks_->limit_ms() : task_surroundings::watermark_ms();
   }
+  bool hold_watermark(std::int64_t held_from_ms) override {
+    if (watermarks_) watermarks_->hold_stores(held_from_ms);
+    return watermarks_.has_value();
+  }
   [[nodiscard]] record_cache_budget* record_caches() override {
     return with_.record_caches.max_bytes > 0 ? &with_.record_caches : nullptr;
   }
 
   [[nodiscard]] task_queue* choose_queue();
   void take_watermark(task_queue& from);
+  void follow_watermarks();
+  void close_next_windows();
+  void send_watermarks();
+  void commit_all_partitions();
   [[nodiscard]] bool has_records() const;
+  [[nodiscard]] encoded_offset_metadata encode_metadata(const task_queue& queue) const;
   [[nodiscard]] std::string metadata_of(const task_queue& queue) const;
   void fail_storage(const error& why);
   void check_storage(const result<void>& outcome);
@@ -164,6 +175,8 @@ class live_task final : task_surroundings {
   std::map<topic_partition, task_queue> queues_;
   store_formats formats_;
   std::optional<watermarks> watermarks_;
+  /// The argument of `task::announce_watermark`, while it has more to do.
+  std::optional<std::int64_t> closing_seen_ms_;
   /// Without watermarks.
   std::uint64_t processed_ = 0;
   bool has_earlier_run_ = false;

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/task.hpp"
@@ -23,11 +25,12 @@ class partition_check {
 
  private:
   static constexpr std::uint64_t first_samples = 64;
-  static constexpr std::uint64_t sample_interval = 1'024;
+  static constexpr std::uint64_t sample_interval = 256;
 
   void check(bytes_view key);
-  /// Commits record this, because a table's topic may get no record for a long time after a restart.
-  void note_misplaced_for_lookups();
+  /// Commits record the placement, because a table's topic may get no record for a long time after a restart.
+  void report(key_placement placement);
+  void warn_of_joined_topic(key_placement placement, const std::string& other) const;
 
   thread_services& with_;
   task_id task_;
@@ -37,7 +40,9 @@ class partition_check {
   std::int32_t partitions_ = 0;
   /// The task also reads a topic that the application's own producer has partitioned.
   bool meets_repartitioned_ = false;
-  bool is_misplaced_for_lookups_ = false;
+  /// The other input topics that this one is joined with.
+  std::set<std::string> joined_;
+  key_placement reported_;
   std::uint64_t records_ = 0;
 };
 

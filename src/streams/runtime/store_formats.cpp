@@ -1,10 +1,12 @@
 #include "streams/runtime/store_formats.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "bytes/murmur2.hpp"
@@ -55,34 +57,105 @@ std::uint32_t canonical_keys_key() {
   return operator_key(" canonical keys");
 }
 
-value_encoding encoding_of_values(const topology_parts& parts, const serde_ptr& values) {
-  if (!values) return value_encoding::unknown;
-  if (parts.interpreter) return parts.interpreter->encoding_of(*values);
-  if (make_serde<std::string>()->writes_like(*values)) return value_encoding::text;
-  if (make_serde<std::int32_t>()->writes_like(*values)) return value_encoding::int32;
-  if (make_serde<std::int64_t>()->writes_like(*values)) return value_encoding::int64;
-  return make_serde<double>()->writes_like(*values) ? value_encoding::float64 : value_encoding::unknown;
+std::uint32_t key_form_key(const store_spec& store) {
+  return operator_key(store.name + " keys");
 }
 
-/// The encoding is in the lowest byte, and the aggregate in the next. 0 if neither is known.
-std::uint32_t contents_number(const topology_parts& parts, const store_spec& store) {
-  const auto found = parts.contents.find(store.name);
-  if (found == parts.contents.end()) return 0;
-  return static_cast<std::uint32_t>(encoding_of_values(parts, found->second.values)) |
-         (static_cast<std::uint32_t>(found->second.aggregate) << 8U);
+std::uint32_t waiting_records_key() {
+  return operator_key(" waiting records");
+}
+
+std::uint32_t batch_steps_number(const topology_parts& parts) {
+  return operator_key(fmt::format("{}", fmt::join(parts.batch_stores, " ")));
+}
+
+template <typename T>
+bool writes_plain(const any_serde& serde) {
+  return make_serde<T>()->writes_like(serde) || make_serde<std::optional<T>>()->writes_like(serde);
+}
+
+value_encoding encoding_of(const topology_parts& parts, const serde_ptr& serde) {
+  if (!serde) return value_encoding::unknown;
+  if (parts.interpreter) return parts.interpreter->encoding_of(*serde);
+  if (writes_plain<std::string>(*serde)) return value_encoding::text;
+  if (writes_plain<std::int32_t>(*serde)) return value_encoding::int32;
+  if (writes_plain<std::int64_t>(*serde)) return value_encoding::int64;
+  return writes_plain<double>(*serde) ? value_encoding::float64 : value_encoding::other;
+}
+
+/// The encoding is in the lowest byte, and the aggregate in the next.
+std::uint32_t contents_number(const topology_parts& parts, const store_contents& of) {
+  return static_cast<std::uint32_t>(encoding_of(parts, of.values)) | (static_cast<std::uint32_t>(of.aggregate) << 8U);
+}
+
+/// The encoding is in the lowest byte, and a hash of the schema in the others.
+std::uint32_t key_form_number(const topology_parts& parts, const store_contents& of) {
+  const std::uint32_t schema = parts.interpreter && of.keys ? parts.interpreter->key_schema_of(*of.keys) : 0;
+  return static_cast<std::uint32_t>(encoding_of(parts, of.keys)) | (schema << 8U);
+}
+
+value_encoding encoding_in(std::uint32_t number) {
+  const std::uint32_t low = number & 0xFFU;
+  return low > static_cast<std::uint32_t>(value_encoding::other) ? value_encoding::unknown
+                                                                 : static_cast<value_encoding>(low);
+}
+
+std::string_view encoding_name(value_encoding of) {
+  constexpr std::array<std::string_view, 8> names{
+      "", "text", "32-bit integers", "64-bit integers", "64-bit floats", "JSON", "JSON with floats", "another format"};
+  return names.at(static_cast<std::size_t>(of));
+}
+
+/// Whether the two may write the same bytes.
+bool may_be_same_encoding(value_encoding now, value_encoding before) {
+  using enum value_encoding;
+  const auto is_json = [](value_encoding each) { return each == json || each == json_floats; };
+  if (now == before || now == unknown || before == unknown || (is_json(now) && is_json(before))) return true;
+  const auto [low, high] = std::minmax(now, before);
+  return high == other && (low == text || is_json(low));
 }
 
 /// Empty if the rows can be used, or if that isn't known.
-std::string describe_contents_change(std::uint32_t now, std::uint32_t committed) {
-  using names = std::array<std::string_view, 6>;
-  const auto describe = [](const names& of, std::uint32_t one, std::uint32_t other) {
-    if (one == other || std::max(one, other) >= of.size() || of[one].empty() || of[other].empty()) return std::string();
-    return fmt::format("now holds {}, but its rows hold {}", of[one], of[other]);
-  };
-  std::string change = describe({"", "counts", "sums", "minimums", "maximums", "means"}, now >> 8U, committed >> 8U);
-  if (!change.empty()) return change;
-  return describe({"", "text or JSON", "32-bit integers", "64-bit integers", "64-bit floats", ""}, now & 0xFFU,
-                  committed & 0xFFU);
+std::string describe_contents_change(std::uint32_t now, std::uint32_t committed, bool is_state) {
+  constexpr std::array<std::string_view, 6> aggregates{"", "counts", "sums", "minimums", "maximums", "means"};
+  const auto [lower, higher] = std::minmax({now >> 8U, committed >> 8U});
+  if (lower != 0 && lower != higher && higher < aggregates.size()) {
+    return fmt::format("now holds {}, but its rows hold {}", aggregates.at(now >> 8U), aggregates.at(committed >> 8U));
+  }
+  const value_encoding is = encoding_in(now);
+  const value_encoding was = encoding_in(committed);
+  if (is_state && is == value_encoding::json_floats && was == value_encoding::json) {
+    return "now holds floats, which would round the exact numbers of its rows";
+  }
+  if (may_be_same_encoding(is, was)) return {};
+  return fmt::format("now holds {}, but its rows hold {}", encoding_name(is), encoding_name(was));
+}
+
+std::string describe_key_change(std::uint32_t now, std::uint32_t committed) {
+  if (!may_be_same_encoding(encoding_in(now), encoding_in(committed))) {
+    return fmt::format("now has {} as keys, but its rows have {}", encoding_name(encoding_in(now)),
+                       encoding_name(encoding_in(committed)));
+  }
+  const auto [lower, higher] = std::minmax({now >> 8U, committed >> 8U});
+  return lower == 0 || lower == higher ? "" : "now has keys of another type or schema, so it wouldn't find its rows";
+}
+
+std::string describe_store_change(const topology_parts& parts, const store_spec& store,
+                                  const store_formats& committed) {
+  std::string change;
+  if (const auto found = committed.find(format_key(store)); found != committed.end()) {
+    change = describe_format_change(store, found->second);
+  }
+  const auto contents = parts.contents.find(store.name);
+  if (contents == parts.contents.end()) return change;
+  if (const auto found = committed.find(contents_key(store)); found != committed.end() && change.empty()) {
+    change =
+        describe_contents_change(contents_number(parts, contents->second), found->second, contents->second.is_state);
+  }
+  if (const auto found = committed.find(key_form_key(store)); found != committed.end() && change.empty()) {
+    change = describe_key_change(key_form_number(parts, contents->second), found->second);
+  }
+  return change;
 }
 
 }  // namespace
@@ -92,8 +165,9 @@ store_formats formats_of(const topology_parts& parts, const std::vector<const st
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
     out[format_key(*store)] = format_number(*store);
-    if (const std::uint32_t contents = contents_number(parts, *store); contents != 0) {
-      out[contents_key(*store)] = contents;
+    if (const auto contents = parts.contents.find(store->name); contents != parts.contents.end()) {
+      out[contents_key(*store)] = contents_number(parts, contents->second);
+      out[key_form_key(*store)] = key_form_number(parts, contents->second);
     }
   }
   // The lowest number is the last to be left out of a full commit.
@@ -105,17 +179,26 @@ bool has_canonical_keys(const store_formats& committed) {
   return committed.contains(canonical_keys_key());
 }
 
+bool has_waiting_records(const store_formats& committed) {
+  return committed.contains(waiting_records_key());
+}
+
+bool note_waiting_records(const topology_parts& parts, bool has_any, store_formats& to_commit) {
+  if (parts.batch_stores.empty()) return false;
+  if (!has_any) return to_commit.erase(waiting_records_key()) > 0;
+  return to_commit.try_emplace(waiting_records_key(), batch_steps_number(parts)).second;
+}
+
 result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
                            const store_formats& committed, std::string_view application_id) {
+  if (has_waiting_records(committed) && committed.at(waiting_records_key()) != batch_steps_number(parts)) {
+    return fail(errc::invalid_argument,
+                "records wait in a batch of the program's last run, and its batch steps have changed since: run it "
+                "with the former steps and close it, which finishes the batches");
+  }
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
-    std::string change;
-    if (const auto found = committed.find(format_key(*store)); found != committed.end()) {
-      change = describe_format_change(*store, found->second);
-    }
-    if (const auto found = committed.find(contents_key(*store)); found != committed.end() && change.empty()) {
-      change = describe_contents_change(contents_number(parts, *store), found->second);
-    }
+    const std::string change = describe_store_change(parts, *store, committed);
     if (change.empty()) continue;
     return fail(errc::invalid_argument,
                 fmt::format("store {} {}: undo the change, give the store a new name, or run `moldau streams reset {}`",

@@ -8,7 +8,7 @@
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/topology/topology_parts.hpp"
 
-/// Keeps a new version of a program from reading a store as another kind, with other windows, or as other values.
+/// Keeps a new version of a program from reading a store as another kind, with other windows, or as other rows.
 ///
 /// A task commits the formats of its stores with its offsets. Unlike a state folder, these reach every instance, and
 /// `moldau streams reset` clears them.
@@ -20,8 +20,13 @@ namespace moldau::streams {
 /// Whether a commit was made with `interpreter_hooks::uses_canonical_keys`.
 [[nodiscard]] bool has_canonical_keys(const store_formats& committed);
 
+/// Whether records waited for their batch at a commit.
+[[nodiscard]] bool has_waiting_records(const store_formats& committed);
+/// Returns whether `to_commit` has changed.
+[[nodiscard]] bool note_waiting_records(const topology_parts& parts, bool has_any, store_formats& to_commit);
+
 /// A store that `committed` doesn't mention passes. Errors: `errc::invalid_argument` with the first store that has
-/// changed.
+/// changed, or if records wait in batch steps that have.
 [[nodiscard]] result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
                                          const store_formats& committed, std::string_view application_id);
 

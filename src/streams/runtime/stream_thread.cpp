@@ -110,6 +110,10 @@ rt::task<result<void>> stream_thread::run() {
     outcome = co_await open_clients();
     if (outcome) outcome = co_await work();
     if (outcome) outcome = co_await apply_events();
+    if (outcome && session_->is_safe(with_.home.now())) {
+      // The program's next version may have other steps.
+      for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().release_held_records();
+    }
     if (outcome) outcome = co_await commit(commit_scope::all_tasks);
   } catch (...) {
     outcome = fail(errc::unknown_server_error, current_exception_text());

@@ -188,7 +188,10 @@ rt::task<result<void>> stream_thread::recover(error why) {
   const bool is_group_change = is_about_the_group(why.code);
   const bool may_succeed =
       why.retriable() || is_group_change || (with_.is_exactly_once() && is_about_the_transaction(why.code));
-  if (stopping_.stop_requested() || !may_succeed) co_return std::unexpected(std::move(why));
+  // Exactly once, the next owners repeat an aborted transaction without any duplicate. So the close hasn't failed.
+  const bool is_left_to_next_owners = with_.is_exactly_once() && is_group_change;
+  if ((stopping_.stop_requested() && !is_left_to_next_owners) || !may_succeed)
+    co_return std::unexpected(std::move(why));
   with_.warn("tasks resume at their last commit: {}", why.message);
   // It isn't known whose records were discarded.
   for (task_slot* slot : tasks_.all()) {

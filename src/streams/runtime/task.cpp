@@ -3,16 +3,27 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "base/assert.hpp"
 #include "streams/runtime/failures.hpp"
+#include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/task_node.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/state/timed_store.hpp"
 
 namespace moldau::streams {
+namespace {
+
+/// No store's name has a space.
+std::string sink_clock_name(const std::string& topic) {
+  return topic + " written";
+}
+
+}  // namespace
 
 task::task(task_id id, const topology_parts& parts, const subtopology& nodes, task_surroundings& around)
-    : id_(id), around_(around), interpreter_(parts.interpreter.get()), late_topic_(parts.late_topic) {
+    : id_(id), parts_(parts), around_(around), interpreter_(parts.interpreter.get()), late_topic_(parts.late_topic) {
   std::map<std::string_view, task_node*> by_name;
   for (const std::string& name : nodes.nodes) {
     const node_spec& spec = parts.at(name);
@@ -41,6 +52,7 @@ task::task(task_id id, const topology_parts& parts, const subtopology& nodes, ta
   for (const auto& node : nodes_) {
     for (const std::string& child : node->spec().children) node->add_child(*by_name.at(child));
   }
+  release_joined_windows({});
 }
 
 task::~task() {
@@ -59,12 +71,37 @@ void task::start() {
     auto* const versioned = dynamic_cast<versioned_store*>(store.get());
     if (versioned != nullptr) versioned->use_clock(nodes_.front()->time_of_operator(name).time_ms);
   }
+  for (auto& [topic, progress] : progress_) {
+    if (parts_.watermark_idle_ms && parts_.is_internal(topic))
+      progress.time_ms = time_named(sink_clock_name(topic)).time_ms;
+  }
+  release_joined_windows(committed_times_);
   for (const auto& node : nodes_) node->start_once();
   run_deferred();
 }
 
 void task::run_deferred() {
   while (!deferred_.empty() && !failure_) deferred_.extract(deferred_.begin()).mapped()();
+}
+
+operator_time& task::time_named(std::string_view name) {
+  const std::uint32_t key = operator_key(name);
+  return operator_times_.try_emplace(key, committed_times_[key]).first->second;
+}
+
+void task::release_joined_windows(const operator_times& committed) {
+  for (const auto& [name, holders] : parts_.window_holders) {
+    auto* const store = dynamic_cast<timed_store*>(find_store(name));
+    if (store == nullptr || holders.empty()) continue;
+    std::int64_t awaited_ms = std::numeric_limits<std::int64_t>::max();
+    for (const window_holder& holder : holders) {
+      const auto found = committed.find(operator_key(holder.clock));
+      const operator_time time = found == committed.end() ? operator_time() : found->second;
+      awaited_ms =
+          std::min(awaited_ms, holder.lag_ms ? add_saturated(time.time_ms, -*holder.lag_ms) : time.open_from_ms);
+    }
+    store->keep_from(awaited_ms);
+  }
 }
 
 task::input* task::find_input(std::string_view topic) {
@@ -149,26 +186,58 @@ void task::punctuate() {
   std::erase_if(timers_, [](const auto& each) { return each->is_cancelled; });
 }
 
-void task::announce_watermark(std::int64_t seen_ms) {
+bool task::announce_watermark(std::int64_t seen_ms) {
   // A foreign-key join behind final results needs the partition.
   const record_view none{.offset = no_offset};
   topic_ = {};
   partition_ = partition_id(id_.partition);
   record_ = &none;
   may_be_replayed_ = false;
-  for (std::size_t i = 0; i < watermark_listeners_.size() && !failure_; ++i) {
+  if (std::exchange(has_released_records_, false)) {
+    for (const auto& node : nodes_) node->lift_hold();
+    for (const auto& [position, earliest_ms] : held_from_ms_) nodes_[position]->hold_descendants(earliest_ms);
+  }
+  bool has_more = false;
+  // A later node must not move its time past the results that an earlier one has yet to send.
+  for (std::size_t i = 0; i < watermark_listeners_.size() && !failure_ && !has_more; ++i) {
     try {
-      watermark_listeners_[i].call(seen_ms);
+      has_more = watermark_listeners_[i].call(seen_ms);
     } catch (...) {
       refuse_exception(failed_step::process, watermark_listeners_[i].node);
     }
     run_deferred();
   }
   record_ = nullptr;
+  return has_more && !failure_;
+}
+
+void task::release_held_records() {
+  for (std::size_t i = 0; i < stop_listeners_.size() && !failure_; ++i) {
+    try {
+      stop_listeners_[i].call();
+    } catch (...) {
+      refuse_exception(failed_step::process, stop_listeners_[i].node);
+    }
+    run_deferred();
+  }
+}
+
+std::optional<std::int64_t> task::held_from_ms() const {
+  if (held_from_ms_.empty()) return std::nullopt;
+  return std::ranges::min(held_from_ms_ | std::views::values);
+}
+
+bool task::has_cached_results() const {
+  return std::ranges::any_of(nodes_, &task_node::has_cached_results);
 }
 
 void task::before_commit() {
   for (const auto& node : nodes_) node->flush_cache();
+  for (const auto& [topic, progress] : progress_) {
+    if (parts_.watermark_idle_ms && parts_.is_internal(topic))
+      time_named(sink_clock_name(topic)).time_ms = progress.time_ms;
+  }
+  release_joined_windows(operator_times_);
   // No join follows a record cache.
   MOLDAU_ASSERT(deferred_.empty() || failure_);
   for (const auto& [name, store] : stores_) {

@@ -81,6 +81,8 @@ class task_surroundings {
   [[nodiscard]] virtual std::int64_t time_max_ms() const { return std::numeric_limits<std::int64_t>::max(); }
   /// As `operator_context::watermark_ms`.
   [[nodiscard]] virtual std::int64_t watermark_ms() const { return std::numeric_limits<std::int64_t>::max(); }
+  /// A node holds a record with this timestamp back. Returns false if there are no watermarks that could overtake it.
+  virtual bool hold_watermark(std::int64_t /*held_from_ms*/) { return false; }
   /// Null: there are no record caches.
   [[nodiscard]] virtual record_cache_budget* record_caches() { return nullptr; }
 };
@@ -104,9 +106,11 @@ class task {
     moldau::offset replay_end = no_offset;
   };
 
-  /// The records that the task has written to one topic since its start.
+  /// The records that the task has written to one topic.
   struct sink_progress {
+    /// With watermarks, it is committed for internal topics.
     std::int64_t time_ms = -1;
+    /// Since the task's start. A punctuation's records count only if they move the time.
     std::uint64_t records = 0;
   };
 
@@ -137,8 +141,18 @@ class task {
   [[nodiscard]] static bytes_view rewrite_key(const input& from, bytes_view key);
   /// Calls the punctuations that are due.
   void punctuate();
-  /// Calls the listeners of `operator_context::on_watermark`.
-  void announce_watermark(std::int64_t seen_ms = -1);
+  /// Calls the listeners of `operator_context::on_watermark`. Returns true if it must be called again before the next
+  /// record.
+  [[nodiscard]] bool announce_watermark(std::int64_t seen_ms);
+  /// Calls the listeners of `operator_context::on_stop`.
+  void release_held_records();
+  /// The lowest timestamp of `operator_context::hold_records`; none if no node holds any.
+  [[nodiscard]] std::optional<std::int64_t> held_from_ms() const;
+  /// Whether records that were held have left. The nodes behind them wait for `announce_watermark`.
+  [[nodiscard]] bool has_released_records() const { return has_released_records_; }
+  [[nodiscard]] bool has_cached_results() const;
+  /// Lets the stores that joins read expire the windows that no operator awaits by these committed times.
+  void release_joined_windows(const operator_times& committed);
   /// By the topology's name of a topic that the task writes.
   [[nodiscard]] const sink_progress& progress_of(const std::string& topic) const { return progress_.at(topic); }
   /// Empties the record caches, and lets the stores write what they kept back from their changelogs.
@@ -165,7 +179,11 @@ class task {
   struct timer;
   struct watermark_listener {
     std::string_view node;
-    std::function<void(std::int64_t)> call;
+    std::function<bool(std::int64_t)> call;
+  };
+  struct stop_listener {
+    std::string_view node;
+    std::function<void()> call;
   };
 
   /// Asks what to do with the current record, and does it. `code` is that of a serde's error.
@@ -178,8 +196,10 @@ class task {
   [[nodiscard]] bool may_skip_exception(failed_step at) const;
   [[nodiscard]] result<std::int64_t> extract_time(const input& from, const record_view& record) const;
   void run_deferred();
+  [[nodiscard]] operator_time& time_named(std::string_view name);
 
   task_id id_;
+  const topology_parts& parts_;
   task_surroundings& around_;
   /// Null in a C++ program.
   interpreter_hooks* interpreter_;
@@ -188,6 +208,12 @@ class task {
   std::string late_topic_;
   std::map<std::string, sink_progress> progress_;
   std::vector<watermark_listener> watermark_listeners_;
+  std::vector<stop_listener> stop_listeners_;
+  /// By the node's position, as `operator_context::hold_records`.
+  std::map<std::size_t, std::int64_t> held_from_ms_;
+  bool has_released_records_ = false;
+  /// Without watermarks: as `operator_context::time_seen_by`.
+  std::map<std::string, std::int64_t, std::less<>> seen_times_ms_;
   std::vector<std::unique_ptr<task_node>> nodes_;
   /// A topic that matches a pattern is added at its first use.
   std::map<std::string, input, std::less<>> inputs_;

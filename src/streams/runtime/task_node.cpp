@@ -10,6 +10,7 @@
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/state/read_only_store.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -25,9 +26,31 @@ result<void> read_guarded(any_value& into, std::optional<bytes_view> from) {
 
 }  // namespace
 
-operator_time& task_node::time_of_operator(std::string_view store) {
-  const std::uint32_t key = operator_key(store);
-  return task_.operator_times_.try_emplace(key, task_.committed_times_[key]).first->second;
+std::int64_t& task_node::time_seen_by(std::string_view store) {
+  if (task_.parts_.watermark_idle_ms) return task_.time_named(fmt::format("{} seen", store)).time_ms;
+  return task_.seen_times_ms_.try_emplace(std::string(store), -1).first->second;
+}
+
+void task_node::hold_records(std::optional<std::int64_t> earliest_ms) {
+  if (!earliest_ms) {
+    task_.has_released_records_ |= task_.held_from_ms_.erase(position_) > 0;
+    return;
+  }
+  task_.held_from_ms_[position_] = *earliest_ms;
+  if (task_.around_.hold_watermark(*earliest_ms)) hold_descendants(*earliest_ms);
+}
+
+void task_node::hold_descendants(std::int64_t time_ms) {
+  for (task_node* child : children_) {
+    if (child->held_at_ms_ <= time_ms) continue;
+    child->held_at_ms_ = time_ms;
+    child->hold_descendants(time_ms);
+  }
+}
+
+std::int64_t task_node::timestamp_for_wall_clock(std::int64_t now_ms) {
+  if (!feeds_event_time_windows_) feeds_event_time_windows_ = feeds_event_time_windows(task_.parts_, spec_.name);
+  return *feeds_event_time_windows_ ? std::max<std::int64_t>(task_.stream_time_ms_, 0) : now_ms;
 }
 
 void task_node::start_once() {
@@ -254,8 +277,8 @@ result<void> task::sink_node::send(const untyped_record& in) {
     append_change({.value = out.value, .old_value = old_value}, change_);
     out.value = change_;
   }
+  if (task_.record_ != nullptr || task_.stored_ != nullptr || in.timestamp_ms > progress_.time_ms) ++progress_.records;
   progress_.time_ms = std::max(progress_.time_ms, in.timestamp_ms);
-  ++progress_.records;
   if (topic_of_) {
     std::optional<bytes_view> partition_key;
     if (spec.partition_key_of) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <vector>
 
 #include "streams/runtime/record_cache.hpp"
@@ -20,6 +21,10 @@ class task_node : public operator_context {
   /// From now on, forwarded updates wait in a record cache.
   void cache_results(record_cache_budget& budget) { cache_ = std::make_unique<record_cache>(*spec_.results, budget); }
   void flush_cache();
+  /// Limits the watermark of the nodes behind this one.
+  void hold_descendants(std::int64_t time_ms);
+  void lift_hold() { held_at_ms_ = INT64_MAX; }
+  [[nodiscard]] bool has_cached_results() const { return cache_ && !cache_->is_empty(); }
 
   void forward(const untyped_record& out) final {
     if (cache_) return put_in_cache(out);
@@ -27,7 +32,8 @@ class task_node : public operator_context {
   }
   void forward_to(std::size_t child, const untyped_record& out) final { hand_over(*children_.at(child), out); }
   state_store& find_store(std::string_view name) final;
-  [[nodiscard]] operator_time& time_of_operator(std::string_view store) final;
+  [[nodiscard]] operator_time& time_of_operator(std::string_view store) final { return task_.time_named(store); }
+  [[nodiscard]] std::int64_t& time_seen_by(std::string_view store) final;
   [[nodiscard]] bool may_be_replayed() const final { return task_.record_ != nullptr && task_.may_be_replayed_; }
   [[nodiscard]] bool is_replaying() const final { return task_.around_.is_replaying(); }
   [[nodiscard]] bool has_sibling_tasks() const final { return task_.around_.has_sibling_tasks(); }
@@ -35,10 +41,15 @@ class task_node : public operator_context {
     task_.around_.output().set_stored_record(record);
     return std::exchange(task_.stored_, record);
   }
-  [[nodiscard]] std::int64_t watermark_ms() const final { return task_.around_.watermark_ms(); }
-  void on_watermark(std::function<void(std::int64_t seen_ms)> listener) final {
+  [[nodiscard]] std::int64_t watermark_ms() const final { return std::min(task_.around_.watermark_ms(), held_at_ms_); }
+  void on_watermark(std::function<bool(std::int64_t seen_ms)> listener) final {
     task_.watermark_listeners_.push_back({spec_.name, std::move(listener)});
   }
+  void hold_records(std::optional<std::int64_t> earliest_ms) final;
+  void on_stop(std::function<void()> release) final {
+    task_.stop_listeners_.push_back({spec_.name, std::move(release)});
+  }
+  [[nodiscard]] std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) final;
   void drop_late(std::string_view why) final;
   void call_after_record(std::function<void()> work) final { task_.deferred_.emplace(position_, std::move(work)); }
   void report_exception() final;
@@ -82,6 +93,10 @@ class task_node : public operator_context {
   /// In the task's list of nodes.
   std::size_t position_;
   bool has_started_ = false;
+  /// The lowest timestamp that an earlier node has held back since the last watermark.
+  std::int64_t held_at_ms_ = INT64_MAX;
+  /// Empty until it is needed.
+  std::optional<bool> feeds_event_time_windows_;
   std::unique_ptr<record_cache> cache_;
 };
 

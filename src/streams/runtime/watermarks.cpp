@@ -7,16 +7,21 @@
 #include <utility>
 
 #include "streams/state/big_endian.hpp"
+#include "streams/state/saturated.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
 
-/// Its value: the writer's sub-topology and partition (int32 each), the time (int64), and 1 if idle (int8).
+/// Its value: the writer's sub-topology and partition (int32 each), the time (int64), 1 if idle (int8), and the wall
+/// clock's time (int64).
 constexpr std::string_view watermark_header = "moldau.watermark";
-constexpr std::size_t watermark_bytes = 17;
+constexpr std::size_t watermark_bytes = 25;
 constexpr std::chrono::milliseconds watermark_interval{500};
 /// A reader that has just started waits this long at most for a watermark that hasn't changed.
 constexpr std::chrono::seconds watermark_repeat_interval{10};
+/// An idle writer repeats its watermark this often within the idle time, because its readers' windows wait for that.
+constexpr int idle_repeats = 5;
 constexpr std::chrono::seconds silent_writer_interval{60};
 constexpr std::int64_t no_watermark_ms = std::numeric_limits<std::int64_t>::max();
 
@@ -59,8 +64,12 @@ watermarks::watermarks(thread_services& with, task_id task)
       next_warning_(with.home.now() + silent_writer_interval) {
   const application_plan& plan = with.plan;
   const topology_parts& parts = plan.parts();
-  for (const std::string& name : plan.groups[static_cast<std::size_t>(task.subtopology)].nodes) {
+  const subtopology& own = plan.groups[static_cast<std::size_t>(task.subtopology)];
+  if (parts.wall_clock_delay_ms) wall_clock_lag_ms_ = wall_clock_lag_ms(parts, own);
+  bool has_user_processors = false;
+  for (const std::string& name : own.nodes) {
     const node_spec& node = parts.at(name);
+    has_user_processors |= node.is_user_processor;
     has_other_inputs_ |= node.pattern.has_value();
     for (const std::string& topic : node.source.topics) {
       if (carries_watermarks(parts, topic)) {
@@ -73,55 +82,89 @@ watermarks::watermarks(thread_services& with, task_id task)
     outputs_.push_back({.sink = node.name,
                         .topic = node.sink.topic,
                         .upstream = watermarked_topics_before(plan, name),
-                        .written = processed_});
+                        .written = processed_,
+                        .delay_ms = result_delay_before(parts, name)});
   }
+  moves_time_ = !has_other_inputs_ && !has_user_processors &&
+                std::ranges::any_of(outputs_, [](const output& each) { return each.delay_ms > 0; });
   for (std::size_t group = 0; group < plan.groups.size(); ++group) {
     for (const std::string& name : plan.groups[group].nodes) {
       const std::string topic = plan.topic_in_cluster(parts.at(name).sink.topic);
       if (!inputs_.contains(topic)) continue;
       for (std::int32_t partition = 0; partition < plan.task_counts[group]; ++partition) {
-        writers_[topic].try_emplace(task_id{static_cast<std::int32_t>(group), partition});
+        writers_[topic].try_emplace(task_id{static_cast<std::int32_t>(group), partition},
+                                    writer{.heard_at = with.home.now()});
       }
     }
   }
-  update_limit();
 }
 
 watermarks::mark watermarks::combine(const std::set<std::string>& topics) const {
-  std::optional<std::int64_t> slowest_ms;
+  mark out{.time_ms = no_watermark_ms, .is_idle = true, .wall_ms = with_.home.wall_ms()};
   std::int64_t latest_ms = -1;
   for (const auto& [topic, writers] : writers_) {
     if (!topics.contains(topic)) continue;
-    for (const auto& [writer, known] : writers) {
-      const mark last = known.value_or(mark());
-      latest_ms = std::max(latest_ms, last.time_ms);
-      if (!last.is_idle) slowest_ms = std::min(slowest_ms.value_or(no_watermark_ms), last.time_ms);
+    for (const auto& [id, known] : writers) {
+      latest_ms = std::max(latest_ms, known.last.time_ms);
+      out.time_ms = std::min(out.time_ms, known.last.is_idle ? known.allowed_ms : known.last.time_ms);
+      out.is_idle &= known.last.is_idle;
+      out.wall_ms = std::min(out.wall_ms, known.last.wall_ms);
     }
   }
-  return {.time_ms = slowest_ms.value_or(latest_ms), .is_idle = !slowest_ms};
+  out.is_idle &= out.time_ms >= latest_ms;
+  return out;
 }
 
-void watermarks::update_limit() {
+void watermarks::update_target() {
   const mark all = combine(inputs_);
-  const rt::time_point now = with_.home.now();
-  if (std::exchange(are_writers_idle_, all.is_idle) && !all.is_idle) held_until_ = now + idle_;
-  if (all.is_idle) {
-    limit_ms_ = has_other_inputs_ ? no_watermark_ms : all.time_ms;
-  } else {
-    limit_ms_ = now < held_until_ ? -1 : all.time_ms;
-  }
+  are_writers_idle_ = all.is_idle && !inputs_.empty();
+  target_ms_ = with_.home.now() < held_until_ ? std::min(target_ms_, all.time_ms) : all.time_ms;
 }
 
-result<void> watermarks::receive(const std::string& topic, const record_view& record) {
+void watermarks::hold_target() {
+  if (with_.home.now() < held_until_) return;
+  update_target();
+  held_until_ = with_.home.now() + idle_;
+}
+
+/// The records that end a pause may be part of a backlog, whose other part the writers haven't seen yet.
+void watermarks::hold_after_pause() {
+  if (is_idle(processed_)) hold_target();
+}
+
+result<void> watermarks::receive(const task& of, const std::string& topic, const record_view& record) {
   const bytes_view bytes = record.headers.front().value.value_or(bytes_view());
   if (bytes.size() < watermark_bytes) return fail(errc::malformed, "a watermark of " + topic + " is cut off");
-  const task_id writer{number_at<std::int32_t>(bytes, 0), number_at<std::int32_t>(bytes, 4)};
+  const task_id id{number_at<std::int32_t>(bytes, 0), number_at<std::int32_t>(bytes, 4)};
   // Ignore writers of an earlier topology: they would never become idle.
   const auto writers = writers_.find(topic);
-  if (writers == writers_.end() || !writers->second.contains({writer.subtopology, 0})) return {};
-  writers->second[writer] = mark{.time_ms = number_at<std::int64_t>(bytes, 8), .is_idle = bytes[16] != std::byte{0}};
-  update_limit();
+  if (writers == writers_.end() || !writers->second.contains({id.subtopology, 0})) return {};
+  writer next{.last = {.time_ms = number_at<std::int64_t>(bytes, 8),
+                       .is_idle = bytes[16] != std::byte{0},
+                       .wall_ms = number_at<std::int64_t>(bytes, 17)},
+              .heard_at = with_.home.now()};
+  if (are_writers_idle_ && !next.last.is_idle) hold_target();
+  latest_ms_ = std::max({latest_ms_, next.last.time_ms, of.stream_time_ms()});
+  next.allowed_ms = latest_ms_;
+  writers->second[id] = next;
   return {};
+}
+
+std::optional<std::int64_t> watermarks::raise_limit(const task& of, bool has_caught_up, std::uint64_t records) {
+  update_target();
+  processed_.update(records, with_.home.now());
+  std::int64_t seen_ms = moves_time_ ? target_ms_ : -1;
+  std::int64_t limit_ms = target_ms_;
+  if (wall_clock_lag_ms_ && has_caught_up && is_idle(processed_) && with_.home.now() >= held_until_) {
+    const mark all = combine(inputs_);
+    if (all.is_idle) seen_ms = std::max(seen_ms, add_saturated(all.wall_ms, -*wall_clock_lag_ms_));
+    limit_ms = std::max(limit_ms, seen_ms);
+  }
+  store_limit_ms_ = std::min(limit_ms, of.held_from_ms().value_or(no_watermark_ms));
+  const bool has_news = limit_ms > limit_ms_ || seen_ms > announced_ms_ || of.has_released_records();
+  limit_ms_ = limit_ms;
+  announced_ms_ = seen_ms;
+  return has_news ? std::optional(seen_ms) : std::nullopt;
 }
 
 void watermarks::note_caught_up(const task& of, std::uint64_t records) {
@@ -138,29 +181,44 @@ bool watermarks::is_idle(const activity& of) const {
   return of.has_caught_up && with_.home.now() - of.since >= idle_;
 }
 
-result<std::optional<std::int64_t>> watermarks::tick(const task& of, std::uint64_t records, record_output& to) {
+watermarks::mark watermarks::next_mark(const task& of, const output& to, bool has_due_results) const {
+  mark before = combine(to.upstream);
+  if (with_.home.now() < held_until_ && !to.upstream.empty()) before.time_ms = std::min(before.time_ms, target_ms_);
+  mark next{.time_ms = of.progress_of(to.topic).time_ms, .is_idle = is_idle(to.written), .wall_ms = before.wall_ms};
+  if (const std::optional<std::int64_t> held_ms = of.held_from_ms()) {
+    next.time_ms = std::min(next.time_ms, *held_ms);
+    next.is_idle = false;
+  }
+  if (has_due_results) next.is_idle = false;
+  // Writers further up may still send earlier records, which this task would pass on.
+  if (!before.is_idle) {
+    const std::int64_t passed_ms = std::max<std::int64_t>(add_saturated(before.time_ms, -to.delay_ms), -1);
+    next.time_ms = std::exchange(next.is_idle, false) ? passed_ms : std::min(next.time_ms, passed_ms);
+  }
+  if (of.has_cached_results()) {
+    // They may be older than the records that were written since the last watermark.
+    next.time_ms = std::min(next.time_ms, to.sent.value_or(mark()).time_ms);
+    next.is_idle = false;
+  }
+  return next;
+}
+
+result<void> watermarks::send_marks(const task& of, bool has_due_results, record_output& to) {
   const rt::time_point now = with_.home.now();
   next_tick_ = now + watermark_interval;
   for (output& each : outputs_) {
-    const task::sink_progress& progress = of.progress_of(each.topic);
-    each.written.update(progress.records, now);
-    mark next{.time_ms = progress.time_ms, .is_idle = is_idle(each.written)};
-    mark before = combine(each.upstream);
-    if (now < held_until_) before.time_ms = -1;
-    // Writers further up may still send earlier records, which this task would pass on.
-    if (!before.is_idle) next = {.time_ms = next.is_idle ? before.time_ms : std::min(next.time_ms, before.time_ms)};
-    if (next == each.sent && now - each.sent_at < watermark_repeat_interval) continue;
+    each.written.update(of.progress_of(each.topic).records, now);
+    const mark next = next_mark(of, each, has_due_results);
+    const rt::duration usual = watermark_repeat_interval;
+    const rt::duration repeat = next.is_idle ? std::min<rt::duration>(idle_ / idle_repeats, usual) : usual;
+    const bool is_repeated = each.sent && each.sent->time_ms == next.time_ms && each.sent->is_idle == next.is_idle;
+    if (is_repeated && now - each.sent_at < repeat) continue;
     MOLDAU_TRY(send(each, next, to));
     each.sent = next;
     each.sent_at = now;
   }
   warn_of_silent_writer();
-  processed_.update(records, now);
-  const std::optional<std::int64_t>& delay_ms = with_.plan.parts().wall_clock_delay_ms;
-  if (!delay_ms || !are_writers_idle_ || !is_idle(processed_)) return std::optional<std::int64_t>();
-  const std::int64_t time_ms = with_.home.wall_ms() - *delay_ms;
-  limit_ms_ = std::max(limit_ms_, time_ms);
-  return std::optional(time_ms);
+  return {};
 }
 
 result<void> watermarks::send(const output& of, mark now, record_output& to) const {
@@ -169,6 +227,7 @@ result<void> watermarks::send(const output& of, mark now, record_output& to) con
   append_number(bytes, task_.partition);
   append_number(bytes, now.time_ms);
   bytes.push_back(static_cast<std::byte>(now.is_idle));
+  append_number(bytes, now.wall_ms);
   const header_view header{.key = watermark_header, .value = bytes_view(bytes)};
   const std::string topic = with_.plan.topic_in_cluster(of.topic);
   for (std::int32_t partition = 0; partition < with_.plan.inputs.at(topic).partitions; ++partition) {
@@ -185,10 +244,10 @@ void watermarks::warn_of_silent_writer() {
   if (with_.home.now() < next_warning_) return;
   next_warning_ = with_.home.now() + silent_writer_interval;
   for (const auto& [topic, writers] : writers_) {
-    for (const auto& [writer, known] : writers) {
-      if (known) continue;
+    for (const auto& [id, known] : writers) {
+      if (with_.home.now() - known.heard_at < silent_writer_interval) continue;
       return with_.warn("task {} closes no window until task {} runs and sends a watermark to {}", to_string(task_),
-                        to_string(writer), topic);
+                        to_string(id), topic);
     }
   }
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -20,28 +21,47 @@ namespace moldau::streams {
 /// A watermark is a record without key and value in every partition of the topic. It follows the records that it speaks
 /// of, also in a transaction. Watermarks aren't saved: a task that starts closes nothing until all writers have
 /// repeated theirs.
+///
+/// An idle writer speaks only for the past: it lets the time pass what the task had read before its watermark. So
+/// windows wait for an idle writer that has died, until its task runs again.
 class watermarks {
  public:
   /// The topology must use watermarks. `with` must outlive this object.
   watermarks(thread_services& with, task_id task);
 
-  /// As `operator_context::watermark_ms`. The reference is valid as long as this object.
-  [[nodiscard]] const std::int64_t& limit_ms() const { return limit_ms_; }
+  /// As `operator_context::watermark_ms`.
+  [[nodiscard]] std::int64_t limit_ms() const { return limit_ms_; }
+  /// The same for the stores, which also wait for held records. The reference is valid as long as this object.
+  [[nodiscard]] const std::int64_t& store_limit_ms() const { return store_limit_ms_; }
   /// `topic` is the cluster's name. Errors: `errc::malformed`.
-  result<void> receive(const std::string& topic, const record_view& record);
-  /// Whether it is time for `tick`.
+  result<void> receive(const task& of, const std::string& topic, const record_view& record);
+  /// Before the task processes a record. It has processed `records` so far.
+  void note_record(std::uint64_t records) {
+    if (are_writers_idle_ && records == processed_.records) hold_after_pause();
+  }
+  /// As `task_surroundings::hold_watermark`.
+  void hold_stores(std::int64_t time_ms) { store_limit_ms_ = std::min(store_limit_ms_, time_ms); }
+  /// Raises the limit as far as it may go. Returns the argument for `task::announce_watermark`, if there is any news.
+  [[nodiscard]] std::optional<std::int64_t> raise_limit(const task& of, bool has_caught_up, std::uint64_t records);
+  /// Whether it is time for `send_marks`.
   [[nodiscard]] bool is_due(rt::time_point now) const { return now >= next_tick_; }
   /// The task has processed all its input, `records` in all without watermarks.
   void note_caught_up(const task& of, std::uint64_t records);
-  /// Sends the task's watermarks. Returns the time up to which the wall clock closes windows, if it does now.
-  result<std::optional<std::int64_t>> tick(const task& of, std::uint64_t records, record_output& to);
+  /// `has_due_results`: the task has yet to send results of its last watermark.
+  result<void> send_marks(const task& of, bool has_due_results, record_output& to);
 
  private:
   struct mark {
     std::int64_t time_ms = -1;
     bool is_idle = false;
-
-    friend bool operator==(const mark&, const mark&) = default;
+    /// The wall clock's time at which this held.
+    std::int64_t wall_ms = -1;
+  };
+  struct writer {
+    mark last = {};
+    /// If it is idle: the highest time that the task knew when that watermark came.
+    std::int64_t allowed_ms = -1;
+    rt::time_point heard_at = {};
   };
   /// Finds out whether a count of records has stood still.
   struct activity {
@@ -60,28 +80,45 @@ class watermarks {
     /// The repartition topics whose records reach the sink, by the cluster's names.
     std::set<std::string> upstream;
     activity written;
+    /// As `result_delay_before`.
+    std::int64_t delay_ms = 0;
     std::optional<mark> sent = {};
     rt::time_point sent_at = {};
   };
 
-  /// Of the slowest active writer. If all are idle, of the latest. Idle for no topics.
+  /// Of the slowest writer. Idle if all are, and have confirmed that since the latest one's time; also for no topics.
   [[nodiscard]] mark combine(const std::set<std::string>& topics) const;
   [[nodiscard]] bool is_idle(const activity& of) const;
-  void update_limit();
+  void update_target();
+  void hold_target();
+  void hold_after_pause();
+  [[nodiscard]] mark next_mark(const task& of, const output& to, bool has_due_results) const;
   result<void> send(const output& of, mark now, record_output& to) const;
   void warn_of_silent_writer();
 
   thread_services& with_;
   task_id task_;
   rt::duration idle_;
-  /// By the cluster's name of each repartition topic that the task reads. Empty until the writer's first watermark.
-  std::map<std::string, std::map<task_id, std::optional<mark>>> writers_;
+  /// By the cluster's name of each repartition topic that the task reads.
+  std::map<std::string, std::map<task_id, writer>> writers_;
   std::set<std::string> inputs_;
   /// The task also reads topics without watermarks.
   bool has_other_inputs_ = false;
+  /// Watermarks close windows without a later record in this partition, because the task's readers wait for its final
+  /// results.
+  bool moves_time_ = false;
+  /// As `wall_clock_lag_ms`, if the wall clock closes windows.
+  std::optional<std::int64_t> wall_clock_lag_ms_;
   std::vector<output> outputs_;
   activity processed_;
+  /// The highest time of any watermark, or of a record before it.
+  std::int64_t latest_ms_ = -1;
+  /// How far the writers let the limit rise.
+  std::int64_t target_ms_ = -1;
   std::int64_t limit_ms_ = -1;
+  std::int64_t store_limit_ms_ = -1;
+  /// The last result of `raise_limit`.
+  std::int64_t announced_ms_ = -1;
   bool are_writers_idle_ = false;
   /// The first writer that wakes up must not close the windows of those that are about to.
   rt::time_point held_until_{};

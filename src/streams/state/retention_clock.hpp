@@ -33,7 +33,13 @@ class retention_clock {
   }
 
   /// Rows with an earlier time are hidden.
-  [[nodiscard]] std::int64_t oldest_ms() const { return add_saturated(time_ms_, 1 - retention_ms_); }
+  [[nodiscard]] std::int64_t oldest_ms() const {
+    return std::min(add_saturated(time_ms_, 1 - retention_ms_), kept_from_ms_);
+  }
+  /// As `timed_store::keep_from`.
+  void keep_from(std::int64_t time_ms) {
+    kept_from_ms_ = kept_from_ms_ == INT64_MAX ? time_ms : std::max(kept_from_ms_, time_ms);
+  }
   [[nodiscard]] std::int64_t retention_ms() const { return retention_ms_; }
   /// Called before each write, with the row's time.
   void advance(std::int64_t time_ms);
@@ -47,6 +53,7 @@ class retention_clock {
   std::int64_t linger_ms_;
   bool needs_sweep_;
   std::int64_t time_ms_ = -1;
+  std::int64_t kept_from_ms_ = INT64_MAX;
   std::size_t writes_ = 0;
   /// The next sweep begins when both are reached.
   std::int64_t next_sweep_ms_ = 0;

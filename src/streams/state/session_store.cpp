@@ -64,6 +64,7 @@ class session_rows final : public session_store, public timed_store {
   [[nodiscard]] contents timed_contents() const override {
     return {parts_.rows, clock_.oldest_ms(), clock_.retention_ms()};
   }
+  void keep_from(std::int64_t time_ms) override { clock_.keep_from(time_ms); }
 
  private:
   static bytes_view key_of(std::vector<std::byte>& in, bytes_view key, std::int64_t start_ms, std::int64_t end_ms) {

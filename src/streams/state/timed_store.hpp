@@ -20,6 +20,9 @@ class timed_store {
 
   virtual ~timed_store() = default;
   [[nodiscard]] virtual contents timed_contents() const = 0;
+  /// Rows from this time on outlast the retention. The first call must precede the first row; later ones can only
+  /// raise the time.
+  virtual void keep_from(std::int64_t time_ms) = 0;
 };
 
 }  // namespace moldau::streams

@@ -80,7 +80,8 @@ void unmatched_records::erase(bytes_view row, std::int64_t now_ms) {
   parts_.log.write({.key = row, .value = {}, .timestamp_ms = now_ms});
 }
 
-void unmatched_records::take_closed(const closed_test& is_closed, const visitor& visit, std::int64_t now_ms) {
+void unmatched_records::take_closed(const closed_test& is_closed, const visitor& visit, std::int64_t now_ms,
+                                    std::int64_t last_ms) {
   // Results are computed behind the walk, for nothing may change the rows during it.
   std::vector<std::pair<std::string, std::string>> closed;
   std::array<bool, 2> is_open{};
@@ -92,6 +93,10 @@ void unmatched_records::take_closed(const closed_test& is_closed, const visitor&
     // may be due: results come out when theirs do.
     earliest_ms_ = number_at<std::int64_t>(row, 0);
     if (is_open[0] && is_open[1]) return false;
+    if (earliest_ms_ > last_ms) {
+      first_ms_ = std::min(first_ms_, earliest_ms_);
+      return false;
+    }
     const auto side = static_cast<join_side>(row[side_at]);
     if (is_closed(side, earliest_ms_)) {
       closed.emplace_back(as_text(row), as_text(value));

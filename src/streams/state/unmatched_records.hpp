@@ -37,8 +37,11 @@ class unmatched_records final : public state_store {
   void keep(join_side side, std::int64_t timestamp_ms, bytes_view key, bytes_view value, std::int64_t now_ms);
   /// Forgets a record, and others of its key, side and time with it.
   void remove(join_side side, std::int64_t timestamp_ms, bytes_view key, std::int64_t now_ms);
-  /// Takes out the records whose time is over.
-  void take_closed(const closed_test& is_closed, const visitor& visit, std::int64_t now_ms);
+  /// Takes out the records whose time is over. It looks at none after `last_ms`.
+  void take_closed(const closed_test& is_closed, const visitor& visit, std::int64_t now_ms,
+                   std::int64_t last_ms = none_ms);
+  /// No record is earlier.
+  [[nodiscard]] std::int64_t first_ms() const { return first_ms_; }
 
   void restore(const changelog_record& from) override { parts_.rows.put(from.key, from.value, from.timestamp_ms); }
 

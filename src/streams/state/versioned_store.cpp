@@ -139,7 +139,7 @@ class versioned_rows final : public versioned_store {
     if (timestamp_ms < 0) throw record_refused(fmt::format("a version in store {} needs a timestamp", name_));
     if (timestamp_ms < history_start_ms()) return put_outcome::too_old;
     const bool is_latest = !has_version_after(key, timestamp_ms);
-    *time_ms_ = std::max(*time_ms_, timestamp_ms);
+    *time_ms_ = std::max(*time_ms_, parts_.limit_to_watermark(timestamp_ms));
     if (!has_state_row_) save_state();
     value_.assign(1, value ? version_has_value : version_is_deletion);
     if (value) value_.insert(value_.end(), value->begin(), value->end());

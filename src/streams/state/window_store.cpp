@@ -78,6 +78,7 @@ class windowed_rows final : public window_store, public timed_store {
   [[nodiscard]] contents timed_contents() const override {
     return {parts_.rows, clock_.oldest_ms(), clock_.retention_ms(), keeps_duplicates_};
   }
+  void keep_from(std::int64_t time_ms) override { clock_.keep_from(time_ms); }
 
  private:
   static bytes_view key_of(std::vector<std::byte>& in, bytes_view key, std::int64_t start_ms, std::int32_t number) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "moldau/core/record.hpp"
@@ -21,6 +22,10 @@ class interpreter_hooks {
   virtual void set_failed_record(const record_view* record) = 0;
   /// Of one of the binding's serdes.
   [[nodiscard]] virtual value_encoding encoding_of(const any_serde& serde) const = 0;
+  /// A hash of the type or schema by which a key serde writes; 0 if it has none.
+  [[nodiscard]] virtual std::uint32_t key_schema_of(const any_serde& serde) const = 0;
+  /// The record's key within a windowed key. `room` may hold it. Throws `record_refused` for a key without a window.
+  [[nodiscard]] virtual const void* inner_key_of(const void* windowed_key, any_value& room) const = 0;
 
   /// Whether a key serde has several encodings of one key, as JSON has. Release 0.5 kept the bytes that a key came
   /// with. Now equal keys get one canonical form, unless the application has state of that release.

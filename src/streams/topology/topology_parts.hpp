@@ -25,6 +25,31 @@ struct aggregate_results {
   serde_ptr value;
 };
 
+/// An aggregation in windows, as later steps need to know it.
+struct window_origin {
+  std::string store;
+  /// The names of its `operator_time`s.
+  std::vector<std::string> clocks;
+  /// The serdes of the keys that it reads and of those that it forwards.
+  serde_ptr record_key;
+  serde_ptr result_key;
+  /// 0 for sessions.
+  std::int64_t size_ms = 0;
+  /// A window has closed once the stream's time is this far past its end.
+  std::int64_t wait_ms = 0;
+  bool emits_on_close = false;
+  /// Set it to keep late records from merging closed sessions that the store still holds.
+  std::shared_ptr<bool> has_final_sessions;
+};
+
+/// An operator whose results are joined with a store's windows. The store keeps each window until they have come.
+struct window_holder {
+  /// The name of its `operator_time`.
+  std::string clock;
+  /// Of a suppression: how far its windows lag behind its time. An aggregation has `open_from_ms` for that.
+  std::optional<std::int64_t> lag_ms = {};
+};
+
 /// A node of the graph, before any task makes it.
 struct node_spec {
   std::string name;
@@ -45,8 +70,15 @@ struct node_spec {
   std::shared_ptr<bool> drops_null_keys = {};
   /// A join that gives results for records without a key: filters before it let them pass.
   bool wants_null_keys = false;
-  /// Of an aggregation in windows: how long after its end, in the stream's time, a window may still change.
-  std::optional<std::int64_t> window_grace_ms = {};
+  std::optional<window_origin> windows = {};
+  /// Of a suppression: its store.
+  std::string suppression_store = {};
+  /// Records that lag too far behind the node's time are late.
+  bool closes_windows = false;
+  /// How far the timestamps of the node's results may lag behind its time.
+  std::int64_t result_delay_ms = 0;
+  /// A processor of the program, which may forward any timestamp.
+  bool is_user_processor = false;
   /// The node of a table that joins two others by key. Its updates depend on how the inputs interleave.
   bool joins_tables = false;
   /// Of such a node: its sides have a shared source, so it sends its updates after each input record.
@@ -77,9 +109,12 @@ struct subtopology {
   bool is_global = false;
 };
 
-/// The values of a store, as far as they are known.
+/// The rows of a store, as far as they are known.
 struct store_contents {
+  serde_ptr keys = {};
   serde_ptr values = {};
+  /// The rows are the state of an aggregate or a processor, and no copies of records.
+  bool is_state = false;
   built_in_aggregate aggregate = built_in_aggregate::unknown;
 };
 
@@ -90,6 +125,10 @@ struct topology_parts {
   std::map<std::string, store_spec, std::less<>> stores;
   /// By the store's name.
   std::map<std::string, store_contents, std::less<>> contents;
+  /// By the name of a window or session store that a join reads.
+  std::map<std::string, std::vector<window_holder>, std::less<>> window_holders;
+  /// The stores in which records wait for their batch.
+  std::set<std::string> batch_stores;
   std::map<std::string, internal_topic, std::less<>> internal_topics;
   std::vector<std::vector<std::string>> copartitioned;
   std::vector<global_store_spec> globals;

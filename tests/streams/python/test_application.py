@@ -1,6 +1,7 @@
 """Applications in this process, on a real broker."""
 
 import contextlib
+import json
 import threading
 import unittest
 from dataclasses import dataclass
@@ -124,6 +125,29 @@ class Applications(ClusterCase):
             until_answer(lambda: app.store("sums").find("hot"), 1000)
             self.assertEqual(self.read(), [])
         self.assertEqual(self.read(), [1000])
+
+    def test_watermarks_wait_for_the_records_of_a_batch(self):
+        orders = self.topic("orders", 3)
+        flow = ms.Builder()
+        flow.use_watermarks(idle=MINUTE)
+        by_shop = flow.stream(orders, timestamp_of=ms.field()).select_key(lambda _: "shop").repartition()
+        batched = by_shop.map_batches(list, size=1000, wait=timedelta(seconds=3))
+        batched.group_by_key().windowed(ms.tumbling(MINUTE)).count().to_stream().to(self.output, value=ms.JSON)
+        for partition in range(3):
+            self.tool("produce", orders, "--partition", str(partition), stdin="".join(f"{n * 60_000}\n" for n in range(10)))
+        with self.application(flow) as app:
+            wait_until("each order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 30)
+        self.assertEqual(sorted(self.read()), [1] * 10 + [2] * 10 + [3] * 10)
+
+    def test_keys_that_were_partitioned_by_other_bytes_get_a_warning(self):
+        users = self.topic("users", 4)
+        flow = ms.Builder()
+        flow.stream(users, key=ms.JSON).group_by_key().count()
+        self.tool("produce", users, "--json", stdin="".join(
+            json.dumps({"key": json.dumps({"id": number}), "value": "1"}) + "\n" for number in range(20)))
+        with self.assertLogs("moldau.streams", "WARNING") as logs, self.application(flow) as app:
+            wait_until("all are counted", lambda: app.metrics().processed == 20)
+        self.assertIn("call repartition() before its stores", "".join(logs.output))
 
     def test_a_store_is_not_continued_by_another_aggregate(self):
         def application(step):

@@ -5,7 +5,9 @@ import random
 import unittest
 from collections import Counter
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta
+from decimal import Decimal
+from typing import TypedDict
 
 import moldau.streams as ms
 
@@ -19,6 +21,17 @@ EQUAL = [[b'"K\\u00f6ln"', '"Köln"'.encode(), ' "Köln" '.encode()], [b'"a/b"',
 @dataclass(frozen=True)
 class Id:
     id: int
+
+
+@dataclass(frozen=True)
+class Sale:
+    price: Decimal
+    at: datetime
+
+
+class Day(TypedDict):
+    shop: str
+    day: int
 
 
 class Counting(ms.Processor):
@@ -79,6 +92,38 @@ class Keys(unittest.TestCase):
                 driver.send_bytes("in", key, b"1")
             self.assertEqual([record[:2] for record in driver.take("out", key=ms.BYTES)],
                              [(expected, n) for n in (1, 2, 3)])
+
+    def test_equal_keys_of_any_type_have_one_row(self):
+        for serde, keys in ((Day, [b'{"shop":"a","day":1}', b'{"day":1,"shop":"a"}']),
+                            (ms.Json(dict[str, float]), [b'{"a":1,"b":2}', b'{"b":2.0,"a":1}']),
+                            (ms.Json(frozenset[int]), [b"[0,8]", b"[8,0]"]),
+                            (Sale, [b'{"price":1.50,"at":"2024-01-01T10:00:00Z"}',
+                                    b'{"price":"1.5","at":"2024-01-01T11:00:00+01:00"}'])):
+            flow = ms.Builder()
+            flow.stream("in", key=serde).group_by_key().count("counts")
+            driver = ms.TopologyDriver(flow)
+            for key in keys:
+                driver.send_bytes("in", key, b"1")
+            with self.subTest(keys[0]):
+                self.assertEqual([row.value for row in driver.rows("counts")], [2])
+
+    def test_windowed_tables_with_json_keys_are_joined(self):
+        flow = ms.Builder(key=ms.JSON)
+        left, right = (flow.stream(topic).group_by_key().windowed(ms.tumbling(SECOND)).emit_on_close().count()
+                       for topic in ("left", "right"))
+        left.join(right, lambda *counts: counts).to_stream().to("out")
+        driver = ms.TopologyDriver(flow)
+        for topic, key, time_ms in (("left", b"[1]", 0), ("right", b"[1.0]", 0), ("left", b"[1]", 5000),
+                                    ("right", b"[ 1]", 1), ("right", b"[1]", 5000)):
+            driver.send_bytes(topic, key, b"1", time_ms)
+        self.assertEqual([record[:2] for record in driver.take("out")], [(ms.Windowed([1], 0, 1000), [1, 2])])
+
+    def test_a_store_warns_of_avro_keys_that_cannot_be_rewritten(self):
+        flow = ms.Builder()
+        flow.stream("in", key=ms.Avro(ms.SchemaRegistry("http://127.0.0.1:1"))).group_by_key().count()
+        with self.assertLogs("moldau.streams", "WARNING") as logs:
+            ms.TopologyDriver(flow)
+        self.assertIn("two schema ids", logs.output[0])
 
     def test_the_former_form_keeps_the_bytes(self):
         flow = ms.Builder(key=ms.JSON, canonical_keys=False)

@@ -3,13 +3,84 @@
 import unittest
 from datetime import datetime, timezone
 from decimal import Decimal
+from typing import Any
 
 import moldau.streams as ms
 import numpy
 import pydantic
 
 
+def written(build, values, **options):
+    flow = ms.Builder()
+    build(flow.stream("in", **options)).to("out")
+    driver = ms.TopologyDriver(flow)
+    for value in values:
+        driver.send_bytes("in", b"k", value)
+    return [record.value for record in driver.take("out", value=ms.BYTES)]
+
+
 class Libraries(unittest.TestCase):
+    def test_numbers_in_fields_of_any_type_stay_numbers(self):
+        class Event(pydantic.BaseModel, extra="allow"):
+            props: dict[str, Any]
+
+        data = b'{"props":{"score":0.5},"more":0.25}'
+        self.assertEqual(written(lambda events: events.repartition(), [data], value=Event), [data])
+        self.assertEqual(written(lambda events: events.map_values(lambda event: [event]), [data], value=Event),
+                         [b"[%s]" % data])
+        self.assertEqual(written(lambda plain: plain.map_values(lambda value: Event(**value), value=Event).repartition(),
+                                 [data]), [data])
+
+    def test_a_decimal_keeps_its_digits_in_a_strict_model(self):
+        class Strict(pydantic.BaseModel, strict=True):
+            amounts: list[Decimal]
+
+        read = ms.Json(Strict).decode(b'{"amounts":[12345678901234567.891,1.10]}')
+        self.assertEqual(list(map(str, read.amounts)), ["12345678901234567.891", "1.10"])
+
+    def test_an_output_is_written_as_pydantic_writes_it(self):
+        class User(pydantic.BaseModel):
+            user_id: int = pydantic.Field(validation_alias="uid", serialization_alias="userId")
+            password: str = pydantic.Field(default="", exclude=True)
+
+            @pydantic.computed_field
+            @property
+            def double(self) -> int:
+                return 2 * self.user_id
+
+        expected = [b'{"userId":2,"double":4}']
+        self.assertEqual(written(lambda users: users, [b'{"uid":2,"password":"x"}'], value=User), expected)
+        self.assertEqual(written(lambda users: users.repartition(), [b'{"uid":2}'], value=User), expected)
+
+    def test_state_refuses_private_attributes_and_the_members_of_an_earlier_model(self):
+        class Seen(pydantic.BaseModel):
+            count: int = 0
+            _numbers: set = pydantic.PrivateAttr(default_factory=set)
+
+        def add(seen, number):
+            seen._numbers.add(number)
+            return seen
+
+        self.assertRaisesRegex(ms.StreamsError, "Seen._numbers wouldn't come back", written,
+                               lambda numbers: numbers.group_by_key().aggregate(Seen(), add).to_stream(), [b"1"])
+        flow = ms.Builder()
+        flow.add_store("seen", value=Seen)
+        state = flow._graph.formats_of_store("seen").value
+        self.assertEqual(state.decode(b"{}"), Seen())
+        self.assertRaisesRegex(TypeError, "would lose its member total", state.decode, b'{"total":1}')
+
+    def test_equal_models_are_one_key(self):
+        class Key(pydantic.BaseModel):
+            price: Decimal
+            tags: set[int]
+
+        flow = ms.Builder()
+        flow.stream("in", key=Key).group_by_key().count("counts")
+        driver = ms.TopologyDriver(flow)
+        for key in (b'{"price":1.50,"tags":[0,8]}', b'{"tags":[8,0],"price":"1.5"}'):
+            driver.send_bytes("in", key, b"1")
+        self.assertEqual([row[:2] for row in driver.rows("counts")], [(Key(price="1.5", tags={0, 8}), 2)])
+
     def test_models_are_read_stored_and_written(self):
         class Line(pydantic.BaseModel):
             weight: float = 0.0

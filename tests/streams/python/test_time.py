@@ -56,3 +56,51 @@ class Time(unittest.TestCase):
         with decimal.localcontext(prec=2):
             driver.send("in", "k", 1.0)
         self.assertEqual(str(driver.take("out")[0].value), "0." + "3" * 28)
+
+    def test_a_punctuation_of_the_wall_clock_does_not_close_windows_of_event_time(self):
+        class Beating(ms.Processor):
+            def init(self):
+                self.context.every(SECOND, lambda _: self.context.forward("beat", 1), clock="wall_clock")
+
+            def process(self, record):
+                self.context.forward(record.key, record.value)
+
+        stream = self.flow.stream("in", timestamp_of=ms.field())
+        stream.process(Beating).group_by_key().windowed(ms.tumbling(SECOND)).count("counts")
+        stream.process(Beating).to("out")
+        driver = ms.TopologyDriver(self.flow, start_ms=10**12)
+        driver.send("in", "k", 1)
+        driver.advance_wall_clock(SECOND)
+        driver.send("in", "k", 2)
+        self.assertEqual(driver.table("counts")[ms.Windowed("k", 0, 1000)], 2)
+        self.assertEqual([record.timestamp_ms for record in driver.take("out")], [1, 10**12 + 1000, 2])
+
+    def test_the_wall_clock_waits_for_batches_and_for_the_final_results_of_earlier_windows(self):
+        self.flow.use_watermarks(idle=SECOND)
+        self.flow.close_windows_by_wall_clock(SECOND)
+        batched = self.flow.stream("in").map_batches(list, size=9, wait=30 * SECOND)
+        visits = batched.group_by_key().windowed(ms.sessions(60 * SECOND)).emit_on_close().count().to_stream()
+        visits.group_by(lambda _: "all").windowed(ms.tumbling(SECOND)).emit_on_close().count().to_stream().to("out")
+        driver = ms.TopologyDriver(self.flow)
+        driver.send("in", "k", 1)
+        for _ in range(70):
+            driver.advance_wall_clock(SECOND)
+        self.assertEqual(driver.take("out"), [ms.Record(ms.Windowed("all", 0, 1000), 1, 0)])
+
+    def test_the_program_chooses_the_time_of_a_deletion_in_a_versioned_table(self):
+        def joined(**options):
+            flow = ms.Builder()
+            rows = flow.table("rows", ms.Store("rows", history=100 * SECOND), timestamp_of=ms.field(), **options)
+            flow.stream("in").left_join(rows, lambda _, row: [row]).to("out")
+            driver = ms.TopologyDriver(flow)
+            driver.send("rows", "k", 1000)
+            driver.send("rows", "k", None, 5000)
+            for time_ms in (2000, 6000):
+                driver.send("in", "k", 1, time_ms)
+            return [record.value for record in driver.take("out")]
+
+        with self.assertNoLogs("moldau.streams"):
+            self.assertEqual(joined(deletion_time="record"), [[1000], [None]])
+            self.assertEqual(joined(deletion_time="partition"), [[None], [None]])
+        with self.assertLogs("moldau.streams", "WARNING"):
+            joined()

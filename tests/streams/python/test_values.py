@@ -81,7 +81,7 @@ class Serdes(unittest.TestCase):
                                     (ms.Json(Item), b"{}", "price"), (ms.Json(list[int]), b"[1.5]", "expected int")):
             with self.subTest(reason), self.assertRaisesRegex(Exception, reason):
                 serde.decode(data)
-        self.assertRaisesRegex(TypeError, "no plain form", ms.Json, dict[int, str])
+        self.assertRaisesRegex(TypeError, "no plain form", ms.Json, dict[float, str])
 
     def test_numbers_have_javas_bytes(self):
         self.assertEqual(ms.INT64.encode(-2), bytes.fromhex("fffffffffffffffe"))

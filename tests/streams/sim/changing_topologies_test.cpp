@@ -229,8 +229,19 @@ TEST_P(ChangingTopologies, AStoreWhoseValuesChangedTheirTypeIsRefusedByName) {
   ASSERT_TRUE(commits("table"));
   ASSERT_EQ(cluster_.close(a_), "");
   EXPECT_THAT(refusal_of(copying_and_counting({})),
-              HasSubstr("store counts now holds 64-bit integers, but its rows hold text or JSON"));
+              HasSubstr("store counts now holds 64-bit integers, but its rows hold text"));
   EXPECT_EQ(refusal_of(reducing), "");
+}
+
+TEST_P(ChangingTopologies, AnAggregateWhoseKeysChangedTheirTypeIsRefusedByName) {
+  builder by_length = copying();
+  static_cast<void>(by_length.stream<text, text>("table")
+                        .group_by([](const text& value) { return static_cast<std::int64_t>(value.size()); })
+                        .count({.name = "counts"}));
+  start(a_, copying_and_counting({}));
+  ASSERT_TRUE(commits("table"));
+  ASSERT_EQ(cluster_.close(a_), "");
+  EXPECT_THAT(refusal_of(by_length), HasSubstr("store counts now has 64-bit integers as keys, but its rows have text"));
 }
 
 TEST_P(ChangingTopologies, ATaskRefusesAStoreThatTheOtherVersionCommittedAfterTheStart) {

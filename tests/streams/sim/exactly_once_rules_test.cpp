@@ -113,6 +113,18 @@ TEST_F(ExactlyOnce, ACrashKeepsTheStoreAndRestoresOnlyItsCommittedTail) {
   EXPECT_THAT(std::vector(all.begin() + 50, all.end()), ElementsAre("k1=2", "k2=2", "k1=3"));
 }
 
+TEST_F(ExactlyOnce, ACloseDuringARebalanceLeavesItsTransactionToTheNextOwner) {
+  start({{"commit.interval.ms", "5000"}});
+  write("a");
+  ASSERT_TRUE(eventually([&] { return !cluster_.records(out_).empty(); }));
+  cluster_.inject({.of = api::txn_offset_commit, .times = 1, .code = errc::illegal_generation});
+  close();
+  EXPECT_THAT(results(), IsEmpty());
+  start();
+  ASSERT_TRUE(commits());
+  EXPECT_THAT(results(), ElementsAre("a=1"));
+}
+
 TEST_F(ExactlyOnce, AClosedStoreIsCompleteEvenAfterDays) {
   start();
   write("a");

@@ -112,6 +112,25 @@ TEST_F(KeySerdes, TablesWhoseKeyBytesDifferStopTheApplication) {
   EXPECT_THAT(failure(), HasSubstr("the key serdes of in and quoted write different bytes"));
 }
 
+TEST_F(KeySerdes, AStreamThatIsGivenWindowedKeysMeetsAWindowedTable) {
+  const auto in_window = [](const text& key) { return windowed<text>{key, 0, unlimited_windows::size_ms}; };
+  const auto rows = quoted_stream().group_by_key().windowed(unlimited()).reduce(concatenate);
+  expect_every_partner_met(
+      flow_.stream<text, text>("in")
+          .select_key(in_window)
+          .serialized_with(serde<windowed<text>>{.size_ms = unlimited_windows::size_ms}, serde<text>())
+          .join(rows, concatenate)
+          .select_key([](const windowed<text>& of, const text&) { return of.key; }));
+}
+
+TEST_F(KeySerdes, WindowedTablesWhoseKeyBytesDifferStopTheApplication) {
+  const auto in_windows = [](const stream<text, text>& from) {
+    return from.group_by_key().windowed(tumbling(1h)).reduce(concatenate);
+  };
+  in_windows(flow_.stream<text, text>("in")).join(in_windows(quoted_stream()), concatenate).to_stream().to("out");
+  EXPECT_THAT(failure(), HasSubstr("the key serdes of in and quoted write different bytes"));
+}
+
 }  // namespace key_serdes
 }  // namespace
 }  // namespace moldau::streams

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <iostream>
 #include <map>
 #include <string>
@@ -156,6 +157,130 @@ TEST_P(Watermarks, AJoinOfStreamsKeepsThePartnersOfASlowWriter) {
   write_all(0, 50);
   start();
   expect_results(900, "pair");
+}
+
+TEST_P(Watermarks, WindowsThatWaitedForThemCloseAfterARestartWithoutANewRecord) {
+  flow_.use_watermarks(20s);
+  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  write(0, 0, 100);
+  start();
+  cluster_.live(10s);
+  ASSERT_EQ(cluster_.close(instance_), "");
+  ASSERT_THAT(cluster_.read("out"), IsEmpty());
+  start();
+  expect_results(18, "10");
+}
+
+TEST_P(Watermarks, ABacklogAfterAPauseIsCountedInFullBesideAnInputWithoutThem) {
+  cluster_.create("direct", 3);
+  flow_.use_watermarks(3s);
+  const auto count = [](std::int64_t& sum, const text&) { ++sum; };
+  write_results(by_shop()
+                    .group_by_key()
+                    .cogroup<std::int64_t>(count)
+                    .cogroup(flow_.stream<text, text>("direct").group_by_key(), count)
+                    .windowed(tumbling(10s))
+                    .aggregate(0)
+                    .suppress(until_window_closes()));
+  start();
+  cluster_.live(15s);
+  for (const char* shop : {"a", "b"}) cluster_.send("direct", {shop, "", start_ms_ + 99'000});
+  write_all(0, 100);
+  expect_results(18, "30");
+}
+
+TEST_P(Watermarks, AnIdleWriterThatWasKilledIsWaitedFor) {
+  flow_.use_watermarks(2s);
+  flow_.close_windows_by_wall_clock(1h);
+  write_results(by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count());
+  const auto options = cluster_.options({{"processing.guarantee", GetParam()}, {"session.timeout.ms", "25000"}});
+  simulated_instance& other = cluster_.add_instance();
+  instance_.start(flow_, options);
+  other.start(flow_, options);
+  ASSERT_TRUE(cluster_.await([&] { return cluster_.is_settled(0); }));
+  cluster_.live(10s);
+  other.kill();
+  write_all(0, 100);
+  cluster_.live(25s);
+  expect_results(18, "30");
+}
+
+TEST_P(Watermarks, TheyAndTheWallClockReleaseTheUnmatchedRecordsOfAJoin) {
+  cluster_.create("other", 3);
+  flow_.use_watermarks(3s);
+  flow_.close_windows_by_wall_clock(1min);
+  by_shop()
+      .left_join(
+          flow_.stream<text, text>("other"), [](const text&, const text*) { return text("alone"); }, within(5s))
+      .to("out");
+  write_all(0, 20);
+  start();
+  expect_results(120, "alone");
+}
+
+TEST_P(Watermarks, FinalResultsAreNotLateInTheNextWindowsThatTheWallClockCloses) {
+  flow_.use_watermarks(2s);
+  flow_.close_windows_by_wall_clock(1s);
+  const auto sessions_of_shops = by_shop().group_by_key().windowed(sessions(15s)).emit_on_close().count();
+  write_results(sessions_of_shops.to_stream()
+                    .group_by([](const std::int64_t&) { return text("all"); })
+                    .windowed(tumbling(5s))
+                    .emit_on_close()
+                    .count());
+  start();
+  cluster_.live(10s);
+  start_ms_ = cluster_.wall_ms();
+  write_all(0, 1);
+  expect_results(1, "2");
+}
+
+TEST_P(Watermarks, FinalResultsOfAQuietPartitionAreNotLateInTheNextWindows) {
+  flow_.use_watermarks(3s);
+  const auto per_shop = by_shop().group_by_key().windowed(tumbling(10s)).emit_on_close().count();
+  write_results(per_shop.to_stream()
+                    .group_by([](const std::int64_t&) { return text("all"); })
+                    .windowed(tumbling(10s))
+                    .emit_on_close()
+                    .count());
+  for (char shop = 'a'; shop <= 'j'; ++shop) cluster_.send("in", {"order", text(1, shop), start_ms_}, partition_id(0));
+  for (const std::int64_t time_ms : {10'000, 20'000})
+    cluster_.send("in", {"order", "a", start_ms_ + time_ms}, partition_id(0));
+  cluster_.flush();
+  start();
+  expect_results(1, "10");
+}
+
+TEST_P(Watermarks, AVersionedTableKeepsTheHistoryThatABacklogNeeds) {
+  cluster_.create("prices", 3);
+  flow_.use_watermarks(3s);
+  for (std::int64_t second = 0; second < 50; ++second) {
+    for (const char* shop : {"a", "b"}) cluster_.send("prices", {shop, "price", start_ms_ + (second * 1'000)});
+  }
+  by_shop()
+      .join(flow_.table<text, text>("prices", {.name = "prices", .history_ms = 2'000}),
+            [](const text&, const text& price) { return price; })
+      .to("out");
+  write_all(0, 50);
+  start();
+  expect_results(300, "price");
+}
+
+TEST_P(Watermarks, APartitionsTimeSurvivesARestartWhileTheyLagBehindIt) {
+  cluster_.create("rows", 3);
+  flow_.use_watermarks(1h);
+  std::int64_t partition_time_ms = 0;
+  const auto note_time = [&](const record_view& record, std::int64_t time_ms) {
+    partition_time_ms = time_ms;
+    return record.timestamp_ms;
+  };
+  by_shop().join(flow_.table<text, text>("rows", {}, {.timestamp_of = note_time}), std::plus<text>()).to("out");
+  for (const std::int64_t time_ms : {start_ms_, start_ms_ - 1}) {
+    cluster_.write("rows", {{"a", "row", time_ms}});
+    start();
+    ASSERT_TRUE(cluster_.await([&] { return cluster_.is_committed("rows"); }));
+    ASSERT_EQ(cluster_.close(instance_), "");
+  }
+  EXPECT_EQ(partition_time_ms, start_ms_);
 }
 
 INSTANTIATE_TEST_SUITE_P(Guarantees, Watermarks, ::testing::Values("at_least_once", "exactly_once_v2"),

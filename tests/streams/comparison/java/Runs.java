@@ -25,12 +25,16 @@ import org.apache.kafka.streams.TopologyDescription;
 import org.apache.kafka.streams.TopologyTestDriver;
 import org.apache.kafka.streams.kstream.Windowed;
 import org.apache.kafka.streams.kstream.internals.SessionWindow;
+import org.apache.kafka.streams.state.BuiltInDslStoreSuppliers;
+import org.apache.kafka.streams.state.DslWindowParams;
 import org.apache.kafka.streams.state.KeyValueIterator;
 import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.SessionStore;
+import org.apache.kafka.streams.state.Stores;
 import org.apache.kafka.streams.state.ValueAndTimestamp;
 import org.apache.kafka.streams.state.VersionedKeyValueStore;
 import org.apache.kafka.streams.state.VersionedRecord;
+import org.apache.kafka.streams.state.WindowBytesStoreSupplier;
 import org.apache.kafka.streams.state.WindowStore;
 import org.apache.kafka.streams.test.TestRecord;
 
@@ -41,6 +45,15 @@ import org.apache.kafka.streams.test.TestRecord;
 public final class Runs {
     private static final int RECORDS = 250;
     private static final String APPLICATION = "cases";
+
+    /** By default, a join of streams forgets a partner in the last millisecond of its window. */
+    public static final class InMemoryStores extends BuiltInDslStoreSuppliers.InMemoryDslStoreSuppliers {
+        @Override
+        public WindowBytesStoreSupplier windowStore(DslWindowParams of) {
+            if (!of.retainDuplicates()) return super.windowStore(of);
+            return Stores.inMemoryWindowStore(of.name(), of.retentionPeriod().plusMillis(1), of.windowSize(), true);
+        }
+    }
 
     public static void main(String[] args) throws IOException, ReflectiveOperationException {
         Path into = Path.of(args[0]);
@@ -69,8 +82,7 @@ public final class Runs {
         settings.put(StreamsConfig.DEFAULT_VALUE_SERDE_CLASS_CONFIG, Serdes.StringSerde.class);
         settings.put(StreamsConfig.STATE_DIR_CONFIG, state.toString());
         settings.put(StreamsConfig.STATESTORE_CACHE_MAX_BYTES_CONFIG, 0);
-        settings.put(StreamsConfig.DSL_STORE_SUPPLIERS_CLASS_CONFIG,
-            "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
+        settings.put(StreamsConfig.DSL_STORE_SUPPLIERS_CLASS_CONFIG, InMemoryStores.class);
         StreamsBuilder builder = new StreamsBuilder();
         describe.accept(builder);
         Topology topology = builder.build(settings);

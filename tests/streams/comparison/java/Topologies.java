@@ -20,6 +20,8 @@ import org.apache.kafka.streams.kstream.SlidingWindows;
 import org.apache.kafka.streams.kstream.Suppressed;
 import org.apache.kafka.streams.kstream.Suppressed.BufferConfig;
 import org.apache.kafka.streams.kstream.TimeWindows;
+import org.apache.kafka.streams.kstream.Windowed;
+import org.apache.kafka.streams.kstream.internals.suppress.FinalResultsSuppressionBuilder;
 import org.apache.kafka.streams.state.KeyValueStore;
 import org.apache.kafka.streams.state.SessionStore;
 import org.apache.kafka.streams.state.WindowStore;
@@ -121,26 +123,33 @@ final class Topologies {
         out.put("hopping_regrouped", in -> grouped(in).windowedBy(hopping).count(windows("counts", NUMBER))
             .groupBy((key, count) -> KeyValue.pair(key.key(), count == 0 ? null : count), Grouped.with(TEXT, NUMBER))
             .reduce(Long::sum, (sum, count) -> sum - count, rows("sums", NUMBER)).toStream().to("out"));
+        // By default, Kafka Streams forgets sliding windows 2 ms and sessions 1 ms before their last use.
         out.put("sliding_grace", in -> grouped(in)
             .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(60), ms(80)))
-            .aggregate(() -> "", (key, value, sum) -> tail(sum, value), windows("sums", TEXT)).toStream().to("out"));
+            .aggregate(() -> "", (key, value, sum) -> tail(sum, value), windows("sums", TEXT).withRetention(ms(202)))
+            .toStream().to("out"));
         out.put("sliding_reduce", in -> grouped(in)
             .windowedBy(SlidingWindows.ofTimeDifferenceAndGrace(ms(500), ms(200)))
-            .reduce(Topologies::tail, windows("reduced", TEXT)).toStream().to("out"));
+            .reduce(Topologies::tail, windows("reduced", TEXT).withRetention(ms(1202))).toStream().to("out"));
         out.put("session_aggregate", in -> grouped(in)
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(50), ms(100)))
             .aggregate(() -> "", (key, value, sum) -> tail(sum, value), (key, a, b) -> tail(a, b),
-                sessions("sums", TEXT))
+                sessions("sums", TEXT).withRetention(ms(151)))
             .toStream().to("out"));
         out.put("session_reduce", in -> grouped(in)
             .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(30), ms(60)))
-            .reduce(Topologies::tail, sessions("reduced", TEXT)).toStream().to("out"));
+            .reduce(Topologies::tail, sessions("reduced", TEXT).withRetention(ms(91))).toStream().to("out"));
     }
 
     private static void addSuppressed(Map<String, Consumer<StreamsBuilder>> out) {
+        // Kafka Streams would send a session 1 ms before it closes.
+        Suppressed<Windowed<String>> afterTheLastMillisecond =
+            new FinalResultsSuppressionBuilder<Windowed<String>>(null, BufferConfig.unbounded())
+                .buildFinalResultsSuppression(ms(61));
         out.put("suppress_sessions", in -> grouped(in)
-            .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(40), ms(20))).count(sessions("counts", NUMBER))
-            .suppress(Suppressed.untilWindowCloses(BufferConfig.unbounded())).toStream().to("out"));
+            .windowedBy(SessionWindows.ofInactivityGapAndGrace(ms(40), ms(20)))
+            .count(sessions("counts", NUMBER).withRetention(ms(61)))
+            .suppress(afterTheLastMillisecond).toStream().to("out"));
         out.put("suppress_hopping_filtered", in -> grouped(in)
             .windowedBy(TimeWindows.ofSizeAndGrace(ms(90), ms(50)).advanceBy(ms(30))).count(windows("counts", NUMBER))
             .filter((key, count) -> count > 1)

@@ -1,0 +1,54 @@
+"""Walks a typed value together with its JSON form."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Mapping
+from typing import Any
+
+
+def is_model(kind: Any) -> bool:
+    """Of pydantic 2, which this package doesn't import."""
+    return isinstance(kind, type) and hasattr(kind, "model_validate") and hasattr(kind, "model_fields")
+
+
+def is_named_tuple(kind: Any) -> bool:
+    return isinstance(kind, type) and issubclass(kind, tuple) and hasattr(kind, "_fields")
+
+
+def input_name(name: str, field: Any) -> str:
+    """The name under which pydantic reads a model's field."""
+    choices = getattr(field.validation_alias, "choices", [field.validation_alias])
+    return next((each for each in choices if isinstance(each, str)), name)
+
+
+def members_of(value: Any) -> Mapping[str, Any]:
+    """By every name that they may have in JSON."""
+    if isinstance(value, Mapping):
+        return value
+    if is_model(type(value)):
+        members = dict(value)
+        for name, field in type(value).model_fields.items():
+            members[input_name(name, field)] = members[field.serialization_alias or name] = getattr(value, name)
+        return members
+    if dataclasses.is_dataclass(value):
+        return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
+    return value._asdict() if is_named_tuple(type(value)) else {}
+
+
+def rebuild(value: Any, plain: Any, change: Callable[[Any, Any], Any]) -> Any:
+    """Replaces each part of `plain` by `change(part of value, part of plain)`, the innermost first."""
+    if getattr(value, "__pydantic_root_model__", False):
+        return rebuild(value.root, plain, change)
+    if isinstance(plain, dict):
+        members = members_of(value)
+        plain = {name: rebuild(members.get(name, each), each, change) for name, each in plain.items()}
+    elif isinstance(plain, (list, tuple)):
+        has_same_items = isinstance(value, (list, tuple, set, frozenset)) and len(value) == len(plain)
+        plain = [rebuild(item, each, change) for item, each in zip(value if has_same_items else plain, plain)]
+    return change(value, plain)
+
+
+def refuse_loss(kind: type, loss: str) -> TypeError:
+    return TypeError(f"as a {kind.__name__}, the stored value would lose {loss}: undo the change of its type, give the "
+                     "store a new name, or accept the loss with the serde Json(..., allow_loss=True)")

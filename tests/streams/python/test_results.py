@@ -1,0 +1,77 @@
+"""A step's results have the same types and values, whichever way they take."""
+
+import unittest
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import NamedTuple
+
+import moldau.streams as ms
+
+
+@dataclass
+class Payment:
+    amount: float
+
+
+class Stats(NamedTuple):
+    shop: str
+    total: int
+
+
+def results(build, values, **options):
+    flow = ms.Builder()
+    build(flow.stream("in", **options)).to("out")
+    driver = ms.TopologyDriver(flow)
+    for value in values:
+        driver.send_bytes("in", b"k", value)
+    return [record.value for record in driver.take("out")]
+
+
+class Results(unittest.TestCase):
+    def test_numbers_that_python_has_folded_compare_with_floats(self):
+        payments = [b'{"amount":0.5}', b'{"amount":0.3}']
+        for of, options in (("amount", {}), (lambda payment: payment["amount"], {}), ("amount", {"value": Payment})):
+            def sums(stream):
+                return stream.group_by_key().sum(of).to_stream().filter(lambda total: total >= 0.8)
+
+            def least(stream):
+                return stream.group_by_key().min(of).to_stream().map_values(lambda number: number * 0.1)
+
+            self.assertEqual(results(sums, payments, **options), [Decimal("0.8")])
+            self.assertEqual(results(least, payments, **options), [Decimal("0.05"), Decimal("0.03")])
+
+    def test_a_named_tuple_keeps_its_type_and_is_written_as_a_list(self):
+        def to_stats(number) -> Stats:
+            return Stats("a", number)
+
+        def summed(stream):
+            return stream.map_values(to_stats).group_by(ms.field("shop")).sum(ms.field("total", default=0)).to_stream()
+
+        def aggregated(stream):
+            return stream.group_by_key().aggregate(Stats("", 0), lambda stats, n: Stats("a", stats.total + n)).to_stream()
+
+        self.assertEqual(results(summed, [b"1", b"2"]), [1, 3])
+        self.assertEqual(results(aggregated, [b"1", b"2"]), [["a", 1], ["a", 3]])
+
+    def test_state_may_be_a_list_of_records_or_a_dict_with_integer_keys(self):
+        def collected(stream):
+            return stream.group_by_key().aggregate([], lambda seen, n: [*seen, Payment(n)], value=list[Payment]).to_stream()
+
+        def counted(stream):
+            return stream.map_with_state({}, lambda seen, n: (seen | {n: 1}, n in seen), "s", state=dict[int, int])
+
+        self.assertEqual(results(collected, [b"1", b"2"])[-1], [Payment(1), Payment(2)])
+        self.assertEqual(results(counted, [b"1", b"2", b"1"]), [False, False, True])
+
+    def test_a_count_of_groups_warns_of_those_without_rows(self):
+        def groups(keep):
+            def build(stream):
+                counts = keep(stream.to_table().group_by(lambda colour: (colour, 1)).count())
+                return counts.group_by(lambda count: ("all", count)).count().to_stream()
+
+            return results(build, [b'"red"', b'"blue"'])[-1]
+
+        with self.assertLogs("moldau.streams", "WARNING"):
+            self.assertEqual(groups(lambda counts: counts), 2)
+        with self.assertNoLogs("moldau.streams"):
+            self.assertEqual(groups(lambda counts: counts.filter(lambda count: count > 0)), 1)

@@ -1,0 +1,100 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "tests/streams/sim/streams_world.hpp"
+
+/// A join of topics that other clients have partitioned finds its rows, or a warning names the cause.
+namespace moldau::streams {
+namespace {
+namespace partitioners {
+
+using client::partitioner;
+using text = std::string;
+
+text concatenate(const text& left, const text& right) {
+  return left + right;
+}
+
+class Partitioners : public ::testing::Test {
+ protected:
+  static constexpr std::int32_t partitions = 4;
+  static constexpr std::size_t users = 20;
+
+  void SetUp() override {
+    for (const char* topic : {"users", "orders", "out"}) cluster_.create(topic, partitions);
+  }
+
+  /// Each value is its key.
+  void write(const text& topic, partitioner how, std::int32_t shift = 0) {
+    for (std::size_t i = 0; i < users; ++i) {
+      const text key = "user" + std::to_string(i);
+      const std::int32_t partition = client::partition_of_key(how, as_bytes(key), partitions).value().value();
+      cluster_.send(topic, {key, key}, partition_id((partition + shift) % partitions));
+    }
+    cluster_.flush();
+    cluster_.live(std::chrono::milliseconds(10));
+  }
+
+  /// Runs a new instance until it has read the users, and closes it.
+  simulated_instance& run(bool is_rekeyed, const client::properties& properties = {}) {
+    builder flow;
+    const auto orders = flow.stream<text, text>("orders");
+    const auto keyed = is_rekeyed ? orders.select_key([](const text& user) { return user; }) : orders;
+    keyed.join(flow.table<text, text>("users", {.name = "users"}), concatenate).to("out");
+    simulated_instance& instance = cluster_.add_instance();
+    instance.start(flow, cluster_.options(properties));
+    EXPECT_TRUE(cluster_.await([&] {
+      return instance.is(application_state::running) && cluster_.is_committed("users") &&
+             cluster_.is_committed("orders");
+    }));
+    cluster_.live(std::chrono::seconds(3));
+    EXPECT_EQ(cluster_.close(instance), "");
+    return instance;
+  }
+
+  moldau::testing::sim::simulator world_{1};
+  streams_world cluster_{world_, 1};
+};
+
+TEST_F(Partitioners, TopicsOfTwoClientsAreNamed) {
+  write("users", partitioner::consistent_random);
+  write("orders", partitioner::java);
+  for (int start = 0; start < 2; ++start) {
+    const simulated_instance& instance = run(false);
+    EXPECT_TRUE(instance.has_warned("joins of orders with users miss rows")) << start;
+    EXPECT_TRUE(instance.has_warned("only orders is partitioned by murmur2") ||
+                instance.has_warned("only users is partitioned by consistent_random"));
+  }
+}
+
+TEST_F(Partitioners, TopicsOfOneClientMeetWithoutAWarning) {
+  write("users", partitioner::consistent_random);
+  write("orders", partitioner::consistent_random);
+  EXPECT_FALSE(run(false).has_warned("miss rows"));
+  EXPECT_EQ(cluster_.read("out").size(), users);
+}
+
+TEST_F(Partitioners, TopicsWithOneUnknownPartitionerMeetWithoutAWarning) {
+  write("users", partitioner::java, 1);
+  write("orders", partitioner::java, 1);
+  EXPECT_FALSE(run(false).has_warned("miss rows"));
+  EXPECT_EQ(cluster_.read("out").size(), users);
+}
+
+TEST_F(Partitioners, EveryStartWarnsOfRekeyedRecordsUntilThePropertyIsSet) {
+  write("users", partitioner::consistent_random);
+  write("orders", partitioner::java);
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_TRUE(run(true).has_warned("joins of users with re-keyed records miss rows")) << start;
+  }
+  const std::size_t found_by_chance = cluster_.read("out").size();
+  write("orders", partitioner::java);
+  EXPECT_FALSE(run(true, {{"partitioner", "consistent_random"}}).has_warned("miss rows"));
+  EXPECT_EQ(cluster_.read("out").size(), found_by_chance + users);
+}
+
+}  // namespace partitioners
+}  // namespace
+}  // namespace moldau::streams
