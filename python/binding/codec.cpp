@@ -109,6 +109,12 @@ codec_ptr make_reencoding_codec(const codec_ptr& like) {
   return std::make_shared<codec>(std::move(options));
 }
 
+codec_ptr make_completing_codec(const codec_ptr& like) {
+  codec_options options = like->options();
+  options.completes_values = true;
+  return std::make_shared<codec>(std::move(options));
+}
+
 object encode_for_python(const codec_ptr& with, const object& value) {
   return value.is_none() ? none() : make_bytes(with->encode(datum(value)));
 }
@@ -175,8 +181,9 @@ std::pair<datum, window_bounds> split_window(const datum& key) {
     refuse_value("a windowed key can't be of type " + given.type_name());
   inner_key = datum(given.attribute("key"));
   if (inner_key.is_null()) refuse_value("the key of a window can't be None");
-  return {std::move(inner_key),
-          {.start_ms = given.attribute("start_ms").integer(), .end_ms = given.attribute("end_ms").integer()}};
+  const window_bounds window{.start_ms = given.attribute("start_ms").integer(),
+                             .end_ms = given.attribute("end_ms").integer()};
+  return {std::move(inner_key), window};
 }
 
 datum int64_datum(std::int64_t number) {
@@ -259,6 +266,12 @@ void codec::read(std::string_view bytes, datum& into) const {
   if (!has_functions()) return;
   const with_gil held;
   into.value = decode(bytes);
+  if (!options_.completes_values) return;
+  try {
+    into.bytes = encode_object(options_.before_write(into.value));
+  } catch (const streams::record_refused&) {
+    // A value that can't be written may still be read.
+  }
 }
 
 void codec::read_windowed(std::string_view bytes, datum& into) const {
@@ -357,6 +370,7 @@ void bind_codecs(module_functions& to) {
   to.add<make_codec>("codec");
   to.add<make_window_codec>("window_codec");
   to.add<make_reencoding_codec>("reencoding_codec");
+  to.add<make_completing_codec>("completing_codec");
   to.add<encode_for_python>("encode");
   to.add<decode_for_python>("decode");
 }

@@ -77,6 +77,8 @@ struct codec_options {
   object before_write = {};
   /// Of JSON: as for `write_json`.
   object convert = {};
+  /// `after_read` may add members that differ each time, so the value is encoded again when it is read.
+  bool completes_values = false;
   /// Of windows.
   std::shared_ptr<const codec> inner = {};
   std::int64_t window_size_ms = 0;

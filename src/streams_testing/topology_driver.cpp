@@ -193,6 +193,12 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   /// What follows each record: the clocks, and the changelogs of stores that write at commits.
   void finish_round(task& of) {
     of.punctuate();
+    if (of.has_released_records()) {
+      while (of.announce_watermark(-1)) {
+      }
+      store_limit_ms_ = INT64_MAX;
+      for (const auto& each : tasks_) hold_watermark(each->held_from_ms().value_or(INT64_MAX));
+    }
     of.before_commit();
     throw_failure(of);
     settle_outputs();
@@ -273,8 +279,14 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   }
   streams::store_parts parts_of(streams::task_id, const streams::store_spec& store) override {
     streams::rows_in_memory& rows = rows_.emplace_back();
-    if (!store.logged || !store.source_topic.empty()) return {rows, no_log_};
-    return {rows, logs_.emplace_back(sent_, changelog_of(store))};
+    if (!store.logged || !store.source_topic.empty())
+      return {.rows = rows, .log = no_log_, .watermark_ms = &store_limit_ms_};
+    return {.rows = rows, .log = logs_.emplace_back(sent_, changelog_of(store)), .watermark_ms = &store_limit_ms_};
+  }
+  bool hold_watermark(std::int64_t held_from_ms) override {
+    if (!flow_->parts().watermark_idle_ms) return false;
+    store_limit_ms_ = std::min(store_limit_ms_, held_from_ms);
+    return true;
   }
   streams::state_store* global_store(std::string_view name) override {
     for (task* each : globals_) {
@@ -304,6 +316,8 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   std::int64_t wall_clock_ms_;
   /// How far the wall clock has moved since the last input.
   std::int64_t idle_ms_ = 0;
+  /// With watermarks, the stores keep the windows of records that are held back.
+  std::int64_t store_limit_ms_ = INT64_MAX;
   std::vector<streams::subtopology> groups_;
   std::deque<streams::rows_in_memory> rows_;
   std::deque<recorded_changes> logs_;

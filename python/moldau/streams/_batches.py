@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import functools
+import json
 import os
 import threading
 from collections.abc import Awaitable, Callable, Iterable
@@ -60,7 +61,7 @@ def _to_bytes(text: str | None) -> bytes | None:
 
 
 class Batcher(Processor):
-    """Its store has INT64 keys in the order of arrival, and JSON values."""
+    """Its store has INT64 keys in the order of arrival, and bytes as values: a line of JSON, then the record's value."""
 
     def __init__(self, rule: BatchRule, store: str, formats: Formats) -> None:
         self._rule = rule
@@ -73,8 +74,10 @@ class Batcher(Processor):
 
     def init(self) -> None:
         self._store = self.context.store(self._store_name)
-        for number, (key, value, timestamp_ms, headers) in self._store.scan():
-            self._add(_Waiting(number, _to_bytes(key), _to_bytes(value), timestamp_ms,
+        for number, row in self._store.scan():
+            line, value = row.split(b"\n", 1)
+            key, has_value, timestamp_ms, headers = json.loads(line)
+            self._add(_Waiting(number, _to_bytes(key), value if has_value else None, timestamp_ms,
                                [(name, _to_bytes(text)) for name, text in headers]))
         interval = timedelta(milliseconds=max(1, to_ms(self._rule.wait) // _CHECKS_PER_WAIT))
         self.context.every(interval, self._run_if_due, clock="wall_clock")
@@ -85,8 +88,9 @@ class Batcher(Processor):
         if self._rule.has_distinct_keys and key is not None and key in self._keys:
             self._run()
         number = self._waiting[-1].number + 1 if self._waiting else 0
-        self._store.put(number, [_to_text(key), _to_text(value), record.timestamp_ms,
-                                 [(name, _to_text(data)) for name, data in record.headers]])
+        headers = [(name, _to_text(data)) for name, data in record.headers]
+        line = json.dumps([_to_text(key), value is not None, record.timestamp_ms, headers])
+        self._store.put(number, b"%s\n%s" % (line.encode(), value or b""))
         self._add(_Waiting(number, key, value, record.timestamp_ms, record.headers))
         if len(self._waiting) >= self._rule.size:
             self._run()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import copy
 import dataclasses
 import enum
@@ -15,9 +16,9 @@ from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from ._forms import is_model, is_named_tuple, refuse_loss
+from ._forms import input_name, is_model, is_named_tuple, refuse_loss
 from ._models import output_form, read_model, read_stored_model, stored_form
-from ._numbers import exact, from_numpy
+from ._numbers import JsonNumber, exact, from_numpy
 
 Convert = Callable[[Any], Any]
 
@@ -56,7 +57,7 @@ def _read_float(value: Any) -> float:
 
 def _write_float(value: Any) -> float:
     number = _read_float(value)
-    if not isinstance(value, float) and value not in (number, exact(number)):
+    if not isinstance(value, (float, JsonNumber)) and value not in (number, exact(number)):
         raise ValueError(f"a float would round {value!r:.80}")
     return number
 
@@ -99,13 +100,16 @@ class Converters(dict[object, Converter]):
     """The converters that are known so far, for one use.
 
     `is_lossless`: reading refuses members and digits that it would drop. `is_output`: written values needn't come back.
+    `is_key`: equal values get the same members.
     """
 
-    def __init__(self, *, is_json: bool = True, is_lossless: bool = False, is_output: bool = False) -> None:
+    def __init__(self, *, is_json: bool = True, is_lossless: bool = False, is_output: bool = False,
+                 is_key: bool = False) -> None:
         super().__init__(_SIMPLE)
         self.is_json = is_json
         self.is_lossless = is_lossless
         self.is_output = is_output
+        self.is_key = is_key
         if is_lossless:
             self[float] = Converter(_read_stored_float, _write_float)
 
@@ -124,14 +128,20 @@ def _of_dataclass(kind: type, known: Converters) -> Converter:
     late = [each.name for each in dataclasses.fields(kind) if not each.init]
     has_post_init = hasattr(kind, "__post_init__")
     convert = functools.partial(_convert_member, kind)
+    # A dataclass of pydantic takes a member only under its alias.
+    aliases = {name: alias for name, field in getattr(kind, "__pydantic_fields__", {}).items()
+               if (alias := input_name(name, field)) != name}
+    aliased = {alias: name for name, alias in aliases.items()}
 
     def read(plain: Any) -> Any:
         _expect(plain, dict)
+        if aliases:
+            plain = {aliased.get(name, name): each for name, each in plain.items()}
         if known.is_lossless:
             _check_members(kind, plain, members)
         values = {name: convert(name, member.read, plain[name]) for name, member in members.items() if name in plain}
         later = {name: values.pop(name) for name in late if name in values}
-        made = kind(**values)
+        made = kind(**{aliases.get(name, name): each for name, each in values.items()} if aliases else values)
         for name, value in later.items():
             object.__setattr__(made, name, value)
         return made
@@ -198,7 +208,10 @@ def _of_model(kind: Any, known: Converters) -> Converter:
     def write(value: Any) -> Any:
         if type(value) is not kind:
             raise TypeError(f"expected {kind.__name__}, not {value!r:.80}")
-        return output_form(value) if known.is_output else stored_form(value, read)
+        if known.is_output:
+            return output_form(value)
+        # State must outlast a change of the defaults, and Avro needs every member.
+        return stored_form(value, read, keeps_unset=known.is_json and not known.is_lossless and not known.is_key)
 
     return Converter(read, write)
 
@@ -316,6 +329,12 @@ def _of_tuple(items: list[Converter]) -> Converter:
         lambda value: [item.write(each) for item, each in zip(items, _expect(value, tuple), strict=True)])
 
 
+def _refuse_counter(items: Any) -> Any:
+    if isinstance(items, collections.Counter):
+        raise TypeError("a Counter would come back as a dict, whose update doesn't add: store dict(counter)")
+    return items
+
+
 def _of_integer_map(item: Converter) -> Converter:
     return Converter(
         lambda plain: {int(name): item.read(each) for name, each in _expect(plain, dict).items()},
@@ -353,8 +372,10 @@ def converter_of(kind: Any, known: Converters) -> Converter:
         return _of_tuple([converter_of(each, known) for each in arguments])
     if origin is dict and arguments[:1] in ((), (str,)):
         item = converter_of(arguments[1] if arguments else Any, known)
-        return _both(lambda function: lambda items: {name: function(each) for name, each in _expect(items, dict).items()},
-                     item)
+        check = _refuse_counter if known.is_lossless else _unchanged
+        return _both(
+            lambda function: lambda items: {name: function(each) for name, each in _expect(check(items), dict).items()},
+            item)
     if origin is dict and arguments[:1] == (int,):
         return _of_integer_map(converter_of(arguments[1], known))
     if origin in (list, set, frozenset) or (origin is tuple and arguments[1:] == (...,)):
@@ -378,15 +399,35 @@ def tuple_restorer(kind: Any) -> Convert:
     return restore
 
 
-def member_paths(kind: Any, outer: tuple[Any, ...] = ()) -> list[str]:
-    """The members of a record type, with those of the records among them."""
-    names = _member_names(kind) if kind not in outer else None
-    if names is None:
-        return []
-    hints = ({each.alias or name: each.annotation for name, each in kind.model_fields.items()} if is_model(kind)
-             else typing.get_type_hints(kind))
-    nested = [f"{name}.{inner}" for name in names for inner in member_paths(hints.get(name), (*outer, kind))]
-    return sorted([*names, *nested])
+def _member_hints(kind: Any) -> dict[str, Any]:
+    if is_model(kind):
+        return {each.alias or name: each.annotation for name, each in kind.model_fields.items()}
+    hints = typing.get_type_hints(kind)
+    return {name: hints.get(name) for name in _member_names(kind) or ()}
+
+
+def describe_members(kind: Any, outer: tuple[Any, ...] = ()) -> str:
+    """The names of a record's members, and whether each is a number. Changes of these give a key other bytes."""
+    present = [each for each in typing.get_args(kind) if each is not type(None)]
+    if is_union(kind) and len(present) == 1:
+        return describe_members(present[0], outer)
+    if kind in outer or not is_record_type(kind):
+        return "number" if outer and kind in (int, float, Decimal) else "any"
+    members = sorted(f"{name}:{describe_members(hint, (*outer, kind))}" for name, hint in _member_hints(kind).items())
+    return f"({','.join(members)})"
+
+
+def has_changing_defaults(kind: Any, outer: tuple[Any, ...] = ()) -> bool:
+    """Whether a missing member may get another default at each read, as with `default_factory=uuid4`."""
+    if not is_record_type(kind):
+        return any(has_changing_defaults(each, outer) for each in typing.get_args(kind))
+    if kind in outer:
+        return False
+    fields = getattr(kind, "model_fields", None) or getattr(kind, "__pydantic_fields__", None) or getattr(
+        kind, "__dataclass_fields__", {})
+    constant = (None, dataclasses.MISSING, list, dict, set, tuple, frozenset)
+    return (any(each.default_factory not in constant for each in fields.values())
+            or any(has_changing_defaults(hint, (*outer, kind)) for hint in _member_hints(kind).values()))
 
 
 def plain_form(value: Any) -> Any:

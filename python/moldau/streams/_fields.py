@@ -15,6 +15,7 @@ from decimal import Decimal
 from fractions import Fraction
 from typing import Any, NoReturn, cast
 
+from ._forms import is_model, members_of
 from ._numbers import JsonNumber, exact, from_numpy
 from ._serdes import JSON, JSON_FLOATS
 
@@ -98,6 +99,11 @@ def _checked_constant(constant: object) -> Any:
 
 def _attribute(value: object, name: str) -> Any:
     """`_REQUIRED` if there is none. Methods, such as a tuple's `count`, aren't fields."""
+    if isinstance(getattr(type(value), name, None), property):
+        # An AttributeError in it is a fault of the program.
+        return getattr(value, name)
+    if is_model(type(value)) and not hasattr(value, name):
+        return members_of(value).get(name, _REQUIRED)
     found = _REQUIRED if isinstance(value, _PLAIN_TYPES) else getattr(value, name, _REQUIRED)
     return _REQUIRED if inspect.isroutine(found) else found
 

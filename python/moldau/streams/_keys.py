@@ -8,7 +8,7 @@ from decimal import Decimal
 from typing import Any
 
 from .. import _native
-from ._dataclasses import Convert, Converters, converter_of, member_paths
+from ._dataclasses import Convert, Converters, converter_of, describe_members
 from ._forms import rebuild
 from ._numbers import exact, from_numpy
 from ._serdes import JSON, Json, Serde
@@ -56,7 +56,7 @@ def _canonical_part(value: Any, plain: Any) -> Any:
 
 def _typed_key_writer(kind: Any) -> Convert:
     """Also sorts sets, and writes an instant in UTC."""
-    write = converter_of(kind, Converters()).write
+    write = converter_of(kind, Converters(is_key=True)).write
     return lambda key: rebuild(key, write(key), _canonical_part)
 
 
@@ -67,8 +67,9 @@ class KeySerde(Serde):
         self.serde = serde
         is_plain_json = isinstance(serde, Json) and serde._of is None
         canonical, schema = canonical_key if is_plain_json else serde._write_key, serde._key_schema
-        if isinstance(serde, Json) and not is_plain_json:
-            canonical, schema = _typed_key_writer(serde._of), " ".join(member_paths(serde._of))
+        if isinstance(serde, Json):
+            schema = describe_members(serde._of)
+            canonical = canonical if is_plain_json else _typed_key_writer(serde._of)
         # Commits have room for 24 bits.
         schema_hash = zlib.crc32(schema.encode()) % 0xFFFFFF + 1 if schema else 0
         self._codec = self._output = _native.key_codec(topology, serde._codec, canonical, schema_hash)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections import deque
 from decimal import Decimal
 from typing import Any
 
@@ -59,8 +60,16 @@ def _keep_number(value: Any, part: Any) -> Any:
     return value if isinstance(value, JsonNumber) and isinstance(part, str) else part
 
 
+def _round_floats(model: Any) -> None:
+    """pydantic doesn't validate an assignment, so a float field may hold a result of arithmetic with JSON's numbers."""
+    for name, field in type(model).model_fields.items():
+        if field.annotation in (float, float | None) and isinstance(vars(model).get(name), JsonNumber):
+            vars(model)[name] = float(vars(model)[name])
+
+
 def output_form(model: Any) -> Any:
     """As pydantic writes the model."""
+    _round_floats(model)
     return rebuild(model, model.model_dump(mode="json", by_alias=True), _keep_number)
 
 
@@ -71,16 +80,29 @@ def _with_input_names(value: Any, part: Any) -> Any:
     return {names.get(name, name): each for name, each in part.items()}
 
 
+def _without_unset(value: Any, part: Any) -> Any:
+    """Leaves out the fields that reading sets to the same default, so that they stay unset."""
+    if is_model(type(value)) and isinstance(part, dict):
+        for name, field in type(value).model_fields.items():
+            is_unset = name not in value.model_fields_set and field.default_factory is None
+            if is_unset and getattr(value, name) == field.default:
+                part.pop(field.serialization_alias or name, None)
+    return _with_input_names(value, part)
+
+
 def _state_of(model: Any) -> dict[str, Any]:
-    return {**dict(model), **(model.__pydantic_private__ or {})}
+    members = {**dict(model), **(model.__pydantic_private__ or {})}
+    return {name: (each, each.maxlen) if isinstance(each, deque) else each for name, each in members.items()}
 
 
-def stored_form(model: Any, read: Any) -> Any:
+def stored_form(model: Any, read: Any, keeps_unset: bool) -> Any:
     """A form from which `read` gives the model back. Raises TypeError if there is none."""
-    plain = rebuild(model, model.model_dump(mode="json", by_alias=True, round_trip=True), _with_input_names)
+    _round_floats(model)
+    plain = rebuild(model, model.model_dump(mode="json", by_alias=True, round_trip=True),
+                    _without_unset if keeps_unset else _with_input_names)
     before, after = _state_of(model), _state_of(read(plain))
     # Lists treat a NaN as equal to itself.
     if changed := [name for name in before if [after.get(name)] != [before[name]]]:
         raise TypeError(f"{type(model).__name__}.{changed[0]} wouldn't come back from JSON unchanged: it is private, "
-                        "excluded or secret, or a validator changes it at every read")
+                        "excluded, secret or a bounded deque, or a validator changes it at every read")
     return plain

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
@@ -46,9 +47,30 @@ def _arithmetic(method: Callable[..., Any]) -> Callable[..., Any]:
     return compute
 
 
+def _divide_down(number: Any, divisor: Any) -> tuple[JsonNumber, JsonNumber]:
+    """As `divmod` of ints and floats. A Decimal's quotient is rounded toward zero."""
+    quotient, rest = Decimal.__divmod__(Decimal(number), divisor)
+    if rest and (rest < 0) != (divisor < 0):
+        quotient, rest = quotient - 1, rest + divisor
+    return JsonNumber(quotient), JsonNumber(rest)
+
+
+def _division(pick: Callable[[tuple[Any, Any]], Any], is_reflected: bool) -> Callable[..., Any]:
+    def compute(self: Decimal, other: Any) -> Any:
+        other = exact(from_numpy(other))
+        if not isinstance(other, (int, Decimal)):
+            return NotImplemented
+        return pick(_divide_down(other, self) if is_reflected else _divide_down(self, other))
+
+    return compute
+
+
+for _name, _pick in (("floordiv", operator.itemgetter(0)), ("mod", operator.itemgetter(1)), ("divmod", tuple)):
+    setattr(JsonNumber, f"__{_name}__", _division(_pick, False))
+    setattr(JsonNumber, f"__r{_name}__", _division(_pick, True))
 for _name in ("eq", "ne", "lt", "le", "gt", "ge"):
     setattr(JsonNumber, f"__{_name}__", _comparison(getattr(Decimal, f"__{_name}__")))
-for _name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "divmod", "pow"):
+for _name in ("add", "sub", "mul", "truediv", "pow"):
     for _method in (f"__{_name}__", f"__r{_name}__"):
         setattr(JsonNumber, _method, _arithmetic(getattr(Decimal, _method)))
 for _method in ("__neg__", "__pos__", "__abs__", "__round__", "quantize", "sqrt", "exp", "ln", "log10", "normalize",

@@ -14,7 +14,8 @@ from typing import Any, Union
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
-from ._dataclasses import Convert, Converters, converter_of, is_record_type, is_union, plain_form, tuple_restorer
+from ._dataclasses import (Convert, Converters, converter_of, has_changing_defaults, is_record_type, is_union, plain_form,
+                           tuple_restorer)
 from ._forms import is_model, is_named_tuple
 from ._numbers import from_numpy
 
@@ -90,6 +91,8 @@ class Json(Serde):
         self._kind = Kind.JSON_FLOATS if floats else Kind.JSON
         self._for_state = self if of is None or allow_loss else None
         super().__init__(self._kind, *(() if of is None else converter_of(of, Converters())))
+        if has_changing_defaults(of):
+            self._codec = _native.completing_codec(self._codec)
 
     def _output_codec(self) -> _native.Codec:
         if self._of is None:
@@ -141,6 +144,9 @@ INT64 = Serde(Kind.INT64)
 """`int` as the 8 bytes of Java's LongSerializer."""
 FLOAT64 = Serde(Kind.FLOAT64)
 """`float` as the 8 bytes of Java's DoubleSerializer."""
+# As a key, -0.0 is 0.0.
+FLOAT64._has_several_encodings = True
+FLOAT64._write_key = lambda key: key + 0.0 if isinstance(key, float) else key
 JSON = Json()
 JSON_FLOATS = Json(floats=True)
 
@@ -200,10 +206,15 @@ def reads_floats(serde: Serde) -> bool:
     return isinstance(serde, Json) and serde._kind == Kind.JSON_FLOATS
 
 
-def _has_floats(value: object) -> bool:
+def _contains(value: object, kind: type) -> bool:
     if isinstance(value, (dict, list, tuple)):
-        return any(map(_has_floats, value.values() if isinstance(value, dict) else value))
-    return isinstance(value, float)
+        return any(_contains(each, kind) for each in (value.values() if isinstance(value, dict) else value))
+    return isinstance(value, kind)
+
+
+def _has_floats(value: object) -> bool:
+    """Beside a Decimal they don't count, because reading floats would round it."""
+    return _contains(value, float) and not _contains(value, Decimal)
 
 
 def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:

@@ -15,7 +15,7 @@ from ._grouped import GroupedStream
 from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
-from ._serdes import INT64, JSON, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, reads_floats, result_serde
+from ._serdes import BYTES, INT64, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, reads_floats, result_serde
 from ._stateful import StatefulMapper
 from ._support import Delete
 from ._table import GlobalTable, Table
@@ -347,7 +347,7 @@ class Stream(Generic[K, V]):
         if not options.name:
             options = dataclasses.replace(options, name=f"BATCH-{self._graph.batch_steps}")
             self._graph.batch_steps += 1
-        self._add_store(options, Formats(INT64, JSON))
+        self._add_store(options, Formats(INT64, BYTES))
         _native.copy_arguments(self._graph.native)
         waiting = Formats(self._graph.keys(self._formats.key), self._formats.value)
         make = functools.partial(Batcher, rule, options.name, waiting)

@@ -42,12 +42,15 @@ class join_buffer final : public processor {
       sequence_ = std::max(sequence_, number_at<std::int32_t>(row, row.size() - sizeof(std::int32_t)));
       return true;
     });
-    as_operator_context(here()).on_watermark([this](std::int64_t seen_ms) {
-      seen_ms = std::min(seen_ms, as_operator_context(here()).watermark_ms());
-      const std::int64_t step_ms = std::min(seen_ms, add_saturated(earliest_ms_, rule_.grace_ms));
-      if (step_ms < 0) return false;
+    node_ = &as_operator_context(here());
+    seen_ms_ = &node_->time_seen_by(rule_.store);
+    hold_ = node_->hold_for_results(rule_.store);
+    update_hold();
+    node_->on_watermark([this](std::int64_t seen_ms) {
+      const std::int64_t target_ms = see(seen_ms);
+      const std::int64_t step_ms = std::min(target_ms, add_saturated(earliest_ms_, rule_.grace_ms));
       release_until(step_ms);
-      return step_ms < seen_ms;
+      return step_ms < target_ms;
     });
   }
 
@@ -62,7 +65,7 @@ class join_buffer final : public processor {
     append_number(row_, sequence_);
     rows_->put(row_, write_held_record(*value_bytes_.write(in.value), in, here().origin()), -1);
     earliest_ms_ = std::min(earliest_ms_, in.timestamp_ms);
-    release_until(in.timestamp_ms);
+    release_until(see(in.timestamp_ms));
   }
 
  private:
@@ -70,6 +73,19 @@ class join_buffer final : public processor {
     *time_ms_ = std::max(*time_ms_, now_ms);
     while (earliest_ms_ <= due_ms() && release_some()) {
     }
+    update_hold();
+  }
+
+  /// Returns how far the buffer's time may move.
+  std::int64_t see(std::int64_t timestamp_ms) {
+    *seen_ms_ = std::max(*seen_ms_, timestamp_ms);
+    return std::min(*seen_ms_, node_->watermark_ms());
+  }
+
+  void update_hold() {
+    if (hold_ == nullptr) return;
+    hold_->reset();
+    if (earliest_ms_ != INT64_MAX) *hold_ = std::clamp<std::int64_t>(due_ms(), 0, earliest_ms_);
   }
 
   [[nodiscard]] std::int64_t due_ms() const { return add_saturated(*time_ms_, -rule_.grace_ms); }
@@ -124,7 +140,10 @@ class join_buffer final : public processor {
   std::unique_ptr<any_value> key_;
   std::unique_ptr<any_value> value_;
   key_value_store* rows_ = nullptr;
-  /// The highest timestamp that has been buffered.
+  operator_context* node_ = nullptr;
+  std::int64_t* seen_ms_ = nullptr;
+  std::optional<std::int64_t>* hold_ = nullptr;
+  /// The highest timestamp that has been buffered, as far as the watermark allows.
   std::int64_t* time_ms_ = nullptr;
   /// No waiting record is earlier.
   std::int64_t earliest_ms_ = INT64_MAX;

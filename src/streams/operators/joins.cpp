@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
@@ -11,6 +13,7 @@
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
 #include "streams/state/unmatched_records.hpp"
+#include "streams/topology/time_flow.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -77,16 +80,29 @@ class joining_side final : public processor {
     kept_ = &here().store<unmatched_records>(join_->kept_store);
     time_ms_ = find_operator_time(here(), join_->kept_store);
     seen_ms_ = &node_->time_seen_by(join_->kept_store);
+    hold_ = node_->hold_for_results(join_->kept_store);
+    if (hold_ != nullptr) move_time_to(-1);
+    update_hold();
     if (is_left_) node_->on_watermark([this](std::int64_t seen_ms) { return follow_watermark(seen_ms); });
   }
 
   void process(const untyped_record& in) override {
+    join_record(in);
+    update_hold();
+  }
+
+ private:
+  void join_record(const untyped_record& in) {
     if (kept_ != nullptr) move_time_to(std::min(in.timestamp_ms, see(in.timestamp_ms)));
     if (may_stay_alone_ && in.key == nullptr && in.value != nullptr) return forward_alone(in);
     if (in.key == nullptr || in.value == nullptr) return here().drop("its key or value is null");
     // Late records move no time, so they make none of the others due.
-    if (kept_ != nullptr && in.timestamp_ms >= kept_->time_ms() &&
-        kept_->may_be_due(add_saturated(forward_ms_, join_->windows.grace_ms))) {
+    if (hold_ != nullptr) {
+      // Later windows wait for these results, so they must leave on time.
+      while (follow_watermark(-1)) {
+      }
+    } else if (kept_ != nullptr && in.timestamp_ms >= kept_->time_ms() &&
+               kept_->may_be_due(add_saturated(forward_ms_, join_->windows.grace_ms))) {
       forward_closed(in, INT64_MAX);
     }
 
@@ -100,7 +116,10 @@ class joining_side final : public processor {
     bool is_alone = may_stay_alone_;
     partners_->walk(key, from_ms, to_ms, [&](bytes_view, std::int64_t time_ms, bytes_view value, std::int64_t) {
       is_alone = false;
-      if (kept_ != nullptr) kept_->remove(other, time_ms, key, in.timestamp_ms);
+      if (kept_ != nullptr) {
+        kept_->remove(other, time_ms, key, in.timestamp_ms);
+        has_matched_first_ |= time_ms == kept_->first_ms();
+      }
       read_stored(*partner_, value);
       untyped_record out = in;
       out.timestamp_ms = std::max(in.timestamp_ms, time_ms);
@@ -109,11 +128,22 @@ class joining_side final : public processor {
       return true;
     });
     if (!is_alone) return;
-    if (to_ms < kept_->time_ms()) return forward_alone(in);
+    // Kafka Streams leaves the grace period out here, and so does a topology without watermarks.
+    if (add_saturated(to_ms, hold_ != nullptr ? join_->windows.grace_ms : 0) < kept_->time_ms())
+      return forward_alone(in);
     kept_->keep(side_, in.timestamp_ms, key, *value_.write(in.value), in.timestamp_ms);
   }
 
- private:
+  void update_hold() {
+    if (hold_ == nullptr) return;
+    if (std::exchange(has_matched_first_, false)) kept_->find_first();
+    const join_windows& windows = join_->windows;
+    const std::int64_t wait_ms = add_saturated(std::max(windows.before_ms, windows.after_ms), windows.grace_ms);
+    hold_->reset();
+    if (kept_->first_ms() == INT64_MAX) return;
+    *hold_ = std::clamp<std::int64_t>(add_saturated(*time_ms_, -wait_ms), 0, kept_->first_ms());
+  }
+
   const void* join(const void* key, const void* value, const void* partner) {
     return join_->how.join(key, is_left_ ? value : partner, is_left_ ? partner : value, *result_);
   }
@@ -147,6 +177,7 @@ class joining_side final : public processor {
     move_time_to(step_ms);
     const std::int64_t last_ms = add_saturated(*time_ms_, -shortest_ms);
     if (kept_->first_ms() < last_ms) forward_closed({.timestamp_ms = *time_ms_}, last_ms);
+    update_hold();
     return step_ms < target_ms;
   }
 
@@ -195,6 +226,8 @@ class joining_side final : public processor {
   /// Shared by both sides, as `kept_` is.
   std::int64_t* time_ms_ = nullptr;
   std::int64_t* seen_ms_ = nullptr;
+  std::optional<std::int64_t>* hold_ = nullptr;
+  bool has_matched_first_ = false;
 };
 
 /// The names of a join's nodes and stores, in the order in which Kafka Streams counts them.
@@ -254,10 +287,15 @@ flow_position join_streams(const flow_position& left, const flow_position& right
   const join_names names(in, kind, options);
 
   const std::int64_t retention_ms = add_saturated(width_ms, windows.grace_ms);
+  // One bound may be negative, and results of earlier steps may come late.
+  const std::int64_t input_delay_ms =
+      std::max(result_delay_before(in.parts(), from_left.node), result_delay_before(in.parts(), from_right.node));
+  const std::int64_t open_ms =
+      add_saturated(std::max({width_ms, windows.before_ms, windows.after_ms}), windows.grace_ms);
   for (const std::string& name : {names.left_store, names.right_store}) {
     store_spec store = make_window_store(name, retention_ms, true);
     // A join window includes both its ends. The changelog's retention has a day to spare.
-    store.make = make_window_store(name, add_saturated(retention_ms, 1), true).make;
+    store.make = make_window_store(name, add_saturated(open_ms, add_saturated(input_delay_ms, 1)), true).make;
     in.add_store(std::move(store));
   }
   if (!names.kept_store.empty()) in.add_store(make_unmatched_records(names.kept_store));
@@ -293,7 +331,7 @@ flow_position join_streams(const flow_position& left, const flow_position& right
                    {names.left, names.right});
   if (const auto added = in.parts().nodes.find(names.merge); added != in.parts().nodes.end()) {
     added->second.closes_windows = true;
-    if (kind != join_kind::inner) added->second.result_delay_ms = add_saturated(retention_ms, 1);
+    if (kind != join_kind::inner) added->second.result_delay_ms = add_saturated(open_ms, 1);
   }
   if (kind != join_kind::inner) want_null_keys(in, names.merge);
   return {.in = left.in, .node = names.merge, .key = left.key};

@@ -62,6 +62,9 @@ class operator_context : public context {
   virtual void on_watermark(std::function<bool(std::int64_t seen_ms)> listener) = 0;
   /// The node holds records back, and this is their lowest timestamp. The task's watermarks don't pass it.
   virtual void hold_records(std::optional<std::int64_t> earliest_ms) = 0;
+  /// For `init` of an operator whose results leave later than their timestamps. While any wait, it keeps the lowest
+  /// timestamp that a result may yet have there. The watermarks of later nodes don't pass it. Null without watermarks.
+  [[nodiscard]] virtual std::optional<std::int64_t>* hold_for_results(std::string_view store) = 0;
   /// For `init`. `release` is called before the last commit of an application that is closed.
   virtual void on_stop(std::function<void()> release) = 0;
   /// As `punctuation_timestamp_ms`, for the wall clock.

@@ -37,11 +37,15 @@ class sliding_aggregator final : public window_aggregator {
           found_.push_back({.start_ms = start_ms, .value = {value.begin(), value.end()}, .last_ms = timestamp_ms});
           return true;
         });
+    is_counted_ = false;
+    closed_windows_ = 0;
     if (is_early) {
       process_early(in);
     } else {
       process_usual(in);
     }
+    for (int i = is_counted_ ? 0 : 1; i < closed_windows_; ++i) here().drop("its window has closed");
+    if (!is_counted_) as_operator_context(here()).drop_late("its window has closed");
   }
 
  private:
@@ -146,7 +150,11 @@ class sliding_aggregator final : public window_aggregator {
   }
   void update_open(const untyped_record& in, std::int64_t start_ms, std::int64_t stored_ms, bool is_new_window) {
     const std::int64_t end_ms = start_ms + difference_ms_;
-    if (end_ms < closed_ms_) return here().drop("its window has closed");
+    if (end_ms < closed_ms_) {
+      ++closed_windows_;
+      return;
+    }
+    is_counted_ = true;
     update(in, key_bytes_, start_ms, end_ms, stored_ms, is_new_window);
   }
 
@@ -165,6 +173,9 @@ class sliding_aggregator final : public window_aggregator {
   std::int64_t difference_ms_;
   std::int64_t grace_ms_;
   std::int64_t closed_ms_ = 0;
+  /// Of the current record.
+  bool is_counted_ = false;
+  int closed_windows_ = 0;
   bytes_view key_bytes_;
   /// The key's windows around the record as they were before it.
   std::vector<found_window> found_;

@@ -26,6 +26,8 @@ struct suppression_rule {
   serde_ptr key;
   serde_ptr value;
   std::string store;
+  /// As `node_spec::result_delay_ms`.
+  std::int64_t delay_ms = 0;
 };
 
 /// KTableSuppress: each key's last change waits until its time is over.
@@ -45,6 +47,8 @@ class change_holder final : public processor {
     time_ms_ = find_operator_time(here(), rule_->store);
     node_ = &as_operator_context(here());
     seen_ms_ = &node_->time_seen_by(rule_->store);
+    hold_ = node_->hold_for_results(rule_->store);
+    update_hold();
     node_->on_watermark([this](std::int64_t seen_ms) {
       const std::int64_t target_ms = see(seen_ms);
       const std::int64_t due_ms = held_->is_empty() ? target_ms : add_saturated(held_->first_due_ms(), rule_->wait_ms);
@@ -77,6 +81,13 @@ class change_holder final : public processor {
   void forward_due(std::int64_t now_ms) {
     *time_ms_ = std::max(*time_ms_, now_ms);
     while (!held_->is_empty() && held_->first_due_ms() <= *time_ms_ - rule_->wait_ms) forward_first();
+    update_hold();
+  }
+
+  void update_hold() {
+    if (hold_ == nullptr) return;
+    hold_->reset();
+    if (!held_->is_empty()) *hold_ = std::max<std::int64_t>(add_saturated(*time_ms_, -rule_->delay_ms), 0);
   }
 
   [[nodiscard]] bool is_full() const {
@@ -119,6 +130,7 @@ class change_holder final : public processor {
   operator_context* node_ = nullptr;
   std::int64_t* time_ms_ = nullptr;
   std::int64_t* seen_ms_ = nullptr;
+  std::optional<std::int64_t>* hold_ = nullptr;
 };
 
 /// As others see the table: a row whose change is held back is still the one before it.
@@ -188,20 +200,21 @@ table_position suppress_changes(const table_position& from, const suppression& u
     in.add_mistake(fmt::format("{} can't suppress a versioned table, whose versions it would lose", at.node));
   }
   in.add_store(make_held_changes(store));
-  const auto rule =
-      std::make_shared<const suppression_rule>(suppression_rule{.wait_ms = until.wait_ms.value_or(grace_ms.value_or(0)),
-                                                                .end_of = until.wait_ms ? nullptr : std::move(end_of),
-                                                                .max_records = until.max_records,
-                                                                .max_bytes = until.max_bytes,
-                                                                .key = at.key,
-                                                                .value = at.value,
-                                                                .store = store});
+  const auto rule = std::make_shared<const suppression_rule>(
+      suppression_rule{.wait_ms = until.wait_ms.value_or(grace_ms.value_or(0)),
+                       .end_of = until.wait_ms ? nullptr : std::move(end_of),
+                       .max_records = until.max_records,
+                       .max_bytes = until.max_bytes,
+                       .key = at.key,
+                       .value = at.value,
+                       .store = store,
+                       .delay_ms = add_saturated(until.wait_ms.value_or(grace_ms.value_or(0)), size_ms)});
   from.rows->send_old_values(true);
   in.add_processor(at.node, [rule] { return std::make_unique<change_holder>(rule); }, {from.at.node}, {store});
   if (const auto added = in.parts().nodes.find(at.node); added != in.parts().nodes.end()) {
     added->second.suppression_store = store;
     added->second.closes_windows = true;
-    added->second.result_delay_ms = add_saturated(rule->wait_ms, size_ms);
+    added->second.result_delay_ms = rule->delay_ms;
   }
   return {.at = at, .rows = std::make_shared<suppressed_table>(from.rows, store, at.key)};
 }

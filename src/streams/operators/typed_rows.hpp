@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "moldau/streams/processor.hpp"
+#include "streams/operators/operator_time.hpp"
 
 namespace moldau::streams {
 
@@ -65,7 +66,7 @@ class typed_rows {
     }
     const put_outcome outcome =
         versions_->put_version(*key_.write(update.key), value_.write(update.value), update.timestamp_ms);
-    if (outcome == put_outcome::too_old) node.drop("it is older than the table's history");
+    if (outcome == put_outcome::too_old) as_operator_context(node).drop_late("it is older than the table's history");
     update.is_latest = outcome == put_outcome::latest;
     return outcome != put_outcome::too_old;
   }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
@@ -23,6 +24,8 @@ window_closer::window_closer(const windowed_aggregation& what, std::string store
 
 void window_closer::load(window_store& from, std::int64_t size_ms, std::int64_t open_end_ms) {
   windows_ = &from;
+  size_ms_ = size_ms;
+  open_end_ms_ = open_end_ms;
   from.walk_all(0, std::numeric_limits<std::int64_t>::max(),
                 [&](bytes_view key, std::int64_t start_ms, bytes_view, std::int64_t) {
                   const std::int64_t end_ms = add_saturated(start_ms, size_ms);
@@ -33,14 +36,26 @@ void window_closer::load(window_store& from, std::int64_t size_ms, std::int64_t 
 
 void window_closer::load(session_store& from, std::int64_t open_end_ms) {
   sessions_ = &from;
+  open_end_ms_ = open_end_ms;
   from.walk_all([&](bytes_view key, std::int64_t start_ms, std::int64_t end_ms, bytes_view) {
     if (end_ms >= open_end_ms) add(key, start_ms, end_ms);
     return true;
   });
 }
 
+void window_closer::hold_results(context& node) {
+  hold_ = as_operator_context(node).hold_for_results(store_);
+  update_hold();
+}
+
+void window_closer::update_hold() {
+  if (hold_ == nullptr) return;
+  *hold_ = open_.empty() ? std::nullopt : std::optional(std::max(open_end_ms_, size_ms_) - size_ms_);
+}
+
 void window_closer::add(bytes_view key, std::int64_t start_ms, std::int64_t end_ms) {
   open_.emplace(end_ms, as_text(key), start_ms);
+  update_hold();
 }
 
 void window_closer::remove(bytes_view key, std::int64_t start_ms, std::int64_t end_ms) {
@@ -54,6 +69,8 @@ void window_closer::emit_closed(context& node, std::int64_t open_end_ms, const u
     emit(node, *open_.begin(), trigger);
     open_.erase(open_.begin());
   }
+  open_end_ms_ = open_end_ms;
+  update_hold();
 }
 
 void window_closer::emit(context& node, const open_window& window, const untyped_record& trigger) {

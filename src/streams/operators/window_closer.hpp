@@ -29,6 +29,9 @@ class window_closer {
   void load(window_store& from, std::int64_t size_ms, std::int64_t open_end_ms);
   void load(session_store& from, std::int64_t open_end_ms);
 
+  /// After `load`. Later nodes then wait for the open windows.
+  void hold_results(context& node);
+
   /// A window may be added twice. One that the store doesn't hold when it closes has no result.
   void add(bytes_view key, std::int64_t start_ms, std::int64_t end_ms);
   void remove(bytes_view key, std::int64_t start_ms, std::int64_t end_ms);
@@ -44,6 +47,7 @@ class window_closer {
   using open_window = std::tuple<std::int64_t, std::string, std::int64_t>;
   using window_view = std::tuple<std::int64_t, std::string_view, std::int64_t>;
 
+  void update_hold();
   void emit(context& node, const open_window& window, const untyped_record& trigger);
 
   const windowed_aggregation& what_;
@@ -52,6 +56,10 @@ class window_closer {
   window_store* windows_ = nullptr;
   session_store* sessions_ = nullptr;
   std::set<open_window, std::less<>> open_;
+  std::int64_t size_ms_ = 0;
+  std::int64_t open_end_ms_ = 0;
+  /// As `operator_context::hold_for_results`.
+  std::optional<std::int64_t>* hold_ = nullptr;
   stored_value stored_;
   /// The result's key as in a topic.
   std::vector<std::byte> key_bytes_;

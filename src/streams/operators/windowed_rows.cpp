@@ -10,6 +10,7 @@
 #include "streams/operators/cogroup_nodes.hpp"
 #include "streams/operators/windowed_tables.hpp"
 #include "streams/state/saturated.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -24,9 +25,10 @@ void check_retention(topology& in, const std::string& store, const window_plan& 
                              *options.retention_ms, plan.retention_ms));
 }
 
-/// The store keeps every window that a record may still need, even if `retention_ms` is shorter.
+/// The store keeps every window that a record may still need, even if `retention_ms` is shorter. Results of earlier
+/// steps may come `input_delay_ms` late.
 void add_window_store(topology& in, const std::string& store, const window_plan& plan, std::int64_t retention_ms,
-                      const store_options& options) {
+                      std::int64_t input_delay_ms, const store_options& options) {
   if (retention_ms < plan.retention_ms) {
     in.parts().warnings.push_back(
         fmt::format("store {} keeps its windows for {} ms instead of {} ms, because they stay open that long", store,
@@ -35,7 +37,10 @@ void add_window_store(topology& in, const std::string& store, const window_plan&
   }
   store_spec spec = plan.make_store(store, retention_ms);
   // The changelog's retention has a day to spare, so its setting stays that of Kafka Streams.
-  spec.make = plan.make_store(store, std::max(retention_ms, add_saturated(plan.retention_ms, plan.edge_ms))).make;
+  spec.make =
+      plan.make_store(store, std::max(retention_ms,
+                                      add_saturated(add_saturated(plan.retention_ms, plan.edge_ms), input_delay_ms)))
+          .make;
   spec.windows = plan.description;
   options.apply_to(spec);
   in.add_store(std::move(spec));
@@ -118,6 +123,7 @@ void window_clock::move_to(std::int64_t now_ms) {
 }
 
 void close_at_watermarks(context& node, window_clock& clock, std::optional<window_closer>& closer) {
+  if (closer) closer->hold_results(node);
   as_operator_context(node).on_watermark([&node, &clock, &closer](std::int64_t seen_ms) {
     const bool has_more = clock.follow_watermark(seen_ms, closer ? closer->first_end_ms() : std::nullopt);
     if (closer) closer->emit_closed(node, clock.open_end_ms(), {});
@@ -207,8 +213,10 @@ table_position aggregate_windows(const flow_position& from, std::string_view kin
     check_retention(in, store, plan, options);
     retention_ms = std::max(retention_ms, plan.open_retention_ms);
   }
-  add_window_store(in, store, plan, retention_ms, options);
-  const auto state = std::make_shared<windowed_state>(windowed_state{.store = store});
+  const std::int64_t input_delay_ms = result_delay_before(in.parts(), gathered.node);
+  add_window_store(in, store, plan, retention_ms, input_delay_ms, options);
+  const auto state =
+      std::make_shared<windowed_state>(windowed_state{.store = store, .has_final_sessions = input_delay_ms > 0});
   in.add_processor(node, [what, state, make = plan.make_processor] { return make(what, *state); }, {gathered.node},
                    {store});
   return windowed_table_at(from.in, node, what, plan, state, {store});
@@ -221,9 +229,15 @@ table_position cogroup_windows(const std::vector<cogroup_input>& inputs, const w
   const std::string store = name_cogroup_store(*in, options);
   check_retention(*in, store, plan, options);
   const std::int64_t retention_ms = std::max(options.retention_ms.value_or(0), plan.retention_ms);
-  add_window_store(*in, store, plan, retention_ms, options);
+  std::int64_t input_delay_ms = 0;
+  for (const cogroup_input& input : inputs) {
+    if (!input.at.key_changed)
+      input_delay_ms = std::max(input_delay_ms, result_delay_before(in->parts(), input.at.node));
+  }
+  add_window_store(*in, store, plan, retention_ms, input_delay_ms, options);
   const auto state =
       std::make_shared<windowed_state>(windowed_state{.store = store,
+                                                      .has_final_sessions = input_delay_ms > 0,
                                                       .extra_retention_ms = retention_ms - plan.retention_ms,
                                                       .has_time_per_input = what.has_time_per_input});
   const std::string merge = add_cogroup_nodes(inputs, store, options, [&](std::size_t input) -> processor_supplier {

@@ -28,6 +28,7 @@ result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& 
                                                    std::int64_t committed_time_ms) {
   std::unique_ptr<live_task> out(new live_task(with, output, committed_time_ms));
   out->formats_ = formats_of(with.plan.parts(), with.plan.stores_of(id));
+  add_store_placements(with, id, out->formats_);
   if (with.plan.parts().watermark_idle_ms) out->watermarks_.emplace(with, id);
   if (has_stores_on_disk(with, id)) {
     MOLDAU_TRY_ASSIGN(out->storage_, with.storage.open(id, with.caches, [self = out.get()](const error& why) {
@@ -276,6 +277,16 @@ void live_task::send_watermarks() {
   if (result<void> sent = watermarks_->send_marks(*core_, closing_seen_ms_.has_value(), output_); !sent) {
     core_->fail(std::move(sent).error());
   }
+}
+
+void live_task::note_lags(const std::map<topic_partition, std::int64_t>& lags, std::int64_t wall_ms) {
+  const auto is_read = [&](const auto& each) {
+    // The watermarks of a repartition topic tell its writers' times.
+    if (with_.plan.parts().is_internal(with_.plan.input_of(each.first.topic)->topic)) return true;
+    const auto lag = lags.find(each.first);
+    return lag != lags.end() && lag->second == 0 && each.second.buffered() == 0;
+  };
+  if (watermarks_ && std::ranges::all_of(queues_, is_read)) watermarks_->confirm_input_read(wall_ms);
 }
 
 void live_task::release_held_records() {

@@ -83,6 +83,8 @@ class live_task final : task_surroundings {
   bool process_next();
   /// Between two records: sends the watermarks that are due, and lets the wall clock close windows.
   void tick_watermarks(rt::time_point now);
+  /// `lags` were requested from the brokers at this time of the wall clock.
+  void note_lags(const std::map<topic_partition, std::int64_t>& lags, std::int64_t wall_ms);
   /// As `task::release_held_records`.
   void release_held_records();
   /// Whether records are buffered, though the next one can't be chosen.

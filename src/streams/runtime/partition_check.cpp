@@ -41,7 +41,75 @@ std::set<std::string> inputs_joined_with(const topology_parts& parts, const std:
   return out;
 }
 
+std::uint32_t store_placement_key(const std::string& store) {
+  return operator_key(store + " placement");
+}
+
+/// Commits record these numbers.
+constexpr std::uint32_t placed_as_input = 0;
+constexpr std::uint32_t placed_by_application = 8;
+
+bool follows_repartition_topic(const topology_parts& parts, const node_spec& node) {
+  std::set<const node_spec*> seen;
+  for (std::vector<const node_spec*> next{&node}; !next.empty();) {
+    const node_spec& each = *next.back();
+    next.pop_back();
+    if (!seen.insert(&each).second) continue;
+    for (const std::string& parent : each.parents) next.push_back(&parts.at(parent));
+    for (const std::string& topic : each.source.topics) {
+      const auto found = parts.internal_topics.find(topic);
+      if (found != parts.internal_topics.end() && found->second.partitioned_like.empty()) return true;
+    }
+  }
+  return false;
+}
+
+/// By the first node that uses the store. None if it has a single partition.
+std::optional<std::uint32_t> placement_of_store(const thread_services& with, const std::string& store) {
+  const application_plan& plan = with.plan;
+  for (std::size_t group = 0; group < plan.groups.size(); ++group) {
+    for (const std::string& name : plan.groups[group].nodes) {
+      const node_spec& node = plan.parts().at(name);
+      if (plan.task_counts[group] < 2 || std::ranges::count(node.stores, store) == 0) continue;
+      if (!follows_repartition_topic(plan.parts(), node)) return placed_as_input;
+      std::uint32_t number = placed_by_application;
+      for (const std::uint32_t hash :
+           {key_placement::not_murmur2, key_placement::not_crc32, key_placement::not_fnv1a}) {
+        if (key_placement{hash}.rules_out(with.clients.producer.partitioner)) number |= hash;
+      }
+      return number;
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
+
+void add_store_placements(const thread_services& with, task_id task, store_formats& to_commit) {
+  for (const store_spec* store : with.plan.stores_of(task)) {
+    if (const auto placement = placement_of_store(with, store->name))
+      to_commit[store_placement_key(store->name)] = *placement;
+  }
+}
+
+result<void> check_store_placements(const thread_services& with, const std::string& topic,
+                                    const store_formats& committed) {
+  const auto samples = committed.find(misplaced_keys_key(topic));
+  const bool is_placed_alike =
+      samples == committed.end() || !key_placement{samples->second}.rules_out(with.clients.producer.partitioner);
+  for (const auto& [name, store] : with.plan.parts().stores) {
+    const auto before = committed.find(store_placement_key(name));
+    if (before == committed.end() || (before->second == placed_as_input && is_placed_alike)) continue;
+    if (placement_of_store(with, name).value_or(before->second) == before->second) continue;
+    return fail(
+        errc::invalid_argument,
+        fmt::format("the keys of store {} would reach other partitions than their rows are in, because of another "
+                    "partitioner or repartition topic: undo the change, give the store a new name, or run "
+                    "`moldau streams reset {}`",
+                    name, with.plan.application_id));
+  }
+  return {};
+}
 
 partition_check::partition_check(thread_services& with, task_id task, const task::input& from,
                                  const store_formats& committed, store_formats& to_commit)

@@ -10,6 +10,14 @@
 
 namespace moldau::streams {
 
+/// Adds to a commit how the keys of a task's stores are placed: as in the input, or by the application's partitioner.
+void add_store_placements(const thread_services& with, task_id task, store_formats& to_commit);
+
+/// `committed` is of a partition of `topic`. Errors: `errc::invalid_argument` if a store's keys would now reach other
+/// partitions than their rows are in.
+[[nodiscard]] result<void> check_store_placements(const thread_services& with, const std::string& topic,
+                                                  const store_formats& committed);
+
 /// Checks samples of one input partition for keys that the application would look for in another partition. Other
 /// clients partition by other hashes or other bytes, and then joins and lookups miss rows.
 class partition_check {

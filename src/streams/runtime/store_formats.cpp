@@ -61,6 +61,10 @@ std::uint32_t key_form_key(const store_spec& store) {
   return operator_key(store.name + " keys");
 }
 
+std::uint32_t unlogged_key(const store_spec& store) {
+  return operator_key(store.name + " unlogged");
+}
+
 std::uint32_t waiting_records_key() {
   return operator_key(" waiting records");
 }
@@ -146,6 +150,7 @@ std::string describe_store_change(const topology_parts& parts, const store_spec&
   if (const auto found = committed.find(format_key(store)); found != committed.end()) {
     change = describe_format_change(store, found->second);
   }
+  if (store.logged && committed.contains(unlogged_key(store))) return "now has a changelog, which would lack its rows";
   const auto contents = parts.contents.find(store.name);
   if (contents == parts.contents.end()) return change;
   if (const auto found = committed.find(contents_key(store)); found != committed.end() && change.empty()) {
@@ -165,6 +170,7 @@ store_formats formats_of(const topology_parts& parts, const std::vector<const st
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
     out[format_key(*store)] = format_number(*store);
+    if (!store->logged) out[unlogged_key(*store)] = 0;
     if (const auto contents = parts.contents.find(store->name); contents != parts.contents.end()) {
       out[contents_key(*store)] = contents_number(parts, contents->second);
       out[key_form_key(*store)] = key_form_number(parts, contents->second);

@@ -110,16 +110,26 @@ rt::task<result<void>> stream_thread::run() {
     outcome = co_await open_clients();
     if (outcome) outcome = co_await work();
     if (outcome) outcome = co_await apply_events();
-    if (outcome && session_->is_safe(with_.home.now())) {
-      // The program's next version may have other steps.
-      for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().release_held_records();
-    }
+    if (outcome) outcome = co_await finish_batches();
     if (outcome) outcome = co_await commit(commit_scope::all_tasks);
   } catch (...) {
     outcome = fail(errc::unknown_server_error, current_exception_text());
   }
   co_await close_clients(!outcome);
   co_return outcome;
+}
+
+rt::task<result<void>> stream_thread::finish_batches() {
+  const std::vector<task_slot*> slots = tasks_.in_state(task_state::running);
+  for (const task_slot* slot : slots) {
+    if (slot->state() != task_state::running || !slot->task().core().held_from_ms()) continue;
+    if (!session_->is_safe(with_.home.now())) co_await session_->refresh();
+    if (!session_->is_safe(with_.home.now())) break;
+    slot->task().release_held_records();
+    // All batches together may outlast a transaction.
+    MOLDAU_CO_TRY(co_await commit(commit_scope::changed_tasks));
+  }
+  co_return result<void>();
 }
 
 rt::task<void> stream_thread::close_clients(bool has_failed) {
@@ -163,6 +173,7 @@ rt::task<result<void>> stream_thread::work() {
     MOLDAU_CO_TRY_ASSIGN(is_busy, co_await process());
     if (!is_busy) co_await find_ends();
     if (!is_busy) co_await skip_markers();
+    co_await confirm_ends();
     if (is_commit_due()) {
       MOLDAU_CO_TRY(co_await commit(commit_scope::changed_tasks));
       if (with_.queries != nullptr) with_.queries->serve_after_commit();

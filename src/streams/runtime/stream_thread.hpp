@@ -94,6 +94,10 @@ class stream_thread {
   rt::task<void> find_ends();
   /// Moves idle partitions past trailing transaction markers, so that their committed offsets show no lag.
   rt::task<void> skip_markers();
+  /// The wall clock may close windows only as far as the brokers have confirmed that the input was read.
+  rt::task<void> confirm_ends();
+  /// Before the last commit: the program's next version may have other steps.
+  rt::task<result<void>> finish_batches();
   result<void> check_poll_interval();
 
   // stream_thread_commit.cpp
@@ -156,6 +160,7 @@ class stream_thread {
   rt::time_point last_commit_;
   rt::time_point last_save_;
   rt::time_point next_marker_check_;
+  rt::time_point next_end_check_{};
   rt::time_point last_purge_;
   rt::time_point last_upkeep_;
   rt::time_point last_in_group_;

@@ -192,6 +192,9 @@ rt::task<result<void>> stream_thread::recover(error why) {
   const bool is_left_to_next_owners = with_.is_exactly_once() && is_group_change;
   if ((stopping_.stop_requested() && !is_left_to_next_owners) || !may_succeed)
     co_return std::unexpected(std::move(why));
+  if (with_.is_exactly_once() && is_about_the_transaction(why.code)) {
+    why.message += "; raise transaction.timeout.ms if one record or the results of one window may take longer";
+  }
   with_.warn("tasks resume at their last commit: {}", why.message);
   // It isn't known whose records were discarded.
   for (task_slot* slot : tasks_.all()) {

@@ -126,6 +126,16 @@ rt::task<void> stream_thread::find_ends() {
   }
 }
 
+rt::task<void> stream_thread::confirm_ends() {
+  constexpr std::chrono::seconds interval{1};
+  if (!with_.plan.parts().wall_clock_delay_ms || with_.home.now() < next_end_check_) co_return;
+  const std::int64_t wall_ms = with_.home.wall_ms();
+  const auto lags = co_await consumer_->lag().within(interval);
+  next_end_check_ = with_.home.now() + interval;
+  if (!lags) co_return;
+  for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().note_lags(*lags, wall_ms);
+}
+
 rt::task<void> stream_thread::skip_markers() {
   if (!with_.is_exactly_once() || with_.home.now() < next_marker_check_) co_return;
   // A busy partition gets past its markers with its next record.

@@ -227,6 +227,13 @@ std::optional<std::int64_t> task::held_from_ms() const {
   return std::ranges::min(held_from_ms_ | std::views::values);
 }
 
+std::optional<std::int64_t> task::results_held_before(std::string_view node) const {
+  const auto found = std::ranges::find_if(nodes_, [&](const auto& each) { return each->spec().name == node; });
+  MOLDAU_ASSERT(found != nodes_.end());
+  const std::int64_t held_ms = (*found)->results_held_ms();
+  return held_ms == INT64_MAX ? std::nullopt : std::optional(held_ms);
+}
+
 bool task::has_cached_results() const {
   return std::ranges::any_of(nodes_, &task_node::has_cached_results);
 }

@@ -150,6 +150,8 @@ class task {
   [[nodiscard]] std::optional<std::int64_t> held_from_ms() const;
   /// Whether records that were held have left. The nodes behind them wait for `announce_watermark`.
   [[nodiscard]] bool has_released_records() const { return has_released_records_; }
+  /// The lowest `operator_context::hold_for_results` before a node.
+  [[nodiscard]] std::optional<std::int64_t> results_held_before(std::string_view node) const;
   [[nodiscard]] bool has_cached_results() const;
   /// Lets the stores that joins read expire the windows that no operator awaits by these committed times.
   void release_joined_windows(const operator_times& committed);
@@ -212,6 +214,8 @@ class task {
   /// By the node's position, as `operator_context::hold_records`.
   std::map<std::size_t, std::int64_t> held_from_ms_;
   bool has_released_records_ = false;
+  /// By the store's name, as `operator_context::hold_for_results`.
+  std::map<std::string, std::optional<std::int64_t>> result_holds_;
   /// Without watermarks: as `operator_context::time_seen_by`.
   std::map<std::string, std::int64_t, std::less<>> seen_times_ms_;
   std::vector<std::unique_ptr<task_node>> nodes_;

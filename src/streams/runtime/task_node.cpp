@@ -40,6 +40,21 @@ void task_node::hold_records(std::optional<std::int64_t> earliest_ms) {
   if (task_.around_.hold_watermark(*earliest_ms)) hold_descendants(*earliest_ms);
 }
 
+std::optional<std::int64_t>* task_node::hold_for_results(std::string_view store) {
+  if (!task_.parts_.watermark_idle_ms) return nullptr;
+  std::optional<std::int64_t>& hold = task_.result_holds_[std::string(store)];
+  pass_result_hold(hold);
+  return &hold;
+}
+
+void task_node::pass_result_hold(const std::optional<std::int64_t>& hold) {
+  for (task_node* child : children_) {
+    if (std::ranges::count(child->result_holds_, &hold) > 0) continue;
+    child->result_holds_.push_back(&hold);
+    child->pass_result_hold(hold);
+  }
+}
+
 void task_node::hold_descendants(std::int64_t time_ms) {
   for (task_node* child : children_) {
     if (child->held_at_ms_ <= time_ms) continue;

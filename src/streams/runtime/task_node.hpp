@@ -23,6 +23,12 @@ class task_node : public operator_context {
   void flush_cache();
   /// Limits the watermark of the nodes behind this one.
   void hold_descendants(std::int64_t time_ms);
+  [[nodiscard]] std::int64_t results_held_ms() const {
+    std::int64_t lowest_ms = INT64_MAX;
+    for (const std::optional<std::int64_t>* hold : result_holds_)
+      lowest_ms = std::min(lowest_ms, hold->value_or(INT64_MAX));
+    return lowest_ms;
+  }
   void lift_hold() { held_at_ms_ = INT64_MAX; }
   [[nodiscard]] bool has_cached_results() const { return cache_ && !cache_->is_empty(); }
 
@@ -41,11 +47,14 @@ class task_node : public operator_context {
     task_.around_.output().set_stored_record(record);
     return std::exchange(task_.stored_, record);
   }
-  [[nodiscard]] std::int64_t watermark_ms() const final { return std::min(task_.around_.watermark_ms(), held_at_ms_); }
+  [[nodiscard]] std::int64_t watermark_ms() const final {
+    return std::min({task_.around_.watermark_ms(), held_at_ms_, results_held_ms()});
+  }
   void on_watermark(std::function<bool(std::int64_t seen_ms)> listener) final {
     task_.watermark_listeners_.push_back({spec_.name, std::move(listener)});
   }
   void hold_records(std::optional<std::int64_t> earliest_ms) final;
+  [[nodiscard]] std::optional<std::int64_t>* hold_for_results(std::string_view store) final;
   void on_stop(std::function<void()> release) final {
     task_.stop_listeners_.push_back({spec_.name, std::move(release)});
   }
@@ -87,6 +96,7 @@ class task_node : public operator_context {
     child.receive(out);
   }
 
+  void pass_result_hold(const std::optional<std::int64_t>& hold);
   void put_in_cache(const untyped_record& out);
   void forward_oldest_cached();
 
@@ -95,6 +105,8 @@ class task_node : public operator_context {
   bool has_started_ = false;
   /// The lowest timestamp that an earlier node has held back since the last watermark.
   std::int64_t held_at_ms_ = INT64_MAX;
+  /// Those of all earlier nodes, as `hold_for_results`.
+  std::vector<const std::optional<std::int64_t>*> result_holds_;
   /// Empty until it is needed.
   std::optional<bool> feeds_event_time_windows_;
   std::unique_ptr<record_cache> cache_;

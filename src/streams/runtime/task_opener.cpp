@@ -174,6 +174,7 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
     committed_time_ms = std::max(committed_time_ms, times.partition_time_ms);
     MOLDAU_TRY(
         check_formats(with_.plan.parts(), with_.plan.stores_of(slot.id()), times.formats, with_.plan.application_id));
+    MOLDAU_TRY(check_store_placements(with_, partition.topic, times.formats));
   }
   std::unique_ptr<live_task> opened;
   const bool is_promotion = slot.standby() != nullptr;

@@ -101,6 +101,8 @@ watermarks::watermarks(thread_services& with, task_id task)
 
 watermarks::mark watermarks::combine(const std::set<std::string>& topics) const {
   mark out{.time_ms = no_watermark_ms, .is_idle = true, .wall_ms = with_.home.wall_ms()};
+  // Records may have come while the brokers couldn't be reached.
+  if (has_other_inputs_) out.wall_ms = input_read_wall_ms_;
   std::int64_t latest_ms = -1;
   for (const auto& [topic, writers] : writers_) {
     if (!topics.contains(topic)) continue;
@@ -171,6 +173,7 @@ void watermarks::note_caught_up(const task& of, std::uint64_t records) {
   const rt::time_point now = with_.home.now();
   processed_.update(records, now);
   processed_.has_caught_up = true;
+  caught_up_at_ = now;
   for (output& each : outputs_) {
     each.written.update(of.progress_of(each.topic).records, now);
     each.written.has_caught_up = true;
@@ -189,7 +192,11 @@ watermarks::mark watermarks::next_mark(const task& of, const output& to, bool ha
     next.time_ms = std::min(next.time_ms, *held_ms);
     next.is_idle = false;
   }
-  if (has_due_results) next.is_idle = false;
+  // The task may write nothing for a long time while it works through a backlog.
+  if (has_due_results || with_.home.now() - caught_up_at_ > 2 * watermark_interval) next.is_idle = false;
+  if (const std::optional<std::int64_t> held_ms = of.results_held_before(to.sink)) {
+    next.time_ms = std::exchange(next.is_idle, false) ? *held_ms : std::min(next.time_ms, *held_ms);
+  }
   // Writers further up may still send earlier records, which this task would pass on.
   if (!before.is_idle) {
     const std::int64_t passed_ms = std::max<std::int64_t>(add_saturated(before.time_ms, -to.delay_ms), -1);
@@ -209,6 +216,7 @@ result<void> watermarks::send_marks(const task& of, bool has_due_results, record
   for (output& each : outputs_) {
     each.written.update(of.progress_of(each.topic).records, now);
     const mark next = next_mark(of, each, has_due_results);
+    warn_of_open_results(of, each);
     const rt::duration usual = watermark_repeat_interval;
     const rt::duration repeat = next.is_idle ? std::min<rt::duration>(idle_ / idle_repeats, usual) : usual;
     const bool is_repeated = each.sent && each.sent->time_ms == next.time_ms && each.sent->is_idle == next.is_idle;
@@ -238,6 +246,15 @@ result<void> watermarks::send(const output& of, mark now, record_output& to) con
                               of.sink));
   }
   return {};
+}
+
+void watermarks::warn_of_open_results(const task& of, const output& to) {
+  if (wall_clock_lag_ms_ || moves_time_ || with_.home.now() - processed_.since < silent_writer_interval) return;
+  if (!of.results_held_before(to.sink) || std::exchange(has_warned_of_open_results_, true)) return;
+  with_.warn(
+      "task {} has no input that closes its last windows, and the windows behind {} wait for their results: "
+      "close_windows_by_wall_clock ends such waits",
+      to_string(task_), to.topic);
 }
 
 void watermarks::warn_of_silent_writer() {

@@ -47,6 +47,8 @@ class watermarks {
   [[nodiscard]] bool is_due(rt::time_point now) const { return now >= next_tick_; }
   /// The task has processed all its input, `records` in all without watermarks.
   void note_caught_up(const task& of, std::uint64_t records);
+  /// The brokers have confirmed that the task had read all of the users' topics at this time of the wall clock.
+  void confirm_input_read(std::int64_t wall_ms) { input_read_wall_ms_ = wall_ms; }
   /// `has_due_results`: the task has yet to send results of its last watermark.
   result<void> send_marks(const task& of, bool has_due_results, record_output& to);
 
@@ -95,6 +97,7 @@ class watermarks {
   [[nodiscard]] mark next_mark(const task& of, const output& to, bool has_due_results) const;
   result<void> send(const output& of, mark now, record_output& to) const;
   void warn_of_silent_writer();
+  void warn_of_open_results(const task& of, const output& to);
 
   thread_services& with_;
   task_id task_;
@@ -122,6 +125,9 @@ class watermarks {
   bool are_writers_idle_ = false;
   /// The first writer that wakes up must not close the windows of those that are about to.
   rt::time_point held_until_{};
+  std::int64_t input_read_wall_ms_ = -1;
+  rt::time_point caught_up_at_{};
+  bool has_warned_of_open_results_ = false;
   rt::time_point next_tick_{};
   rt::time_point next_warning_{};
 };

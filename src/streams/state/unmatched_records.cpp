@@ -75,6 +75,15 @@ void unmatched_records::remove(join_side side, std::int64_t timestamp_ms, bytes_
   if (parts_.rows.get(row, stored_)) erase(row, now_ms);
 }
 
+void unmatched_records::find_first() {
+  std::vector<std::byte> from;
+  append_number(from, std::max<std::int64_t>(std::exchange(first_ms_, none_ms), 0));
+  parts_.rows.walk(from, {}, [&](bytes_view row, bytes_view, std::int64_t) {
+    first_ms_ = number_at<std::int64_t>(row, 0);
+    return false;
+  });
+}
+
 void unmatched_records::erase(bytes_view row, std::int64_t now_ms) {
   parts_.rows.put(row, {}, now_ms);
   parts_.log.write({.key = row, .value = {}, .timestamp_ms = now_ms});

@@ -40,6 +40,8 @@ class unmatched_records final : public state_store {
   /// Takes out the records whose time is over. It looks at none after `last_ms`.
   void take_closed(const closed_test& is_closed, const visitor& visit, std::int64_t now_ms,
                    std::int64_t last_ms = none_ms);
+  /// Makes `first_ms` exact, which `remove` may have left too low.
+  void find_first();
   /// No record is earlier.
   [[nodiscard]] std::int64_t first_ms() const { return first_ms_; }
 

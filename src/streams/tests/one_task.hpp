@@ -53,7 +53,9 @@ class one_task final : task_surroundings, record_output {
   record_cache_budget* record_caches() override { return caches.max_bytes > 0 ? &caches : nullptr; }
   record_output& output() override { return *this; }
   [[nodiscard]] std::string topic_in_cluster(std::string_view topic) const override { return std::string(topic); }
-  store_parts parts_of(task_id, const store_spec&) override { return {rows_.emplace_back(), log_}; }
+  store_parts parts_of(task_id, const store_spec&) override {
+    return {.rows = rows_.emplace_back(), .log = log_, .watermark_ms = &watermark};
+  }
   state_store* global_store(std::string_view) override { return nullptr; }
   on_error decide(const failed_record& record) override {
     refused.push_back(record.why.message);

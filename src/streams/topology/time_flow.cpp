@@ -48,7 +48,9 @@ class delay_search {
 }  // namespace
 
 std::int64_t result_delay_before(const topology_parts& parts, const std::string& node) {
-  return delay_search(parts, std::nullopt).delay_after(parts.at(node));
+  // The node is missing if it is of another builder, which is a mistake.
+  const auto found = parts.nodes.find(node);
+  return found == parts.nodes.end() ? 0 : delay_search(parts, std::nullopt).delay_after(found->second);
 }
 
 std::int64_t wall_clock_lag_ms(const topology_parts& parts, const subtopology& of) {

@@ -8,7 +8,7 @@
 /// How the stream's time passes through a topology.
 namespace moldau::streams {
 
-/// How far the timestamps that reach a node may lag behind those that its task has read.
+/// How far the timestamps that leave a node may lag behind those that its task has read.
 [[nodiscard]] std::int64_t result_delay_before(const topology_parts& parts, const std::string& node);
 
 /// How far behind the wall clock a sub-topology closes its windows. Final results of earlier sub-topologies must arrive

@@ -139,6 +139,44 @@ class Applications(ClusterCase):
             wait_until("each order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 30)
         self.assertEqual(sorted(self.read()), [1] * 10 + [2] * 10 + [3] * 10)
 
+    def test_watermarks_wait_for_the_unmatched_records_of_a_quiet_task(self):
+        orders, payments = self.topic("orders", 2), self.topic("payments", 2)
+        flow = ms.Builder()
+        flow.use_watermarks(idle=timedelta(seconds=1))
+        unpaid = flow.stream(orders, timestamp_of=ms.field()).left_join(flow.stream(payments), lambda order, _: order,
+                                                                        ms.within(timedelta(seconds=1)))
+        unpaid.group_by(lambda _: "all").windowed(ms.tumbling(MINUTE)).count().to_stream().to(self.output, value=ms.JSON)
+
+        def order(partition, *times_ms):
+            self.tool("produce", orders, "--json", "--partition", str(partition),
+                      stdin="".join(json.dumps({"key": "k", "value": str(each)}) + "\n" for each in times_ms))
+
+        order(0, 0)
+        order(1, 0, 100_000, 200_000)
+        with self.application(flow) as app:
+            wait_until("the busy task's orders are counted", lambda: len(self.read()) == 2)
+            # The quiet task must outlast its idle time.
+            self.assertFalse(app.wait(timedelta(seconds=3)))
+            order(0, 200_000)
+            wait_until("its order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 3)
+        self.assertEqual(self.read(), [1, 1, 2])
+
+    def test_a_join_with_a_grace_period_waits_for_the_watermarks_of_its_table(self):
+        prices = self.topic("prices")
+        flow = ms.Builder()
+        flow.use_watermarks(idle=MINUTE)
+        rekeyed = flow.stream(prices, timestamp_of=ms.field()).select_key(lambda _: "k")
+        orders = flow.stream(self.input, timestamp_of=ms.field())
+        orders.left_join(rekeyed.to_table(ms.Store("prices", history=MINUTE)), lambda _, price: [price],
+                         grace=timedelta(seconds=1)).to(self.output)
+        self.tool("produce", self.input, "--json",
+                  stdin="".join(json.dumps({"key": "k", "value": str(each)}) + "\n" for each in (1000, 5000)))
+        with self.application(flow) as app:
+            wait_until("the orders are read", lambda: app.metrics().processed == 2)
+            self.write([900, 4000], prices)
+            wait_until("the first order is joined", self.read)
+        self.assertEqual(self.read(), [[900]])
+
     def test_keys_that_were_partitioned_by_other_bytes_get_a_warning(self):
         users = self.topic("users", 4)
         flow = ms.Builder()

@@ -89,7 +89,27 @@ class ChangedPrograms(ClusterCase):
             return lambda stream: stream.group_by(lambda _: kind(), key=kind).count("s")
 
         self.run_with_a_record(counting(Account))
-        self.assertRaisesRegex(ms.StreamsError, "keys of another type or schema", self.application(counting(Longer)).start)
+        for build in (counting(Longer), counting(dataclasses.make_dataclass("Key", [("payments", str), ("total", str)])),
+                      lambda stream: stream.group_by(str, key=ms.JSON).count("s")):
+            self.assertRaisesRegex(ms.StreamsError, "keys of another type or schema", self.application(build).start)
+
+    def test_a_changelog_that_would_lack_the_rows_is_refused(self):
+        self.run_with_a_record(lambda stream: stream.group_by(str).count(ms.Store("s", logged=False)))
+        self.assertRaisesRegex(ms.StreamsError, "now has a changelog",
+                               self.application(lambda stream: stream.group_by(str).count("s")).start)
+
+    def test_another_partitioner_is_refused_and_an_abandoned_repartition_topic_is_named(self):
+        def counting(store):
+            return lambda stream: stream.group_by(str).count(store)
+
+        self.input = self.topic("wide", 2)
+        self.run_with_a_record(counting("s"))
+        app = self.application(counting("s"), properties={"partitioner": "consistent_random"})
+        with self.assertLogs("moldau.streams", "ERROR"), self.assertRaisesRegex(ms.StreamsError, "other partitions"):
+            app.run()
+        with self.assertLogs("moldau.streams", "WARNING") as logs:
+            self.application(counting("renamed")).start().close()
+        self.assertIn(f"read {self.name}-s-repartition, and this one doesn't", "".join(logs.output))
 
     def test_a_key_with_another_avro_schema_is_refused(self):
         def counting(**more):

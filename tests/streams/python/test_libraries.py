@@ -69,6 +69,24 @@ class Libraries(unittest.TestCase):
         self.assertEqual(state.decode(b"{}"), Seen())
         self.assertRaisesRegex(TypeError, "would lose its member total", state.decode, b'{"total":1}')
 
+    def test_aliases_and_unset_fields_survive_a_repartition_topic(self):
+        @pydantic.dataclasses.dataclass
+        class Line:
+            n: int = pydantic.Field(alias="N", default=0)
+
+        class Patch(pydantic.BaseModel):
+            amount_cents: int = pydantic.Field(alias="amountCents")
+            city: str | None = None
+
+        def after_topic(change):
+            return lambda stream: stream.map_values(lambda value: value, value=stream._formats.value).repartition(
+                ).map_values(change)
+
+        self.assertEqual(written(after_topic(lambda line: line.n), [b'{"N":5}'], value=Line), [b"5"])
+        for change, expected in ((lambda patch: sorted(patch.model_fields_set), b'["amount_cents"]'),
+                                 (ms.field("amountCents", default=0), b"5")):
+            self.assertEqual(written(after_topic(change), [b'{"amountCents":5}'], value=Patch), [expected])
+
     def test_equal_models_are_one_key(self):
         class Key(pydantic.BaseModel):
             price: Decimal

@@ -1,7 +1,9 @@
 """A step's results have the same types and values, whichever way they take."""
 
 import unittest
-from dataclasses import dataclass
+import uuid
+from collections import Counter
+from dataclasses import dataclass, field
 from decimal import Decimal
 from typing import NamedTuple
 
@@ -11,6 +13,16 @@ import moldau.streams as ms
 @dataclass
 class Payment:
     amount: float
+
+
+@dataclass
+class Event:
+    id: uuid.UUID = field(default_factory=uuid.uuid4)
+
+
+@dataclass
+class Tally:
+    counts: dict[str, int]
 
 
 class Stats(NamedTuple):
@@ -62,6 +74,40 @@ class Results(unittest.TestCase):
 
         self.assertEqual(results(collected, [b"1", b"2"])[-1], [Payment(1), Payment(2)])
         self.assertEqual(results(counted, [b"1", b"2", b"1"]), [False, False, True])
+
+    def test_division_rounds_down_as_for_floats(self):
+        for number in (-3.5, 3.5, -4.0):
+            for divisor in (2, -2, 0.5):
+                read = ms.JSON.decode(str(number).encode())
+                self.assertEqual((read // divisor, read % divisor, divmod(divisor, read)),
+                                 (number // divisor, number % divisor, divmod(divisor, number)))
+
+    def test_a_float_member_takes_a_result_of_arithmetic_with_numbers_of_json(self):
+        self.assertEqual(results(lambda stream: stream.map_values(lambda n: Payment(n / 3), value=Payment), [b"1.0"]),
+                         [Payment(1 / 3)])
+
+    def test_a_default_is_made_once_for_each_record(self):
+        first, second = results(lambda stream: stream.merge(stream.repartition()), [b"{}"], value=Event)
+        self.assertEqual(first, second)
+
+    def test_state_is_not_changed_by_its_store(self):
+        exact = Decimal("12345678901234567.91")
+        self.assertEqual(results(lambda stream: stream.group_by_key().aggregate([exact, 0.5], lambda same, _: same)
+                                 .to_stream(), [b"1"]), [[exact, 0.5]])
+        self.assertRaisesRegex(TypeError, "Counter would come back", results,
+                               lambda stream: stream.group_by_key().aggregate(Tally(Counter()), max), [])
+
+    def test_a_default_does_not_hide_a_member(self):
+        class Faulty:
+            @property
+            def amount(self):
+                return self.misspelt
+
+        self.assertRaises(AttributeError, ms.field("amount", default=0), Faulty())
+
+    def test_both_zeros_are_one_key(self):
+        self.assertEqual(results(lambda stream: stream.group_by(float, key=ms.FLOAT64).count().to_stream(),
+                                 [b"0.0", b"-0.0"]), [1, 2])
 
     def test_a_count_of_groups_warns_of_those_without_rows(self):
         def groups(keep):

@@ -104,3 +104,42 @@ class Time(unittest.TestCase):
             self.assertEqual(joined(deletion_time="partition"), [[None], [None]])
         with self.assertLogs("moldau.streams", "WARNING"):
             joined()
+
+    def sent(self, records):
+        driver = ms.TopologyDriver(self.flow)
+        for topic, key, second in records:
+            driver.send(topic, key, second, second * 1000)
+        return driver
+
+    def test_with_watermarks_a_left_join_waits_its_grace_period_for_the_partner_of_a_late_record(self):
+        self.flow.use_watermarks()
+        windows = ms.within(2 * SECOND, grace=60 * SECOND)
+        self.flow.stream("left").left_join(self.flow.stream("right"), lambda *both: both, windows).to("out")
+        driver = self.sent([("right", "other", 105), ("left", "k", 100), ("right", "k", 101), ("right", "other", 999)])
+        self.assertEqual([record.value for record in driver.take("out")], [[100, 101]])
+
+    def test_a_join_window_may_begin_after_its_record(self):
+        windows = ms.within(60 * SECOND, before=-30 * SECOND)
+        self.flow.stream("left").join(self.flow.stream("right"), lambda *both: both, windows).to("out")
+        driver = self.sent([("left", "k", 0), ("left", "other", 45), ("right", "k", 50)])
+        self.assertEqual([record.value for record in driver.take("out")], [[0, 50]])
+
+    def test_with_watermarks_a_window_waits_for_the_unmatched_records_of_a_join_and_for_batches(self):
+        self.flow.use_watermarks()
+        orders = self.flow.stream("orders")
+        joined = orders.left_join(self.flow.stream("payments"), lambda order, _: order, ms.within(30 * SECOND))
+        merged = orders.merge(orders.map_batches(list, size=20, wait=SECOND))
+        for stream, topic in ((joined, "joined"), (merged, "merged")):
+            stream.group_by_key().windowed(ms.tumbling(10 * SECOND)).emit_on_close().count().to_stream().to(topic)
+        driver = self.sent([record for second in range(0, 400, 5) for record in
+                            [("orders", "k", second), *[("payments", "k", second)] * (second % 100 == 0)]])
+        # An order that precedes its payment gets the payment's time.
+        self.assertEqual([record.value for record in driver.take("joined")][:21], [2] + ([2] * 6 + [8]) * 2 + [2] * 6)
+        self.assertEqual([record.value for record in driver.take("merged")][:30], [4] * 30)
+
+    def test_a_record_that_no_sliding_window_or_version_takes_is_late(self):
+        self.flow.send_late_records_to("late")
+        self.flow.stream("in").group_by_key().windowed(ms.sliding(10 * SECOND)).count()
+        self.flow.table("rows", ms.Store("rows", history=SECOND))
+        driver = self.sent([("in", "a", 100), ("in", "b", 99), ("rows", "a", 100), ("rows", "a", 50)])
+        self.assertEqual([record.value for record in driver.take("late")], [99, 50])
