@@ -109,6 +109,12 @@ codec_ptr make_reencoding_codec(const codec_ptr& like) {
   return std::make_shared<codec>(std::move(options));
 }
 
+codec_ptr make_completing_codec(const codec_ptr& like) {
+  codec_options options = like->options();
+  options.completes_values = true;
+  return std::make_shared<codec>(std::move(options));
+}
+
 object encode_for_python(const codec_ptr& with, const object& value) {
   return value.is_none() ? none() : make_bytes(with->encode(datum(value)));
 }
@@ -166,6 +172,20 @@ datum in_window(datum key, window_bounds window) {
   return key;
 }
 
+std::pair<datum, window_bounds> split_window(const datum& key) {
+  datum inner_key = key;
+  if (const auto window = std::exchange(inner_key.window, std::nullopt)) return {std::move(inner_key), *window};
+  const with_gil held;
+  const object given = to_python(&key);
+  if (!given.is_instance(python_support().windowed))
+    refuse_value("a windowed key can't be of type " + given.type_name());
+  inner_key = datum(given.attribute("key"));
+  if (inner_key.is_null()) refuse_value("the key of a window can't be None");
+  const window_bounds window{.start_ms = given.attribute("start_ms").integer(),
+                             .end_ms = given.attribute("end_ms").integer()};
+  return {std::move(inner_key), window};
+}
+
 datum int64_datum(std::int64_t number) {
   return {codec::plain(codec_kind::int64), int64_bytes(number)};
 }
@@ -209,6 +229,7 @@ const std::type_info* codec::value_type() const {
 }
 
 bool codec::writes_like(const any_serde& other) const {
+  if (dynamic_cast<const codec*>(&other) == nullptr) return false;
   const auto& theirs = static_cast<const codec&>(other);
   if (options_.inner) return kind() == theirs.kind() && options_.inner->writes_like(*theirs.options_.inner);
   return can_copy_bytes_of(theirs) && theirs.can_copy_bytes_of(*this);
@@ -245,6 +266,12 @@ void codec::read(std::string_view bytes, datum& into) const {
   if (!has_functions()) return;
   const with_gil held;
   into.value = decode(bytes);
+  if (!options_.completes_values) return;
+  try {
+    into.bytes = encode_object(options_.before_write(into.value));
+  } catch (const streams::record_refused&) {
+    // A value that can't be written may still be read.
+  }
 }
 
 void codec::read_windowed(std::string_view bytes, datum& into) const {
@@ -278,32 +305,21 @@ std::string codec::encode(const datum& value) const {
   if (options_.inner) return encode_windowed(value);
   if (std::optional<std::string> bytes = convert_without_python(value)) return *std::move(bytes);
   const with_gil held;
-  object given = to_python(&value);
-  if (options_.canonical_key && reencodes() && !PyUnicode_Check(given.get()) && !PyLong_Check(given.get())) {
-    given = options_.canonical_key(given);
-  }
+  const object given = to_python(&value);
+  const bool is_plain_scalar = !has_functions() && (PyUnicode_Check(given.get()) || PyLong_Check(given.get()));
+  if (options_.canonical_key && reencodes() && !is_plain_scalar) return encode_object(options_.canonical_key(given));
   return encode_object(has_functions() ? options_.before_write(given) : given);
 }
 
 std::string codec::encode_windowed(const datum& key) const {
-  datum inner_key = key;
-  std::optional<window_bounds> window = std::exchange(inner_key.window, std::nullopt);
-  if (!window) {
-    const with_gil held;
-    const object given = to_python(&key);
-    if (!given.is_instance(python_support().windowed))
-      refuse_value("a windowed key can't be of type " + given.type_name());
-    inner_key = datum(given.attribute("key"));
-    if (inner_key.is_null()) refuse_value("the key of a window can't be None");
-    window = {.start_ms = given.attribute("start_ms").integer(), .end_ms = given.attribute("end_ms").integer()};
-  }
+  const auto [inner_key, window] = split_window(key);
   std::string inner_bytes = options_.inner->encode(inner_key);
   std::vector<std::byte> out;
-  value_or_throw(kind() == codec_kind::session_window
-                     ? serde<streams::session<std::string>>().write(
-                           {std::move(inner_bytes), window->start_ms, window->end_ms}, out)
-                     : serde<streams::windowed<std::string>>().write(
-                           {std::move(inner_bytes), window->start_ms, window->end_ms}, out));
+  value_or_throw(
+      kind() == codec_kind::session_window
+          ? serde<streams::session<std::string>>().write({std::move(inner_bytes), window.start_ms, window.end_ms}, out)
+          : serde<streams::windowed<std::string>>().write({std::move(inner_bytes), window.start_ms, window.end_ms},
+                                                          out));
   return std::string(as_text(out));
 }
 
@@ -354,6 +370,7 @@ void bind_codecs(module_functions& to) {
   to.add<make_codec>("codec");
   to.add<make_window_codec>("window_codec");
   to.add<make_reencoding_codec>("reencoding_codec");
+  to.add<make_completing_codec>("completing_codec");
   to.add<encode_for_python>("encode");
   to.add<decode_for_python>("decode");
 }

@@ -1,7 +1,7 @@
 """The processors behind `Stream.map_batches` and `Stream.map_async`.
 
 Waiting records are kept in a store, which is committed with their offsets. So both steps keep the application's
-guarantee, and a commit never waits for a batch.
+guarantee, and a commit never waits for a batch. Closing the application finishes the batches.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import functools
+import json
 import os
 import threading
 from collections.abc import Awaitable, Callable, Iterable
@@ -60,7 +61,7 @@ def _to_bytes(text: str | None) -> bytes | None:
 
 
 class Batcher(Processor):
-    """Its store has INT64 keys in the order of arrival, and JSON values."""
+    """Its store has INT64 keys in the order of arrival, and bytes as values: a line of JSON, then the record's value."""
 
     def __init__(self, rule: BatchRule, store: str, formats: Formats) -> None:
         self._rule = rule
@@ -69,22 +70,27 @@ class Batcher(Processor):
         self._waiting: list[_Waiting] = []
         self._keys: set[bytes | None] = set()
         self._due_ms = 0
+        self._earliest_ms = 0
 
     def init(self) -> None:
         self._store = self.context.store(self._store_name)
-        for number, (key, value, timestamp_ms, headers) in self._store.scan():
-            self._add(_Waiting(number, _to_bytes(key), _to_bytes(value), timestamp_ms,
+        for number, row in self._store.scan():
+            line, value = row.split(b"\n", 1)
+            key, has_value, timestamp_ms, headers = json.loads(line)
+            self._add(_Waiting(number, _to_bytes(key), value if has_value else None, timestamp_ms,
                                [(name, _to_bytes(text)) for name, text in headers]))
         interval = timedelta(milliseconds=max(1, to_ms(self._rule.wait) // _CHECKS_PER_WAIT))
         self.context.every(interval, self._run_if_due, clock="wall_clock")
+        _native.on_stop(self.context._handle, self._run)
 
     def process(self, record: Record) -> None:
         key, value = self._formats.key.encode(record.key), self._formats.value.encode(record.value)
         if self._rule.has_distinct_keys and key is not None and key in self._keys:
             self._run()
         number = self._waiting[-1].number + 1 if self._waiting else 0
-        self._store.put(number, [_to_text(key), _to_text(value), record.timestamp_ms,
-                                 [(name, _to_text(data)) for name, data in record.headers]])
+        headers = [(name, _to_text(data)) for name, data in record.headers]
+        line = json.dumps([_to_text(key), value is not None, record.timestamp_ms, headers])
+        self._store.put(number, b"%s\n%s" % (line.encode(), value or b""))
         self._add(_Waiting(number, key, value, record.timestamp_ms, record.headers))
         if len(self._waiting) >= self._rule.size:
             self._run()
@@ -92,6 +98,9 @@ class Batcher(Processor):
     def _add(self, waiting: _Waiting) -> None:
         if not self._waiting:
             self._due_ms = self.context.wall_clock_ms + to_ms(self._rule.wait)
+        if not self._waiting or waiting.timestamp_ms < self._earliest_ms:
+            self._earliest_ms = waiting.timestamp_ms
+            _native.hold_records(self.context._handle, self._earliest_ms)
         self._waiting.append(waiting)
         self._keys.add(waiting.key)
 
@@ -109,6 +118,7 @@ class Batcher(Processor):
                 self._store.erase(each.number)
                 _native.run_for_stored(self.context._handle, self._store_name, each.key, each.value, each.timestamp_ms,
                                        each.headers, functools.partial(self._forward, each, result))
+        _native.hold_records(self.context._handle, None)
 
     def _results_of(self, batch: list[_Waiting]) -> list[Any]:
         results: list[Any] = [None] * len(batch)

@@ -37,11 +37,15 @@ class sliding_aggregator final : public window_aggregator {
           found_.push_back({.start_ms = start_ms, .value = {value.begin(), value.end()}, .last_ms = timestamp_ms});
           return true;
         });
+    is_counted_ = false;
+    closed_windows_ = 0;
     if (is_early) {
       process_early(in);
     } else {
       process_usual(in);
     }
+    for (int i = is_counted_ ? 0 : 1; i < closed_windows_; ++i) here().drop("its window has closed");
+    if (!is_counted_) as_operator_context(here()).drop_late("its window has closed");
   }
 
  private:
@@ -146,7 +150,11 @@ class sliding_aggregator final : public window_aggregator {
   }
   void update_open(const untyped_record& in, std::int64_t start_ms, std::int64_t stored_ms, bool is_new_window) {
     const std::int64_t end_ms = start_ms + difference_ms_;
-    if (end_ms < closed_ms_) return here().drop("its window has closed");
+    if (end_ms < closed_ms_) {
+      ++closed_windows_;
+      return;
+    }
+    is_counted_ = true;
     update(in, key_bytes_, start_ms, end_ms, stored_ms, is_new_window);
   }
 
@@ -165,6 +173,9 @@ class sliding_aggregator final : public window_aggregator {
   std::int64_t difference_ms_;
   std::int64_t grace_ms_;
   std::int64_t closed_ms_ = 0;
+  /// Of the current record.
+  bool is_counted_ = false;
+  int closed_windows_ = 0;
   bytes_view key_bytes_;
   /// The key's windows around the record as they were before it.
   std::vector<found_window> found_;
@@ -182,8 +193,11 @@ window_plan plan_windows(topology& in, const sliding_windows& windows, const sto
   const std::int64_t open_ms = add_saturated(usable.difference_ms, usable.grace_ms);
   return {
       .description = fmt::format("sliding windows of {} ms", usable.difference_ms),
-      .grace_ms = usable.grace_ms,
+      .size_ms = usable.difference_ms,
+      .wait_ms = add_saturated(usable.grace_ms, 1),
       .retention_ms = add_saturated(open_ms, usable.difference_ms),
+      // A record also reads the window that ends just before its first one.
+      .edge_ms = 2,
       .open_retention_ms = add_saturated(open_ms, 1),
       .make_store = [](std::string name, std::int64_t keep_ms) { return make_window_store(std::move(name), keep_ms); },
       .make_processor =

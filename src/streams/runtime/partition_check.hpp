@@ -1,12 +1,22 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
+#include <string>
 
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/task.hpp"
 #include "streams/runtime/thread_services.hpp"
 
 namespace moldau::streams {
+
+/// Adds to a commit how the keys of a task's stores are placed: as in the input, or by the application's partitioner.
+void add_store_placements(const thread_services& with, task_id task, store_formats& to_commit);
+
+/// `committed` is of a partition of `topic`. Errors: `errc::invalid_argument` if a store's keys would now reach other
+/// partitions than their rows are in.
+[[nodiscard]] result<void> check_store_placements(const thread_services& with, const std::string& topic,
+                                                  const store_formats& committed);
 
 /// Checks samples of one input partition for keys that the application would look for in another partition. Other
 /// clients partition by other hashes or other bytes, and then joins and lookups miss rows.
@@ -23,11 +33,12 @@ class partition_check {
 
  private:
   static constexpr std::uint64_t first_samples = 64;
-  static constexpr std::uint64_t sample_interval = 1'024;
+  static constexpr std::uint64_t sample_interval = 256;
 
   void check(bytes_view key);
-  /// Commits record this, because a table's topic may get no record for a long time after a restart.
-  void note_misplaced_for_lookups();
+  /// Commits record the placement, because a table's topic may get no record for a long time after a restart.
+  void report(key_placement placement);
+  void warn_of_joined_topic(key_placement placement, const std::string& other) const;
 
   thread_services& with_;
   task_id task_;
@@ -37,7 +48,9 @@ class partition_check {
   std::int32_t partitions_ = 0;
   /// The task also reads a topic that the application's own producer has partitioned.
   bool meets_repartitioned_ = false;
-  bool is_misplaced_for_lookups_ = false;
+  /// The other input topics that this one is joined with.
+  std::set<std::string> joined_;
+  key_placement reported_;
   std::uint64_t records_ = 0;
 };
 

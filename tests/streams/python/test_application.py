@@ -1,6 +1,7 @@
 """Applications in this process, on a real broker."""
 
 import contextlib
+import json
 import threading
 import unittest
 from dataclasses import dataclass
@@ -124,6 +125,67 @@ class Applications(ClusterCase):
             until_answer(lambda: app.store("sums").find("hot"), 1000)
             self.assertEqual(self.read(), [])
         self.assertEqual(self.read(), [1000])
+
+    def test_watermarks_wait_for_the_records_of_a_batch(self):
+        orders = self.topic("orders", 3)
+        flow = ms.Builder()
+        flow.use_watermarks(idle=MINUTE)
+        by_shop = flow.stream(orders, timestamp_of=ms.field()).select_key(lambda _: "shop").repartition()
+        batched = by_shop.map_batches(list, size=1000, wait=timedelta(seconds=3))
+        batched.group_by_key().windowed(ms.tumbling(MINUTE)).count().to_stream().to(self.output, value=ms.JSON)
+        for partition in range(3):
+            self.tool("produce", orders, "--partition", str(partition), stdin="".join(f"{n * 60_000}\n" for n in range(10)))
+        with self.application(flow) as app:
+            wait_until("each order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 30)
+        self.assertEqual(sorted(self.read()), [1] * 10 + [2] * 10 + [3] * 10)
+
+    def test_watermarks_wait_for_the_unmatched_records_of_a_quiet_task(self):
+        orders, payments = self.topic("orders", 2), self.topic("payments", 2)
+        flow = ms.Builder()
+        flow.use_watermarks(idle=timedelta(seconds=1))
+        unpaid = flow.stream(orders, timestamp_of=ms.field()).left_join(flow.stream(payments), lambda order, _: order,
+                                                                        ms.within(timedelta(seconds=1)))
+        unpaid.group_by(lambda _: "all").windowed(ms.tumbling(MINUTE)).count().to_stream().to(self.output, value=ms.JSON)
+
+        def order(partition, *times_ms):
+            self.tool("produce", orders, "--json", "--partition", str(partition),
+                      stdin="".join(json.dumps({"key": "k", "value": str(each)}) + "\n" for each in times_ms))
+
+        order(0, 0)
+        order(1, 0, 100_000, 200_000)
+        with self.application(flow) as app:
+            wait_until("the busy task's orders are counted", lambda: len(self.read()) == 2)
+            # The quiet task must outlast its idle time.
+            self.assertFalse(app.wait(timedelta(seconds=3)))
+            order(0, 200_000)
+            wait_until("its order is counted or late", lambda: len(self.read()) + app.metrics().dropped == 3)
+        self.assertEqual(self.read(), [1, 1, 2])
+
+    def test_a_join_with_a_grace_period_waits_for_the_watermarks_of_its_table(self):
+        prices = self.topic("prices")
+        flow = ms.Builder()
+        flow.use_watermarks(idle=MINUTE)
+        rekeyed = flow.stream(prices, timestamp_of=ms.field()).select_key(lambda _: "k")
+        orders = flow.stream(self.input, timestamp_of=ms.field())
+        orders.left_join(rekeyed.to_table(ms.Store("prices", history=MINUTE)), lambda _, price: [price],
+                         grace=timedelta(seconds=1)).to(self.output)
+        self.tool("produce", self.input, "--json",
+                  stdin="".join(json.dumps({"key": "k", "value": str(each)}) + "\n" for each in (1000, 5000)))
+        with self.application(flow) as app:
+            wait_until("the orders are read", lambda: app.metrics().processed == 2)
+            self.write([900, 4000], prices)
+            wait_until("the first order is joined", self.read)
+        self.assertEqual(self.read(), [[900]])
+
+    def test_keys_that_were_partitioned_by_other_bytes_get_a_warning(self):
+        users = self.topic("users", 4)
+        flow = ms.Builder()
+        flow.stream(users, key=ms.JSON).group_by_key().count()
+        self.tool("produce", users, "--json", stdin="".join(
+            json.dumps({"key": json.dumps({"id": number}), "value": "1"}) + "\n" for number in range(20)))
+        with self.assertLogs("moldau.streams", "WARNING") as logs, self.application(flow) as app:
+            wait_until("all are counted", lambda: app.metrics().processed == 20)
+        self.assertIn("call repartition() before its stores", "".join(logs.output))
 
     def test_a_store_is_not_continued_by_another_aggregate(self):
         def application(step):

@@ -56,3 +56,90 @@ class Time(unittest.TestCase):
         with decimal.localcontext(prec=2):
             driver.send("in", "k", 1.0)
         self.assertEqual(str(driver.take("out")[0].value), "0." + "3" * 28)
+
+    def test_a_punctuation_of_the_wall_clock_does_not_close_windows_of_event_time(self):
+        class Beating(ms.Processor):
+            def init(self):
+                self.context.every(SECOND, lambda _: self.context.forward("beat", 1), clock="wall_clock")
+
+            def process(self, record):
+                self.context.forward(record.key, record.value)
+
+        stream = self.flow.stream("in", timestamp_of=ms.field())
+        stream.process(Beating).group_by_key().windowed(ms.tumbling(SECOND)).count("counts")
+        stream.process(Beating).to("out")
+        driver = ms.TopologyDriver(self.flow, start_ms=10**12)
+        driver.send("in", "k", 1)
+        driver.advance_wall_clock(SECOND)
+        driver.send("in", "k", 2)
+        self.assertEqual(driver.table("counts")[ms.Windowed("k", 0, 1000)], 2)
+        self.assertEqual([record.timestamp_ms for record in driver.take("out")], [1, 10**12 + 1000, 2])
+
+    def test_the_wall_clock_waits_for_batches_and_for_the_final_results_of_earlier_windows(self):
+        self.flow.use_watermarks(idle=SECOND)
+        self.flow.close_windows_by_wall_clock(SECOND)
+        batched = self.flow.stream("in").map_batches(list, size=9, wait=30 * SECOND)
+        visits = batched.group_by_key().windowed(ms.sessions(60 * SECOND)).emit_on_close().count().to_stream()
+        visits.group_by(lambda _: "all").windowed(ms.tumbling(SECOND)).emit_on_close().count().to_stream().to("out")
+        driver = ms.TopologyDriver(self.flow)
+        driver.send("in", "k", 1)
+        for _ in range(70):
+            driver.advance_wall_clock(SECOND)
+        self.assertEqual(driver.take("out"), [ms.Record(ms.Windowed("all", 0, 1000), 1, 0)])
+
+    def test_the_program_chooses_the_time_of_a_deletion_in_a_versioned_table(self):
+        def joined(**options):
+            flow = ms.Builder()
+            rows = flow.table("rows", ms.Store("rows", history=100 * SECOND), timestamp_of=ms.field(), **options)
+            flow.stream("in").left_join(rows, lambda _, row: [row]).to("out")
+            driver = ms.TopologyDriver(flow)
+            driver.send("rows", "k", 1000)
+            driver.send("rows", "k", None, 5000)
+            for time_ms in (2000, 6000):
+                driver.send("in", "k", 1, time_ms)
+            return [record.value for record in driver.take("out")]
+
+        with self.assertNoLogs("moldau.streams"):
+            self.assertEqual(joined(deletion_time="record"), [[1000], [None]])
+            self.assertEqual(joined(deletion_time="partition"), [[None], [None]])
+        with self.assertLogs("moldau.streams", "WARNING"):
+            joined()
+
+    def sent(self, records):
+        driver = ms.TopologyDriver(self.flow)
+        for topic, key, second in records:
+            driver.send(topic, key, second, second * 1000)
+        return driver
+
+    def test_with_watermarks_a_left_join_waits_its_grace_period_for_the_partner_of_a_late_record(self):
+        self.flow.use_watermarks()
+        windows = ms.within(2 * SECOND, grace=60 * SECOND)
+        self.flow.stream("left").left_join(self.flow.stream("right"), lambda *both: both, windows).to("out")
+        driver = self.sent([("right", "other", 105), ("left", "k", 100), ("right", "k", 101), ("right", "other", 999)])
+        self.assertEqual([record.value for record in driver.take("out")], [[100, 101]])
+
+    def test_a_join_window_may_begin_after_its_record(self):
+        windows = ms.within(60 * SECOND, before=-30 * SECOND)
+        self.flow.stream("left").join(self.flow.stream("right"), lambda *both: both, windows).to("out")
+        driver = self.sent([("left", "k", 0), ("left", "other", 45), ("right", "k", 50)])
+        self.assertEqual([record.value for record in driver.take("out")], [[0, 50]])
+
+    def test_with_watermarks_a_window_waits_for_the_unmatched_records_of_a_join_and_for_batches(self):
+        self.flow.use_watermarks()
+        orders = self.flow.stream("orders")
+        joined = orders.left_join(self.flow.stream("payments"), lambda order, _: order, ms.within(30 * SECOND))
+        merged = orders.merge(orders.map_batches(list, size=20, wait=SECOND))
+        for stream, topic in ((joined, "joined"), (merged, "merged")):
+            stream.group_by_key().windowed(ms.tumbling(10 * SECOND)).emit_on_close().count().to_stream().to(topic)
+        driver = self.sent([record for second in range(0, 400, 5) for record in
+                            [("orders", "k", second), *[("payments", "k", second)] * (second % 100 == 0)]])
+        # An order that precedes its payment gets the payment's time.
+        self.assertEqual([record.value for record in driver.take("joined")][:21], [2] + ([2] * 6 + [8]) * 2 + [2] * 6)
+        self.assertEqual([record.value for record in driver.take("merged")][:30], [4] * 30)
+
+    def test_a_record_that_no_sliding_window_or_version_takes_is_late(self):
+        self.flow.send_late_records_to("late")
+        self.flow.stream("in").group_by_key().windowed(ms.sliding(10 * SECOND)).count()
+        self.flow.table("rows", ms.Store("rows", history=SECOND))
+        driver = self.sent([("in", "a", 100), ("in", "b", 99), ("rows", "a", 100), ("rows", "a", 50)])
+        self.assertEqual([record.value for record in driver.take("late")], [99, 50])
