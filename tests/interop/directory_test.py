@@ -14,6 +14,7 @@ from testbed.kafka_tools import ToolFailed, Tools, masked
 from testbed.node import BrokerFailed, Node
 from testbed.ports import free_ports
 from testbed.waiting import wait_until
+from testbed.waiting import wait_until
 
 AUTHORIZED = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
 # Snapshots of the metadata log must come in seconds, so that both brokers read one that the other wrote.
@@ -70,6 +71,9 @@ def populate(broker, tools):
     tools.must("topics", *server, "--create", "--topic", "gone")
     tools.must("topics", *server, "--create", "--topic", "compacted", "--config", "cleanup.policy=compact", "--config",
                "retention.ms=987654321")
+    if broker.kind == "kafka":
+        # Kafka responds to a creation before its broker knows the topic.
+        wait_until("Kafka knows the topic", lambda: "compacted" in tools.must("topics", *server, "--list").split())
     tools.must("topics", *server, "--alter", "--topic", "compacted", "--partitions", "3")
     tools.must("configs", *server, "--alter", "--entity-type", "brokers", "--entity-default", "--add-config",
                "message.max.bytes=2222222")
