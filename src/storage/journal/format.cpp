@@ -231,7 +231,7 @@ void encode_journal_record(const journal_record_header& header, const journal_se
     bytes::store_be(entry + entry_field::segment_position, writes[i].segment_position);
     const std::byte* const begin = end;
     do {
-      end = std::ranges::copy(writes[i].bytes, end).out;
+      end = std::copy_n(writes[i].bytes.data(), writes[i].bytes.size(), end);
     } while (++i < writes.size() && !starts_entry(writes, i));
     bytes::store_be(entry + entry_field::size, static_cast<std::uint32_t>(end - begin));
     bytes::store_be(entry + entry_field::checksum, bytes::crc32c(bytes_view(begin, end)));
