@@ -77,16 +77,22 @@ std::string describe_log_mismatch(const postgres_offset& offset, const log_ident
 }  // namespace
 
 result<bool> check_log_identity(postgres_session& replication, const capture_setup& setup, postgres_offset& offset) {
+  // Ask for the role first: a promotion between the queries must not pair a primary with its earlier timeline.
+  MOLDAU_TRY_ASSIGN(
+      const text_rows database,
+      replication.query(
+          "SELECT oid, pg_is_in_recovery() FROM pg_catalog.pg_database WHERE datname = current_database()"));
+  const bool is_standby = database.at(0).at(1) == "t";
+  // During a failover, the address may lead to the new primary before its promotion.
+  if (is_standby && replication.major_version() < 16) {
+    return fail(sql::connection_lost, "The server is a standby, which can't decode its log before PostgreSQL 16");
+  }
   MOLDAU_TRY_ASSIGN(const text_rows system, replication.query("IDENTIFY_SYSTEM"));
   log_identity now;
   now.system = system.at(0).at(0).value_or("");
   now.timeline = parse<std::uint32_t>(system[0].at(1).value_or("")).value_or(0);
   const std::vector<timeline_span> history = read_timeline_history(replication, now.timeline);
   if (!history.empty()) now.timeline_start = history.back().end;
-  MOLDAU_TRY_ASSIGN(
-      const text_rows database,
-      replication.query(
-          "SELECT oid, pg_is_in_recovery() FROM pg_catalog.pg_database WHERE datname = current_database()"));
   now.database_oid = database.at(0).at(0).value_or("");
 
   const std::string mismatch = offset.log_identity.is_null() ? "" : describe_log_mismatch(offset, now, history);
@@ -100,7 +106,7 @@ result<bool> check_log_identity(postgres_session& replication, const capture_set
     offset = {};
   }
   // A standby can switch to another timeline in the middle of a stream.
-  if (database[0].at(1) == "t") now.timeline = 0;
+  if (is_standby) now.timeline = 0;
   offset.log_identity = now.text();
   return mismatch.empty();
 }

@@ -10,7 +10,8 @@ namespace moldau::connectors::cdc {
 /// an identity, as from Debezium, passes. `replication` is a replication connection outside a transaction.
 ///
 /// Returns false if the offset is from another log and `offset.mismatch.strategy` lets the slot decide. Its position
-/// is then cleared. Errors: `position_lost` if the strategy doesn't allow that.
+/// is then cleared. Errors: `position_lost` if the strategy doesn't allow that; `connection_lost` on a standby that
+/// can't decode its log.
 [[nodiscard]] result<bool> check_log_identity(postgres_session& replication, const capture_setup& setup,
                                               postgres_offset& offset);
 

@@ -278,13 +278,6 @@ result<std::optional<slot_state>> check_slot(postgres_session& session, const ca
                                              const postgres_offset* from) {
   const std::string slot = "The replication slot " + slot_name(setup);
   const std::string end = "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END";
-  if (session.major_version() < 16) {
-    // During a failover, the address may lead to the new primary before its promotion.
-    MOLDAU_TRY_ASSIGN(const std::string is_standby, session.query_text("SELECT pg_is_in_recovery()"));
-    if (is_standby == "t") {
-      return fail(sql::connection_lost, "The server is a standby, which can't decode its log before PostgreSQL 16");
-    }
-  }
   MOLDAU_TRY_ASSIGN(
       const text_rows rows,
       session.query("SELECT plugin, database = current_database(), confirmed_flush_lsn, restart_lsn, " + end +

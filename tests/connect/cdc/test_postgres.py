@@ -182,6 +182,30 @@ class PostgresCapture(unittest.TestCase):
         self.await_marker(topic, 6)
         self.assertEqual(sorted(replay(topic.records())), [1, 2, 3, 4, 5, 6])
 
+    def test_a_promotion_while_the_task_connects_leaves_a_usable_offset(self) -> None:
+        self.database = server = Postgres()
+        self.addCleanup(server.remove)
+        topic = self.prepare("promoted", 1)
+        self.pipeline.create("promoted", self.config())
+        self.await_marker(topic, 2)
+        self.pipeline.delete("promoted")
+        # The standby is promoted at the moment when the task asks whether it is one.
+        self.sql("CREATE FUNCTION pg_is_in_recovery() RETURNS boolean LANGUAGE sql AS "
+                 "'SELECT CASE WHEN pg_catalog.pg_is_in_recovery() THEN NOT pg_promote() ELSE false END';"
+                 "ALTER DATABASE promoted SET search_path = public, pg_catalog;")
+        server.stop()
+        (server.folder / "data" / "standby.signal").touch()
+        server.start()
+        self.pipeline.create("promoted", self.config())
+        self.pipeline.until("the server is promoted", lambda: self.sql("SELECT pg_catalog.pg_is_in_recovery();") == "f")
+        end = int(self.sql("INSERT INTO t VALUES (3, 0); SELECT pg_current_wal_lsn() - '0/0';"))
+        self.await_marker(topic, 4)
+        self.pipeline.until("the offset is stored", lambda: self.pipeline.offset("promoted")["lsn_commit"] >= end)
+        self.pipeline.delete("promoted")
+        self.pipeline.create("promoted", self.config())
+        self.await_marker(topic, 5)
+        self.assertEqual(sorted(replay(topic.records())), [1, 2, 3, 4, 5])
+
     def test_it_continues_from_debeziums_slot_and_offset(self) -> None:
         topic = self.prepare("takeover")
         self.sql("CREATE PUBLICATION takeover FOR ALL TABLES;")
