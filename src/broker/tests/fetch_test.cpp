@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <initializer_list>
 #include <optional>
@@ -445,6 +446,38 @@ TEST_F(FetchTest, EndsAWaitWhoseClientHasGone) {
   world_.run_for(500ms);
   ASSERT_EQ(open_connections(), before + 1);
   EXPECT_TRUE(world_.run_until([&] { return open_connections() == before; }, 10s));
+}
+
+TEST_F(FetchTest, RespondsBeforeItHasReadEveryPartitionOfASlowDiskAndServesTheRestLater) {
+  constexpr std::size_t topic_count = 12;
+  start();
+  std::vector<std::string> topics;
+  for (std::size_t i = 0; i < topic_count; ++i) {
+    ASSERT_EQ(create_topic(topics.emplace_back("t" + std::to_string(i))), errc::none);
+    ASSERT_EQ(produce_values(topics.back(), {"first"}).error, errc::none);
+  }
+  // After a restart, the records are no longer cached.
+  stop();
+  start();
+  broker_.disk().faults().resident = 0;
+  broker_.disk().faults().latency = {200ms, 200ms};
+  protocol::fetch_request request = request_of({}, 0, 0);
+  for (const std::string& topic : topics) request.topics.push_back(request_of({{topic}}).topics.front());
+
+  std::vector<std::size_t> counts;
+  std::size_t total = 0;
+  while (total < topic_count && counts.size() < topic_count) {
+    const reply got = fetch(request);
+    request = request_of({}, got.message.session_id, request.session_epoch + 1);
+    for (const auto& topic : got.message.responses) {
+      if (bytes_of(topic.partitions.front()) == 0) continue;
+      request.topics.push_back(request_of({{*std::ranges::find(topics, topic.topic), 1}}).topics.front());
+    }
+    total += counts.emplace_back(request.topics.size());
+  }
+  EXPECT_LT(counts.front(), topic_count);
+  EXPECT_EQ(std::ranges::count(counts, 0U), 0);
+  EXPECT_EQ(total, topic_count);
 }
 
 TEST_F(FetchTest, GivesASessionUpThatWentOnOverAnotherConnection) {
