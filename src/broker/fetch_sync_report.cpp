@@ -1,6 +1,7 @@
 #include "broker/fetch_sync_report.hpp"
 
 #include <algorithm>
+#include <cstdint>
 
 #include "broker/access/authorize.hpp"
 #include "broker/fetch_ahead.hpp"
@@ -10,6 +11,21 @@
 #include "wire/protocol/fetch_response.hpp"
 
 namespace moldau::broker {
+
+bool has_room_for_reporters(shard& at, const peer_info& follower) {
+  const config::broker_config& config = at.config();
+  std::int64_t limit = config.int32("max.connections.per.ip");
+  for (const auto& [host, count] : config.max_connections_of_hosts()) {
+    if (host == follower.address) limit = count;
+  }
+  limit = std::min<std::int64_t>(limit, config.limit_on(follower.listener, "max.connections"));
+  // A separate listener between brokers is exempt from the broker's limit.
+  if (config.broker_listeners().size() == 1) limit = std::min<std::int64_t>(limit, config.int32("max.connections"));
+  const std::int64_t lanes =
+      std::max<std::int64_t>(std::int64_t{at.world().core_count()} * config.int32("num.replica.fetchers"), 2);
+  // Twice as many as fetches and reports need, since followers may have more cores than this node.
+  return limit >= 4 * lanes * (std::ssize(*at.image().brokers) - 1);
+}
 
 rt::task<answer> handle_sync_report(shard& at, request& what, broker_id follower, bytes_view field) {
   const auto report = sync_report::decode(field);

@@ -29,6 +29,8 @@ shard_metrics::shard_metrics(base::metrics& in)
           in.make_counter("kafka_server_socket_server_metrics_connection_close_total", "Connections that have ended")),
       sync_seconds_(in.make_histogram("kafka_log_logflushstats_logflush_seconds",
                                       "How long a round that syncs the logs of one core and directory takes")),
+      read_wait_seconds_(in.make_histogram("moldau_log_read_wait_seconds",
+                                           "How long a consumer's read from the disk has given way to syncs")),
       journal_(in) {}
 
 shard_metrics::api_series& shard_metrics::series_of(std::int16_t api_key) {

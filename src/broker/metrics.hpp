@@ -59,6 +59,8 @@ class shard_metrics {
 
   /// Seconds of the core's sync rounds.
   [[nodiscard]] base::histogram& sync_seconds() { return *sync_seconds_; }
+  /// Seconds that consumers' reads have waited for their turn at a disk.
+  [[nodiscard]] base::histogram& read_wait_seconds() { return *read_wait_seconds_; }
   [[nodiscard]] storage::journal_metrics& journal() { return journal_; }
 
  private:
@@ -83,6 +85,7 @@ class shard_metrics {
   std::unique_ptr<base::counter> connections_opened_;
   std::unique_ptr<base::counter> connections_closed_;
   std::unique_ptr<base::histogram> sync_seconds_;
+  std::unique_ptr<base::histogram> read_wait_seconds_;
   storage::journal_metrics journal_;
 };
 

@@ -6,35 +6,74 @@
 namespace moldau::storage {
 namespace {
 
-/// A waiting job notices a larger share after this long.
+/// A waiting job notices a larger share, or that it is needless, after this long.
 constexpr rt::duration share_check_interval = std::chrono::milliseconds(50);
 
-/// A share below this is logged, at most once in the interval.
+/// A share below this is logged, and so is a read that misses its turn; each at most once in the interval.
 constexpr double noticeable_share = 0.25;
 constexpr auto slowdown_notice_interval = std::chrono::minutes(10);
 
 }  // namespace
 
-rt::task<void> disk_scheduler::await_turn(rt::world& home) {
-  const auto first = co_await next_in_line_.enter(home);
-  while (true) {
+/// A job's place in the queue, until it is destroyed.
+class disk_scheduler::ticket {
+ public:
+  ticket(disk_scheduler& of, rt::world& home) : of_(of) {
+    const std::lock_guard lock(of_.mutex_);
+    place_ = of_.queue_.insert(of_.queue_.end(), {.home = &home, .wake = wake_});
+  }
+  ticket(const ticket&) = delete;
+  ticket& operator=(const ticket&) = delete;
+  ~ticket() {
+    const std::lock_guard lock(of_.mutex_);
+    const bool was_first = is_first();
+    of_.queue_.erase(place_);
+    if (!was_first || of_.queue_.empty()) return;
+    of_.queue_.front().home->post([next = of_.queue_.front().wake] {
+      if (const auto wake = next.lock()) wake->notify_all();
+    });
+  }
+
+  /// Needs the scheduler's lock.
+  [[nodiscard]] bool is_first() const { return place_ == of_.queue_.begin(); }
+  [[nodiscard]] rt::event& wake() { return *wake_; }
+
+ private:
+  disk_scheduler& of_;
+  std::shared_ptr<rt::event> wake_ = std::make_shared<rt::event>();
+  std::list<waiter>::iterator place_;
+};
+
+rt::task<void> disk_scheduler::await_turn(rt::world& home, rt::time_point deadline, std::function<bool()> is_needless) {
+  ticket mine(*this, home);
+  const rt::time_point begun = home.now();
+  do {
     const rt::time_point now = home.now();
-    rt::duration wait{};
-    double share = 0;
+    rt::duration wait = share_check_interval;
     {
       const std::lock_guard lock(mutex_);
-      wait = share_.try_start_job(now);
-      share = share_.value();
+      if (mine.is_first()) wait = std::min(wait, share_.try_start_job(now));
+      if (wait == rt::duration::zero()) co_return;
+      const bool is_overdue = now >= deadline && now - begun >= background_share::pause_max;
+      if (is_overdue || share_.value() < noticeable_share) report_slowdown(home, is_overdue);
     }
-    if (wait == rt::duration::zero()) co_return;
-    if (share < noticeable_share && now >= next_notice_) {
-      next_notice_ = now + slowdown_notice_interval;
-      home.log().info(
-          "syncs in {} have slowed down, so reads of old records, compaction, uploads and moves get less of "
-          "its disk",
-          directory_);
-    }
-    co_await home.sleep_for(std::min(wait, share_check_interval));
+    if (now >= deadline) co_return;
+    const auto timer = home.post_at(now + wait, [&mine] { mine.wake().notify_all(); });
+    co_await mine.wake().wait();
+  } while (!is_needless || !is_needless());
+}
+
+void disk_scheduler::report_slowdown(rt::world& home, bool is_read_overdue) {
+  rt::time_point& next = is_read_overdue ? next_warning_ : next_notice_;
+  if (home.now() < next) return;
+  next = home.now() + slowdown_notice_interval;
+  if (is_read_overdue) {
+    home.log().warn("consumers wait seconds for old records in {}, because its disk is too slow for them and the syncs",
+                    directory_);
+  } else {
+    home.log().info(
+        "syncs in {} have slowed down, so reads of old records, compaction, uploads and moves get less of its disk",
+        directory_);
   }
 }
 

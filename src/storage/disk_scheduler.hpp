@@ -1,8 +1,13 @@
 #pragma once
 
+#include <chrono>
+#include <functional>
+#include <list>
+#include <memory>
 #include <mutex>
 #include <string>
 
+#include "rt/event.hpp"
 #include "rt/task.hpp"
 #include "rt/world.hpp"
 #include "storage/background_share.hpp"
@@ -18,12 +23,17 @@ namespace moldau::storage {
 /// One for all cores. Thread safe; outlives its callers.
 class disk_scheduler {
  public:
+  /// A request's reads wait for their turns no longer than this in all. Clients' timeouts are 10 s or more.
+  static constexpr rt::duration read_wait_max = std::chrono::seconds(5);
+
   /// `workers_max` of the directory's workers may run cold reads and background jobs at once.
   disk_scheduler(std::string directory, unsigned workers_max)
       : directory_(std::move(directory)), workers_(workers_max), share_(workers_max) {}
 
-  /// Waits until the next background job may start. A hung disk doesn't block this.
-  [[nodiscard]] rt::task<void> await_turn(rt::world& home);
+  /// Waits until the next background job may start, but not beyond `deadline`. A hung disk doesn't block this. A job
+  /// that has become needless meanwhile leaves the queue without using a turn.
+  [[nodiscard]] rt::task<void> await_turn(rt::world& home, rt::time_point deadline = rt::time_point::max(),
+                                          std::function<bool()> is_needless = {});
   /// Waits for one of the workers. Reads that an acknowledgement or a coordinator waits for call only this.
   [[nodiscard]] auto take_worker(rt::world& home) { return workers_.enter(home); }
   /// Call after each background job.
@@ -33,13 +43,22 @@ class disk_scheduler {
   void end_sync(rt::time_point begun, rt::time_point now);
 
  private:
+  class ticket;
+  struct waiter {
+    rt::world* home = nullptr;
+    std::weak_ptr<rt::event> wake;
+  };
+
+  /// Needs the lock.
+  void report_slowdown(rt::world& home, bool is_read_overdue);
+
   const std::string directory_;
-  /// Held by the job that starts next.
-  cold_read_limit next_in_line_{1};
   cold_read_limit workers_;
-  /// Used by the holder of `next_in_line_`.
-  rt::time_point next_notice_{};
+  /// Guards the members below.
   std::mutex mutex_;
+  std::list<waiter> queue_;
+  rt::time_point next_notice_{};
+  rt::time_point next_warning_{};
   background_share share_;
 };
 

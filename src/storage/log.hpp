@@ -118,8 +118,8 @@ struct read_options {
   offset upper_bound;
   /// Whether what was written lately may come from memory, which it holds until it is sent.
   bool may_hold_memory = true;
-  /// Whether a read from the disk gives way to acknowledgements (`disk_scheduler`). A consumer's does. A follower's
-  /// doesn't, because acknowledgements wait for its fetch.
+  /// Whether a read from the disk counts as a job of the `disk_scheduler`, whose turn the caller has awaited. A
+  /// consumer's does. A follower's doesn't, because acknowledgements wait for its fetch.
   bool is_background = false;
 };
 

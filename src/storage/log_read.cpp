@@ -87,7 +87,6 @@ rt::task<result<read_result>> log::read(read_options asked) {
       continue;
     }
     if (scheduler_ != nullptr && !place) {
-      if (asked.is_background) co_await scheduler_->await_turn(world_);
       place.emplace(co_await scheduler_->take_worker(world_));
       // The log may have changed meanwhile, or another reader brought in the same.
       continue;

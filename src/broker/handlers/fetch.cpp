@@ -25,6 +25,7 @@
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "broker/transactions/read_end.hpp"
+#include "broker/wiring/paced_read.hpp"
 #include "broker/wiring/stall_guard.hpp"
 #include "config/mirror_marker.hpp"
 #include "replica/partition.hpp"
@@ -127,7 +128,8 @@ class fetch_call {
         message_(message),
         level_(static_cast<replica::isolation>(message.isolation_level)),
         from_follower_(follower_of(message, what.api_version)),
-        may_fetch_ahead_(is_from_follower() && find_tagged_field(message.unknown_tags, fetch_ahead_tag)),
+        may_fetch_ahead_(is_from_follower() && find_tagged_field(message.unknown_tags, fetch_ahead_tag) &&
+                         has_room_for_reporters(at, *what.peer)),
         rack_(message.rack_id),
         deadline_(what.received + std::chrono::milliseconds(std::max(message.max_wait_ms, 0))),
         allowance_bytes_(is_from_follower() ? UINT64_MAX : fetch_allowance(at, what)),
@@ -247,7 +249,7 @@ class fetch_call {
   fetch_request& message_;
   replica::isolation level_;
   const replica::follower_fetch from_follower_;
-  /// The follower has asked whether it may.
+  /// The follower has asked whether it may, and this leader agrees.
   const bool may_fetch_ahead_;
   const std::string rack_;
   bool is_first_read_ = true;
@@ -480,6 +482,12 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
       co_return;
     }
     const leader_epoch epoch = partition->epoch();
+    if (wanted.is_background) {
+      if (const auto turn = co_await await_read_turn(there, *partition, wanted, what_.received); !turn) {
+        one.error = turn.error().code;
+        co_return;
+      }
+    }
     records = co_await unless_disk_stalls(there, *partition, log.read(wanted));
     if (!records && records.error().code == errc::would_block) {
       // The other partitions go on. This one waits until its disk responds or its directory fails.

@@ -252,7 +252,9 @@ class share_fetch_call {
                  .is_exact = message_.share_acquire_mode == record_limit_mode,
                  .follows_others = size_bytes_ > 0,
                  .range_size = message_.batch_size > 0 ? message_.batch_size : INT32_MAX};
-    one.delivery = {.max_bytes = max_bytes_ - std::min(max_bytes_, size_bytes_), .may_exceed = size_bytes_ == 0};
+    one.delivery = {.max_bytes = max_bytes_ - std::min(max_bytes_, size_bytes_),
+                    .may_exceed = size_bytes_ == 0,
+                    .requested = what_.received};
     one.outcome = co_await partition.fetch(one.claim, one.delivery);
     one.is_loading = partition.load_error().has_value();
     if (one.is_loading) one.outcome = std::unexpected(*partition.load_error());

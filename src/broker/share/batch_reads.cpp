@@ -5,6 +5,7 @@
 
 #include "broker/remote_storage.hpp"
 #include "broker/shard.hpp"
+#include "broker/wiring/paced_read.hpp"
 #include "broker/wiring/read_log.hpp"
 #include "broker/wiring/stall_guard.hpp"
 #include "replica/partition.hpp"
@@ -61,6 +62,7 @@ rt::task<result<std::vector<shared_bytes>>> read_batches(shard& at, replica::par
       MOLDAU_CO_TRY_ASSIGN(const bool was_resident, read_resident_batches(log, options, out));
       if (!was_resident) {
         options.is_background = true;
+        MOLDAU_CO_TRY(co_await await_read_turn(at, partition, options, wanted.requested));
         const auto bytes = co_await unless_disk_stalls(at, partition, read_log(log, options));
         if (!bytes && partition.is_remote(options.from)) co_return fail(errc::would_block);
         if (!bytes) co_return std::unexpected(bytes.error());

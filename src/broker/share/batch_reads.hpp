@@ -27,6 +27,8 @@ struct batch_span {
   offset readable_end;
   /// Only the first batch may exceed it.
   std::uint32_t max_bytes = 0;
+  /// When the request arrived, which limits the wait for a busy disk.
+  rt::time_point requested{};
 };
 
 /// Reads whole batches into memory, one in each element, from the first that ends at or above `first`. It may return

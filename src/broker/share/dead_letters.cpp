@@ -219,9 +219,9 @@ rt::task<result<written_dead_letters>> write_dead_letters(shard& at, const coord
     while (next <= last && next < source->log_start() && letters.add(next, nullptr, " The record has been deleted."))
       ++next;
   } else {
-    MOLDAU_CO_TRY_ASSIGN(
-        const auto batches,
-        co_await read_batches(at, *source, {next, last + 1, source->high_watermark(), dead_letter_read_bytes}));
+    MOLDAU_CO_TRY_ASSIGN(const auto batches, co_await read_batches(at, *source,
+                                                                   {next, last + 1, source->high_watermark(),
+                                                                    dead_letter_read_bytes, at.world().now()}));
     // Compaction has removed them, unless this leader has yet to learn that they are committed.
     if (batches.empty() && source->high_watermark() > last) letters.add_missing(next, last + 1);
     for (const shared_bytes& batch : batches) {

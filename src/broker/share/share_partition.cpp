@@ -115,7 +115,8 @@ rt::task<result<void>> share_partition::fetch(record_claim& claim, delivery& int
     }
     next = wanted->first;
     const auto room = static_cast<std::uint32_t>(into.max_bytes - std::min(into.max_bytes, into.size_bytes));
-    const auto batches = co_await read_batches(shard_, *source, {next, next + wanted->count, end, room});
+    const auto batches =
+        co_await read_batches(shard_, *source, {next, next + wanted->count, end, room, into.requested});
     result<std::set<offset>> aborted;
     if (batches && !batches->empty() && settings_.is_read_committed)
       aborted = co_await find_aborted(shard_, *source, *batches);

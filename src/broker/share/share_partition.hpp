@@ -32,6 +32,8 @@ class share_partition : public std::enable_shared_from_this<share_partition> {
     std::uint64_t max_bytes = 0;
     /// The first batch may exceed the limit (KIP-74).
     bool may_exceed = false;
+    /// When the request arrived.
+    rt::time_point requested{};
   };
   /// Names applied acknowledgements for `await_stored`.
   struct receipt {

@@ -106,18 +106,14 @@ class SlowedDiskTest : public ::testing::Test {
     rig.host.disk().faults().resident = 0;
     report_slow_syncs(rig.simulator, rig.host, *rig.scheduler);
   }
-  rt::duration time_of_read(bool is_background) {
-    const rt::duration begun = rig.simulator.now();
-    EXPECT_TRUE(rig.read_bytes(
-        {.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false, .is_background = is_background}));
-    return rig.simulator.now() - begun;
-  }
 
   log_rig rig;
 };
 
-TEST_F(SlowedDiskTest, AConsumersColdReadWaitsForItsTurn) {
-  const rt::duration took = time_of_read(true);
+TEST_F(SlowedDiskTest, AJobWaitsForItsTurn) {
+  const rt::duration begun = rig.simulator.now();
+  rig.run(rig.scheduler->await_turn(rig.world()));
+  const rt::duration took = rig.simulator.now() - begun;
   EXPECT_GT(took, 900ms);
   EXPECT_LT(took, background_share::pause_max + 10ms);
 }
@@ -125,7 +121,9 @@ TEST_F(SlowedDiskTest, AConsumersColdReadWaitsForItsTurn) {
 TEST_F(SlowedDiskTest, AFollowersColdReadPassesWaitingJobs) {
   for (int i = 0; i < 8; ++i) rig.host.spawn(run_background_job(rig.scheduler.get(), rig.world(), [] {}));
   rig.simulator.run_for(1ms);
-  EXPECT_LT(time_of_read(false), 10ms);
+  const rt::duration begun = rig.simulator.now();
+  EXPECT_TRUE(rig.read_bytes({.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false}));
+  EXPECT_LT(rig.simulator.now() - begun, 10ms);
 }
 
 TEST_F(SlowedDiskTest, CompactionWaitsForItsTurn) {

@@ -23,7 +23,7 @@ using namespace std::chrono_literals;
 class FetchAheadTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    brokers_.emplace(world_, 3, "replica.fetch.wait.max.ms=10000\n", found_);
+    brokers_.emplace(world_, 3, "replica.fetch.wait.max.ms=10000\n" + more_properties_, found_);
     operator_.emplace(world_, *brokers_, found_);
     brokers_->start();
     ASSERT_EQ(operator_->perform(operator_->create_topic("t", {0, 1, 2}, {})), errc::none);
@@ -75,6 +75,7 @@ class FetchAheadTest : public ::testing::Test {
     return most;
   }
 
+  std::string more_properties_;
   testing::sim::simulator world_{3, testing::sim::calm()};
   verdict found_;
   std::optional<broker_group> brokers_;
@@ -129,6 +130,16 @@ TEST_F(FetchAheadTest, WritesGoOnWhenTheConnectionsAreCut) {
   brokers_->live(1s);
   start_writes(100, 10ms);
   EXPECT_GE(finish_writes(), 4U);
+}
+
+class FetchAheadLimitTest : public FetchAheadTest {
+ protected:
+  FetchAheadLimitTest() { more_properties_ = "max.connections=15\n"; }
+};
+
+TEST_F(FetchAheadLimitTest, ALeaderWithATightLimitKeepsItsConnectionsForFetches) {
+  start_writes(10, 10ms);
+  EXPECT_EQ(finish_writes(), 1U);
 }
 
 }  // namespace
