@@ -15,6 +15,8 @@ constexpr auto disk_quiet_time = std::chrono::seconds(2);
 /// Syncs count as slow above this multiple of their usual latency, plus the margin.
 constexpr double tolerated_slowdown = 2;
 constexpr double tolerated_margin_s = 0.005;
+/// While jobs run one at a time, a sync may also wait for one, up to this long. No share could prevent that.
+constexpr double tolerated_job_s = 0.05;
 
 /// The first jobs beside syncs start with this share.
 constexpr double initial_share = 0.5;
@@ -85,7 +87,10 @@ void background_share::adjust(double latency_s, rt::time_point now) {
   if (share_ <= smallest) usual_latency_s_ = moving_average(usual_latency_s_, std::min(latency_s, recent_s));
   usual_latency_s_ = std::min(usual_latency_s_, recent_s);
   const double tolerated_s = usual_latency_s_ * tolerated_slowdown + tolerated_margin_s;
-  const double factor = latency_s > tolerated_s ? std::max(tolerated_s / latency_s, steepest_share_cut) : share_growth;
+  // Not at the smallest share, where the usual latency has to be learnt in full.
+  const double collision_s = share_ > smallest && share_ <= 1 ? std::min(job_s_.value_or(0), tolerated_job_s) : 0;
+  const bool is_slow = latency_s > tolerated_s + collision_s;
+  const double factor = is_slow ? std::max(tolerated_s / latency_s, steepest_share_cut) : share_growth;
   share_ = std::max(std::min(share_ * factor, largest_), smallest);
 }
 

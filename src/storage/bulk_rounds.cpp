@@ -51,7 +51,7 @@ bool sync_group::choose_bulk_sync(std::size_t log_count) {
 
 rt::task<bool> sync_group::sync_in_bulk(const std::vector<member*>& logs) {
   const auto synced = co_await world_.offload([&]() -> result<bool> {
-    MOLDAU_TRY_ASSIGN(const bulk_sync* const covering, shared_sync_->sync(world_.log()));
+    const bulk_sync* const covering = shared_sync_->sync(world_.log());
     if (covering == nullptr) return false;
     for (member* log : logs) MOLDAU_TRY(log->sync(covering));
     return true;

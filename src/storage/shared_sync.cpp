@@ -1,7 +1,5 @@
 #include "storage/shared_sync.hpp"
 
-#include <utility>
-
 #include "storage/bulk_sync.hpp"
 
 namespace moldau::storage {
@@ -12,22 +10,17 @@ constexpr std::uint64_t shared_sync_unwritten_bytes_max = 128U << 20U;
 
 }  // namespace
 
-result<const bulk_sync*> shared_sync::sync(const base::logger& log) {
+const bulk_sync* shared_sync::sync(const base::logger& log) {
   const std::uint64_t begun_before = begun_.load();
   const std::lock_guard lock(mutex_);
-  if (failure_) return std::unexpected<error>(*failure_);
   const bulk_sync* const calls = calls_.load();
   // A call that has begun since this one arrived covers the caller's writes too.
   if (calls == nullptr || begun_.load() != begun_before) return calls;
   if (calls->unwritten_bytes() > shared_sync_unwritten_bytes_max) return nullptr;
-  const bool is_first = begun_++ == 0;
-  auto synced = calls->sync();
+  ++begun_;
+  const auto synced = calls->sync();
   if (synced) return calls;
-  // The first call may report an old error of another program, and any call another program's full quota.
-  if (!is_first && synced.error().code != errc::disk_full) {
-    failure_ = std::move(synced).error();
-    return std::unexpected<error>(*failure_);
-  }
+  // The error may concern another program's file. A segment's own sync reports its failed writes again.
   log.warn("a sync of the whole file system failed ({}): each log syncs its own files from now on",
            synced.error().message);
   calls_.store(nullptr);

@@ -3,10 +3,8 @@
 #include <atomic>
 #include <cstdint>
 #include <mutex>
-#include <optional>
 
 #include "base/log.hpp"
-#include "moldau/core/result.hpp"
 
 namespace moldau::storage {
 
@@ -21,15 +19,14 @@ class shared_sync {
   [[nodiscard]] bool is_enabled() const { return calls_.load(std::memory_order_acquire) != nullptr; }
 
   /// Makes all earlier writes durable, and returns the calls that adopt each file. Null means that the caller has to
-  /// sync file by file. Blocks. Errors: `io_error`.
-  [[nodiscard]] result<const bulk_sync*> sync(const base::logger& log);
+  /// sync file by file. Blocks.
+  [[nodiscard]] const bulk_sync* sync(const base::logger& log);
 
  private:
   std::atomic<const bulk_sync*> calls_ = nullptr;
   /// The number of calls that have begun. It changes under `mutex_`, which is held during a call.
   std::atomic<std::uint64_t> begun_ = 0;
   std::mutex mutex_;
-  std::optional<error> failure_;
 };
 
 }  // namespace moldau::storage

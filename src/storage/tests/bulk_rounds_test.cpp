@@ -81,10 +81,20 @@ TEST(BulkRounds, EndIfTheFirstSyncFails) {
   EXPECT_FALSE(rig.has_failed);
 }
 
-TEST(BulkRounds, FailTheDirectoryIfALaterSyncFails) {
+TEST(BulkRounds, SurviveALaterErrorOfAnotherProgramsFile) {
   bulk_rig rig;
   ASSERT_EQ(rig.write_to_all(bulk_rig::large_bytes), 3);
   rig.host.disk().fail_nth(sim::disk_op::sync, 1);
+  EXPECT_EQ(rig.write_to_all(bulk_rig::large_bytes), 3);
+  rig.expect_durable_segments();
+  EXPECT_FALSE(rig.has_failed);
+}
+
+TEST(BulkRounds, FailTheDirectoryIfASegmentReportsTheErrorToo) {
+  bulk_rig rig;
+  ASSERT_EQ(rig.write_to_all(bulk_rig::large_bytes), 3);
+  rig.host.disk().fail_nth(sim::disk_op::sync, 1);
+  rig.host.disk().fail_nth(sim::disk_op::sync, 2);
   EXPECT_EQ(rig.write_to_all(bulk_rig::large_bytes), 0);
   EXPECT_TRUE(rig.has_failed);
 }

@@ -67,6 +67,22 @@ TEST_F(BackgroundShareTest, SettlesWhereSyncsBeginToSlowDown) {
   EXPECT_GT(run_for(10s, saturates_at_one), 400);
 }
 
+TEST_F(BackgroundShareTest, OneJobAtATimeMayDelayASyncByItsOwnDuration) {
+  job_time = 25ms;
+  // The disk serves one request after the other, so the share is the chance that a sync waits for a job.
+  double collisions = 0;
+  const auto serial_disk = [&](double used) {
+    const int jobs_ahead = static_cast<int>(collisions += used);
+    collisions -= jobs_ahead;
+    return 4ms + jobs_ahead * job_time;
+  };
+  run_for(3s, serial_disk, false);
+  // Without pauses, one reader would run 400 jobs.
+  const int started = run_for(10s, serial_disk);
+  EXPECT_GT(started, 200);
+  EXPECT_LT(started, 400);
+}
+
 TEST_F(BackgroundShareTest, NeverReachesZeroThoughSyncsAndJobsGetEverSlower) {
   job_time = 1min;
   for (rt::duration latency = 10ms; latency < 1min; latency *= 4) {
