@@ -77,7 +77,7 @@ shard::shard(rt::world& world, control_plane& owner, options options)
           .on_in_sync_changed = [this](const replica::partition& of,
                                        const std::vector<broker_id>& before) { monitor_->in_sync_changed(of, before); },
           .on_damaged = [this](const replica::partition& of) { monitor_->update(of); }})),
-      fetcher_(std::make_unique<replica_fetcher>(*this, options.replica_fetchers)),
+      fetcher_(std::make_unique<replica_fetcher>(*this)),
       monitor_(std::make_unique<replica_monitor>(*this)),
       groups_(std::make_unique<group_service>(*this)),
       transactions_(std::make_unique<transaction_service>(*this)),

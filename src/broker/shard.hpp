@@ -71,8 +71,6 @@ class shard final : public request_handler {
     bool ack_after_sync = true;
     /// `replica.lag.time.max.ms`
     std::int64_t replica_lag_max_ms = 30'000;
-    /// `num.replica.fetchers`
-    unsigned replica_fetchers = 1;
     /// `replica.selector.class` is Kafka's RackAwareReplicaSelector: consumers read from the replica in their own rack.
     bool reads_in_own_rack = false;
   };

@@ -7,10 +7,8 @@
 
 namespace moldau::broker {
 
-replica_fetcher::replica_fetcher(shard& at, unsigned lanes)
-    // One waits for the disk while another receives.
+replica_fetcher::replica_fetcher(shard& at)
     : shard_(at),
-      lanes_a_leader_(std::max(lanes, at.world().core_count() > 1 ? 1U : 2U)),
       checks_(at.owner().registry().make_counter("moldau_replica_fetcher_partition_checks_total",
                                                  "Times that a follower's fetch has looked at a partition")) {}
 
@@ -21,8 +19,10 @@ void replica_fetcher::update(replica::partition& partition) {
   const auto known = lane_of_.find(partition.id());
   if (known != lane_of_.end() && known->second->leader() == leader) return known->second->try_again();
   forget(partition.id());
-  const unsigned number =
-      static_cast<unsigned>(partition.id().partition.value()) / shard_.world().core_count() % lanes_a_leader_;
+  const unsigned cores = shard_.world().core_count();
+  // A node has at least two, so that one receives while another waits for the disk.
+  const auto lanes = static_cast<unsigned>(std::max(shard_.config().int32("num.replica.fetchers"), cores > 1 ? 1 : 2));
+  const unsigned number = static_cast<unsigned>(partition.id().partition.value()) / cores % lanes;
   auto& lane = lanes_[{leader, number}];
   if (lane == nullptr) {
     auto& reporter = reporters_[leader];

@@ -19,8 +19,7 @@ class shard;
 /// Keeps this core's followers up to date, each by one of the lanes to its leader. Lives on the core.
 class replica_fetcher {
  public:
-  /// `lanes`: to each leader (`num.replica.fetchers`), at least two from all cores together.
-  replica_fetcher(shard& at, unsigned lanes);
+  explicit replica_fetcher(shard& at);
 
   /// The partition's role may have changed: from now on it is fetched from its leader, or not at all.
   void update(replica::partition& partition);
@@ -36,7 +35,6 @@ class replica_fetcher {
   void forget(const topic_id_partition& id);
 
   shard& shard_;
-  unsigned lanes_a_leader_;
   std::unique_ptr<base::counter> checks_;
   /// By leader.
   std::map<broker_id, std::shared_ptr<sync_reporter>> reporters_;

@@ -71,7 +71,6 @@ shard::options shard_options(const config::broker_config& config, unsigned cores
               static_cast<std::size_t>(config.int32("max.incremental.fetch.session.cache.slots")) / cores,
           .ack_after_sync = config.boolean("log.flush.ack"),
           .replica_lag_max_ms = config.int64("replica.lag.time.max.ms"),
-          .replica_fetchers = static_cast<unsigned>(config.int32("num.replica.fetchers")),
           .reads_in_own_rack = config.string("replica.selector.class") == rack_aware_selector};
 }
 

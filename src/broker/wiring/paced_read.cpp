@@ -13,8 +13,9 @@ rt::task<result<void>> await_read_turn(shard& at, replica::partition& partition,
                                        rt::time_point requested) {
   storage::log& log = partition.log();
   if (log.scheduler() == nullptr) co_return result<void>{};
+  const auto is_over = [&] { return partition.closed() || at.stopping(); };
   const auto is_needless = [&] {
-    if (partition.closed()) return true;
+    if (is_over()) return true;
     const auto found = log.try_read(wanted);
     return found || found.error().code != errc::would_block;
   };
@@ -22,7 +23,7 @@ rt::task<result<void>> await_read_turn(shard& at, replica::partition& partition,
   co_await log.scheduler()->await_turn(log.disk_world(), requested + storage::disk_scheduler::read_wait_max,
                                        is_needless);
   at.metrics().read_wait_seconds().observe(std::chrono::duration<double>(at.world().now() - begun).count());
-  if (partition.closed()) co_return fail(errc::not_leader_or_follower);
+  if (is_over()) co_return fail(errc::not_leader_or_follower);
   co_return result<void>{};
 }
 

@@ -22,7 +22,7 @@ constexpr definition replication_table[] = {
     {"max.incremental.fetch.session.cache.slots", int32, "1000", at_least(0), medium, read_only, built,
      "Fetch sessions that are kept at once."},
     {"num.replica.fetchers", int32, "1", at_least(1), high, cluster_wide, built,
-     "Connections for replication to each other broker."},
+     "Connections from each core to each leader. A change applies to a replica when it is new or its leader changes."},
     {"producer.id.expiration.ms", int32, "86400000", at_least(1), low, cluster_wide, built,
      "Milliseconds of silence after which the state of an idempotent producer is dropped."},
     {"producer.purgatory.purge.interval.requests", int32, "1000", any, medium, read_only, unneeded,
