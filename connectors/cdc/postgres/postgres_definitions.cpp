@@ -33,30 +33,34 @@ result<void> read_defined_columns(postgres_session& session, const std::string& 
 }
 
 /// Renaming an enum's label, or changing a composite type's attributes, changes the text of all values of the type.
+/// A label's xmin and a dropped attribute also show a change that was undone. The stream can't tell the labels inside a
+/// composite type, a range or an array of arrays, whose depth is above 1, so a new one counts as a change there.
 result<void> read_type_hashes(postgres_session& session, const std::string& oids, std::uint32_t old_label_oid_max,
                               table_definitions& into) {
   MOLDAU_TRY_ASSIGN(
       const text_rows rows,
       session.query(
-          "WITH RECURSIVE used(rel, num, typ) AS (SELECT attrelid, attnum, atttypid FROM pg_catalog.pg_attribute WHERE "
-          "attrelid = ANY(" +
+          "WITH RECURSIVE used(rel, num, since, typ, depth) AS (SELECT attrelid, attnum, age(xmin), atttypid, 0 FROM "
+          "pg_catalog.pg_attribute WHERE attrelid = ANY(" +
           oids +
-          ") AND attnum > 0 AND atttypid >= 16384 UNION SELECT rel, num, part FROM used JOIN pg_catalog.pg_type t ON "
-          "t.oid = typ, LATERAL (SELECT t.typbasetype UNION ALL SELECT t.typelem UNION ALL SELECT rngsubtype FROM "
-          "pg_catalog.pg_range WHERE rngtypid = t.oid UNION ALL SELECT atttypid FROM pg_catalog.pg_attribute WHERE "
-          "attrelid = t.typrelid AND attnum > 0) p(part) WHERE part >= 16384) SELECT rel, num, sum(hashtext(fact)), "
-          "sum(hashtext(fact)) FILTER (WHERE label <= " +
+          ") AND attnum > 0 AND atttypid >= 16384 UNION SELECT rel, num, since, part, depth + step FROM used JOIN "
+          "pg_catalog.pg_type t ON t.oid = typ, LATERAL (SELECT t.typbasetype, 0 UNION ALL SELECT t.typelem, 1 UNION "
+          "ALL SELECT rngsubtype, 2 FROM pg_catalog.pg_range WHERE rngtypid = t.oid UNION ALL SELECT atttypid, 2 FROM "
+          "pg_catalog.pg_attribute WHERE attrelid = t.typrelid AND attnum > 0) p(part, step) WHERE part >= 16384) "
+          "SELECT rel, num, sum(hashtext(fact)), sum(hashtext(fact)) FILTER (WHERE depth > 1 OR label <= " +
           std::to_string(old_label_oid_max) +
-          "), max(label) FROM used, LATERAL (SELECT e.oid::int8, concat(e.oid, enumlabel) FROM pg_catalog.pg_enum e "
-          "WHERE enumtypid = typ UNION ALL SELECT 0, concat(typ, ' ', attnum) FROM pg_catalog.pg_type t JOIN "
-          "pg_catalog.pg_attribute ON attrelid = typrelid WHERE t.oid = typ AND attnum > 0 AND NOT attisdropped) "
-          "f(label, fact) GROUP BY 1, 2 ORDER BY 1, 2"));
+          "), max(label), bool_or(depth > 1 AND written BETWEEN 0 AND since - 1) FROM used, LATERAL (SELECT "
+          "e.oid::int8, concat_ws(' ', e.oid, e.xmin, enumlabel), age(e.xmin) FROM pg_catalog.pg_enum e WHERE "
+          "enumtypid = typ UNION ALL SELECT 0, concat_ws(' ', typ, attnum, attisdropped), NULL FROM pg_catalog.pg_type "
+          "t JOIN pg_catalog.pg_attribute ON attrelid = typrelid WHERE t.oid = typ AND attnum > 0) f(label, fact, "
+          "written) GROUP BY 1, 2 ORDER BY 1, 2"));
   for (const text_row& row : rows) {
     const auto found = into.captured.find(number_in_cell(row[0]));
     const std::size_t number = number_in_cell(row[1]);
     if (found == into.captured.end() || number > found->second.columns.size()) continue;
     found->second.shape.types += std::to_string(number) + "=" + name_hash(row[2].value_or(""), type_hash_size) + ",";
     found->second.columns.at(number - 1).old_type_hash = name_hash(row[3].value_or(""), type_hash_size);
+    found->second.columns.at(number - 1).has_later_nested_label = row[5] == "t";
     into.label_oid_max = std::max(into.label_oid_max, number_in_cell(row[4]));
   }
   return {};

@@ -12,8 +12,11 @@ struct defined_column {
   /// It was added with a default, which the existing rows have.
   bool fills_old_rows = false;
   bool has_default = false;
-  /// A hash of its enums and composite types, without the labels that are new since the last check. May be empty.
+  /// A hash of its enums and composite types, without the labels that are new since the last check and
+  /// that `label_watch` sees. May be empty.
   std::string old_type_hash = {};
+  /// A label inside a composite type or a range was added or renamed after the column was.
+  bool has_later_nested_label = false;
 };
 
 struct defined_table {

@@ -4,6 +4,7 @@
 
 #include "cdc/core/migrations.hpp"
 #include "cdc/postgres/postgres_definitions.hpp"
+#include "cdc/postgres/postgres_labels.hpp"
 #include "cdc/postgres/postgres_slot.hpp"
 
 namespace moldau::connectors::cdc {
@@ -25,6 +26,7 @@ struct table_history {
   std::vector<const streamed_relation*> streamed = {};
   bool had_other_name = false;
   bool had_namesake = false;
+  bool had_renamed_label = false;
 };
 
 bool has_list_item(const std::string& list, std::string_view start) {
@@ -107,6 +109,8 @@ std::string describe_column_change(const table_history& of, std::size_t index) {
   const std::string number = std::to_string(index + 1) + "=";
   if (has_list_item(before.types, number) && !has_list_item(before.types, number + column.old_type_hash + ","))
     return "has a column whose type was altered, " + column.name;
+  if (!has_list_item(before.types, number) && column.has_later_nested_label)
+    return "has a new column whose type was altered, " + column.name;
   // A sink gives the earlier rows the default of a new field.
   const auto had_default = [&](const auto* one) { return has_column_hash(one->columns_with_defaults, hash); };
   if (is_late_column(of, index) && (column.has_default || std::ranges::any_of(of.streamed, had_default)))
@@ -138,6 +142,7 @@ std::optional<table_migration> find_migration(const table_history& of) {
   for (const streamed_relation* const one : of.streamed) {
     if (description.empty()) description = describe_streamed_columns(of, *one);
   }
+  if (description.empty() && of.had_renamed_label) description = "has had an enum's label that was renamed";
   if (description.empty()) return std::nullopt;
   return table_migration{of.now.table, std::move(description), may_have_lost_rows};
 }
@@ -223,6 +228,8 @@ value migration_check::stored_shapes() const {
 result<migration_check> check_migrations(postgres_session& session, const capture_options& options,
                                          const catalog_shapes& known) {
   MOLDAU_TRY_ASSIGN(const table_definitions now, read_definitions(session, options, known.label_oid_max));
+  // After the definitions, whose hashes cover these labels from now on.
+  MOLDAU_TRY_ASSIGN(const auto relabelled, find_renamed_labels(session, known.labels));
   migration_check out{.shapes = {.label_oid_max = now.label_oid_max, .publication_version = now.publication_version}};
   std::uint32_t oid_max = 0;
   for (const catalog_table& one : now.all) oid_max = std::max(oid_max, one.oid);
@@ -230,7 +237,8 @@ result<migration_check> check_migrations(postgres_session& session, const captur
   for (const auto& [oid, table] : now.captured) {
     table_shape& shape = out.shapes.tables[shape_name(table.table.id)] = table.shape;
     if (!known.table_oid_max) continue;
-    const table_history history = history_of(table, known, options);
+    table_history history = history_of(table, known, options);
+    history.had_renamed_label = relabelled.contains(oid);
     shape = next_shape(history);
     std::optional<table_migration> found = find_migration(history);
     if (!found) continue;

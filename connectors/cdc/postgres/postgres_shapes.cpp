@@ -9,6 +9,7 @@ namespace moldau::connectors::cdc {
 namespace {
 
 constexpr std::string_view streamed_relation_mark = "+";
+constexpr std::string_view streamed_label_mark = "=";
 
 std::string escaped_name(std::string_view name) {
   std::string out;
@@ -75,6 +76,10 @@ catalog_shapes catalog_shapes::from(std::string_view text) {
     std::string_view entry = take_until(text, ' ');
     const std::string name(take_until(entry, ':'));
     const auto oid = take_shape_number<std::uint32_t>(entry);
+    if (name == streamed_label_mark) {
+      out.labels.push_back({oid, take_shape_number<std::uint32_t>(entry), take_shape_number<std::uint32_t>(entry)});
+      continue;
+    }
     if (name == streamed_relation_mark) {
       streamed_relation one{.oid = oid};
       for (std::string* part : {&one.name, &one.columns, &one.columns_with_defaults}) *part = take_until(entry, ':');
@@ -106,6 +111,11 @@ std::string catalog_shapes::text() const {
     out += " " + join({std::string(streamed_relation_mark), to_string(one.oid), one.name, one.columns,
                        one.columns_with_defaults},
                       ":");
+  }
+  for (const streamed_label& one : labels) {
+    out += " " +
+           join({std::string(streamed_label_mark), to_string(one.table_oid), to_string(one.oid), to_string(one.xmin)},
+                ":");
   }
   return out;
 }

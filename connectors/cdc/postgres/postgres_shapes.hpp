@@ -53,6 +53,16 @@ struct streamed_relation {
   friend bool operator==(const streamed_relation&, const streamed_relation&) = default;
 };
 
+/// An enum's label that the stream has had in a table, if the table's shape doesn't cover it.
+struct streamed_label {
+  std::uint32_t table_oid = 0;
+  /// The label's row in pg_enum. Both are 0 if it was already renamed when the stream had it.
+  std::uint32_t oid = 0;
+  std::uint32_t xmin = 0;
+
+  friend bool operator==(const streamed_label&, const streamed_label&) = default;
+};
+
 struct catalog_shapes {
   /// The highest oid of any table. Nothing before the first check.
   std::optional<std::uint32_t> table_oid_max = {};
@@ -63,6 +73,7 @@ struct catalog_shapes {
   /// The captured tables, by `shape_name`.
   std::map<std::string, table_shape> tables = {};
   std::vector<streamed_relation> streamed = {};
+  std::vector<streamed_label> labels = {};
 
   [[nodiscard]] static catalog_shapes from(std::string_view text);
   [[nodiscard]] std::string text() const;

@@ -5,6 +5,7 @@
 #include "cdc/postgres/postgres_catalog.hpp"
 #include "cdc/postgres/postgres_chunks.hpp"
 #include "cdc/postgres/postgres_identity.hpp"
+#include "cdc/postgres/postgres_labels.hpp"
 #include "cdc/postgres/postgres_large_values.hpp"
 #include "cdc/postgres/postgres_migrations.hpp"
 #include "cdc/postgres/postgres_readers.hpp"
@@ -30,6 +31,7 @@ class postgres_stream final : public change_reader, private change_position {
         control_(std::move(control)),
         catalog_(*control_, setup),
         source_(setup, database),
+        labels_(*control_),
         chunks_(*control_, setup, database, at_.committed) {}
 
   result<void> open(const sql::access& to, const value& offset, record_writer& writer) {
@@ -168,6 +170,7 @@ class postgres_stream final : public change_reader, private change_position {
       MOLDAU_TRY(add_unpublished_tables(captured, is_running));
     }
     MOLDAU_TRY_ASSIGN(migrations_, check_migrations(*control_, setup_.options, migrations_.shapes));
+    labels_.clear();
     MOLDAU_TRY_ASSIGN(const auto migrated, handle_migrations(*control_, setup_, migrations_));
     // The offset may have a snapshot that an earlier reader has requested for a migration.
     const bool may_resume_snapshot =
@@ -336,7 +339,16 @@ class postgres_stream final : public change_reader, private change_position {
     at_.table_shapes = migrations_.stored_shapes();
   }
 
+  result<void> note_labels(const postgres_table& table) {
+    if (!labels_.collect_labels(table, message_.new_row, commit_position_, migrations_.shapes)) return {};
+    MOLDAU_TRY(await_visibility());
+    MOLDAU_TRY_ASSIGN(const bool has_noted, labels_.note_labels(table, *at_.xid, migrations_.shapes));
+    if (has_noted && !has_new_check_) at_.table_shapes = migrations_.stored_shapes();
+    return {};
+  }
+
   result<void> handle_relation() {
+    labels_.forget_table(message_.described.oid);
     MOLDAU_TRY(restore_captured_name(message_.described));
     const relation& described = message_.described;
     MOLDAU_TRY_ASSIGN(const bool is_listed, setup_.options.captures(described.id));
@@ -419,6 +431,7 @@ class postgres_stream final : public change_reader, private change_position {
     survivor_.clear();
     has_placeholder_ = false;
     if (!after_.empty()) MOLDAU_TRY(convert_new_row(*table));
+    if (!after_.empty()) MOLDAU_TRY(note_labels(*table));
     if (!before_.empty()) MOLDAU_TRY(convert_old_row(*table));
     if (may_share_key && !setup_.options.skips('d')) MOLDAU_TRY(read_survivor(*table));
     to.write({*table->captured, operation, before_, after_, source_of(*table->captured), current_, has_placeholder_,
@@ -625,6 +638,7 @@ class postgres_stream final : public change_reader, private change_position {
   std::string attachments_;
   bool stores_attachments_ = false;
   migration_check migrations_;
+  label_watch labels_;
   /// The result of `find_new_tables` waits for the end of a transaction.
   bool has_new_check_ = false;
   bool is_finished_ = false;

@@ -206,6 +206,74 @@ TEST_F(PostgresMigration, AnAlteredTypeCausesASnapshotIfItChangesTheRows) {
   EXPECT_THAT(check_before_stream("ALTER TABLE t ALTER g DROP EXPRESSION"), ElementsAre(HasSubstr(R"("g":2)")));
 }
 
+class PostgresEnums : public PostgresMigration {
+ protected:
+  void SetUp() override {
+    PostgresMigration::SetUp();
+    begin(
+        "CREATE TYPE st AS ENUM ('new', 'old'); CREATE DOMAIN states AS st[]; CREATE TYPE other AS ENUM ('x'); CREATE "
+        "TABLE t (id int PRIMARY KEY, s st, list states); INSERT INTO t VALUES (1)");
+  }
+  static std::string rename_label(const std::string& from, const std::string& to, const std::string& type = "st") {
+    return "ALTER TYPE " + type + " RENAME VALUE '" + from + "' TO '" + to + "';";
+  }
+  const std::string swap_labels_ = rename_label("a", "c") + rename_label("b", "a") + rename_label("c", "b");
+};
+
+TEST_F(PostgresEnums, ANewLabelThatIsRenamedAfterTheStreamHasReadItCausesOneSnapshot) {
+  run("ALTER TYPE st ADD VALUE 'payed'");
+  run("UPDATE t SET s = 'payed'");
+  EXPECT_THAT(shown(finish()), ElementsAre(HasSubstr("payed")));
+  EXPECT_THAT(check_before_stream(rename_label("payed", "paid")),
+              ElementsAre(R"(t r {"id":1,"s":"paid","list":null})"));
+}
+
+TEST_F(PostgresEnums, ANewLabelThatIsRenamedBeforeTheStreamReadsItCausesOneSnapshot) {
+  run("ALTER TYPE st ADD VALUE 'pay, \"ed'");
+  run("UPDATE t SET list = ARRAY['new', NULL, 'pay, \"ed']::st[]");
+  EXPECT_THAT(check_before_stream(rename_label("pay, \"ed", "paid")), ElementsAre(HasSubstr(R"(["new",null,"paid"])")));
+  EXPECT_THAT(check(), ElementsAre());
+}
+
+TEST_F(PostgresEnums, NewLabelsThatSwapTheirNamesCauseASnapshot) {
+  run("ALTER TYPE st ADD VALUE 'a'; ALTER TYPE st ADD VALUE 'b'");
+  run("UPDATE t SET s = 'a'");
+  EXPECT_THAT(check_before_stream(swap_labels_), ElementsAre(HasSubstr(R"("s":"b")")));
+}
+
+TEST_F(PostgresEnums, ALabelThatIsRenamedAndRenamedBackCausesASnapshot) {
+  run(rename_label("new", "c") + rename_label("old", "new"));
+  run("UPDATE t SET s = 'new'");
+  EXPECT_THAT(check_before_stream(rename_label("new", "old") + rename_label("c", "new")),
+              ElementsAre(HasSubstr(R"("s":"old")")));
+}
+
+TEST_F(PostgresEnums, ARenamedLabelOfANewColumnCausesASnapshot) {
+  run("ALTER TABLE t ADD o other; UPDATE t SET o = 'x'");
+  finish();
+  EXPECT_THAT(check_before_stream(rename_label("x", "y", "other")), ElementsAre(HasSubstr(R"("o":"y")")));
+}
+
+TEST_F(PostgresEnums, ChangesInsideACompositeTypeCauseASnapshot) {
+  run("CREATE TYPE pair AS (n int, o other); ALTER TABLE t ADD p pair; UPDATE t SET p = '(1,x)'");
+  EXPECT_THAT(check_before_stream(rename_label("x", "y", "other")), ElementsAre(HasSubstr("(1,y)")));
+  run("ALTER TYPE other ADD VALUE 'a'");
+  run("UPDATE t SET p = '(1,a)'");
+  EXPECT_THAT(check_before_stream(rename_label("a", "b", "other")), ElementsAre(HasSubstr("(1,b)")));
+  EXPECT_THAT(check_before_stream("ALTER TYPE pair ADD ATTRIBUTE m int; UPDATE t SET p = '(2,b,3)'; ALTER TYPE pair "
+                                  "DROP ATTRIBUTE m"),
+              ElementsAre(HasSubstr("(2,b)")));
+}
+
+TEST_F(PostgresEnums, NewLabelsThatKeepTheirNamesCauseNoSnapshot) {
+  run("UPDATE t SET s = 'new'");
+  run("ALTER TYPE st ADD VALUE 'a' BEFORE 'old'; ALTER TYPE st ADD VALUE 'unused'");
+  run("UPDATE t SET s = 'a', list = '{a,old}'");
+  EXPECT_THAT(check_before_stream(rename_label("unused", "b")), ElementsAre());
+  EXPECT_THAT(check_after_stream("CREATE TYPE third AS ENUM ('z'); ALTER TABLE t ADD z third; UPDATE t SET z = 'z'"),
+              ElementsAre());
+}
+
 TEST_F(PostgresMigration, ACapturedNameThatLosesItsTableIsReported) {
   begin(one_row_ + R"(CREATE TABLE "t a:b" (id int PRIMARY KEY); CREATE TABLE tp (id int PRIMARY KEY) PARTITION BY LIST
         (id); CREATE TABLE p1 PARTITION OF tp FOR VALUES IN (1); CREATE TABLE p2 PARTITION OF tp DEFAULT)",
