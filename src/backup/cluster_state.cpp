@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "backup/group_listing.hpp"
+#include "backup/position_topics.hpp"
+#include "backup/restore_schemas.hpp"
 #include "config/mirror_marker.hpp"
 #include "config/topic_origin.hpp"
 
@@ -14,8 +16,14 @@ namespace moldau::backup {
 namespace {
 
 constexpr std::chrono::seconds controller_timeout(5);
-constexpr int transaction_polls_max = 25;
-constexpr std::int64_t transaction_poll_ms = 200;
+
+struct transaction_wait {
+  int polls_max = 0;
+  std::int64_t poll_ms = 0;
+};
+constexpr transaction_wait short_wait{.polls_max = 25, .poll_ms = 200};
+/// Outlasts the default of `transaction.max.timeout.ms`.
+constexpr transaction_wait long_wait{.polls_max = 480, .poll_ms = 2000};
 
 class state_reader {
  public:
@@ -28,6 +36,8 @@ class state_reader {
     for (const client::listed_group& one : groups) MOLDAU_TRY(read_offsets(one));
     MOLDAU_TRY(add_assigned_topics(groups));
     out_.read_ms = with_.time.wall_ms();
+    MOLDAU_TRY(read_compacted_ends());
+    MOLDAU_TRY(add_new_partitions(chosen));
     MOLDAU_TRY(find_ranges());
     for (auto& [name, group] : out_.groups) MOLDAU_TRY(fit_offsets(name, group));
     return std::move(out_);
@@ -144,33 +154,99 @@ class state_reader {
     return {};
   }
 
+  /// Any of these may turn out to hold positions. One in an open transaction may precede its records.
+  result<void> read_compacted_ends() {
+    std::vector<topic_partition> compacted = partitions_of(out_.topics);
+    std::erase_if(compacted, [&](const auto& at) { return !out_.topics.at(at.topic).has_policy("compact"); });
+    if (compacted.empty()) return {};
+    MOLDAU_TRY_ASSIGN(const auto ends,
+                      list_offsets(with_, compacted, client::offset_spec::latest(), client::isolation::read_committed));
+    for (const auto& [at, end] : ends) early_ends_[at] = end->offset;
+    return {};
+  }
+
+  /// The offsets and positions may stand for records in partitions that were created since the first listing.
+  result<void> add_new_partitions(const topic_choice& chosen) {
+    MOLDAU_TRY_ASSIGN(auto listed, list_all_topics(chosen));
+    for (const client::listed_topic& one : listed) {
+      const auto known = out_.topics.find(one.name);
+      if (known != out_.topics.end() && known->second.id == one.id && known->second.partitions.size() < one.partitions)
+        known->second.partitions.resize(one.partitions);
+    }
+    std::erase_if(listed, [&](const client::listed_topic& one) { return out_.topics.contains(one.name); });
+    return describe_topics(listed, chosen);
+  }
+
   result<void> find_ranges() {
     using client::offset_spec;
     std::vector<topic_partition> unstable = partitions_of(out_.topics);
     MOLDAU_TRY_ASSIGN(const auto starts, list_offsets(with_, unstable, offset_spec::earliest()));
     MOLDAU_TRY_ASSIGN(const auto written, list_offsets(with_, unstable, offset_spec::latest()));
     MOLDAU_TRY(survey_.confirm_ends(written));
+    for (const auto& [at, start] : starts) range_of(at).start = start->offset;
     for (const auto& [at, end] : written) high_watermarks_[at] = end->offset;
-    // An open transaction hides later records, which may be the results of input that a group has committed.
-    for (int poll = 0; poll < transaction_polls_max && !unstable.empty(); ++poll) {
-      if (poll > 0) with_.time.sleep_ms(transaction_poll_ms);
-      MOLDAU_TRY_ASSIGN(const auto ends,
-                        list_offsets(with_, unstable, offset_spec::latest(), client::isolation::read_committed));
+    MOLDAU_TRY(await_transactions(unstable, short_wait));
+    MOLDAU_TRY(hold_back_positions(unstable));
+    // Last, because the other topics' records name schemas.
+    std::vector<topic_partition> schemas = partitions_of(out_.topics);
+    std::erase_if(schemas, [](const topic_partition& at) { return at.topic != registry_topic; });
+    MOLDAU_TRY(await_transactions(schemas, {.polls_max = 1}));
+    if (unstable.empty()) return {};
+    out_.notes.push_back(fmt::format("the backup of {} partition(s) ends before an open transaction: {}",
+                                     unstable.size(), describe_cuts(unstable)));
+    return {};
+  }
+
+  /// An open transaction hides later records, which may be the results of input that a group has committed.
+  /// Reads the partitions' ends, and removes those from the list that have reached their high watermarks.
+  result<void> await_transactions(std::vector<topic_partition>& unstable, transaction_wait wait) {
+    for (int poll = 0; poll < wait.polls_max && !unstable.empty(); ++poll) {
+      if (poll > 0) with_.time.sleep_ms(wait.poll_ms);
+      MOLDAU_TRY_ASSIGN(const auto ends, list_offsets(with_, unstable, client::offset_spec::latest(),
+                                                      client::isolation::read_committed));
       for (const auto& [at, end] : ends) {
-        range_of(at) = {.start = starts.at(at)->offset, .end = std::max(starts.at(at)->offset, end->offset)};
+        range_of(at).end = std::max(range_of(at).start, end->offset);
         out_.epochs[at] = end->leader_epoch;
       }
       std::erase_if(unstable, [&](const topic_partition& at) { return range_of(at).end >= high_watermarks_.at(at); });
     }
-    if (unstable.empty()) return {};
-    std::vector<std::string> cut;
+    return {};
+  }
+
+  /// Moves the positions' ends back to before the other ends were read, and waits for all records up to those.
+  result<void> hold_back_positions(std::vector<topic_partition>& unstable) {
+    MOLDAU_TRY_ASSIGN(out_.position_topics, find_position_topics(with_, out_.topics));
+    if (out_.position_topics.empty()) return {};
+    const auto holds_positions = [&](const topic_partition& at) { return out_.position_topics.contains(at.topic); };
+    for (const topic_partition& at : partitions_of(out_.topics)) {
+      if (!holds_positions(at)) continue;
+      saved_partition& range = range_of(at);
+      range.end = std::clamp(early_ends_.contains(at) ? early_ends_.at(at) : range.start, range.start, range.end);
+    }
+    // Positions behind an open transaction are only missing, which repeats records.
+    std::vector<topic_partition> hiding = unstable;
+    std::erase_if(hiding, holds_positions);
+    std::erase_if(unstable, [&](const topic_partition& at) { return !holds_positions(at); });
+    if (hiding.empty()) return {};
+    const std::string names = join_some({out_.position_topics.begin(), out_.position_topics.end()});
+    with_.note(fmt::format("waiting for open transactions, because the positions in {} may stand for later records: {}",
+                           names, describe_cuts(hiding)));
+    MOLDAU_TRY(await_transactions(hiding, long_wait));
+    if (hiding.empty()) return {};
+    return fail(errc::timed_out,
+                fmt::format("a transaction hangs in {}. With the positions in {}, a restored source would skip the "
+                            "records behind it. Abort the transaction, or leave one of these topics out with --exclude",
+                            describe_cuts(hiding), names));
+  }
+
+  std::string describe_cuts(const std::vector<topic_partition>& unstable) {
+    std::vector<std::string> cuts;
+    cuts.reserve(unstable.size());
     for (const topic_partition& at : unstable) {
-      cut.push_back(
+      cuts.push_back(
           fmt::format("{} at offset {} of {}", name_of(at), range_of(at).end.value(), high_watermarks_.at(at).value()));
     }
-    out_.notes.push_back(
-        fmt::format("the backup of {} partition(s) ends before an open transaction: {}", cut.size(), join_some(cut)));
-    return {};
+    return join_some(cuts);
   }
 
   /// The restored log has other leader epochs, so a consumer can no longer notice there that the log was truncated
@@ -204,6 +280,8 @@ class state_reader {
   topic_survey survey_;
   cluster_state out_;
   std::map<topic_partition, offset> high_watermarks_;
+  /// Of the compacted partitions, from before the last listing of the topics.
+  std::map<topic_partition, offset> early_ends_;
 };
 
 }  // namespace

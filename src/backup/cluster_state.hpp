@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "backup/topic_choice.hpp"
@@ -12,6 +13,8 @@ namespace moldau::backup {
 struct cluster_state {
   std::map<std::string, saved_topic> topics;
   std::map<std::string, saved_group> groups;
+  /// As backup/position_topics.hpp says. Their ends must not move.
+  std::set<std::string> position_topics;
   /// As in `catalog`.
   std::map<std::string, std::string> topic_defaults;
   /// The leader epoch in which each partition's end was read.
@@ -22,9 +25,9 @@ struct cluster_state {
   std::vector<std::string> notes;
 };
 
-/// Reads the groups' offsets before the partitions' ends, so that no group is ahead of the records.
+/// Reads the groups' offsets and the ends of the positions' topics first, so that neither is ahead of the records.
 /// Errors: `unknown_topic_or_partition` if a topic is deleted meanwhile, or the brokers disagree about one; a partition
-/// or a coordinator is offline.
+/// or a coordinator is offline; `timed_out` if a hanging transaction hides records that positions may stand for.
 [[nodiscard]] result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen);
 
 }  // namespace moldau::backup

@@ -12,6 +12,7 @@
 #include "backup/cluster_settings.hpp"
 #include "backup/cluster_state.hpp"
 #include "backup/earlier_copies.hpp"
+#include "backup/forgotten_records.hpp"
 #include "base/assert.hpp"
 
 namespace moldau::backup {
@@ -103,6 +104,7 @@ class backup_run {
     changes_.clear();
     MOLDAU_TRY_ASSIGN(state_, read_cluster_state(with_, chosen_));
     MOLDAU_TRY(check_topics());
+    MOLDAU_TRY(find_complete_starts(with_, state_.topics));
     const std::vector<topic_partition> partitions = partitions_of(state_.topics);
     prepare_copies(partitions);
     std::vector<copy_outcome> outcomes(partitions.size());
@@ -115,14 +117,30 @@ class backup_run {
     std::vector<std::string> later;
     for (std::size_t i = 0; i < partitions.size(); ++i) {
       if (outcomes[i] == copy_outcome::exact || !state_.topics.contains(partitions[i].topic)) continue;
-      (is_lenient && outcomes[i] == copy_outcome::later_state ? later : changes_).push_back(name_of(partitions[i]));
+      const bool is_allowed = may_be_later(partitions[i], is_lenient) && outcomes[i] == copy_outcome::later_state;
+      (is_allowed ? later : changes_).push_back(name_of(partitions[i]));
     }
     if (!later.empty()) {
       state_.notes.push_back(
           fmt::format("records of {} were deleted or compacted during the backup, so it has a later state of them",
                       join_some(later)));
     }
+    MOLDAU_TRY(find_relisted_records());
     return find_truncations();
+  }
+
+  /// A later state of positions would be ahead of the other partitions' records.
+  [[nodiscard]] bool may_be_later(const topic_partition& of, bool is_lenient) const {
+    return is_lenient && !state_.position_topics.contains(of.topic);
+  }
+
+  /// The metadata may have been rolled back, or repaired, since the starts were read.
+  result<void> find_relisted_records() {
+    MOLDAU_TRY_ASSIGN(const auto starts, find_complete_starts(with_, copied_topics()));
+    for (const auto& [at, start] : starts) {
+      if (start < copies_.at(at).saved.start) changes_.push_back(name_of(at));
+    }
+    return {};
   }
 
   result<void> check_topics() const {
@@ -173,7 +191,7 @@ class backup_run {
                                 .of = of,
                                 .start = range_of(of).start,
                                 .end = range_of(of).end,
-                                .follows_compaction = is_lenient,
+                                .follows_compaction = may_be_later(of, is_lenient),
                                 .verifies = options_.verifies,
                                 .is_tiered = state_.topics.at(of.topic).is_tiered(),
                                 .piece_bytes = options_.piece_bytes,

@@ -1,8 +1,7 @@
 #include "mirror/source_positions.hpp"
 
-#include <nlohmann/json.hpp>
-
 #include "backup/batches.hpp"
+#include "backup/position_topics.hpp"
 #include "wire/record_reader.hpp"
 
 namespace moldau::mirror {
@@ -15,17 +14,10 @@ void classify_partition(partition_copy& copy, const wire::batch_view& batch) {
   record_view first;
   if (!reader || !reader->next(first).value_or(false)) return;
   copy.is_classified = true;
-  if (first.key && is_position_key(*first.key)) copy.progress.holds_positions = true;
+  if (first.key && backup::is_position_key(*first.key)) copy.progress.holds_positions = true;
 }
 
 }  // namespace
-
-bool is_position_key(bytes_view key) {
-  auto parsed = nlohmann::json::parse(as_text(key), nullptr, false);
-  // Workers before Kafka 2.0 could wrap it.
-  const nlohmann::json& pair = parsed.contains("payload") ? parsed["payload"] : parsed;
-  return pair.is_array() && pair.size() == 2 && pair[0].is_string() && (pair[1].is_object() || pair[1].is_null());
-}
 
 result<void> withhold_positions(partition_copy& copy, shared_bytes& batches) {
   copy.withheld_from = no_offset;

@@ -7,9 +7,6 @@
 /// would make it skip those after a disaster. So such a topic waits for checkpoints, as the groups' offsets do.
 namespace moldau::mirror {
 
-/// Whether it is a JSON array of a connector's name and a source partition. Such topics can have any name.
-[[nodiscard]] bool is_position_key(bytes_view key);
-
 /// Learns from a compacted partition's first record whether it holds positions. If so, it cuts the fetched batches at
 /// the copy's `released_end`, and sets its `withheld_from`. Errors: `corrupt_message`.
 [[nodiscard]] result<void> withhold_positions(partition_copy& copy, shared_bytes& batches);

@@ -140,10 +140,15 @@ std::string partition_jobs::describe_failure() const {
   return failed == jobs_.end() ? core_.long_wait_of(id_) : failed->error;
 }
 
+std::optional<bool> partition_jobs::has_kept_segments(const replica::partition& partition) const {
+  if ((partition.remote() == nullptr ? checked_in_ : swept_in_) != partition.epoch()) return std::nullopt;
+  return kept_segments_ > 0;
+}
+
 std::string partition_jobs::describe_unserved_records() const {
   const replica::partition* partition = core_.shard().find_partition(id_);
   if (partition == nullptr || !partition->leads()) return {};
-  const bool is_checked = (partition->remote() == nullptr ? checked_in_ : swept_in_) == partition->epoch();
+  const bool is_checked = has_kept_segments(*partition).has_value();
   if (!is_checked && has_gap_between_tiers(*partition)) {
     return fmt::format("the store is being searched for unlisted records below offset {}. Keep its consumers stopped",
                        partition->log().log_start().value());

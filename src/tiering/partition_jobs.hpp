@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "rt/event.hpp"
@@ -35,6 +36,8 @@ class partition_jobs : public std::enable_shared_from_this<partition_jobs> {
   void start();
   [[nodiscard]] wire::tiering_status status() const;
   [[nodiscard]] bool has_searched_in(leader_epoch epoch) const { return checked_in_ == epoch; }
+  /// Whether the store has segments that can't be listed again. Nothing until this leader has counted them.
+  [[nodiscard]] std::optional<bool> has_kept_segments(const replica::partition& partition) const;
 
  private:
   /// A step returns whether to go on at once.

@@ -12,6 +12,7 @@
 #include "tiering/remote_reader.hpp"
 #include "tiering/untiered_uploads.hpp"
 #include "tiering/upload.hpp"
+#include "wire/complete_start.hpp"
 
 namespace moldau::tiering {
 namespace {
@@ -70,6 +71,7 @@ class core_service final : public broker::remote_storage {
   rt::task<result<std::optional<storage::timestamp_offset>>> offset_for_timestamp(replica::partition& partition,
                                                                                   std::int64_t timestamp_ms,
                                                                                   rt::time_point deadline) override {
+    if (timestamp_ms == wire::complete_start_timestamp) return find_complete_start(partition);
     return reader_.offset_for_timestamp(partition, timestamp_ms, deadline);
   }
 
@@ -93,6 +95,22 @@ class core_service final : public broker::remote_storage {
   }
 
  private:
+  /// Nothing until the store has been searched.
+  [[nodiscard]] std::optional<bool> has_forgotten_records(const replica::partition& partition) const {
+    if (!partition.log().options().is_tiered && partition.remote() == nullptr) {
+      return untiered_.is_searched(partition) ? std::optional(untiered_.exist_for(partition)) : std::nullopt;
+    }
+    const auto found = jobs_.find(partition.id());
+    return found == jobs_.end() ? std::nullopt : found->second->has_kept_segments(partition);
+  }
+
+  rt::task<result<std::optional<storage::timestamp_offset>>> find_complete_start(const replica::partition& partition) {
+    const std::optional<bool> has_forgotten = has_forgotten_records(partition);
+    if (!has_forgotten) co_return fail(errc::offset_not_available);
+    if (*has_forgotten) co_return fail(errc::offset_moved_to_tiered_storage);
+    co_return std::optional<storage::timestamp_offset>();
+  }
+
   rt::task<void> commit_start(metadata::remote_change change, std::shared_ptr<std::optional<result<void>>> outcome) {
     constexpr auto timeout = std::chrono::seconds(30);
     *outcome = co_await change_remote_log(core_, change, core_.world().now() + timeout);

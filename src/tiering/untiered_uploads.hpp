@@ -18,6 +18,10 @@ class untiered_uploads {
   void forget_removed_partitions();
   /// Whether the store has records below the partition's start, which it would serve if it were tiered.
   [[nodiscard]] bool exist_for(const replica::partition& partition) const;
+  /// Until then, `exist_for` is false.
+  [[nodiscard]] bool is_searched(const replica::partition& partition) const {
+    return has_uploads_.contains(partition.id());
+  }
 
  private:
   rt::task<void> search();

@@ -18,6 +18,7 @@
 #include "metadata/remote_log.hpp"
 #include "replica/partition.hpp"
 #include "storage/log.hpp"
+#include "wire/complete_start.hpp"
 #include "wire/protocol/list_offsets_request.hpp"
 #include "wire/protocol/list_offsets_response.hpp"
 
@@ -121,6 +122,14 @@ rt::task<void> look_up(shard& there, lookup& what, const offsets_reader& reader)
       }
       found(*what.answer, partition->log_start(), -1, epoch_at(partition->log_start()));
       co_return;
+    case wire::complete_start_timestamp:
+      if (there.has_remote()) {
+        const auto checked = co_await there.remote().offset_for_timestamp(*partition, what.timestamp, {});
+        if (!checked) what.answer->error_code = checked.error().code;
+        if (!checked) co_return;
+      }
+      found(*what.answer, partition->log_start(), -1, epoch_at(partition->log_start()));
+      co_return;
     case earliest_local:
       found(*what.answer, local_start, -1, epoch_at(local_start));
       co_return;
@@ -175,7 +184,8 @@ rt::task<list_offsets_response> answer_list_offsets(shard& at, request& what, co
         answer.error_code = errc::invalid_request;
       } else if (known == nullptr || !known->has_partition(wanted.partition_index)) {
         answer.error_code = errc::unknown_topic_or_partition;
-      } else if (wanted.timestamp < earliest_pending_upload || what.api_version < first_version_of(wanted.timestamp)) {
+      } else if ((wanted.timestamp < earliest_pending_upload && wanted.timestamp != wire::complete_start_timestamp) ||
+                 what.api_version < first_version_of(wanted.timestamp)) {
         answer.error_code = errc::unsupported_version;
       } else {
         const topic_id_partition id{known->id, wanted.partition_index};

@@ -1,0 +1,20 @@
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "backup/workers.hpp"
+
+/// Connect stores its sources' positions in ordinary compacted topics, and so does `group redrive`. A copy that has a
+/// position without the records that it stands for makes their writer skip those.
+namespace moldau::backup {
+
+/// Whether it is a JSON array of a connector's name and a source partition. Such topics can have any name.
+[[nodiscard]] bool is_position_key(bytes_view key);
+
+/// Tells them by the first records in the partitions' ranges.
+[[nodiscard]] result<std::set<std::string>> find_position_topics(const surroundings& with,
+                                                                 const std::map<std::string, saved_topic>& topics);
+
+}  // namespace moldau::backup
