@@ -146,6 +146,14 @@ class Package(Machine):
         self.assertEqual(self.shell("systemctl start moldau; moldau consume orders -e | wc -l"), "100\n")
         self.assertEqual(self.show("MainPID", "moldau-connect"), worker)
 
+    def test_a_broker_or_worker_that_sighup_has_ended_is_restarted(self):
+        self.shell("systemctl start moldau moldau-connect; seq 100 | moldau produce orders")
+        for service in ("moldau-connect", "moldau"):
+            self.shell(f"systemctl kill --signal=HUP {service}")
+            wait_until(f"{service} is restarted", lambda one=service: self.show("NRestarts", one) == "1", interval=1)
+            self.shell(f"systemctl start {service}")
+        self.assertEqual(self.shell("moldau consume orders -e | wc -l"), "100\n")
+
     def test_the_first_node_of_a_cluster_lets_a_script_go_on_to_the_next(self):
         voters = "controller.quorum.voters=1@localhost:9093,2@localhost:19093"
         self.configure("server", voters)
