@@ -38,6 +38,10 @@ class Chart(release.Release):
         described, = self.describe(f"topic describe {topic}")
         return {broker for partition in described["partitions"] for broker in partition["replicas"]}
 
+    def apply(self, values):
+        manifests = self.assert_succeeded(self.helm("template", "kafka", CHART, self.values_option(values)))
+        return self.kubectl("apply", "--filename=-", text=manifests)
+
     def fill_unreplicated_topic(self):
         """Returns its records, which are spread over all brokers."""
         self.admin("topic create single -p 8 -r 1")
@@ -265,8 +269,7 @@ class Chart(release.Release):
                "tls": {"secret": "clients"}, "auth": {"adminSecret": "login"}, "console": {"enabled": True}}
 
         def apply(**values):
-            manifests = self.assert_succeeded(self.helm("template", "kafka", CHART, self.values_option(own | values)))
-            return self.kubectl("apply", "--filename=-", text=manifests)
+            return self.apply(own | values)
 
         self.assert_succeeded(apply(brokers=4))
         self.wait_for_rollout()
@@ -285,7 +288,7 @@ class Chart(release.Release):
         del before["kafka-3"]
 
         self.assert_succeeded(apply(brokers=3, config={"num.partitions": "many"}))
-        self.wait_for_status("the value config has a mistake. If it was applied, apply the former one now")
+        self.wait_for_status("the value config has a mistake, so no pod gets it")
         self.wait("the hook for Argo CD has failed",
                   lambda: any(pod["status"]["phase"] == "Failed" for pod in self.pods("hook").values()))
         self.assert_failed(apply(brokers=3, controllers=3), "immutable")
@@ -294,6 +297,44 @@ class Chart(release.Release):
         self.wait_for_rollout()
         self.assertEqual(self.uids(), before)
         self.assertEqual(self.ready("console"), list(self.uids("console")))
+
+    def test_pods_of_rendered_manifests_start_with_the_last_checked_properties(self):
+        def apply(hours, interval, **mirror):
+            self.assert_succeeded(self.apply({
+                **DEFAULTS, **SINGLE, **OPEN, "clusterId": "4L6g3nShT-eMCtK--X86sw",
+                "config": {"log.retention.hours": hours},
+                "connect": {"workers": 1, "config": {"offset.flush.interval.ms": interval}},
+                "mirror": {"enabled": bool(mirror), "config": {"source.bootstrap.servers": "primary:9092", **mirror}}}))
+
+        def assert_pods_have(hours, interval):
+            self.assert_succeeded(self.kubectl("rollout", "status", "statefulset/kafka-connect", TIMEOUT))
+            self.wait("both pods are ready", lambda: self.ready() and self.ready("connect"))
+            self.assertRegex(self.admin("config describe broker 0"), f"log.retention.hours +{hours} ")
+            worker = self.kubectl("exec", "kafka-connect-0", "--", "cat", "/kafka/config/connect-distributed.properties")
+            self.assertIn(f"\noffset.flush.interval.ms={interval}\n", worker.stdout)
+
+        apply(48, 1000)
+        self.wait_for_rollout()
+        assert_pods_have(48, 1000)
+        before = self.uids() | self.uids("connect")
+        apply(24, "10s")
+        self.wait_for_status("the value connect.config has a mistake")
+        apply("many", "10s")
+        self.wait_for_status("the value config has a mistake")
+        self.assertEqual(self.uids() | self.uids("connect"), before)
+        self.assert_succeeded(self.kubectl("delete", "pod", *before))
+        assert_pods_have(48, 1000)
+
+        apply(24, 2000, topics="orders")
+        self.wait_for_rollout()
+        assert_pods_have(24, 2000)
+        self.wait("the mirror has tried its source", lambda: any("primary" in self.log(pod) for pod in self.pods("mirror")))
+
+        apply(24, 2000)
+        self.wait_for_status("the values disable deployments/kafka-mirror, but it still exists")
+        self.assertNotIn("checked.mirror", self.cluster.call("GET", f"{self.base}/secrets/kafka-active")["data"])
+        self.assert_succeeded(self.kubectl("delete", "deployment", "kafka-mirror"))
+        self.wait_for_rollout()
 
     def test_dedicated_controllers_are_the_quorum_and_restart_without_an_outage(self):
         values = {"dedicatedControllers": {"enabled": True}, "schemaRegistry": {"enabled": True}, "http": {"enabled": True},

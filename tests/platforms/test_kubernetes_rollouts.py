@@ -56,14 +56,14 @@ class Rollouts(release.Release):
         return {"security.protocol": "SSL", "ssl.keystore.location": self.save_secret("kafka-node-tls", "node.pem"),
                 "enable.ssl.certificate.verification": "false"}
 
-    def accepting(self, login):
+    def accepting(self, login, pods=BROKERS):
         def accepts(pod):
             line = f"-b {pod}.kafka-pods.{self.domain}:9094 --timeout 60000 user list"
             done = self.client(login, line)
             if done.returncode != 0:
                 self.assertRegex(done.stderr, "certificate|unknown ca")
             return done.returncode == 0
-        return [pod for pod in BROKERS if accepts(pod)]
+        return [pod for pod in pods if accepts(pod)]
 
     def weak_certificate(self, authority):
         key, certificate = self.folder / "weak.key", self.folder / "weak.crt"
@@ -116,6 +116,7 @@ class Rollouts(release.Release):
             self.assert_succeeded(self.change({}, "--wait"))
             self.assertEqual(self.accepting(old_key), [])
             self.assertEqual(self.accepting(self.node_login()), BROKERS)
+            self.assert_failed(self.helm("rollback", "kafka", 1), "has no 1 version")
 
             before = self.uids()
             self.assert_failed(self.change({"config": {"num.partitions": "many"}}), "num.partitions")
@@ -144,6 +145,23 @@ class Rollouts(release.Release):
         self.roll_back(1)
         self.assert_succeeded(self.kubectl("rollout", "status", "statefulset/kafka", TIMEOUT))
         self.assertEqual(self.admin("consume orders -e"), "kept\n")
+
+    def test_no_rollback_lets_a_replaced_node_key_in_again(self):
+        self.install_released_chart(release.SINGLE)
+        old_key = self.node_login()
+        self.assert_succeeded(self.change({"image": IMAGE, "dnsCacheSeconds": 0}, "--wait"))
+        self.put_secret("node", self.certificate(Authority(self.folder / "new"), "moldau-node"))
+        self.assert_succeeded(self.change({"nodeTls": {"secret": "node"}}, "--wait"))
+        self.assertIn("deleted Helm's revision 1,", self.kubectl("logs", "deployment/kafka-rollout").stdout)
+        self.assert_failed(self.helm("rollback", "kafka", 2, TIMEOUT), "would let a replaced node key in again")
+        self.assert_succeeded(self.kubectl("delete", "secret", "kafka-node-tls"))
+        self.assert_failed(self.helm("rollback", "kafka", 1, "--no-hooks"), "has no 1 version")
+        self.assertEqual(self.accepting(old_key, ["kafka-0"]), [])
+
+        # Without the former Secret, that revision gets a new key.
+        self.roll_back(2)
+        self.assertEqual(self.accepting(old_key, ["kafka-0"]), [])
+        self.assertEqual(self.accepting(self.node_login(), ["kafka-0"]), ["kafka-0"])
 
     def test_no_broker_stops_while_another_is_down(self):
         changed = {**OPEN, "config": {"log.retention.hours": 48}}
@@ -201,7 +219,7 @@ class Rollouts(release.Release):
         self.wait_for_rollout()
         self.assertEqual(self.describe("cluster health")["under_replicated_partitions"], [])
 
-    def test_a_rollback_keeps_replaced_secrets_and_a_restart_names_the_topics_that_it_blocks(self):
+    def test_a_rollback_keeps_replaced_secrets_and_a_restart_blocks_replicated_topics_only_if_allowed(self):
         self.upgrade({**release.SINGLE, "brokers": 2})
         old = self.login()
         self.assert_succeeded(self.kubectl("delete", "secret", "kafka-passwords"))
@@ -211,12 +229,16 @@ class Rollouts(release.Release):
         self.assert_succeeded(self.client(self.login(), "topic create spare -r 2"))
 
         self.admin("topic create strict -r 2 -c min.insync.replicas=2 -c cleanup.policy=compact")
+        self.admin("topic create single -r 1 -p 2")
         before = self.uids()
         self.assert_succeeded(self.kubectl("rollout", "restart", "statefulset/kafka"))
-        self.wait_for_rollout(is_outside_change=True)
+        self.wait_for_status("can't spare kafka-0: these topics would refuse writes with acks=all, because they have no "
+                             "more replicas than min.insync.replicas: strict. ")
+        self.assertEqual(self.uids(), before)
+        self.assert_succeeded(self.change({"allowBlockedWrites": True}, "--wait"))
         self.assertFalse(self.uids().items() & before.items())
         self.assertRegex(self.kubectl("logs", "deployment/kafka-rollout").stdout,
-                         r"until kafka-0 is back, .* min.insync.replicas: strict\. ")
+                         r"until kafka-0 is back, .* min.insync.replicas: single, strict\. ")
 
     def test_a_node_certificate_is_replaced_after_it_has_expired(self):
         # The installation must end before that.

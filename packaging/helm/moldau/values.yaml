@@ -58,6 +58,8 @@ oneBrokerPerNode: false
 terminationGracePeriodSeconds: 180
 # How long the cluster's DNS may cache a pod's address. A node in a new pod waits that long before it joins a running cluster.
 dnsCacheSeconds: 30
+# Restart a broker although a replicated topic then falls below min.insync.replicas, and refuses acks=all until it is back.
+allowBlockedWrites: false
 
 # Mutual TLS between the nodes. The holder of this certificate is a super user.
 nodeTls:

@@ -9,12 +9,7 @@ check_identity() {
 }
 
 # refuse_value NAME
-refuse_value() {
-  if "$IS_RENDERED"; then
-    refuse "the value $1 has a mistake. If it was applied, apply the former one now: every new pod gets it."
-  fi
-  refuse "the value $1 has a mistake, so no pod gets it."
-}
+refuse_value() { refuse "the value $1 has a mistake, so no pod gets it."; }
 
 # Its warnings go to the log.
 check_broker_properties() {

@@ -40,3 +40,15 @@ await_secrets() {
   is_current() { [[ ! -d $1 ]] || (($(<"$1/serial") >= ${SECRETS_SERIAL:-0})); }
   for folder in "$@"; do retry "the kubelet to update $folder" is_current "$folder"; done
 }
+
+# add_checked_properties FILE: a pod of a rendered manifest takes the user's properties from the rollout pod, and keeps them.
+add_checked_properties() {
+  local copy=/dev/shm/checked.properties
+  [ -d /etc/moldau/checked ] || return 0
+  if [ ! -e $copy ]; then
+    await_secrets /etc/moldau/checked
+    install -m 600 /etc/moldau/checked/properties $copy.new
+    mv $copy.new $copy
+  fi
+  cat $copy >>"/etc/moldau/config/$1"
+}

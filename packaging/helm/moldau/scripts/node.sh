@@ -79,6 +79,7 @@ if [ ! -e /dev/shm/has-started ]; then
   touch /dev/shm/has-started
 fi
 
+add_checked_properties server.properties
 replace_expired_certificate &
 IFS=,
 export KAFKA_NODE_ID=$id KAFKA_PROCESS_ROLES="${roles[*]}"

@@ -87,24 +87,36 @@ replace_stopped_node() {
   done
 }
 
+# blocked_topics ID PARTITIONS LEAST_REPLICAS: lists the topics that refuse writes with acks=all while this node is away.
+blocked_topics() {
+  awk -v id=",$1," -v least="$3" -v usual="$MIN_INSYNC_REPLICAS" '/^[^ ]/ { topic = $1; needed = usual }
+    match($0, /[ ,]min\.insync\.replicas=[0-9]+/) { needed = substr($0, RSTART + 21, RLENGTH - 21) }
+    /^ +[0-9]+ / && index("," $5 ",", id) && (count = split($4, replicas, ",")) <= needed + 0 && count >= least &&
+      !seen[topic]++ { printf "%s%s", listed++ ? ", " : "", topic }' <<<"$2"
+}
+
 # find_obstacle ID QUORUM PARTITIONS: prints why the cluster can't spare this node.
 find_obstacle() {
+  local topics
   awk -v id="$1" '$2 ~ /^(leader|follower)$/ && $1 != id && / down / { print "voter " $1 " is down"; exit }' <<<"$2"
   # The columns are partition, leader, epoch, replicas and in-sync replicas.
   awk -v id=",$1," '/^[^ ]/ { topic = $1 }
     /^ +[0-9]+ / && index("," $5 ",", id) && split($5, in_sync, ",") < split($4, replicas, ",") {
       print topic "-" $1 " has the replicas " $4 ", but only " $5 " in sync"; exit
     }' <<<"$3"
+  # Nobody expects a topic with one replica to outlast its broker.
+  topics=$(blocked_topics "$1" "$3" 2)
+  [[ -z $topics || $ALLOW_BLOCKED_WRITES == true ]] ||
+    echo "these topics would refuse writes with acks=all, because they have no more replicas than min.insync.replicas:" \
+      "$topics. Add replicas with 'moldau cluster replicate', lower that property, or set the value allowBlockedWrites"
 }
 
-# warn_of_outage POD PARTITIONS: waiting wouldn't help topics that have no replica to spare.
+# warn_of_outage POD PARTITIONS
 warn_of_outage() {
   local topics
-  topics=$(awk -v id=",$(node_column "$1" 2)," -v usual="$MIN_INSYNC_REPLICAS" '/^[^ ]/ { topic = $1; needed = usual }
-    match($0, /[ ,]min\.insync\.replicas=[0-9]+/) { needed = substr($0, RSTART + 21, RLENGTH - 21) }
-    /^ +[0-9]+ / && index("," $4 ",", id) && split($4, replicas, ",") <= needed + 0 && !seen[topic]++ { print topic }' <<<"$2")
+  topics=$(blocked_topics "$(node_column "$1" 2)" "$2" 1)
   [ -z "$topics" ] || echo "moldau: warning: these topics refuse writes with acks=all until $1 is back, because they" \
-    "have no more replicas than min.insync.replicas: ${topics//$'\n'/, }. 'moldau cluster replicate' adds replicas."
+    "have no more replicas than min.insync.replicas: $topics. 'moldau cluster replicate' adds replicas."
 }
 
 replace_serving_node() {

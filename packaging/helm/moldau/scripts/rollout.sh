@@ -63,6 +63,17 @@ are_others_current() {
   done
 }
 
+# kubectl apply deletes nothing.
+check_disabled_workloads() {
+  local name workload
+  for name in "statefulsets/$NAME-connect" "deployments/$NAME"-{console,mirror}; do
+    [[ " $OTHER_WORKLOADS " != *" $name "* ]] || continue
+    workload=$(kubernetes GET "$apps_path/$name") || [ $? = "$not_found" ]
+    [ "$(field metadata.labels.moldau/cluster "$workload")" != "$NAME" ] ||
+      fail "the values disable $name, but it still exists. Delete it."
+  done
+}
+
 scale_brokers() {
   local current
   current=$(current_brokers)
@@ -81,10 +92,7 @@ update_secrets() {
   require step fetch_secret "$NAME-active" "$active"
   # Only at the start, so that a deleted Secret isn't replaced before the next upgrade.
   for entry in $GENERATED_SECRETS; do once generate_secret "$entry"; done
-  serial=$EPOCHSECONDS
-  for entry in nodes others; do serial=$((serial > $(serial_of $entry) ? serial : $(serial_of $entry) + 1)); done
-  rm -rf "$next"
-  cp -r "$active" "$next"
+  begin_update
   for entry in $CERTIFICATES; do step update_certificate ${entry//:/ }; done
   for entry in $PASSWORDS; do step update_password "$entry"; done
   step save_secret
@@ -119,9 +127,13 @@ run_pass() {
   require step check_revision
   require once check_values
   require step check_secret_is_complete
+  if $IS_RENDERED; then require step publish_properties; fi
   for entry in $NODE_SETS; do require step annotate "statefulsets/${entry%%:*}" "$(serial_of nodes)"; done
   for entry in $OTHER_WORKLOADS; do step annotate "$entry" "$(serial_of others)"; done
-  if $IS_RENDERED; then step scale_brokers; fi
+  if $IS_RENDERED; then
+    once check_disabled_workloads
+    step scale_brokers
+  fi
   require step read_nodes
   if [ -n "$(ready_brokers)" ]; then
     periodically update_cluster

@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154 # secrets.sh comes first, and rollout.sh sets $serial.
+# shellcheck shell=bash disable=SC2154 # secrets.sh and generate.sh come first.
 # Brings the pods' Secret up to date with the Secrets that the values name. The functions change a copy in $next.
 #
 # nodes.serial and others.serial restart the nodes and the other pods: rollout.sh copies them into the pod templates.
@@ -19,6 +19,15 @@ nodes_have() { (($(oldest_node_serial) >= $(serial_of "$1"))); }
 # A broken Connect worker must not keep an old certificate in use.
 others_have() { ((EPOCHSECONDS - $(serial_of "$1") > 120)) || are_others_current; }
 
+# begin_update: copies the fetched Secret, and sets $serial.
+begin_update() {
+  local name
+  serial=$EPOCHSECONDS
+  for name in nodes others; do serial=$((serial > $(serial_of $name) ? serial : $(serial_of $name) + 1)); done
+  rm -rf "$next"
+  cp -r "$active" "$next"
+}
+
 use_new_certificate() {
   cp "$work/new.pem" "$next/$1.pem"
   cp "$work/new.crt" "$next/$1.crt"
@@ -29,44 +38,45 @@ renew_certificate() {
   stamp "$1-renewal"
 }
 
-add_authority() { { echo && cat "$work/new.crt"; } >>"$next/$1.crt"; }
-
-# Nodes accept each other at every step. The last restart also closes the connections of the old key's holders.
-rotate_node_certificate() {
-  if ! openssl x509 -in "$active/node.pem" -noout -checkend 0 >/dev/null; then
-    # The running nodes load it by themselves.
-    use_new_certificate node
-    stamp nodes others node-trust node-key
-  elif ! is_trusted "$work/new.pem" "$active/node.crt"; then
-    add_authority node
-    stamp nodes others node-trust
-  elif ! cmp -s "$work/new.pem" "$active/node.pem"; then
-    nodes_have node-trust || fail "replacing the nodes' certificate, step 1 of 3: the nodes begin to trust its authority."
-    cp "$work/new.pem" "$next/node.pem"
-    stamp nodes others node-key
+# rotate_in_steps KIND nodes|others: those pods verify the certificate, and accept the nodes at every step. The last
+# restart also closes the connections of the old key's holders.
+rotate_in_steps() {
+  if ! is_trusted "$work/new.pem" "$active/$1.crt"; then
+    { echo && cat "$work/new.crt"; } >>"$next/$1.crt"
+    stamp "$2" others "$1-trust"
+  elif ! cmp -s "$work/new.pem" "$active/$1.pem"; then
+    "$2_have" "$1-trust" || fail "replacing the $1s' certificate, step 1 of 3: the pods begin to trust its authority."
+    if [ "$1" = node ]; then record_replaced_certificate; fi
+    cp "$work/new.pem" "$next/$1.pem"
+    stamp nodes others "$1-key"
   else
-    nodes_have node-key || fail "replacing the nodes' certificate, step 2 of 3: the nodes begin to use it."
-    cp "$work/new.crt" "$next/node.crt"
-    stamp nodes others node-trust
+    nodes_have "$1-key" || fail "replacing the $1s' certificate, step 2 of 3: the nodes begin to use it."
+    cp "$work/new.crt" "$next/$1.crt"
+    stamp "$2" others "$1-trust"
   fi
 }
 
-# The pods load a renewed certificate by themselves. Connect and the console must first trust a new authority.
-rotate_client_certificate() {
-  if cmp -s "$work/new.crt" "$active/client.crt"; then
-    renew_certificate client
-  elif ! is_trusted "$work/new.pem" "$active/client.crt"; then
-    add_authority client
-    stamp others client-trust
-  elif ! cmp -s "$work/new.pem" "$active/client.pem"; then
-    others_have client-trust || fail "replacing the clients' certificate: Connect and the console begin to trust it."
-    cp "$work/new.pem" "$next/client.pem"
-    stamp nodes others client-key
+# check_replaced_keys needs it until it expires.
+record_replaced_certificate() {
+  local file
+  for file in "$next"/replaced.*; do openssl x509 -in "$file" -noout -checkend 0 >/dev/null || rm "$file"; done
+  sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$active/node.pem" >"$next/replaced.$serial"
+}
+
+rotate_node_certificate() {
+  delete_earlier_revisions
+  if openssl x509 -in "$active/node.pem" -noout -checkend 0 >/dev/null; then
+    rotate_in_steps node nodes
   else
-    nodes_have client-key || fail "replacing the clients' certificate: the brokers begin to use it."
-    cp "$work/new.crt" "$next/client.crt"
-    stamp others
+    # The running nodes load it by themselves.
+    use_new_certificate node
+    stamp nodes others node-trust node-key
   fi
+}
+
+# The pods load a renewed certificate by themselves.
+rotate_client_certificate() {
+  if cmp -s "$work/new.crt" "$active/client.crt"; then renew_certificate client; else rotate_in_steps client others; fi
 }
 
 rotate_external_certificate() { renew_certificate external; }
@@ -92,11 +102,31 @@ update_password() {
   cp "$work/passwords/$name" "$next/password.$name"
 }
 
+# Without Helm's hooks, the workloads are applied before any check. So their pods take the user's properties from the
+# Secret, which gets them here, after the check.
+publish_properties() {
+  local file name
+  fetch_secret "$NAME-active" "$active"
+  begin_update
+  # A part that is enabled again must not start with its former properties.
+  rm -f "$next"/checked.*
+  for file in /etc/moldau/config/checked.*; do
+    name=${file##*/}
+    cp "$file" "$next"
+    [ ! -e "$active/$name" ] || cmp -s "$file" "$active/$name" ||
+      stamp "$([ "$name" = checked.broker ] && echo nodes || echo others)"
+  done
+  save_secret
+}
+
 save_secret() {
   local file data=''
   for file in "$next"/{nodes,others}.serial; do [ -e "$file" ] || printf 0 >"$file"; done
   for file in "$next"/*; do
     cmp -s "$file" "$active/${file##*/}" || data+="${data:+, }\"${file##*/}\": \"$(base64 --wrap=0 "$file")\""
+  done
+  for file in "$active"/*; do
+    [ -e "$next/${file##*/}" ] || data+="${data:+, }\"${file##*/}\": null"
   done
   [ -n "$data" ] || return 0
   kubernetes PATCH "$secrets_path/$NAME-active" \

@@ -103,6 +103,16 @@ check_certificate() {
   done
 }
 
+# check_replaced_keys SECRET: a rollback may name a former Secret. The holder of a node key is a super user.
+check_replaced_keys() {
+  local replaced
+  for replaced in "$active"/replaced.*; do
+    if is_trusted "$replaced" "$work/new.crt" && ! is_trusted "$replaced" "$active/node.crt"; then
+      refuse "the Secret $1 would let a replaced node key in again. Give it a new authority, or delete it if it is generated."
+    fi
+  done
+}
+
 # fetch_certificate KIND SECRET [HOSTS]: writes the key store $work/new.pem and the authorities $work/new.crt.
 fetch_certificate() {
   local source=$work/source checked
@@ -119,6 +129,7 @@ fetch_certificate() {
     require_keys "$2" tls.key tls.crt
     { cat "$source/tls.key" && echo && cat "$source/tls.crt"; } >"$work/new.pem"
   fi
+  if [ "$1" = node ]; then check_replaced_keys "$2"; fi
   checked=$work/checked-$1-$(cat "$work"/new.{pem,crt} | sha256sum | cut -c -64)
   [ ! -e "$checked" ] || return 0
   check_certificate "$1" "$2" "${3:-}"

@@ -6,7 +6,7 @@
 {{- $selector := include "moldau.selector" (list . $component) | fromYaml }}
 {{- $external := ternary .Values.external (dict "type" "None") $isBroker }}
 {{- $hasRack := and $isBroker .Values.racks.nodeLabel }}
-{{- $volumes := ternary (list "node" "tls-client" "tls-external" "oauth") (list "node") $isBroker }}
+{{- $volumes := ternary (list "node" "checked" "tls-client" "tls-external" "oauth") (list "node" "checked") $isBroker }}
 {{- $annotations := dict }}
 {{- if .Values.metrics.annotations }}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9464") }}
@@ -63,7 +63,8 @@ spec:
     - name: {{ $component }}
       {{- $resources := ternary .Values.resources (include "moldau.controllerValues" . | fromJson).resources $isBroker }}
       {{- include "moldau.container" (list . $resources) | nindent 6 }}
-      {{- $files := dict "server.properties" (include "moldau.serverProperties" (list . $component))
+      {{- $properties := print (include "moldau.serverProperties" (list . $component)) (include "moldau.podConfig" (list . "broker")) }}
+      {{- $files := dict "server.properties" $properties
             "node-client.properties" (include "moldau.nodeClientProperties" false) "ready.sh" (include "moldau.script" (list . "ready")) }}
       {{- include "moldau.command" (list (include "moldau.script" (list . "node")) $files) | nindent 6 }}
       env:

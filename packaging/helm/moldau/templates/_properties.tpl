@@ -44,13 +44,7 @@ listener.name.{{ . }}.ssl.keystore.location=/etc/moldau/tls/{{ ternary . "client
 {{- end }}
 {{- end }}
 {{- if $isBroker }}{{ include "moldau.httpProperties" . }}{{ end }}
-{{- $replicas := min 3 (int .Values.brokers) }}
-{{- $inSync := include "moldau.defaultInSync" . }}
-{{- $defaults := dict "default.replication.factor" $replicas "offsets.topic.replication.factor" $replicas
-      "transaction.state.log.replication.factor" $replicas
-      "min.insync.replicas" $inSync "transaction.state.log.min.isr" $inSync }}
 {{- if .Values.auth.enabled }}
-{{- $_ := set $defaults "connections.max.reauth.ms" 3600000 }}
 {{- if and $isBroker (.Values.auth.oauth).jwksUrl }}
 sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER
 {{- include "moldau.oauthProperties" (list .Values.auth.oauth $listeners) }}
@@ -61,12 +55,27 @@ authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:moldau-node;User:moldau-connect;User:moldau-console;User:admin
 {{- range .Values.auth.superUsers }};User:{{ . }}{{ end }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The rest of that file: the value config, with the chart's defaults. */}}
+{{- define "moldau.brokerConfig" }}
+{{- $replicas := min 3 (int .Values.brokers) }}
+{{- $inSync := include "moldau.defaultInSync" . }}
+{{- $defaults := dict "default.replication.factor" $replicas "offsets.topic.replication.factor" $replicas
+      "transaction.state.log.replication.factor" $replicas
+      "min.insync.replicas" $inSync "transaction.state.log.min.isr" $inSync }}
+{{- if .Values.auth.enabled }}{{ $_ := set $defaults "connections.max.reauth.ms" 3600000 }}{{ end }}
 {{- if .Values.racks.nodeLabel }}
 {{- $_ := set $defaults "replica.selector.class" "org.apache.kafka.common.replica.RackAwareReplicaSelector" }}
 {{- end }}
 {{- include "moldau.propertiesWithDefaults" (list $defaults .Values.config) }}
 {{- end }}
-{{ end }}
+
+{{/* (root, broker|connect|mirror): a pod has its config only if a hook checks it first. Otherwise see publish_properties. */}}
+{{- define "moldau.podConfig" }}
+{{- if include "moldau.isLive" (first .) }}{{ include (printf "moldau.%sConfig" (last .)) (first .) }}{{ end }}
+{{- end }}
 
 {{/* The schema registry and the listener for HTTP producers. Both check the cluster's users and ACLs. */}}
 {{- define "moldau.httpProperties" }}
@@ -137,13 +146,17 @@ moldau.rest.users.file=/dev/shm/users.properties
 listeners.https.ssl.keystore.location=/etc/moldau/tls/client/tls.pem
 listeners.https.ssl.truststore.location=/etc/moldau/tls/client/ca.crt
 {{- end }}
+{{- include "moldau.podConfig" (list . "connect") }}
+{{ end }}
+
+{{- define "moldau.connectConfig" }}
 {{- $defaults := dict "group.id" "connect-cluster" }}
 {{- range $kind, $topic := dict "config" "configs" "offset" "offsets" "status" "status" }}
 {{- $_ := set $defaults (print $kind ".storage.topic") (print "connect-" $topic) }}
 {{- $_ := set $defaults (print $kind ".storage.replication.factor") (min 3 (int $.Values.brokers)) }}
 {{- end }}
 {{- include "moldau.propertiesWithDefaults" (list $defaults .Values.connect.config) }}
-{{ end }}
+{{- end }}
 
 {{/* Prints "true" if the console acts as each of its users, and not as a super user. */}}
 {{- define "moldau.consoleHasUsers" }}{{ if or .Values.console.login (.Values.console.oidc).clientId }}true{{ end }}{{ end }}
@@ -182,5 +195,7 @@ destination.ssl.truststore.location=/etc/moldau/node/ca.crt
 source.config.providers=dir
 source.config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider
 metrics.listener=0.0.0.0:9465
-{{- include "moldau.properties" .Values.mirror.config }}
+{{- include "moldau.podConfig" (list . "mirror") }}
 {{ end }}
+
+{{- define "moldau.mirrorConfig" }}{{ include "moldau.properties" .Values.mirror.config }}{{ end }}

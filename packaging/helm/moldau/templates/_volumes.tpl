@@ -7,6 +7,7 @@ and then updates that copy in steps that the running pods can follow.
 {{- define "moldau.hasVolume" }}
 {{- $values := (first .).Values }}
 {{- $optional := dict "tls-client" $values.tls.enabled "tls-external" $values.external.tlsSecret "oauth" ($values.auth.oauth).caSecret }}
+{{- if eq (last .) "checked" }}{{ $_ := set $optional "checked" (empty (include "moldau.isLive" (first .))) }}{{ end }}
 {{- if dig (last .) true $optional }}true{{ end }}
 {{- end }}
 
@@ -29,7 +30,7 @@ and then updates that copy in steps that the running pods can follow.
 {{- if and (eq $component "console") ($.Values.console.oidc).secret }}{{ $_ := set $passwords "oidc" "password.oidc" }}{{ end }}
 {{- $keysByPath := dict "node" (dict "node.pem" "node.pem" "ca.crt" "node.crt") "passwords" $passwords
       "tls-client" (dict "tls.pem" "client.pem" "ca.crt" "client.crt") "tls-external" (dict "tls.pem" "external.pem")
-      "oauth" (dict "ca.crt" "oauth.crt") -}}
+      "oauth" (dict "ca.crt" "oauth.crt") "checked" (dict "properties" (print "checked." (replace "controller" "broker" $component))) -}}
 - {name: tmp, emptyDir: {}}
 - {name: config, emptyDir: {}}
 {{- range $name := slice . 2 }}

@@ -33,13 +33,13 @@ spec:
             tcpSocket: {port: rest}
             periodSeconds: 5
           volumeMounts:
-            {{- include "moldau.mounts" (list . "passwords" "tls-client") | nindent 12 }}
+            {{- include "moldau.mounts" (list . "checked" "passwords" "tls-client") | nindent 12 }}
             - {name: config, mountPath: /kafka/config, readOnly: true}
             {{- range $index, $secret := .Values.connect.secrets }}
             - {name: secret-{{ $index }}, mountPath: /etc/moldau/secrets/{{ $secret }}, readOnly: true}
             {{- end }}
       volumes:
-        {{- include "moldau.volumes" (list . "connect" "node" "passwords" "tls-client") | nindent 8 }}
+        {{- include "moldau.volumes" (list . "connect" "node" "checked" "passwords" "tls-client") | nindent 8 }}
         {{- range $index, $secret := .Values.connect.secrets }}
         - {name: secret-{{ $index }}, secret: {secretName: {{ quote $secret }}}}
         {{- end }}

@@ -43,12 +43,12 @@ spec:
             tcpSocket: {port: metrics}
             periodSeconds: 5
           volumeMounts:
-            {{- include "moldau.mounts" (list . "node") | nindent 12 }}
+            {{- include "moldau.mounts" (list . "node" "checked") | nindent 12 }}
             {{- range $index, $secret := .Values.mirror.secrets }}
             - {name: secret-{{ $index }}, mountPath: /etc/moldau/secrets/{{ $secret }}, readOnly: true}
             {{- end }}
       volumes:
-        {{- include "moldau.volumes" (list . "mirror" "node") | nindent 8 }}
+        {{- include "moldau.volumes" (list . "mirror" "node" "checked") | nindent 8 }}
         {{- range $index, $secret := .Values.mirror.secrets }}
         - {name: secret-{{ $index }}, secret: {secretName: {{ quote $secret }}}}
         {{- end }}

@@ -23,6 +23,9 @@ metadata:
     {{- if $isBroker }}
     # Lets an upgrade recognise this cluster under another name.
     moldau/templates: {{ quote $.Template.BasePath }}
+    {{- with include "moldau.lastEarlierRevision" $ }}
+    moldau/last-earlier-revision: {{ quote . }}
+    {{- end }}
     {{- end }}
 spec:
   {{- if not $isBroker }}
