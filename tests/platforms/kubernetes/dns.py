@@ -30,7 +30,9 @@ class DnsServer(socketserver.UDPServer):
 
     def resolve(self, name: str) -> str | None:
         if name not in self.cache or time.monotonic() - self.cache[name][0] >= self.cache_seconds:
-            self.cache[name] = time.monotonic(), self.look_up(name)
+            # The entry's age counts from the response. Otherwise a slow API would be asked again for each queued query.
+            address = self.look_up(name)
+            self.cache[name] = time.monotonic(), address
         return self.cache[name][1]
 
     def look_up(self, name: str) -> str | None:
