@@ -8,6 +8,8 @@ from testbed import ROOT
 
 from tests.platforms import roots
 
+IMAGE_NAME = "docker.io/library/moldau:latest"
+
 
 def find_or_build_image(folder):
     """Returns a folder with moldau.oci.tar. MOLDAU_IMAGE names such a folder, and MOLDAU_ARCHIVE a finished archive."""

@@ -6,8 +6,7 @@ import unittest
 from testbed.node import TEMPORARY_FOLDER
 from testbed.waiting import wait_until
 
-from tests.packaging.install.containers import IMAGE_NAME
-from tests.platforms.image import find_or_build_image
+from tests.platforms.image import IMAGE_NAME, find_or_build_image
 from tests.platforms.podman import Podman
 
 

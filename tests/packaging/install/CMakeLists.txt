@@ -1,5 +1,5 @@
-# The installed product, the Debian packages, the image, the dashboard and alert rules, and programs outside of the tree:
-# by each compiler and each way to find the libraries.
+# The installed product, the Debian packages, the image's scripts, the dashboard and alert rules, and programs outside of
+# the tree: by each compiler and each way to find the libraries.
 if(NOT TARGET moldau OR MOLDAU_SANITIZE)
   return()
 endif()
@@ -37,7 +37,6 @@ moldau_install_test(supervision install test_supervision)
 moldau_install_test(exports install test_exports)
 moldau_install_test(gcc install test_examples.SomeWithGcc PACKAGES test_gcc)
 moldau_install_test(examples "install;slow" test_examples.All PACKAGES test_gcc)
-moldau_install_test(image "install;slow" test_image PACKAGES portable image test_image)
 moldau_install_test(starters "install;slow" test_starters PACKAGES test_image)
 moldau_install_test(monitoring "install;slow" test_monitoring NEEDS streams_metrics)
 moldau_install_test(outside "install;slow" test_outside PACKAGES test_gcc test_sanitizers)

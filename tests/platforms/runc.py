@@ -1,11 +1,7 @@
-"""Runs an OCI image in a chroot with its own processes, mounts, host name and network, as an engine would.
-
-All containers share one read-only root. It needs no cgroups, unlike the runc of tests/platforms/test_image_runc.py.
-"""
+"""Runs an OCI image with runc. All containers share one read-only root. Needs root."""
 
 import json
 import os
-import shlex
 import signal
 import subprocess
 from contextlib import suppress
@@ -15,8 +11,9 @@ from testbed.process import die_with_parent
 from testbed.waiting import wait_until
 
 from tests.packaging.install.support import run
+from tests.platforms.image import IMAGE_NAME
 
-IMAGE_NAME = "docker.io/library/moldau:latest"
+DATA = "/var/lib/kafka/data"
 
 
 class Engine(Network):
@@ -29,14 +26,8 @@ class Engine(Network):
         run("tar", "-xf", archive, "-C", folder / "layout")
         run("umoci", "unpack", "--image", f"{folder}/layout:{IMAGE_NAME}", folder / "bundle")
         self.root = folder / "bundle/rootfs"
-        # The image's user, environment and command.
-        self.settings = self.read_runtime_config()["process"]
         (self.root / "etc/hosts").write_text("".join(
             f"{address} {host}\n" for host, address in {"localhost": "127.0.0.1", **self.addresses}.items()))
-        for name in ("null", "urandom"):
-            (self.root / "dev" / name).touch()
-        (self.root / "dev/shm").mkdir()
-        (self.root / "dev/fd").symlink_to("/proc/self/fd")
         self.started = 0
 
     def read_runtime_config(self):
@@ -52,31 +43,43 @@ class Engine(Network):
 
 
 class Container:
-    """The image's command with `variables`, and with `volumes` as {path inside: folder}."""
+    """The image's command with `variables` and no capabilities.
 
-    def __init__(self, engine, host, variables, volumes=None, user=None):
+    `volumes` are {path inside: folder}, and `resources` are OCI's limits.
+    """
+
+    def __init__(self, engine, host, variables, volumes=None, user=None, resources=None):
         engine.started += 1
-        self.name, root, user = f"{host}-{engine.started}", str(engine.root), user or engine.settings["user"]
-        self.enter = ["chroot", root, "setpriv", f"--reuid={user['uid']}", f"--regid={user['gid']}", "--clear-groups",
-                      "--pdeathsig=keep", "env", "-i", *engine.settings["env"],
-                      *(f"{name}={value}" for name, value in variables.items())]
-        mounts = [["--bind", "-o", "ro", root, root], ["-t", "proc", "proc", f"{root}/proc"]]
-        mounts += [["-t", "tmpfs", "tmpfs", root + path] for path in ("/dev/shm", "/tmp")]
-        binds = {"/dev/null": "/dev/null", "/dev/urandom": "/dev/urandom", **(volumes or {})}
-        mounts += [["--bind", "--mkdir", str(source), root + path] for path, source in binds.items()]
-        # The machine's /proc still shows the process by its id outside of the new namespace.
-        script = [*(shlex.join(["mount", *words]) for words in mounts), f"hostname {host}",
-                  "read -r id _ </proc/self/stat; echo $id", 'exec "$@" >&2']
-        self.log_file = engine.folder / f"{self.name}.log"
+        self.name = f"moldau-test-{os.getpid()}-{host}-{engine.started}"
+        self.runc = ["runc", "--root", engine.folder / "runc"]
+        config = engine.read_runtime_config()
+        config |= {"hostname": host, "root": {"path": str(engine.root), "readonly": True}}
+        config["process"] |= {"terminal": False, "capabilities": {}, "user": user or config["process"]["user"]}
+        config["process"]["env"] += [f"{name}={value}" for name, value in variables.items()]
+        # umoci makes the image's VOLUME a tmpfs of root's. An engine gives it the owner of the image's folder.
+        volumes = volumes or {}
+        if DATA not in volumes:
+            volumes = {**volumes, DATA: engine.new_volume(self.name, DATA)}
+        config["mounts"] = [
+            *(mount for mount in config["mounts"] if mount["destination"] not in volumes),
+            {"destination": "/tmp", "type": "tmpfs", "source": "tmpfs", "options": ["mode=1777"]},
+            *({"destination": path, "type": "bind", "source": str(source), "options": ["bind"]}
+              for path, source in volumes.items())]
+        network, = (one for one in config["linux"]["namespaces"] if one["type"] == "network")
+        network["path"] = engine.network_of(host)
+        config["linux"]["resources"] |= resources or {}
+
+        bundle = engine.folder / self.name
+        bundle.mkdir()
+        (bundle / "config.json").write_text(json.dumps(config))
+        self.log_file, pid_file = bundle / "log", bundle / "pid"
+        engine.callback(subprocess.run, [*self.runc, "delete", "--force", self.name], check=True)
         with self.log_file.open("w") as log:
-            self.process = subprocess.Popen(
-                ["nsenter", f"--net={engine.network_of(host)}", "unshare", "--mount", "--uts", "--ipc", "--pid",
-                 "--kill-child", "sh", "-ec", "\n".join(script), "sh", *self.enter, *engine.settings["args"]],
-                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log, preexec_fn=die_with_parent)
-        with self.process.stdout:
-            line = self.process.stdout.readline()
-        assert line, self.log
-        self.pid = int(line)
+            self.process = subprocess.Popen([*self.runc, "run", "--bundle", bundle, "--pid-file", pid_file, self.name],
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
+        wait_until("runc has started the container", lambda: pid_file.exists() or self.process.poll() is not None)
+        assert pid_file.exists(), self.log
+        self.pid = int(pid_file.read_text())
 
     @property
     def log(self):
@@ -84,7 +87,7 @@ class Container:
 
     def command(self, *words):
         """The command line that runs `words` in this container."""
-        return ["nsenter", f"--target={self.pid}", "--mount", "--uts", "--ipc", "--pid", "--net", *self.enter, *words]
+        return [*self.runc, "exec", self.name, *words]
 
     def try_shell(self, script, text=""):
         return subprocess.run(self.command("bash", "-eo", "pipefail", "-c", script), input=text,
