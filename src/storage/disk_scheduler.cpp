@@ -9,9 +9,7 @@ namespace {
 /// A waiting job notices a larger share, or that it is needless, after this long.
 constexpr rt::duration share_check_interval = std::chrono::milliseconds(50);
 
-/// A share below this is logged, and so is a read that misses its turn; each at most once in the interval.
-constexpr double noticeable_share = 0.25;
-constexpr auto slowdown_notice_interval = std::chrono::minutes(10);
+constexpr auto overdue_warning_interval = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -54,27 +52,17 @@ rt::task<void> disk_scheduler::await_turn(rt::world& home, rt::time_point deadli
       const std::lock_guard lock(mutex_);
       if (mine.is_first()) wait = std::min(wait, share_.try_start_job(now));
       if (wait == rt::duration::zero()) co_return;
-      const bool is_overdue = now >= deadline && now - begun >= background_share::pause_max;
-      if (is_overdue || share_.value() < noticeable_share) report_slowdown(home, is_overdue);
+      if (now >= deadline && now - begun >= background_share::pause_max && now >= next_warning_) {
+        next_warning_ = now + overdue_warning_interval;
+        home.log().warn(
+            "consumers wait seconds for old records in {}, because its disk is too slow for them and the syncs",
+            directory_);
+      }
     }
     if (now >= deadline) co_return;
     const auto timer = home.post_at(now + wait, [&mine] { mine.wake().notify_all(); });
     co_await mine.wake().wait();
   } while (!is_needless || !is_needless());
-}
-
-void disk_scheduler::report_slowdown(rt::world& home, bool is_read_overdue) {
-  rt::time_point& next = is_read_overdue ? next_warning_ : next_notice_;
-  if (home.now() < next) return;
-  next = home.now() + slowdown_notice_interval;
-  if (is_read_overdue) {
-    home.log().warn("consumers wait seconds for old records in {}, because its disk is too slow for them and the syncs",
-                    directory_);
-  } else {
-    home.log().info(
-        "syncs in {} have slowed down, so reads of old records, compaction, uploads and moves get less of its disk",
-        directory_);
-  }
 }
 
 void disk_scheduler::note_job(rt::time_point begun, rt::time_point now) {

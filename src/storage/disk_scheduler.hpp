@@ -49,15 +49,11 @@ class disk_scheduler {
     std::weak_ptr<rt::event> wake;
   };
 
-  /// Needs the lock.
-  void report_slowdown(rt::world& home, bool is_read_overdue);
-
   const std::string directory_;
   cold_read_limit workers_;
   /// Guards the members below.
   std::mutex mutex_;
   std::list<waiter> queue_;
-  rt::time_point next_notice_{};
   rt::time_point next_warning_{};
   background_share share_;
 };

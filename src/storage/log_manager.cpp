@@ -10,6 +10,7 @@
 
 #include "base/assert.hpp"
 #include "base/topic_name.hpp"
+#include "storage/failed_sync.hpp"
 #include "storage/file_names.hpp"
 #include "storage/folder_scan.hpp"
 #include "storage/inode_reserve.hpp"
@@ -143,12 +144,10 @@ void log_manager::fail_directory(std::size_t index, const error& why) {
       if (cores_[i] != nullptr) cores_[i]->sync[index]->fail(why);
     });
   }
-  // The system forgets that pages were never written, so the next process has to be told. If the disk doesn't even take
-  // this, nobody can.
   background_.spawn([](log_manager& self, std::size_t failed) -> rt::task<void> {
-    [[maybe_unused]] const auto noted = co_await self.run_on_disk(failed, [&self, failed] {
-      return self.world_.files().write_file_atomically(
-          self.directories_[failed]->prefix + std::string(names::distrusted), {});
+    [[maybe_unused]] const auto noted = co_await self.run_on_disk(failed, [&self, failed]() -> result<void> {
+      distrust_page_cache(self.world_.files(), self.directories_[failed]->path);
+      return {};
     });
   }(*this, index));
   if (options_.on_directory_failed) options_.on_directory_failed(directories_[index]->path, why);
@@ -447,9 +446,7 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     });
     if (!has_lost_writes) continue;
     // A failed write is reported only once, so the next start has to be told, also if this one ends here.
-    [[maybe_unused]] const auto noted = co_await world_.offload([&] {
-      return world_.files().write_file_atomically(rt::join_path(directories_[i]->path, names::distrusted), {});
-    });
+    co_await world_.offload([&] { distrust_page_cache(world_.files(), directories_[i]->path); });
   }
   for (std::size_t i = 0; i < synced.size(); ++i) {
     if (!synced[i]) MOLDAU_CO_TRY(spare_directory(i, synced[i].error()));

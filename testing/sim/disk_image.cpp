@@ -59,6 +59,19 @@ void inode::fail_sync(random_source& random) {
   unsynced.clear();
 }
 
+void inode::evict() {
+  const std::uint64_t size = current.size();
+  current = durable;
+  for (const auto& change : unsynced) {
+    if (change.resize) {
+      current.resize(change.position);
+    } else {
+      current.write(change.position, change.data);
+    }
+  }
+  current.resize(size);
+}
+
 void inode::cut_power(random_source& random, const power_cut& how) {
   for (const auto& change : unsynced) {
     const bool kept = random.chance(how.write_kept);

@@ -36,6 +36,8 @@ struct inode {
   void sync();
   /// A sync that failed: each change became durable, or never will.
   void fail_sync(random_source& random);
+  /// Drops the clean pages, so that reads no longer see the changes that a failed sync has lost.
+  void evict();
   void cut_power(random_source& random, const power_cut& how);
 };
 

@@ -157,6 +157,11 @@ result<std::size_t> simulated_file::read_resident(std::uint64_t position, mutabl
   return node_->current.read(position, into);
 }
 
+void simulated_file::evict(std::uint64_t position, std::uint64_t size) {
+  evicted_.emplace_back(position, position + size);
+  if (position == 0 && size >= node_->current.size() && !who_.dead()) node_->evict();
+}
+
 bool simulated_file::is_resident(std::uint64_t position, std::uint64_t size) {
   const auto overlaps = [&](const auto& range) { return range.first < position + size && position < range.second; };
   if (std::ranges::any_of(evicted_, overlaps)) return false;

@@ -39,7 +39,7 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   void make_resident(std::uint64_t position, std::uint64_t size) override;
   /// A power cut may keep any unsynced write already, so this changes nothing.
   void start_writeback(std::uint64_t /*position*/, std::uint64_t /*size*/) override {}
-  void evict(std::uint64_t position, std::uint64_t size) override { evicted_.emplace_back(position, position + size); }
+  void evict(std::uint64_t position, std::uint64_t size) override;
   [[nodiscard]] bool is_file_system_sync_reliable() override { return true; }
   [[nodiscard]] std::uint64_t unwritten_bytes() override;
   /// Always from 64 folders on, and by chance from 4 on, so that scenarios take both paths.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/bulk_sync.hpp"
+#include "storage/failed_sync.hpp"
 #include "storage/file_names.hpp"
 #include "storage/journal/format.hpp"
 #include "storage/parallel_jobs.hpp"
@@ -22,10 +23,7 @@ struct synced_replay {
 
 result<synced_replay> sort_replayed(rt::file_system& files, const std::string& directory,
                                     result<std::vector<replayed_folder>> replayed) {
-  if (!replayed && replayed.error().code == errc::io_error) {
-    // A failed sync is reported only once, so the next recovery has to be told. The first error is the one to return.
-    [[maybe_unused]] const auto noted = files.write_file_atomically(rt::join_path(directory, names::distrusted), {});
-  }
+  if (!replayed && replayed.error().code == errc::io_error) distrust_page_cache(files, directory);
   if (!replayed) return std::unexpected<error>(std::move(replayed).error());
   synced_replay out;
   for (replayed_folder& one : *replayed) {

@@ -178,7 +178,6 @@ TEST(DiskScheduler, LearnsOfSlowSyncsFromTheSyncGroup) {
   const int slowed = jobs_beside_appends(300ms);
   EXPECT_GT(slowed, 0);
   EXPECT_LT(slowed, 10);
-  EXPECT_TRUE(rig.simulator.logs().contains("broker", "syncs in /data have slowed down"));
 }
 
 }  // namespace

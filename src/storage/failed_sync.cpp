@@ -1,0 +1,28 @@
+#include "storage/failed_sync.hpp"
+
+#include "rt/cache_hints.hpp"
+#include "storage/file_names.hpp"
+
+namespace moldau::storage {
+namespace {
+
+void evict_tree(rt::file_system& files, const std::string& directory) {
+  const auto entries = files.list(directory);
+  if (!entries) return;
+  for (const rt::directory_entry& one : *entries) {
+    const std::string path = rt::join_path(directory, one.name);
+    if (one.is_directory) {
+      evict_tree(files, path);
+    } else if (const auto file = files.open(path, rt::open_mode::read)) {
+      if (auto* const hints = dynamic_cast<rt::cache_hints*>(file->get())) hints->evict(0, one.size_bytes);
+    }
+  }
+}
+
+}  // namespace
+
+void distrust_page_cache(rt::file_system& files, const std::string& directory) {
+  if (!files.write_file_atomically(rt::join_path(directory, names::distrusted), {})) evict_tree(files, directory);
+}
+
+}  // namespace moldau::storage
