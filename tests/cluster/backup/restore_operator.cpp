@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <map>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -83,9 +85,20 @@ void restore_operator::start_consumers(const catalog& made) {
   for (const auto& [name, group] : made.groups) {
     if (member_ && name == "billing") continue;
     const auto present = target.offsets_of(name);
+    std::map<topic_partition, std::int64_t> ends;
+    std::set<std::string> lagging_topics;
     for (const auto& [at, planned] : plan_offsets(made, group)) {
-      const std::int64_t end = target.end_of(at);
-      if (!present.contains(at) && end > planned.offset.value()) target.commit(name, at, end);
+      if (present.contains(at)) continue;
+      if (const std::int64_t end = target.end_of(at); end > planned.offset.value()) {
+        ends[at] = end;
+      } else if (planned.offset > made.partition(at).start) {
+        lagging_topics.insert(at.topic);
+      }
+    }
+    for (const auto& [at, end] : ends) {
+      // A restore keeps an own offset below the backup's, which the model doesn't track. A share group would get one,
+      // because it begins all added partitions of a topic together, at their starts.
+      if (!group.is_share_group || !lagging_topics.contains(at.topic)) target.commit(name, at, end);
     }
   }
   if (member_ || random_.chance(0.5)) return;
