@@ -1,15 +1,16 @@
 """Reads and rewrites the tables of docs/guide/performance.md. Nothing here runs a bench or touches a file.
 
-The page says what to measure. A table's first column names its rows in backticks, and its caption has the command:
+The page says what to measure. A comment in each line names the bench's row, and optionally one of its further peers:
 
-    | row | moldau | Kafka | ratio (range) |
+    | measure | moldau | Kafka | ratio (range) |
     |---|---|---|---|
-    | `start.ms`: a start, ms | 25 | 3,100 | 0.008 (0.007 to 0.01) |
+    | a start, ms <!-- start.ms --> | 25 | 3,100 | 0.008 (0.007 to 0.01) |
+    | the same, tuned <!-- start.ms beside kafka_tuned --> | 25 | 2,500 | 0.01 |
 
-    Measured by `./dev bench broker` in 3 rounds, on 2 cores of an AMD EPYC.
+    Measured in 3 rounds, on 2 cores (AMD EPYC).
 
-A peer's figure may follow its name and a colon. A name in backticks chooses that one of the bench's further peers.
-A picture directly above a table is that table's chart.
+A peer's figure may follow its name and a colon. A picture directly above a table is that table's chart.
+docs/internals/benchmarks.md has each section's command, in lines such as "| One node; An idle node | `./dev bench broker` |".
 """
 
 import dataclasses
@@ -21,8 +22,10 @@ from bench import chart
 from bench.method import Summary
 
 TABLE = re.compile(r"(?:^!\[[^\n]*\]\((?P<chart>[\w-]+\.svg)\)\n\n)?"
-                   r"(?P<header>^\| row \|[^\n]*\n\|[-|]+\n)(?P<lines>(?:\|[^\n]*\n)+)\n"
-                   r"(?:Measured|To be measured) by `\./dev bench (?P<command>[^`]+)`[^\n]*\n", re.MULTILINE)
+                   r"(?P<header>^\| measure \|[^\n]*\n\|[-|]+\n)(?P<lines>(?:\|[^\n]*\n)+)\n"
+                   r"(?:Measured|To be measured)[^\n]*\n", re.MULTILINE)
+LABEL = re.compile(r"(?P<title>.+) <!-- (?P<row>[\w.]+)(?: beside (?P<contender>\w+))? -->")
+COMMAND = re.compile(r"^\| ([^|`]+) \| `\./dev bench ([^`]+)` \|$", re.MULTILINE)
 NUMBER = r"[\d.]+(?:e[-+]\d+)?"
 SUMMARY = re.compile(rf"({NUMBER})(?: \(({NUMBER}) to ({NUMBER})\))?")
 OUR_SERIES = chart.Series("moldau", "#2b7bba")
@@ -43,13 +46,19 @@ class Result(NamedTuple):
 @dataclasses.dataclass(frozen=True)
 class Line:
     row: str
-    label: str
-    # The name of this row's own peer, in a table that has several.
+    title: str
+    # The bench's name of a further peer. Empty: its first one.
+    contender: str
+    # The page's name of this row's own peer, in a table that has several.
     peer: str
 
     @property
+    def label(self) -> str:
+        return f"{self.title} <!-- {self.row}{f' beside {self.contender}' if self.contender else ''} -->"
+
+    @property
     def result_name(self) -> str:
-        return f"{self.peer.strip('`')}.{self.row}" if re.fullmatch(r"`\w+`", self.peer) else self.row
+        return f"{self.contender}.{self.row}" if self.contender else self.row
 
 
 @dataclasses.dataclass(frozen=True)
@@ -72,17 +81,23 @@ def split_cells(line: str) -> list[str]:
 
 def parse_line(text: str) -> Line:
     cells = split_cells(text)
-    row = re.match(r"`([\w.]+)`", cells[0])
-    if row is None or len(cells) != 4:
-        raise ValueError(f"a table's line needs four cells, and a row's name in backticks first: {text}")
-    return Line(row[1], cells[0].removesuffix(" *"), cells[2].rpartition(": ")[0])
+    label = LABEL.match(cells[0])
+    if label is None or len(cells) != 4:
+        raise ValueError(f"a table's line needs four cells, and a row's name in a comment in the first: {text}")
+    return Line(label["row"], label["title"], label["contender"] or "", cells[2].rpartition(": ")[0])
 
 
-def find_tables(page: str) -> list[Table]:
-    return [Table(section=re.findall(r"^## (.*)", page[:found.start()], re.MULTILINE)[-1], command=found["command"],
-                  chart=found["chart"], header=found["header"], lines=tuple(map(parse_line, found["lines"].splitlines())),
-                  text=page[found.start("header"):found.end()])
-            for found in TABLE.finditer(page)]
+def find_tables(page: str, commands_page: str) -> list[Table]:
+    commands = {section: command for sections, command in COMMAND.findall(commands_page) for section in sections.split("; ")}
+    tables = []
+    for found in TABLE.finditer(page):
+        section = re.findall(r"^##+ (.*)", page[:found.start()], re.MULTILINE)[-1]
+        if section not in commands:
+            raise ValueError(f"no command is listed for the section '{section}'")
+        tables.append(Table(section=section, command=commands[section], chart=found["chart"], header=found["header"],
+                            lines=tuple(map(parse_line, found["lines"].splitlines())),
+                            text=page[found.start("header"):found.end()]))
+    return tables
 
 
 def parse_summary(text: str) -> Summary:
@@ -134,15 +149,22 @@ def format_line(line: Line, result: Result) -> str:
             f"| {format_range(result.ratio)} |\n")
 
 
+def describe_warning(warning: str, table: Table) -> str:
+    """A sentence for the caption, which names the first row that the warning concerns. Empty if the table has none."""
+    subject, _, cause = warning.partition(": ")
+    kind, _, rows = subject.rpartition(" ")
+    titles = [line.title for line in table.lines if line.row.startswith(rows)]
+    return f' {kind.capitalize()} in "{titles[0]}": {cause}.' if titles else ""
+
+
 def rewrite_table(table: Table, output: str, conditions: str) -> str:
     """A table has the figures of one run only, so the run's `output` must have all of its rows."""
     results = parse_results(output)
-    warnings = "".join(f" {warning}." for warning in find_warnings(output)
-                       if any(line.row.startswith(warning.split()[2].rstrip(":")) for line in table.lines))
+    warnings = "".join(describe_warning(warning, table) for warning in find_warnings(output))
     if missing := [line.result_name for line in table.lines if line.result_name not in results]:
         raise IncompleteRun(f"'{table.section}' is unchanged, because the run has no figure for {', '.join(missing)}")
     lines = "".join(format_line(line, results[line.result_name]) for line in table.lines)
-    return f"{table.header}{lines}\nMeasured by `./dev bench {table.command}` {conditions}.{warnings}\n"
+    return f"{table.header}{lines}\nMeasured {conditions}.{warnings}\n"
 
 
 def draw_chart(table: Table, output: str) -> str:
@@ -152,6 +174,6 @@ def draw_chart(table: Table, output: str) -> str:
     for line in table.lines:
         result = results[line.result_name]
         figures[line.row] = {"ours": result.ours} | ({"theirs": result.theirs} if result.theirs else {})
-    titles = {line.row: line.label.partition(": ")[2] or line.row for line in table.lines}
+    titles = {line.row: line.title for line in table.lines}
     series = {"ours": OUR_SERIES, "theirs": chart.Series(peer, PEER_COLOUR)}
     return chart.draw(figures, titles, series, f"{table.section}: the table's figures. A line is the range of the rounds.")

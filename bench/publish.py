@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Measures the tables of docs/guide/performance.md, and writes their figures and charts: `./dev bench page`.
 
-Each table runs the command in its caption, with the table's rows. Tables with the same command share one run. The page
-is saved after each run, and a run that fails changes nothing. The machine must be otherwise idle.
+Each table runs its command from docs/internals/benchmarks.md, with its rows. Tables with the same command share one run.
+The page is saved after each run, and a run that fails changes nothing. The machine must be otherwise idle.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from bench.figures import ROUNDS
 
 ROOT = Path(__file__).resolve().parents[1]
 PAGE = ROOT / "docs/guide/performance.md"
+COMMANDS_PAGE = ROOT / "docs/internals/benchmarks.md"
 
 
 def describe_conditions(arguments: Sequence[str]) -> str:
@@ -69,7 +70,7 @@ def publish(tables: Sequence[page.Table]) -> bool:
 
 
 def main() -> int:
-    tables = page.find_tables(PAGE.read_text())
+    tables = page.find_tables(PAGE.read_text(), COMMANDS_PAGE.read_text())
     sections = list(dict.fromkeys(table.section for table in tables))
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
                                      epilog="sections:\n" + "\n".join(f"  {section}" for section in sections))
