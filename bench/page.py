@@ -10,7 +10,8 @@ The page says what to measure. A comment in each line names the bench's row, and
     Measured in 3 rounds, on 2 cores (AMD EPYC).
 
 A peer's figure may follow its name and a colon. A picture directly above a table is that table's chart.
-docs/internals/benchmarks.md has each section's command, in lines such as "| One node; An idle node | `./dev bench broker` |".
+docs/internals/benchmarks.md has each section's command, in lines such as
+"| One node; An idle node | `./dev bench broker` |".
 """
 
 import dataclasses
@@ -88,7 +89,8 @@ def parse_line(text: str) -> Line:
 
 
 def find_tables(page: str, commands_page: str) -> list[Table]:
-    commands = {section: command for sections, command in COMMAND.findall(commands_page) for section in sections.split("; ")}
+    commands = {section: command
+                for sections, command in COMMAND.findall(commands_page) for section in sections.split("; ")}
     tables = []
     for found in TABLE.finditer(page):
         section = re.findall(r"^##+ (.*)", page[:found.start()], re.MULTILINE)[-1]

@@ -99,4 +99,5 @@ class PageTest(unittest.TestCase):
 
     def test_every_table_of_the_manual_can_be_written(self):
         text = publish.PAGE.read_text()
-        self.assertEqual(len(page.find_tables(text, publish.COMMANDS_PAGE.read_text())), len(re.findall(r"^\|---", text, re.MULTILINE)))
+        tables = page.find_tables(text, publish.COMMANDS_PAGE.read_text())
+        self.assertEqual(len(tables), len(re.findall(r"^\|---", text, re.MULTILINE)))
