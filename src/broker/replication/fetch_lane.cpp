@@ -125,6 +125,7 @@ const fetch_lane::fetch_settings& fetch_lane::settings() {
                  .response_bytes_max = config.int32("replica.fetch.response.max.bytes"),
                  .partition_bytes_max = config.int32("replica.fetch.max.bytes"),
                  .wait_max_ms = config.int32("replica.fetch.wait.max.ms"),
+                 .ahead_bytes_min = config.int32("moldau.replica.fetch.ahead.min.bytes"),
                  .acks_synced = config.boolean("log.flush.ack")};
   }
   return *settings_;
@@ -422,6 +423,7 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer, rt::duration
     session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
   }
   const auto progress = std::make_shared<response_progress>(world_.now());
+  bool is_large = false;
   for (const auto& topic : answer->responses) {
     for (const auto& one : topic.partitions) {
       const topic_id_partition id{topic.topic_id, one.partition_index};
@@ -433,6 +435,7 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer, rt::duration
       if (!one.records.is_null() && !one.records.bytes().empty()) {
         got.batches = answer.bytes.slice(one.records.bytes());
         progress->bytes += sync_wait_bytes;
+        is_large |= std::cmp_greater_equal(got.batches.size(), settings().ahead_bytes_min);
       }
       if (one.diverging_epoch.end_offset != no_offset) {
         got.diverging = {.epoch = one.diverging_epoch.epoch, .end_offset = one.diverging_epoch.end_offset};
@@ -444,7 +447,7 @@ rt::task<void> fetch_lane::take(peer::reply<fetch_response> answer, rt::duration
       running_.spawn(take_one(id, *known->second.sent, one.error_code, std::move(got), progress));
     }
   }
-  const bool is_busy = progress->bytes > 0 && waited < busy_lane_syncs * sync_time_;
+  const bool is_busy = is_large && waited < busy_lane_syncs * sync_time_;
   if (is_busy && !accepts_ahead_.expired() && settings().leader_endpoint) {
     reporter_.connect(*settings().leader_endpoint);
   }

@@ -97,6 +97,8 @@ class fetch_lane {
     std::int32_t response_bytes_max = 0;
     std::int32_t partition_bytes_max = 0;
     std::int32_t wait_max_ms = 0;
+    /// With smaller batches, further requests cost more processor time than the overlap saves.
+    std::int32_t ahead_bytes_min = 0;
     bool acks_synced = false;
   };
 

@@ -75,7 +75,7 @@ class FetchAheadTest : public ::testing::Test {
     return most;
   }
 
-  std::string more_properties_;
+  std::string more_properties_ = "moldau.replica.fetch.ahead.min.bytes=0\n";
   testing::sim::simulator world_{3, testing::sim::calm()};
   verdict found_;
   std::optional<broker_group> brokers_;
@@ -134,12 +134,24 @@ TEST_F(FetchAheadTest, WritesGoOnWhenTheConnectionsAreCut) {
 
 class FetchAheadLimitTest : public FetchAheadTest {
  protected:
-  FetchAheadLimitTest() { more_properties_ = "max.connections=15\n"; }
+  FetchAheadLimitTest() { more_properties_ += "max.connections=15\n"; }
 };
 
 TEST_F(FetchAheadLimitTest, ALeaderWithATightLimitKeepsItsConnectionsForFetches) {
   start_writes(10, 10ms);
   EXPECT_EQ(finish_writes(), 1U);
+}
+
+class FetchAheadSizeTest : public FetchAheadTest {
+ protected:
+  FetchAheadSizeTest() { more_properties_ = "moldau.replica.fetch.ahead.min.bytes=8192\n"; }
+};
+
+TEST_F(FetchAheadSizeTest, AFollowerFetchesAheadOnlyAfterLargeBatches) {
+  start_writes(50, 10ms);
+  EXPECT_EQ(finish_writes(), 1U);
+  start_writes(50, 10ms, 16'000);
+  EXPECT_GE(finish_writes(), 4U);
 }
 
 }  // namespace
