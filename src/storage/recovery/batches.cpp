@@ -11,6 +11,7 @@
 #include "base/assert.hpp"
 #include "storage/batch_walk.hpp"
 #include "storage/bulk_sync.hpp"
+#include "storage/failed_sync.hpp"
 #include "storage/recovery/batch_pieces.hpp"
 #include "storage/recovery/steps.hpp"
 #include "wire/record_batch.hpp"
@@ -168,7 +169,7 @@ struct valid_part {
   std::uint64_t end = 0;
   /// The fault of the bytes behind `end`, if there are any.
   std::string fault;
-  /// Whether the check has written to the file.
+  /// Whether the check has corrected a batch in the file.
   bool has_written = false;
 };
 
@@ -210,7 +211,7 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
     }
     if (state.options.rewrite && is_header_only) MOLDAU_TRY(rewrite_batch(file, walk.position(), size));
     if (state.options.rewrite || !mended.empty()) MOLDAU_TRY(file.write_at(walk.position(), batch.bytes()));
-    has_written |= state.options.rewrite || !mended.empty();
+    has_written |= !mended.empty();
     apply_batch(state, one, batch, walk.position(), size);
     start = walk.next_position();
   }
@@ -257,13 +258,16 @@ result<void> recover_segment(recovery_state& state, std::size_t index, offset kn
   segment& one = *state.out.segments[index];
   MOLDAU_TRY_ASSIGN(const auto file, state.open_log(one));
   MOLDAU_TRY_ASSIGN(const std::uint64_t start, find_first_unchecked(state, one, *file, known));
+  if (!state.options.rewrite) {
+    // The previous process may have written or cut it in the page cache only, or been killed after a failed sync.
+    MOLDAU_TRY(state.bulk != nullptr ? state.bulk->adopt(*file, one.path(names::log)) : file->sync_data());
+    if (start < one.size) evict_tail(*file, start, one.size);
+  }
   MOLDAU_TRY_ASSIGN(const valid_part valid, check_batches(state, index, *file, start));
   MOLDAU_ASSERT(start <= valid.end && valid.end <= one.size);
   state.out.recovered_bytes += valid.end - start;
   if (valid.end < one.size) MOLDAU_TRY(cut_tail(state, index, *file, valid));
-  // The previous process may have written or cut it in the page cache only.
-  const bool is_unchanged = state.bulk != nullptr && valid.end == one.size && !valid.has_written;
-  MOLDAU_TRY(is_unchanged ? state.bulk->adopt(*file, one.path(names::log)) : file->sync_data());
+  if (state.options.rewrite || valid.end < one.size || valid.has_written) MOLDAU_TRY(file->sync_data());
   one.size = one.written = one.synced = valid.end;
   return {};
 }
