@@ -1,7 +1,7 @@
 """Prints the processor seconds of a cold release build, for each folder: ./dev bench build
 
-It builds in a temporary folder without the compiler cache: the first program of `./dev up`, and then the rest of the
-product. It needs an idle machine.
+It builds in temporary folders without the compiler cache: the first program of `./dev up`, and then the product. It
+needs an idle machine.
 """
 
 import argparse
@@ -29,8 +29,11 @@ def seconds_by_folder(times: str) -> dict[str, float]:
     return folders
 
 
-def build_stage(build: Path, target: str) -> tuple[dict[str, float], float]:
+def build_stage(build: Path, preset: str, target: str) -> tuple[dict[str, float], float]:
     """The compilers' processor seconds by folder, and the elapsed seconds."""
+    (build / "timer").write_text(TIMER)
+    subprocess.run(["cmake", "--preset", preset, "-B", build, f"-DCMAKE_CXX_COMPILER_LAUNCHER=bash;{build}/timer"],
+                   cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
     times = build / f"{target}.times"
     times.touch()
     began = time.monotonic()
@@ -45,18 +48,15 @@ def build_stage(build: Path, target: str) -> tuple[dict[str, float], float]:
 def main() -> None:
     argparse.ArgumentParser(prog="./dev bench build", description=__doc__).parse_args()
     (ROOT / "build").mkdir(exist_ok=True)
+    print("Building the product from nothing; the table comes at the end.", flush=True)
     with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
-        build = Path(folder)
-        (build / "timer").write_text(TIMER)
-        subprocess.run(["cmake", "--preset", "release", "-B", folder, f"-DCMAKE_CXX_COMPILER_LAUNCHER=bash;{folder}/timer"],
-                       cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
-        print("Building the product from nothing; the table comes at the end.", flush=True)
-        first, first_elapsed = build_stage(build, "moldau-first")
-        rest, rest_elapsed = build_stage(build, "product")
-    rows = [(name, first[name], first[name] + rest[name]) for name in {*first, *rest}]
+        first, first_elapsed = build_stage(Path(folder), "first", "moldau-first")
+    with tempfile.TemporaryDirectory(prefix="bench-", dir=ROOT / "build") as folder:
+        product, product_elapsed = build_stage(Path(folder), "release", "product")
+    rows = [(name, first[name], product[name]) for name in {*first, *product}]
     rows.sort(key=lambda row: -row[2])
-    rows += [("all processor seconds", sum(first.values()), sum(first.values()) + sum(rest.values())),
-             ("elapsed seconds", first_elapsed, first_elapsed + rest_elapsed)]
+    rows += [("all processor seconds", sum(first.values()), sum(product.values())),
+             ("elapsed seconds", first_elapsed, product_elapsed)]
     print(f"{'folder':32}{'first program':>14}{'whole product':>15}")
     for name, early, whole in rows:
         print(f"{name:32}{early:14.1f}{whole:15.1f}")

@@ -1,5 +1,6 @@
-# The first program of `./dev up`: the broker, `produce` and `consume`, from the objects of the whole program. It isn't
-# installed. Every library that is added here delays a newcomer's first message: tests/packaging/first/test_first.py lists them.
+# The first program of `./dev up`: the broker, `produce` and `consume`. It isn't installed. `./dev up` builds it with
+# the preset `first`, and the tests link it from the whole program's objects.
+# Every library that is added here delays a newcomer's first message: tests/packaging/first/test_first.py lists them.
 add_executable(moldau-first EXCLUDE_FROM_ALL main.cpp ${PROJECT_SOURCE_DIR}/src/client/factory/loop_thread.cpp)
 moldau_group_sources(moldau-first COLD .)
 target_sources(moldau-first PRIVATE $<TARGET_OBJECTS:moldau_cli_first> $<TARGET_OBJECTS:moldau_client_first>)

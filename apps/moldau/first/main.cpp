@@ -32,6 +32,14 @@ std::unexpected<error> no_registry() {
   return fail(errc::invalid_config, fmt::format("the schema registry {}", not_built));
 }
 
+int start_first_broker(const cli::start_arguments& arguments) {
+#ifndef __OPTIMIZE__
+  fmt::print(stderr, "moldau: this first broker isn't optimised, so it is slow. Before you measure it, wait until "
+                     "'./dev up' has built the other parts, and start it again\n");
+#endif
+  return app::start(arguments);
+}
+
 }  // namespace
 
 namespace client {
@@ -135,6 +143,6 @@ result<remote_storage_maker> configure_tiering(rt::world&, const config::broker_
 
 int main(int argc, char** argv) {
   moldau::app::prepare_process();
-  const moldau::cli::hooks given{.start = &moldau::app::start, .version = moldau::app::version()};
+  const moldau::cli::hooks given{.start = &moldau::start_first_broker, .version = moldau::app::version()};
   return moldau::cli::run(argc, argv, given);
 }
