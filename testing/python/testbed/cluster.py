@@ -17,6 +17,8 @@ PROPERTIES = {
     "broker.heartbeat.interval.ms": "500",
     "broker.session.timeout.ms": "3000",
     "moldau.cores": "1",
+    # Followers fetch ahead although the tests' records are small.
+    "moldau.replica.fetch.ahead.min.bytes": "0",
 }
 
 

@@ -40,7 +40,7 @@ class HostedNode(Node):
             "controller.quorum.bootstrap.servers": None,
             "controller.quorum.voters": ",".join(f"{number}@{network.addresses[node]}:{CONTROLLER_PORT}"
                                                  for number, node in enumerate(NODES, 1)),
-            "moldau.cores": 2,
+            "moldau.cores": 2, "moldau.replica.fetch.ahead.min.bytes": 0,
             "default.replication.factor": 3, "min.insync.replicas": 2,
             "offsets.topic.replication.factor": 3, "offsets.topic.num.partitions": 3,
             "transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 2,
