@@ -363,14 +363,20 @@ result<void> connect_cluster::create(const std::string& name, connector_config c
 result<void> connect_cluster::update(const std::string& name, connector_config config, const std::string& revision) {
   MOLDAU_TRY_ASSIGN(const std::string path, path_of("connectors", name));
   MOLDAU_TRY(set_connector_name(config, name));
-  MOLDAU_TRY_ASSIGN(const connector_config stored, stored_config(name));
+  MOLDAU_TRY_ASSIGN(const json stored_json, call("GET", path + "/config"));
+  const connector_config stored = config_of(stored_json);
   definition_cache cache;
   const secret_keys keys = find_secret_keys(stored, cache);
   if (!revision.empty() && revision != revision_of(hide_secrets(stored, keys))) {
     return fail(errc::already_exists, "The connector's configuration has changed since it was loaded. Load it again.");
   }
   MOLDAU_TRY_ASSIGN(const connector_config whole, restore_secrets(std::move(config), stored, keys));
-  MOLDAU_TRY(call_with_secrets("PUT", path + "/config", whole, whole));
+  json body = whole;
+  // Kafka Connect keeps a null, which overrides a default. The form can't show one.
+  for (const auto& [key, value] : stored_json.items()) {
+    if (value.is_null() && !whole.contains(key)) body[key] = nullptr;
+  }
+  MOLDAU_TRY(call_with_secrets("PUT", path + "/config", body, whole));
   return {};
 }
 

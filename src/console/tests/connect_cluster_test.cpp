@@ -137,6 +137,16 @@ TEST_F(ClearTextWorker, RefusesToOverwriteANewerConfiguration) {
   EXPECT_EQ(workers_.update("c", loaded, revision).error().code, errc::already_exists);
 }
 
+TEST_F(ClearTextWorker, KeepsNullSettingsUnlessTheyGetAValue) {
+  responses_["GET /connectors/c/config"].update({{"kept", nullptr}, {"filled", nullptr}});
+  connector_config edited = shown_config();
+  edited["filled"] = "x";
+  ASSERT_TRUE(workers_.update("c", edited));
+  json expected = stored_;
+  expected.update({{"kept", nullptr}, {"filled", "x"}});
+  EXPECT_EQ(last_body_.dump(), expected.dump());
+}
+
 TEST(Secrets, AreHiddenInConnectionStringsOfManyDialects) {
   for (const char* value : {"jdbc:oracle:thin:scott/SECRET@db", "jdbc:db2://h:50000/d:password=SECRET;",
                             "jdbc:sqlserver://h;password={a;SECRET}", "https://h/c?sv=1&sig=SECRET",
