@@ -78,7 +78,8 @@ enum class unchanged_offsets : bool { skipped, renewed };
 /// end, which must have stood still since before the groups were read. `note` gets a line for the other finished jobs.
 void skip_finished_jobs(group_snapshot& groups, const std::map<topic_partition, offset>& ends, const note_sink& note);
 
-/// Offsets that the source still has, but its copy has deleted. That can happen only before a rejoin.
+/// Offsets that the source still has, but its copy has deleted. That can happen before a rejoin, or if the source
+/// has found forgotten tiered segments again.
 struct missing_head {
   offset source_start;
   offset copy_start;

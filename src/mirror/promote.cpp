@@ -412,6 +412,12 @@ class promotion_run {
       if (*end != tails_.at(partition)->end)
         co_return obstacle(fmt::format("producers still write to {} at the source", backup::name_of(partition)));
     }
+    for (const auto& [partition, tail] : tails_) {
+      if (const offset start = source_starts_.at(partition); start < tail->start) {
+        options_.note(fmt::format("the copy of {} lacks the offsets {} to {}, which the source still has",
+                                  backup::name_of(partition), start.value(), tail->start.value() - 1));
+      }
+    }
     co_return result<void>();
   }
 

@@ -438,6 +438,7 @@ TEST_F(MirrorCases, ARejoinKeepsATopicWhoseRetentionHasRunFurtherButNoGroupSkips
   must(sites.promote(&sites.west, sites.east));
   EXPECT_EQ(east.read(orders), (backup::record_map{{2, {"c", "3"}}, {3, {"d", "4"}}}));
   EXPECT_EQ(east.offsets_of("billing").at(orders), 2);
+  EXPECT_THAT(sites.notes, ::testing::Contains(HasSubstr("the copy of orders-0 lacks the offsets 0 to 1")));
 }
 
 TEST_F(MirrorCases, KeepsToItsRateLimit) {
