@@ -2,7 +2,7 @@
 
 namespace moldau::app {
 
-/// "0.5.0 (commit 0123abcdef)". The build generates its source: see cmake/version.cmake.
+/// "0.6.0 (commit 0123abcdef)". The build generates its source: see cmake/version.cmake.
 [[nodiscard]] const char* version();
 
 }  // namespace moldau::app
