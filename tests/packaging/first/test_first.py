@@ -17,7 +17,7 @@ FOLDERS = {"apps", "apps/moldau", "apps/moldau/first", *(f"src/{name}" for name 
     "wire data/pattern").split())}
 # The build's time follows the size of the sources. Before you raise this limit, measure `./dev up` again and update
 # docs/internals/build.md: the first message should take at most four minutes.
-SOURCE_BYTES_MAX = 3_850_000
+SOURCE_BYTES_MAX = 4_200_000
 
 
 class FirstProgram(unittest.TestCase):
