@@ -76,7 +76,7 @@ void add_common(config_definition& to) {
   to.push_back({.name = "moldau.audit.files",
                 .type = config_type::int32,
                 .default_value = "5",
-                .doc = "How many files the audit log keeps of each of its three kinds",
+                .doc = "How many files the audit log keeps of each kind",
                 .least = 2,
                 .most = 1000});
   add_number("offset.flush.interval.ms", config_type::int64, "60000", "Milliseconds between commits of offsets");

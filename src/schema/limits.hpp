@@ -6,7 +6,7 @@
 #include "moldau/connect/value.hpp"
 #include "moldau/core/result.hpp"
 
-/// The limits that docs/guide/schema-registry.md states.
+/// The limits that docs/reference/broker.md states.
 namespace moldau::schema {
 
 inline constexpr std::size_t schema_bytes_max = std::size_t{1} << 20U;

@@ -37,7 +37,7 @@ void tree::add_backup() {
       app_, "restore", "Restore a backup, with its offsets, into a cluster that lacks its topics", backup_restore);
   restore.add_option("--id", told->id, "The backup; by default the newest");
   repeated(restore.add_option("-t,--topic", told->topics,
-                              "Restore only this topic and the groups' offsets in it, without ACLs and quotas"));
+                              "Restore only this topic, the groups' offsets in it and its Deny ACLs"));
   repeated(restore.add_option("--exclude", told->excluded, "Leave out topics that match this regular expression"));
   restore
       .add_option("--replication-factor", told->replication_factor, "Replicas of each partition; by default as saved")
