@@ -1,7 +1,11 @@
 #!/usr/bin/env python3
 """Counts the work of three nodes for one batch of 16 KiB: `./dev bench path`.
 
-docs/internals/benchmarks.md defines the counts. They come from `perf`, which needs root.
+It counts system calls, context switches, messages between cores (posts), worker jobs, allocations and fetch requests, with
+8 partitions, acks=all and a consumer. The counts come from `perf`, which needs root.
+
+A count is the nodes' total ÷ the number of full batches. Most counts follow the number of fetch requests, which differs
+between two clusters of the same program. So compare a program with itself before you trust a small difference.
 """
 
 import argparse

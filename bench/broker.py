@@ -7,6 +7,9 @@ start.{ms,again_ms,recovery_1000p}; tls.{produce,consume}, in bytes for each sec
 is a bare loop over the same device, or a client beside a server that costs nothing. Our acks=all waits for the disk, Kafka's
 doesn't.
 
+`100b.8p` means records of 100 bytes in 8 partitions. `e2e.*` is the latency at 5,000 records a second with linger.ms=0, and
+start.recovery_1000p a start after a kill, with 1,000 partitions.
+
 With --quick or --without-kafka the `java.*` rows run only if --rows names them.
 
 `*.raw.*`, `cpu_per_gb.*` and `tls.*` run on tmpfs, all else in build/bench on the real disk.

@@ -10,7 +10,18 @@ cluster.floor.{java,librdkafka}.{100b,1k}, cluster.floor.spread, cluster.limit, 
 shape.{steady,fan_out}.{p50,p99,p999,cpu_per_gb}, shape.backlog.{drain,produce_p99},
 share.{per_cpu,rate}, tiered.{read,produce}, cluster.failover, and
 beside 10,000 idle partitions cluster.many.{write_cost,failover}.
-docs/internals/benchmarks.md defines them.
+docs/internals/benchmarks.md defines the published ones. The others:
+
+cluster.p99: the time from when a record is due until the consumer has it; Java, 1 KiB, at 70 % of Kafka's median rate.
+cluster.failover: a producer's longest pause after kill -9 of its leader.
+cluster.transactions: four Java producers commit 400 transactions, each with 4 records of 100 B to 4 of 8 partitions.
+cluster.many.write_cost: the nodes' processor time for 200 records a second beside the idle partitions, ÷ the same without
+them. Both rows cluster.many.* need `ulimit -Hn` of 20,000.
+cluster.limit: the highest rate, to within 10 %, at which the p99 of four seconds and the last record's delay stay below
+100 ms. Two producers of our client send records of 1 KiB to 12 partitions, with linger.ms=5 and batches of 256 KiB, and one
+consumer reads along. Kafka doesn't sync, so a probe this short may never wait for its disk.
+
+By default, Kafka warms up with four minutes of mixed load, and then with a minute of each workload.
 
 The peer `kafka` has its defaults, and `kafka_flush` flush.messages=1. `client_limit` is the same producer beside a broker
 that does nothing, `floor` a bare relay, and `released` the program of --released.
