@@ -255,6 +255,8 @@ class controller {
     bool sends_reports = false;
     /// It has registered with directories that predate its last run; kept for a retry of that request.
     bool is_stale_copy = false;
+    /// Its registration listed the directories' earlier processes, as those of all later ones will.
+    bool has_listed_incarnations = false;
     /// From its last heartbeat.
     std::map<topic_id_partition, reported_replica> reports;
   };

@@ -57,6 +57,10 @@ bool is_reserved(const directory_id& id) {
          std::to_integer<int>(bytes[15]) < 100;
 }
 
+bool lists_incarnations(const wire::protocol::broker_registration_request& request) {
+  return std::ranges::count(request.unknown_tags, incarnations_tag, &wire::unknown_tag::tag) > 0;
+}
+
 /// Whether the broker's directories are known not to have seen the run of `last`, as after restoring an old backup.
 bool predates(const wire::protocol::broker_registration_request& request, const broker_registration& last) {
   const auto field = std::ranges::find(request.unknown_tags, incarnations_tag, &wire::unknown_tag::tag);
@@ -121,9 +125,9 @@ bool controller::has_live_session(const broker_registration& broker,
     if (broker.id == options_.node) return false;
     // A log directory is locked by the process that uses it. That proves nothing if the claimant has never seen the
     // registered process: it runs on a copy, or this is the delayed request of a process that has ended.
-    if (!broker.directories.empty() && broker.directories == claimant.log_dirs && !predates(claimant, broker)) {
-      return false;
-    }
+    const bool is_older =
+        predates(claimant, broker) || (it->second.has_listed_incarnations && !lists_incarnations(claimant));
+    if (!broker.directories.empty() && broker.directories == claimant.log_dirs && !is_older) return false;
   }
   return now_ms - it->second.last_contact_ms < options_.session_timeout_ms;
 }
@@ -233,6 +237,7 @@ outcome<wire::protocol::broker_registration_response> controller::register_broke
     r.broker_epoch = next_offset_.value();
     sessions_[request.broker_id] = {};
     sessions_[request.broker_id].is_stale_copy = known && predates(request, *existing);
+    sessions_[request.broker_id].has_listed_incarnations = lists_incarnations(request);
   }
   session& s = sessions_[request.broker_id];
   s.last_contact_ms = now_ms;

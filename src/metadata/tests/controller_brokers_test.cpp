@@ -322,6 +322,18 @@ TEST_F(ControllerBrokers, RefusesTheDelayedRegistrationOfAnEarlierProcess) {
   EXPECT_EQ(controller_->register_broker(earlier, now_ms_ + 9000).response.error_code, errc::none);
 }
 
+TEST_F(ControllerBrokers, RefusesTheDelayedRegistrationOfTheDirectoriesFirstProcess) {
+  // The first process found no list of incarnations to send.
+  const auto first = registration(2, 8);
+  auto second = registration(2, 9);
+  second.unknown_tags.push_back({.tag = incarnations_tag, .data = first.incarnation_id.bytes()});
+  ASSERT_EQ(append(controller_->register_broker(second, now_ms_)).response.error_code, errc::none);
+  EXPECT_EQ(append(controller_->register_broker(first, now_ms_)).response.error_code,
+            errc::duplicate_broker_registration);
+  // Apache Kafka sends no list either.
+  EXPECT_EQ(controller_->register_broker(first, now_ms_ + 9000).response.error_code, errc::none);
+}
+
 TEST_F(ControllerBrokers, FencesABrokerAtOnceWhoseProcessHasEnded) {
   add_broker(1);
   add_broker(2);
