@@ -5,6 +5,7 @@ MOLDAU_POWER_CUTS says how often each file system loses its power (6 without it)
 
 import ctypes
 import os
+import subprocess
 import time
 import unittest
 
@@ -87,6 +88,8 @@ class PowerCuts(WithDisks):
         loads = [Load.produce(self, self.broker, dict.fromkeys(TOPICS, PARTITIONS)),
                  Load.produce(self, self.broker, {"trickle": PARTITIONS}, name="trickle", burst=1, pause_ms=20)]
         for cut in range(POWER_CUTS):
+            # The disk's image counts as the machine's unwritten data, and too much of that suspends bulk rounds.
+            subprocess.run(["sync", "--file-system", self.folder], check=True)
             for load in loads:
                 load.goes_on()
             if cut % 3 != 2:
