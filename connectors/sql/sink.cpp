@@ -26,9 +26,17 @@ partition_name partition_of(const record& one) {
   return {one.original_topic, one.original_partition};
 }
 
+/// Ignores NOT NULL, keys and defaults, which change no value that the sink writes.
+bool holds_same_values(column one, const column& other) {
+  one.is_nullable = other.is_nullable;
+  one.is_in_key = other.is_in_key;
+  one.has_default = other.has_default;
+  return one == other;
+}
+
 /// How often another task may be ahead within one `put`.
 constexpr int most_rounds = 10;
-/// Values are checked against the columns as last read, so changes of a table must be noticed.
+/// Other changes of a table than those of the written columns are noticed after this time.
 constexpr std::chrono::seconds table_cache_time{10};
 /// Fewer rows don't pay for a bulk insert's further requests.
 constexpr std::size_t bulk_rows_min = 100;
@@ -480,12 +488,13 @@ result<void> sql_sink_task::write(std::span<const record> records) {
     if (*done) return {};
     MOLDAU_TRY(reload_positions(ends));
   }
-  return retriable("Other tasks write the same partitions all the time");
+  return retriable("Other tasks write the same partitions, or the tables change, all the time");
 }
 
 result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const positions& ends, write_mode mode) {
   used_bulk_inserts_.clear();
   MOLDAU_TRY(database_->begin());
+  bool has_stale_tables = false;
   const auto inside = [&]() -> result<bool> {
     if (offsets_) {
       for (const auto& [place, end] : ends) {
@@ -499,11 +508,14 @@ result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const posi
                         database_->allows_bulk_insert(statement->inserts_into.value(), statement->columns));
       if (!is_allowed) return fail(table_changed, "The table " + statement->inserts_into->full() + " has changed");
     }
-    return true;
+    MOLDAU_TRY_ASSIGN(const bool is_current, are_columns_current(rows));
+    has_stale_tables = !is_current;
+    return is_current;
   };
   const result<bool> written = inside();
   if (!written || !*written) {
     const result<void> undone = database_->run("ROLLBACK");
+    if (has_stale_tables) forget_tables();
     if (written && !undone) return std::unexpected(undone.error());
     return written;
   }
@@ -520,6 +532,24 @@ result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const posi
     of.known_next = end.next;
     // Lower offsets from now on belong to a new topic of that name.
     if (end.next >= of.written_until) of.written_from = of.written_until = 0;
+  }
+  return true;
+}
+
+result<bool> sql_sink_task::are_columns_current(std::span<const pending_row> rows) {
+  std::set<const topic_plan*> checked;
+  std::map<table_name, std::vector<column>> present;
+  for (const pending_row& one : rows) {
+    if (!checked.insert(one.plan.get()).second) continue;
+    const row_statement& statement = one.plan->statement;
+    const auto [table, is_new] = present.try_emplace(statement.table);
+    if (is_new) {
+      MOLDAU_TRY_ASSIGN(table->second, database_->columns(statement.table));
+    }
+    for (const column& used : statement.columns) {
+      const column* const found = find_column(table->second, used.name);
+      if (found == nullptr || !holds_same_values(*found, used)) return false;
+    }
   }
   return true;
 }

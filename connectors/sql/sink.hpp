@@ -119,7 +119,11 @@ class sql_sink_task final : public connect::sink_task {
   void check_column_names(const topic_plan& how);
   void check_field_types(const connect::record& one, const topic_plan& how);
   void warn_once(const std::string& line);
+  /// False: nothing was written, because a position or a table has changed.
   result<bool> commit(std::span<const pending_row> rows, const positions& ends, write_mode mode);
+  /// Whether the columns that the rows were checked against are still the same. Call it after writing the rows, whose
+  /// locks keep the tables as they are until the transaction ends.
+  result<bool> are_columns_current(std::span<const pending_row> rows);
   result<void> write_together(std::span<const pending_row> rows, write_mode mode);
   result<void> write_each(const topic_plan& how, std::span<const pending_row* const> rows);
   result<void> write_bulk(const row_statement& statement, std::span<const pending_row* const> rows);

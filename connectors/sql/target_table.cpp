@@ -332,6 +332,7 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     return out;
   };
   row_statement out;
+  out.table = name_;
   const auto add_parameters = [&](const std::vector<std::size_t>& indexes) {
     for (const std::size_t one : indexes) {
       out.parameters.push_back(one);

@@ -15,6 +15,7 @@ namespace moldau::connectors::sql {
 struct row_statement {
   /// Empty: there is nothing to do.
   std::string text;
+  table_name table;
   std::vector<std::size_t> parameters;
   /// The column of each parameter.
   std::vector<column> columns;

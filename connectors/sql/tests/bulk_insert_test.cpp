@@ -77,7 +77,7 @@ TEST_P(SqlBulkInsert, IsGivenUpWhenATableChangesSoThatItWouldDiffer) {
        {"CREATE RULE r AS ON INSERT TO t DO ALSO INSERT INTO log VALUES (new.id)",
         "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION pass()",
         "ALTER TABLE t ENABLE ROW LEVEL SECURITY", "ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES t",
-        "ALTER TABLE t ALTER v TYPE INTERVAL DAY USING NULL", "ALTER TABLE t ALTER v TYPE BYTEA USING NULL"}) {
+        "ALTER TABLE t ALTER v TYPE INTERVAL DAY USING NULL"}) {
     SCOPED_TRACE(change);
     run("DROP TABLE IF EXISTS t");
     run("CREATE TABLE t (id INT PRIMARY KEY, v TEXT, " + statement_column + ")");
@@ -91,6 +91,23 @@ TEST_P(SqlBulkInsert, IsGivenUpWhenATableChangesSoThatItWouldDiffer) {
   }
   EXPECT_EQ(rows("SELECT count(*) FROM log"), "120");
   EXPECT_EQ(refusals(), "");
+}
+
+TEST_P(SqlBulkInsert, EncodesValuesForTheNewTypeOfAColumn) {
+  run("CREATE TABLE t (id INT PRIMARY KEY, v TEXT)");
+  start_sink();
+  const auto write_escapes = [&] { write_many("t", schema::string(), [](int) { return value("\\x31"); }); };
+  write_escapes();
+  run("DELETE FROM t");
+  run("ALTER TABLE t ALTER v TYPE BYTEA USING NULL");
+  write_escapes();
+  const std::string after_change = rows("SELECT v::text, count(*) FROM t GROUP BY 1") + refusals();
+  run("DELETE FROM t");
+  worker_.reported.clear();
+  start_sink();
+  write_escapes();
+  EXPECT_EQ(after_change, rows("SELECT v::text, count(*) FROM t GROUP BY 1") + refusals());
+  EXPECT_TRUE(after_change.ends_with("|120")) << after_change;
 }
 
 TEST_P(SqlBulkInsert, LeavesViewsAndGeneratedColumnsToSingleStatements) {

@@ -535,6 +535,27 @@ TEST_P(SqlSinkCases, AnOffsetTableOfAnEarlierVersionIsContinued) {
   EXPECT_EQ(rows("SELECT id FROM t ORDER BY id"), "12;14");
 }
 
+TEST_P(SqlSinkCases, ANarrowedColumnRoundsNoValueOfTheNextBatch) {
+  run("CREATE TABLE t (id INT PRIMARY KEY, v DECIMAL(10,2))");
+  start_sink({{"max.retries", "0"}});
+  int next_id = 0;
+  const auto write_batch = [&](const char* last) {
+    // Enough rows for a bulk insert.
+    std::vector<value> contents(120);
+    for (value& one : contents) {
+      one = value::map({{"id", next_id++}, {"v", parse_decimal(&one == &contents.back() ? last : "1").value()}});
+    }
+    write("t", contents);
+  };
+  for (int i = 0; i < 5; ++i) write_batch("1.5");
+  // SQLite can't change a column's type, and rounds nothing for it.
+  if (!is("sqlite")) run(pick("", "ALTER TABLE t ALTER v TYPE DECIMAL(10,1)", "ALTER TABLE t MODIFY v DECIMAL(10,1)"));
+  write_batch("1.25");
+  EXPECT_EQ(rows("SELECT count(*) FROM t WHERE v NOT IN (1, 1.5, 1.25)"), "0");
+  EXPECT_EQ(rows("SELECT count(*) FROM t"), is("sqlite") ? "720" : "719");
+  EXPECT_EQ(worker_.reported.size(), is("sqlite") ? 0U : 1U) << refusals();
+}
+
 INSTANTIATE_TEST_SUITE_P(Databases, SqlSinkCases, testing::Values("sqlite", "postgres", "mariadb"),
                          [](const auto& of) { return std::string(of.param); });
 
