@@ -187,6 +187,9 @@ result<std::vector<record>> sql_source_task::poll() {
                                          " has a type without a counterpart, and is "
                                          "left out");
   }
+  // Its newest rows may only have been deleted, so the task goes on.
+  if (const auto shortfall = from.reader.take_shortfall())
+    context_->log(severity::warning, from.topic + ": " + *shortfall);
   if (got->empty()) {
     from.due = clock::now() + std::chrono::milliseconds(settings_.integer("poll.interval.ms"));
     current_.reset();

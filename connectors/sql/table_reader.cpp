@@ -168,8 +168,25 @@ result<std::optional<std::int64_t>> table_reader::last_time_within_limit(databas
   }
 }
 
+result<void> table_reader::compare_with_highest_number(database& from) {
+  if (!position_.number) return {};
+  const std::string number = from.quoted(std::string_view(options_.number_column));
+  MOLDAU_TRY_ASSIGN(const auto rows, from.query("SELECT 1 FROM " + from.quoted(table_) + " WHERE " + number +
+                                                    " >= " + from.parameter(1) + " LIMIT 1",
+                                                {value(*position_.number)}, 0));
+  MOLDAU_TRY_ASSIGN(const row found, rows->next());
+  if (!found.empty()) return {};
+  shortfall_ = "the table has no " + options_.number_column + " of " + std::to_string(*position_.number) +
+               " or more, which is the connector's offset. New rows up to that number are skipped. If the database was "
+               "restored, stop the connector and lower its offset over REST";
+  return {};
+}
+
 result<void> table_reader::begin(database& from) {
   MOLDAU_TRY(from.update_session_zone());
+  if (!is_described_ && options_.by_number && !options_.by_time && query_.empty()) {
+    MOLDAU_TRY(compare_with_highest_number(from));
+  }
   std::int64_t until_us = 0;
   std::string suffix = options_.suffix;
   if (options_.by_time) {

@@ -62,8 +62,11 @@ class table_reader {
   [[nodiscard]] const table_name& table() const { return table_; }
   /// Columns that no record has, when they are first met.
   [[nodiscard]] std::vector<std::string> take_left_out() { return std::exchange(left_out_, {}); }
+  /// Once after a connection has found that the table's numbers end below the position, as after a restore.
+  [[nodiscard]] std::optional<std::string> take_shortfall() { return std::exchange(shortfall_, std::nullopt); }
 
  private:
+  result<void> compare_with_highest_number(database& from);
   result<void> begin(database& from);
   result<void> describe(const database& from, const std::vector<column>& columns);
   result<std::int64_t> time_bound_us(database& from) const;
@@ -82,6 +85,7 @@ class table_reader {
   std::unique_ptr<cursor> cursor_;
   std::optional<row_mapping> mapping_;
   std::vector<std::string> left_out_;
+  std::optional<std::string> shortfall_;
   std::size_t number_index_ = 0;
   std::vector<std::size_t> time_indexes_;
   /// The type that the time columns are compared as.

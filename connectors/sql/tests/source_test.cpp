@@ -113,6 +113,17 @@ TEST_P(SqlSource, IncrementingGivesEachNewRowOnceAndGoesOnAfterARestart) {
   run("INSERT INTO people VALUES (4, 'Dee')");
   start({});
   EXPECT_EQ(names(read()), "Dee ");
+  const auto count_warnings = [&] {
+    return std::ranges::count_if(worker_.lines, [](const std::string& line) { return line.contains("of 4 or more"); });
+  };
+  start({});
+  EXPECT_EQ(names(read()), "");
+  EXPECT_EQ(count_warnings(), 0);
+  // As after a restore.
+  run("DELETE FROM people WHERE id > 2");
+  start({});
+  EXPECT_EQ(names(read()) + names(read()), "");
+  EXPECT_EQ(count_warnings(), 1);
 }
 
 TEST_P(SqlSource, TimestampGivesChangedRowsAgainAndSplitsNoGroupOfEqualTimes) {
