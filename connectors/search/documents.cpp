@@ -127,6 +127,13 @@ void append_mapping(std::string& to, const schema& type) {
 
 }  // namespace
 
+std::optional<std::int64_t> version_for_time(std::optional<std::int64_t> timestamp_ms) {
+  // In the year 2255. It keeps versions below 2^53, which every JSON reader takes exactly.
+  constexpr std::int64_t last_ms = 9'000'000'000'000;
+  if (!timestamp_ms || *timestamp_ms < 0 || *timestamp_ms >= last_ms) return std::nullopt;
+  return (last_ms - *timestamp_ms) * versions_per_ms;
+}
+
 offset_use use_of_offsets(std::string_view topic, const search_options& options) {
   if (options.has_generated_ids && !options.upserts) return offset_use::none;
   if (options.ignores_keys || has_topic(options.topics_without_keys, topic)) return offset_use::ids;
@@ -170,6 +177,11 @@ result<bulk_item> item_for(const record& one, const search_options& options) {
       to += ",\"version\":" + version + ",\"version_type\":\"" + comparison + "\"";
       out.has_version = true;
     }
+    if (options.has_versions && !has_key && !is_stream && !options.upserts) {
+      out.time_version = version_for_time(one.timestamp_ms);
+    }
+    if (out.time_version)
+      to += ",\"version\":" + std::to_string(*out.time_version) + R"(,"version_type":"external_gte")";
   }
   if (options.upserts && !is_delete) to += ",\"retry_on_conflict\":5";
   to += "}}\n";

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,7 +18,15 @@ struct bulk_item {
   std::string lines;
   bool has_version = false;
   bool has_offset_in_id = false;
+  /// Set for an id that is made of the offset: see `version_for_time`.
+  std::optional<std::int64_t> time_version = {};
 };
+
+/// The distance between the versions of two milliseconds. Each edit of a document in the index adds 1.
+inline constexpr std::int64_t versions_per_ms = 1000;
+/// The version of a document whose id is made of its offset. It falls as the record's timestamp rises. So a repeated
+/// record may replace its own document, but a later record at a reused offset may not.
+[[nodiscard]] std::optional<std::int64_t> version_for_time(std::optional<std::int64_t> timestamp_ms);
 
 enum class offset_use : std::uint8_t { none, ids, versions };
 /// How the documents of a topic depend on their records' offsets.

@@ -102,7 +102,9 @@ TEST(SearchDocuments, IdsVersionsAndTextFollowTheRecord) {
   EXPECT_EQ(lines_of(document(7, "k\"1", body), {}),
             "{\"index\":{\"_index\":\"orders\",\"_id\":\"k\\\"1\",\"version\":7,\"version_type\":\"external_gte\"}}\n"
             "{\"a\\\"b\":\"x\\ny\",\"n\":1.50,\"d\":86400000}\n");
-  EXPECT_EQ(lines_of(document(7, value(), body), {{"key.ignore", "true"}}).substr(0, 50),
+  EXPECT_TRUE(lines_of(document(7, value(), body), {{"key.ignore", "true"}})
+                  .contains(R"("_id":"Orders+0+7","version":8999999999995000,"version_type":"external_gte"})"));
+  EXPECT_EQ(lines_of(document(7, value(), body), {{"key.ignore", "true"}, {"document.versions", "none"}}).substr(0, 50),
             "{\"index\":{\"_index\":\"orders\",\"_id\":\"Orders+0+7\"}}\n{");
   EXPECT_EQ(lines_of(document(7, std::int32_t{5}, value::map({{"a", 1}})), {{"write.method", "upsert"}}),
             "{\"update\":{\"_index\":\"orders\",\"_id\":\"5\",\"retry_on_conflict\":5}}\n"
