@@ -1,6 +1,9 @@
 #include "cdc/postgres/postgres_identity.hpp"
 
+#include <algorithm>
+
 #include "cdc/core/capture_task.hpp"
+#include "cdc/postgres/postgres_slot.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -74,7 +77,45 @@ std::string describe_log_mismatch(const postgres_offset& offset, const log_ident
   return place + "this server left at " + lsn_text(found->end) + ": it was restored, or promoted while it lagged";
 }
 
+/// Clears the offset's position, if `offset.mismatch.strategy` lets the slot decide.
+result<void> accept_mismatch(const capture_setup& setup, const std::string& mismatch, postgres_offset& offset) {
+  if (is_set_to(setup.options.all, "offset.mismatch.strategy", "trust_offset")) {
+    return fail(
+        position_lost,
+        mismatch + ". If the slot here has all changes that weren't sent, set offset.mismatch.strategy=trust_slot");
+  }
+  setup.warn(mismatch + ". Continuing from the slot, as offset.mismatch.strategy allows");
+  offset = {.log_identity = offset.log_identity};
+  return {};
+}
+
 }  // namespace
+
+result<bool> check_skipped_commits(postgres_session& replication, const capture_setup& setup, lsn slot_position,
+                                   postgres_offset& offset) {
+  if (slot_position >= offset.committed || offset.time_us <= 0) return true;
+  MOLDAU_TRY_ASSIGN(const std::string start_text,
+                    replication.query_text("SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8"));
+  const std::int64_t start_us = parse<std::int64_t>(start_text).value_or(0);
+  if (start_us <= offset.time_us) return true;
+  // Commit times are only roughly in the order of the log, but none of those that were read is later than a restart.
+  constexpr std::int64_t disorder_max_us = 60'000'000;
+  const std::int64_t limit_us = std::min(start_us, offset.time_us + disorder_max_us) - postgres_epoch_us;
+  const std::string end = postgres_literal(lsn_text(offset.committed));
+  // A commit message begins with 'C', and has its time in the bytes 19 to 26.
+  const auto later = replication.query_text(
+      "SELECT count(*) FROM pg_logical_slot_peek_binary_changes(" + postgres_literal(slot_name(setup)) + ", " + end +
+      ", NULL, 'proto_version', '1', 'publication_names', " + postgres_literal(postgres_name(publication_name(setup))) +
+      ") WHERE get_byte(data, 0) = 67 AND lsn <= " + end + " AND substr(data, 19, 8) > int8send(" +
+      std::to_string(std::max<std::int64_t>(limit_us, 0)) + "::int8)");
+  if (!later) return explain_decoding_error(later.error(), setup);
+  if (*later == "0") return true;
+  MOLDAU_TRY(accept_mismatch(setup,
+                             "The log has transactions before the stored offset " + lsn_text(offset.committed) +
+                                 " that are newer than that offset: the server was restored from a disk snapshot",
+                             offset));
+  return false;
+}
 
 result<bool> check_log_identity(postgres_session& replication, const capture_setup& setup, postgres_offset& offset) {
   // Ask for the role first: a promotion between the queries must not pair a primary with its earlier timeline.
@@ -96,15 +137,7 @@ result<bool> check_log_identity(postgres_session& replication, const capture_set
   now.database_oid = database.at(0).at(0).value_or("");
 
   const std::string mismatch = offset.log_identity.is_null() ? "" : describe_log_mismatch(offset, now, history);
-  if (!mismatch.empty()) {
-    if (is_set_to(setup.options.all, "offset.mismatch.strategy", "trust_offset")) {
-      return fail(
-          position_lost,
-          mismatch + ". If the slot here has all changes that weren't sent, set offset.mismatch.strategy=trust_slot");
-    }
-    setup.warn(mismatch + ". Continuing from the slot, as offset.mismatch.strategy allows");
-    offset = {};
-  }
+  if (!mismatch.empty()) MOLDAU_TRY(accept_mismatch(setup, mismatch, offset));
   // A standby can switch to another timeline in the middle of a stream.
   if (is_standby) now.timeline = 0;
   offset.log_identity = now.text();

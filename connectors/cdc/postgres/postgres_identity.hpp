@@ -15,4 +15,11 @@ namespace moldau::connectors::cdc {
 [[nodiscard]] result<bool> check_log_identity(postgres_session& replication, const capture_setup& setup,
                                               postgres_offset& offset);
 
+/// A server that has gone back to a disk snapshot keeps its timeline, and writes other transactions at the positions
+/// that were read. Its slot is then behind the offset, at `slot_position`, and still has them.
+///
+/// Returns and fails as `check_log_identity`.
+[[nodiscard]] result<bool> check_skipped_commits(postgres_session& replication, const capture_setup& setup,
+                                                 lsn slot_position, postgres_offset& offset);
+
 }  // namespace moldau::connectors::cdc

@@ -38,8 +38,13 @@ class postgres_stream final : public change_reader, private change_position {
     const settings& with = setup_.options.all;
     MOLDAU_TRY_ASSIGN(postgres_offset from, postgres_offset::from(offset));
     MOLDAU_TRY_ASSIGN(replication_, postgres_session::open(to, true, setup_));
-    MOLDAU_TRY_ASSIGN(const bool is_same_log, check_log_identity(*replication_, setup_, from));
+    // Other programs' offsets may have other times.
+    const bool is_own_offset = !from.log_identity.is_null();
+    MOLDAU_TRY_ASSIGN(bool is_same_log, check_log_identity(*replication_, setup_, from));
     MOLDAU_TRY_ASSIGN(const auto slot, check_slot(*control_, setup_, &from));
+    if (is_same_log && is_own_offset) {
+      MOLDAU_TRY_ASSIGN(is_same_log, check_skipped_commits(*replication_, setup_, slot.value().confirmed, from));
+    }
     access_ = to;
     if (is_same_log) attachments_ = offset[attachments_key].text();
     migrations_.shapes = catalog_shapes::from(from.table_shapes.text());

@@ -282,6 +282,33 @@ TEST_F(PostgresCapture, ACopyEqualsTheSourceAfterRandomChangesNewTablesAndRestar
   }
 }
 
+TEST_F(PostgresCapture, DoesNotSkipTransactionsThatARestoredServerWroteBeforeTheOffset) {
+  run("CREATE TABLE t (id int PRIMARY KEY)");
+  start();
+  snapshot();
+  task_->stop();
+  task_.reset();
+  // The offset is from before the server's start, and the slot is behind it.
+  postgres_offset earlier = or_throw(postgres_offset::from(last_offset_));
+  earlier.time_us = std::stoll(run("SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8 - 1"));
+  const auto offset_at_end = [&] {
+    earlier.committed = parse_lsn(run("SELECT pg_current_wal_lsn()")).value();
+    return earlier.to_value();
+  };
+  run("CHECKPOINT");
+  start({}, offset_at_end());
+  EXPECT_THAT(changes(), testing::IsEmpty());
+  task_->stop();
+  task_.reset();
+
+  run("INSERT INTO t VALUES (1)");
+  const value offset = offset_at_end();
+  start({}, offset);
+  EXPECT_THAT(failure(), testing::HasSubstr("restored from a disk snapshot"));
+  start({{"offset.mismatch.strategy", "trust_slot"}}, offset);
+  EXPECT_THAT(shown(changes()), testing::Contains(R"(t c {"id":1})"));
+}
+
 TEST_F(PostgresCapture, EndsTheWorkersTransactionsOnlyWhereTheDatabasesEnd) {
   run("CREATE TABLE t (id int PRIMARY KEY)");
   worker_.transactions = connect::abi::transaction_mode::task;
