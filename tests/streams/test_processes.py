@@ -203,6 +203,20 @@ class Reset(WordCount):
         self.assertEqual(self.counts(), self.expected)
         again.stop()
 
+    def test_inputs_that_keep_their_offsets_do_not_miss_the_deleted_changelog(self):
+        running = Instance(self, self.broker, "here")
+        self.write(["a", "b", "a"])
+        self.until_counted()
+        self.until("everything is committed", self.is_committed)
+        running.stop()
+        self.tool(self.broker, "streams", "reset", "count", "--topic", "lines", "--internal-topic",
+                  "count-words-changelog", "--execute", "--force")
+        again = Instance(self, self.broker, "here")
+        self.until("all is counted a second time",
+                   lambda: len(self.tool(self.broker, "consume", "counts", "-e").lines) == 6, 60)
+        self.assertEqual(self.counts(), self.expected)
+        again.stop()
+
     def test_the_topics_of_foreign_key_joins_are_deleted_too(self) -> None:
         own = ["count-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-0000000006-topic",
                "count-link-subscription-registration-topic", "count-link-subscription-response-topic"]

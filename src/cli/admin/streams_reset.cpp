@@ -117,11 +117,17 @@ result<void> all_succeeded(const result<Outcomes>& call, errc harmless = errc::n
 /// The offsets come first: the group refuses them while an instance runs, and nothing is deleted then.
 result<void> carry_out_reset(client::admin& admin, const std::string& application, const reset_plan& plan) {
   if (plan.members > 0) MOLDAU_TRY(all_succeeded(admin.remove_members(application).get(), errc::unknown_member_id));
-  if (!plan.targets.empty()) MOLDAU_TRY(all_succeeded(admin.alter_group_offsets(application, plan.targets).get()));
+  std::map<topic_partition, client::committed_offset> offsets = plan.targets;
   std::vector<topic_partition> obsolete;
   for (const auto& [partition, position] : plan.committed) {
-    if (std::ranges::count(plan.deleted_topics, partition.topic) > 0) obsolete.push_back(partition);
+    if (std::ranges::count(plan.deleted_topics, partition.topic) > 0) {
+      obsolete.push_back(partition);
+    } else if (!plan.deleted_topics.empty()) {
+      // The metadata of the other commits describes the changelogs that are deleted below.
+      offsets.try_emplace(partition, client::committed_offset{.offset = position.offset});
+    }
   }
+  if (!offsets.empty()) MOLDAU_TRY(all_succeeded(admin.alter_group_offsets(application, std::move(offsets)).get()));
   if (!obsolete.empty()) MOLDAU_TRY(all_succeeded(admin.delete_group_offsets(application, obsolete).get()));
   if (plan.deleted_topics.empty()) return {};
   return all_succeeded(admin.delete_topics(plan.deleted_topics).get(), errc::unknown_topic_or_partition);

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <utility>
 
+#include "streams/runtime/store_formats.hpp"
+
 namespace moldau::streams {
 namespace {
 
@@ -96,6 +98,23 @@ rt::task<result<changelog_map>> inspect_changelogs(client::admin& admin, client:
                  .tombstone_retention_ms = tombstone_retention_of(settings)};
   }
   co_return out;
+}
+
+result<void> check_changelog_ends(const application_plan& plan, task_id task, const changelog_map& changelogs,
+                                  const store_formats& committed) {
+  for (const store_spec* store : plan.stores_of(task)) {
+    const std::string topic = plan.changelog_of(*store);
+    if (topic.empty() || !store->source_topic.empty()) continue;
+    const std::int64_t end = changelogs.at({topic, partition_id(task.partition)}).end;
+    const std::int64_t needed = committed_changelog_end(store->name, committed);
+    if (end >= needed) continue;
+    return fail(errc::offset_out_of_range,
+                fmt::format("store {0} has lost rows: its changelog {1}-{2} ends at offset {3}, but had reached {4} at "
+                            "the last commit. Stop all instances. Then `moldau streams reset {5}` starts over, and "
+                            "`moldau group reset {5} --to +0` accepts the loss",
+                            store->name, topic, task.partition, end, needed, plan.application_id));
+  }
+  return {};
 }
 
 result<std::optional<std::string>> plan_restore(live_task& task, const changelog_map& changelogs,

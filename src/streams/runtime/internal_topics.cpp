@@ -14,6 +14,7 @@
 #include "streams/runtime/abandoned_topics.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/store_formats.hpp"
+#include "streams/runtime/stored_keys.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -207,8 +208,27 @@ rt::task<void> warn_of_missing_outputs(client::admin& admin, const application_p
   }
 }
 
+void warn_of_older_regroups(const application_plan& plan, const application_options& options,
+                            const std::map<topic_partition, client::committed_offset>& commits) {
+  for (const auto& [name, node] : plan.parts().nodes) {
+    if (!node.counts_group_members || node.stores.empty()) continue;
+    const store_spec& store = plan.parts().stores.at(node.stores.front());
+    const auto is_older = [&](const auto& each) {
+      return is_older_commit_of(plan.parts(), store, read_offset_metadata(each.second.metadata).formats);
+    };
+    if (std::ranges::none_of(commits, is_older)) continue;
+    options.client.log(
+        client::log_severity::warn,
+        fmt::format("store {} regroups a table, and has rows of release 0.5 or earlier. They may be wrong "
+                    "if that table is an aggregate, is suppressed, or joins two tables with a common "
+                    "source: run `moldau streams reset {}` then",
+                    store.name, plan.application_id));
+  }
+}
+
 /// Each task checks its own commit too. But by then a task without any commit may have written rows in the new format.
-rt::task<result<void>> check_committed_formats(client::admin& admin, application_plan& plan) {
+rt::task<result<void>> check_committed_formats(client::admin& admin, application_plan& plan,
+                                               const application_options& options) {
   constexpr std::chrono::seconds timeout{10};
   std::vector<const store_spec*> stores;
   for (const auto& [name, store] : plan.parts().stores) stores.push_back(&store);
@@ -216,6 +236,7 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
   plan.may_have_abandoned_topics = !commits || mentions_abandoned_topics(*commits, plan);
   // An instance may start while the group has no coordinator.
   if (!commits) co_return result<void>();
+  warn_of_older_regroups(plan, options, *commits);
   for (const auto& [partition, commit] : *commits) {
     MOLDAU_CO_TRY(
         check_formats(plan.parts(), stores, read_offset_metadata(commit.metadata).formats, plan.application_id));
@@ -225,7 +246,7 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
 
 /// An application keeps the form of keys that its commits have, since its stores and topics hold them that way.
 rt::task<result<void>> choose_key_form(client::admin& admin, const application_plan& plan,
-                                       const application_options& options) {
+                                       const application_options& options, const client::consumer_options& reading) {
   interpreter_hooks* const interpreter = plan.parts().interpreter.get();
   if (interpreter == nullptr || !interpreter->has_ambiguous_keys()) co_return result<void>();
   std::optional<bool> is_canonical;
@@ -238,6 +259,7 @@ rt::task<result<void>> choose_key_form(client::admin& admin, const application_p
     }
   }
   const bool was_canonical = interpreter->uses_canonical_keys();
+  if (was_canonical && !is_canonical.has_value()) MOLDAU_CO_TRY(co_await check_stored_keys(admin, reading, plan));
   MOLDAU_CO_TRY(interpreter->choose_key_form(is_canonical));
   if (was_canonical && !interpreter->uses_canonical_keys()) {
     options.client.log(client::log_severity::warn,
@@ -263,12 +285,13 @@ result<void> check_dead_letters_are_not_matched(const topology_parts& parts, con
 }  // namespace
 
 rt::task<result<application_plan>> prepare_topics(client::admin& admin, std::shared_ptr<const topology> of,
-                                                  const application_options& options) {
+                                                  const application_options& options,
+                                                  const client::consumer_options& reading) {
   MOLDAU_CO_TRY(check_dead_letters_are_not_matched(of->parts(), options));
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers sources, co_await source_partitions(admin, of->parts()));
   MOLDAU_CO_TRY_ASSIGN(application_plan plan, plan_application(std::move(of), options.application_id, sources));
-  MOLDAU_CO_TRY(co_await check_committed_formats(admin, plan));
-  MOLDAU_CO_TRY(co_await choose_key_form(admin, plan, options));
+  MOLDAU_CO_TRY(co_await check_committed_formats(admin, plan, options));
+  MOLDAU_CO_TRY(co_await choose_key_form(admin, plan, options, reading));
   result<void> created = co_await create_missing(admin, plan, options, true);
   if (!created && created.error().code == errc::invalid_config) {
     created = co_await create_missing(admin, plan, options, false);

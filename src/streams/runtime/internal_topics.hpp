@@ -4,6 +4,7 @@
 #include <stop_token>
 
 #include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
 #include "moldau/streams/application.hpp"
 #include "rt/task.hpp"
 #include "streams/topology/plan.hpp"
@@ -11,10 +12,12 @@
 namespace moldau::streams {
 
 /// Looks at the topics that a topology reads, works out the plan, and makes the topics that the application needs for
-/// itself. Warns of output topics that don't exist. Errors: as `application::start`.
+/// itself. Warns of output topics that don't exist. `reading` is for changelogs.
+/// Errors: as `application::start`.
 [[nodiscard]] rt::task<result<application_plan>> prepare_topics(client::admin& admin,
                                                                 std::shared_ptr<const topology> of,
-                                                                const application_options& options);
+                                                                const application_options& options,
+                                                                const client::consumer_options& reading);
 
 /// Whether the application can go on after partitions or topics were added to its input. Errors:
 /// `errc::invalid_partitions` if it can't; the brokers'.

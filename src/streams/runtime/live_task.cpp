@@ -401,13 +401,19 @@ void live_task::before_commit() {
 }
 
 encoded_offset_metadata live_task::encode_metadata(const task_queue& queue) const {
+  store_formats formats = formats_;
+  for (const auto& [name, log] : logs_) {
+    // Between two writes of transactions, the position lies behind a marker, which a copy of the topic may lack.
+    const std::int64_t markers = with_.is_exactly_once() && !log.has_sent ? 1 : 0;
+    if (!log.is_input) note_changelog_end(name, log.checkpoint.position - markers, formats);
+  }
   const std::int64_t time_ms = queue.from().time_ms;
   const std::int64_t limit_ms = std::min(watermarks_ ? watermarks_->store_limit_ms() : INT64_MAX, core_->due_from_ms());
-  if (time_ms <= limit_ms) return write_offset_metadata(time_ms, core_->times_of_operators(), formats_);
+  if (time_ms <= limit_ms) return write_offset_metadata(time_ms, core_->times_of_operators(), formats);
   // A restore expires rows by the committed time.
   operator_times times = core_->times_of_operators();
   times[partition_time_key()].time_ms = time_ms;
-  return write_offset_metadata(limit_ms, times, formats_);
+  return write_offset_metadata(limit_ms, times, formats);
 }
 
 std::string live_task::metadata_of(const task_queue& queue) const {

@@ -173,7 +173,7 @@ result<void> sender::send_routed(const client::outgoing_record& record, std::str
 void sender::send_change(const client::outgoing_record& record, std::int64_t& end) {
   if (!check_session()) return;
   ++changes_since_flush_;
-  const result<void> sent = add(record, {.changelog_end = &end});
+  const result<void> sent = add(record, {.changelog_end = &end, .lowest_offset = end});
   if (sent) return;
   tracked_record refused{.changelog_end = &end};
   take_failure(refused, record.topic, sent.error());
@@ -201,6 +201,12 @@ void sender::take_report(const client::delivery_report& report) {
   if (report.error != nullptr) return take_failure(record, report.topic, *report.error);
   record.state = progress::written;
   if (record.changelog_end != nullptr) {
+    if (report.offset.value() >= 0 && report.offset.value() < record.lowest_offset) {
+      abort({errc::offset_out_of_range,
+             fmt::format("the changelog {} has lost rows, because it was deleted or truncated: a row went to offset {} "
+                         "of partition {}, which had reached offset {}",
+                         report.topic, report.offset.value(), report.partition.value(), record.lowest_offset)});
+    }
     *record.changelog_end = std::max(*record.changelog_end, report.offset.value() + 1);
   } else {
     ++counts_.written;

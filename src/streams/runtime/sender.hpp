@@ -105,6 +105,8 @@ class sender final : public record_output {
     std::unique_ptr<kept_record> stored = {};
     /// Of a change of a store.
     std::int64_t* changelog_end = nullptr;
+    /// The value of `changelog_end` when the change was sent.
+    std::int64_t lowest_offset = 0;
     /// While it waits, or if it may have to be sent again.
     std::unique_ptr<kept_record> copy = {};
     std::unique_ptr<error> refusal = {};

@@ -66,6 +66,10 @@ std::uint32_t unlogged_key(const store_spec& store) {
   return operator_key(store.name + " unlogged");
 }
 
+std::uint32_t changelog_end_key(std::string_view store) {
+  return operator_key(fmt::format("{} changelog end", store));
+}
+
 std::uint32_t waiting_records_key() {
   return operator_key(" waiting records");
 }
@@ -242,6 +246,11 @@ bool has_canonical_keys(const store_formats& committed) {
   return committed.contains(canonical_keys_key());
 }
 
+bool is_older_commit_of(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
+  return parts.contents.contains(store.name) && committed.contains(format_key(store)) &&
+         !committed.contains(contents_key(store));
+}
+
 bool has_waiting_records(const store_formats& committed) {
   return committed.contains(waiting_records_key());
 }
@@ -250,6 +259,16 @@ bool note_waiting_records(const topology_parts& parts, bool has_any, store_forma
   if (parts.batch_stores.empty()) return false;
   if (!has_any) return to_commit.erase(waiting_records_key()) > 0;
   return to_commit.try_emplace(waiting_records_key(), batch_steps_number(parts)).second;
+}
+
+void note_changelog_end(std::string_view store, std::int64_t end, store_formats& to_commit) {
+  if (end <= 0) return;
+  to_commit[changelog_end_key(store)] = static_cast<std::uint32_t>(std::min<std::int64_t>(end, UINT32_MAX));
+}
+
+std::int64_t committed_changelog_end(std::string_view store, const store_formats& committed) {
+  const auto found = committed.find(changelog_end_key(store));
+  return found == committed.end() ? 0 : found->second;
 }
 
 result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,

@@ -22,10 +22,19 @@ namespace moldau::streams {
 /// Whether a commit was made with `interpreter_hooks::uses_canonical_keys`.
 [[nodiscard]] bool has_canonical_keys(const store_formats& committed);
 
+/// Whether the commit is of release 0.5 or earlier, and names the store.
+[[nodiscard]] bool is_older_commit_of(const topology_parts& parts, const store_spec& store,
+                                      const store_formats& committed);
+
 /// Whether records waited for their batch at a commit.
 [[nodiscard]] bool has_waiting_records(const store_formats& committed);
 /// Returns whether `to_commit` has changed.
 [[nodiscard]] bool note_waiting_records(const topology_parts& parts, bool has_any, store_formats& to_commit);
+
+/// Notes that the store's committed rows reach up to this offset of its changelog.
+void note_changelog_end(std::string_view store, std::int64_t end, store_formats& to_commit);
+/// The store's changelog must reach at least this offset. 0 if the commit doesn't say.
+[[nodiscard]] std::int64_t committed_changelog_end(std::string_view store, const store_formats& committed);
 
 /// A store that `committed` doesn't mention passes. Errors: `errc::invalid_argument` with the first store that has
 /// changed, or if records wait in batch steps that have.

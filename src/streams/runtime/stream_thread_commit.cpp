@@ -101,13 +101,14 @@ rt::task<result<void>> stream_thread::write_and_commit(const std::vector<task_sl
     MOLDAU_CO_TRY(co_await sender_->flush());
     MOLDAU_CO_TRY(co_await session_->confirm());
   }
-  std::map<topic_partition, client::committed_offset> offsets;
   for (const task_slot* slot : slots) {
     while (!slot->task().send_changes()) MOLDAU_CO_TRY(co_await sender_->catch_up());
-    slot->task().add_positions(offsets);
   }
   MOLDAU_CO_TRY(co_await sender_->flush());
   MOLDAU_ASSERT(sender_->is_idle());
+  // The commit names the ends of the changelogs, which are known only now.
+  std::map<topic_partition, client::committed_offset> offsets;
+  for (const task_slot* slot : slots) slot->task().add_positions(offsets);
   if (with_.is_exactly_once()) {
     MOLDAU_CO_TRY(co_await commit_transaction(slots, offsets));
   } else if (!offsets.empty()) {

@@ -192,6 +192,11 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
     MOLDAU_TRY(
         check_formats(with_.plan.parts(), with_.plan.stores_of(slot.id()), times.formats, with_.plan.application_id));
     MOLDAU_TRY(check_store_placements(with_, partition.topic, times.formats));
+    if (auto whole = check_changelog_ends(with_.plan, slot.id(), facts.changelogs, times.formats); !whole) {
+      // With acks=1, a commit may be ahead of the changelog's followers for a while.
+      if (with_.clients.producer.acks == client::acks::all) return whole;
+      return retry_later({&slot}, {errc::offset_not_available, whole.error().message});
+    }
   }
   std::unique_ptr<live_task> opened;
   const bool is_promotion = slot.standby() != nullptr;

@@ -5,6 +5,7 @@ import subprocess
 import tarfile
 import tempfile
 import unittest
+from datetime import timedelta
 from pathlib import Path
 
 import moldau.streams as ms
@@ -41,6 +42,25 @@ class ReleasedState(unittest.TestCase):
         self.assertEqual(self.visit_again(2), 0)
         shutil.rmtree(self.folder / "state")
         self.assertGreater(self.visit_again(3), 0)
+
+    def test_keys_in_the_old_form_are_refused_after_a_tool_has_set_the_offsets(self):
+        self.tool("group", "reset", "app", "--to", "+0", "--execute")
+        for steps in (lambda grouped: grouped.count("as-written"),
+                      lambda grouped: grouped.windowed(ms.tumbling(timedelta(hours=1))).count("windows")):
+            flow = ms.Builder()
+            steps(flow.stream("visits", key=ms.JSON).group_by_key())
+            with self.assertRaisesRegex(ms.StreamsError, "set canonical_keys=False"):
+                with program.application(self.node, self.folder, flow):
+                    pass
+
+    def test_canonical_keys_go_on_after_a_tool_has_set_the_offsets(self):
+        self.tool("streams", "reset", "app", "--execute")
+        for visits in (1, 2):
+            with program.application(self.node, self.folder, program.build()) as app:
+                for store in ("as-written", "rewritten", "typed", "windows"):
+                    until_answer(lambda: [row.value for row in app.store(store).range()], [visits] * len(program.USERS))
+            self.tool("group", "reset", "app", "--to", "+0", "--execute")
+            self.tool("produce", "visits", "--json", stdin=program.records(lambda _: 1, 2000))
 
     def test_a_count_does_not_continue_a_sum(self):
         self.tool("produce", "visits", "--json", stdin=program.records(lambda _: 1, 3000))

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <iostream>
 
+#include "streams/runtime/offset_metadata.hpp"
 #include "tests/streams/sim/streams_world.hpp"
 
 /// One fault at a time, on one broker.
@@ -212,6 +213,8 @@ TEST_F(StreamsRules, LocalStateIsDiscardedWhenItsChangelogHasBeenReplaced) {
   ASSERT_TRUE(commits());
   EXPECT_EQ(cluster_.close(a_), "");
   cluster_.get(cluster_.admin().delete_topics({"app-s-changelog"}));
+  // As `moldau group reset app --to +0` does.
+  cluster_.get(cluster_.admin().alter_group_offsets("app", {{{"in", partition_id(0)}, {.offset = offset(1)}}}));
   start(b_, count());
   cluster_.write("in", numbered(0, 3));
   ASSERT_TRUE(commits());
@@ -220,6 +223,32 @@ TEST_F(StreamsRules, LocalStateIsDiscardedWhenItsChangelogHasBeenReplaced) {
   cluster_.write("in", {{"k", "v"}});
   ASSERT_TRUE(commits());
   EXPECT_EQ(cluster_.read_table("out").at("k"), "1");
+}
+
+TEST_F(StreamsRules, ARegroupedAggregateWithRowsOfAnOlderReleaseGetsAWarning) {
+  create({"in"});
+  builder flow;
+  static_cast<void>(flow.table<text, text>("in")
+                        .group_by([](const text& key, const text& value) { return std::pair(value, key); })
+                        .count({.name = "s"}));
+  start(a_, flow);
+  cluster_.write("in", {{"k", "v"}});
+  ASSERT_TRUE(commits());
+  cluster_.live(5s);
+  EXPECT_EQ(cluster_.close(a_), "");
+  start(a_, flow);
+  EXPECT_EQ(cluster_.close(a_), "");
+  EXPECT_FALSE(a_.has_warned("regroups a table"));
+  auto offsets = cluster_.get(cluster_.admin().group_offsets("app"));
+  for (auto& [partition, commit] : offsets) {
+    // Release 0.5 committed only the kinds of stores.
+    offset_metadata older = read_offset_metadata(commit.metadata);
+    std::erase_if(older.formats, [](const auto& each) { return each.first != operator_key("s format"); });
+    commit.metadata = write_offset_metadata(older.partition_time_ms, older.operators, older.formats).text;
+  }
+  cluster_.get(cluster_.admin().alter_group_offsets("app", offsets));
+  start(a_, flow);
+  EXPECT_TRUE(a_.has_warned("store s regroups a table"));
 }
 
 TEST_F(StreamsRules, ARestoreBeginsAnewWhenItsChangelogIsTrimmed) {
