@@ -103,8 +103,9 @@ codec_ptr make_window_codec(const codec_ptr& inner, std::optional<std::int64_t> 
                                                .window_size_ms = size_ms.value_or(0)});
 }
 
-codec_ptr make_reencoding_codec(const codec_ptr& like) {
+codec_ptr make_reencoding_codec(const codec_ptr& like, const object& on_rewrite) {
   codec_options options = like->options();
+  options.on_rewrite = on_rewrite;
   options.reencodes = std::make_shared<std::atomic<bool>>(true);
   return std::make_shared<codec>(std::move(options));
 }
@@ -321,7 +322,18 @@ std::string codec::encode(const datum& value) const {
   const object given = to_python(&value);
   const bool is_plain_scalar = !has_functions() && (PyUnicode_Check(given.get()) || PyLong_Check(given.get()));
   if (options_.canonical_key && reencodes() && !is_plain_scalar) return encode_object(options_.canonical_key(given));
-  return encode_object(has_functions() ? options_.before_write(given) : given);
+  std::string out = encode_object(has_functions() ? options_.before_write(given) : given);
+  if (options_.on_rewrite && is_json() && value.format != nullptr && value.format->is_json())
+    report_rewrite(value, out);
+  return out;
+}
+
+void codec::report_rewrite(const datum& value, std::string_view written) const {
+  constexpr std::uint64_t sample_interval = 256;
+  if (written == value.bytes) return;
+  const std::uint64_t count = rewrites_++;
+  if (count < sample_interval || count % sample_interval == 0)
+    options_.on_rewrite(make_bytes(value.bytes), make_bytes(written));
 }
 
 std::string codec::encode_windowed(const datum& key) const {

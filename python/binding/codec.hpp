@@ -86,6 +86,9 @@ struct codec_options {
   /// While this is true, bytes are copied only if decoding and encoding them is known to give an equal value, or for a
   /// key the same bytes.
   std::shared_ptr<const std::atomic<bool>> reencodes = {};
+  /// Of values, with `reencodes`: called for a sample of the JSON that is written anew, with its bytes before and
+  /// after.
+  object on_rewrite = {};
   /// Of keys, with `reencodes`: returns the one object of `kind` that stands for all keys that equal its argument. It
   /// replaces `before_write`.
   object canonical_key = {};
@@ -133,7 +136,11 @@ class codec final : public streams::any_serde {
   [[nodiscard]] std::optional<std::string> convert_without_python(const datum& value) const;
   [[nodiscard]] std::string encode_object(const object& value) const;
 
+  void report_rewrite(const datum& value, std::string_view written) const;
+
   codec_options options_;
+  /// The GIL guards it.
+  mutable std::uint64_t rewrites_ = 0;
 };
 
 using codec_ptr = std::shared_ptr<const codec>;

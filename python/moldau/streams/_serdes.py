@@ -16,6 +16,7 @@ from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
 from ._dataclasses import (Convert, Converters, converter_of, has_changing_defaults, is_record_type, is_union, plain_form,
                            tuple_restorer, type_members)
+from ._dropped_members import DroppedMembers
 from ._forms import is_model, is_named_tuple
 from ._numbers import from_numpy
 
@@ -68,7 +69,8 @@ class Serde:
 
     def _value_output_codec(self) -> _native.Codec:
         """The same for values. A dataclass that is passed on is written as it is, not as the bytes that it came from."""
-        return _native.reencoding_codec(self._output_codec()) if self._has_several_encodings else self._output_codec()
+        codec = self._output_codec()
+        return _native.reencoding_codec(codec, DroppedMembers()) if self._has_several_encodings else codec
 
     def _writes_like(self, other: Serde) -> bool:
         return self is other

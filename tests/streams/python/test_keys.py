@@ -153,5 +153,10 @@ class Keys(unittest.TestCase):
         stream.to("same")
         stream.to("plain", value=ms.JSON)
         driver = ms.TopologyDriver(flow)
-        driver.send_bytes("in", b"k", b'{"id": 1, "password": "secret"}')
-        self.assertEqual([driver.take(topic, value=ms.BYTES)[0].value for topic in ("same", "plain")], [b'{"id":1}'] * 2)
+        with self.assertNoLogs("moldau.streams"):
+            driver.send_bytes("in", b"k", b'{"id": 1}')
+        with self.assertLogs("moldau.streams", "WARNING") as logs:
+            for _ in range(2):
+                driver.send_bytes("in", b"k", b'{"id": 1, "password": "secret"}')
+        self.assertEqual([line.count("its members 'password'") for line in logs.output], [1, 1])
+        self.assertEqual([driver.take(topic, value=ms.BYTES)[-1].value for topic in ("same", "plain")], [b'{"id":1}'] * 2)
