@@ -117,6 +117,10 @@ struct catalog {
 
 /// In `left_out`, of a backup that says nothing about the cluster's ACLs.
 inline constexpr std::string_view acls_left_out = "the ACLs (--no-acls)";
+/// Whether a line of `left_out` is about records that the backup should have had.
+[[nodiscard]] inline bool is_about_records(std::string_view left_out) {
+  return left_out.starts_with("the records ");
+}
 
 /// Whether a copy gets this setting also where its source only inherits it.
 [[nodiscard]] bool is_inherited_by_copies(std::string_view setting);

@@ -18,16 +18,19 @@ namespace {
 constexpr std::chrono::seconds controller_timeout(5);
 
 struct transaction_wait {
-  int polls_max = 0;
+  std::int64_t polls_max = 0;
   std::int64_t poll_ms = 0;
 };
-constexpr transaction_wait short_wait{.polls_max = 25, .poll_ms = 200};
+constexpr std::int64_t short_poll_ms = 200;
 /// Outlasts the default of `transaction.max.timeout.ms`.
 constexpr transaction_wait long_wait{.polls_max = 480, .poll_ms = 2000};
 
 class state_reader {
  public:
-  explicit state_reader(const surroundings& with) : with_(with) {}
+  state_reader(const surroundings& with, std::int64_t transaction_wait_ms)
+      : with_(with),
+        short_wait_{.polls_max = std::max<std::int64_t>(transaction_wait_ms / short_poll_ms, 1),
+                    .poll_ms = short_poll_ms} {}
 
   result<cluster_state> run(const topic_choice& chosen) {
     MOLDAU_TRY_ASSIGN(const auto listed, list_all_topics(chosen));
@@ -185,22 +188,21 @@ class state_reader {
     MOLDAU_TRY(survey_.confirm_ends(written));
     for (const auto& [at, start] : starts) range_of(at).start = start->offset;
     for (const auto& [at, end] : written) high_watermarks_[at] = end->offset;
-    MOLDAU_TRY(await_transactions(unstable, short_wait));
+    MOLDAU_TRY(await_transactions(unstable, short_wait_));
     MOLDAU_TRY(hold_back_positions(unstable));
     // Last, because the other topics' records name schemas.
     std::vector<topic_partition> schemas = partitions_of(out_.topics);
     std::erase_if(schemas, [](const topic_partition& at) { return at.topic != registry_topic; });
     MOLDAU_TRY(await_transactions(schemas, {.polls_max = 1}));
     if (unstable.empty()) return {};
-    out_.notes.push_back(fmt::format("the backup of {} partition(s) ends before an open transaction: {}",
-                                     unstable.size(), describe_cuts(unstable)));
+    out_.left_out.push_back("the records behind an open transaction: " + describe_cuts(unstable));
     return {};
   }
 
   /// An open transaction hides later records, which may be the results of input that a group has committed.
   /// Reads the partitions' ends, and removes those from the list that have reached their high watermarks.
   result<void> await_transactions(std::vector<topic_partition>& unstable, transaction_wait wait) {
-    for (int poll = 0; poll < wait.polls_max && !unstable.empty(); ++poll) {
+    for (std::int64_t poll = 0; poll < wait.polls_max && !unstable.empty(); ++poll) {
       if (poll > 0) with_.time.sleep_ms(wait.poll_ms);
       MOLDAU_TRY_ASSIGN(const auto ends, list_offsets(with_, unstable, client::offset_spec::latest(),
                                                       client::isolation::read_committed));
@@ -276,6 +278,7 @@ class state_reader {
   }
 
   const surroundings& with_;
+  transaction_wait short_wait_;
   /// A broker that is silent in it also fails the listing of the groups.
   topic_survey survey_;
   cluster_state out_;
@@ -286,8 +289,9 @@ class state_reader {
 
 }  // namespace
 
-result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen) {
-  return state_reader(with).run(chosen);
+result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen,
+                                         std::int64_t transaction_wait_ms) {
+  return state_reader(with, transaction_wait_ms).run(chosen);
 }
 
 }  // namespace moldau::backup

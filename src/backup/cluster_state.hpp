@@ -23,11 +23,14 @@ struct cluster_state {
   std::int64_t read_ms = 0;
   /// For the user, if this state becomes the backup.
   std::vector<std::string> notes;
+  /// For the catalog's `left_out`.
+  std::vector<std::string> left_out;
 };
 
 /// Reads the groups' offsets and the ends of the positions' topics first, so that neither is ahead of the records.
 /// Errors: `unknown_topic_or_partition` if a topic is deleted meanwhile, or the brokers disagree about one; a partition
 /// or a coordinator is offline; `timed_out` if a hanging transaction hides records that positions may stand for.
-[[nodiscard]] result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen);
+[[nodiscard]] result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen,
+                                                       std::int64_t transaction_wait_ms);
 
 }  // namespace moldau::backup

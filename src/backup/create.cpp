@@ -13,6 +13,7 @@
 #include "backup/cluster_state.hpp"
 #include "backup/earlier_copies.hpp"
 #include "backup/forgotten_records.hpp"
+#include "backup/hidden_topics.hpp"
 #include "base/assert.hpp"
 
 namespace moldau::backup {
@@ -34,6 +35,9 @@ class backup_run {
     MOLDAU_TRY(begin());
     MOLDAU_TRY(describe_acls());
     MOLDAU_TRY(save_settings(with_, out_));
+    MOLDAU_TRY_ASSIGN(const auto hidden, find_hidden_topics(with_, chosen_));
+    if (!hidden.empty())
+      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(hidden));
     if (auto done = copy_and_commit(); !done) {
       checkpoint_.flush(with_.store);
       return std::unexpected(std::move(done).error());
@@ -85,6 +89,7 @@ class backup_run {
       if (!done) with_.time.sleep_ms(metadata_delay_ms);
     }
     MOLDAU_TRY(check_topics());
+    out_.left_out.insert(out_.left_out.end(), state_.left_out.begin(), state_.left_out.end());
     out_.topics = copied_topics();
     out_.groups = std::move(state_.groups);
     out_.topic_defaults = std::move(state_.topic_defaults);
@@ -102,7 +107,7 @@ class backup_run {
   /// Leaves in `changes_` the reasons for another round.
   result<void> run_round(bool is_lenient) {
     changes_.clear();
-    MOLDAU_TRY_ASSIGN(state_, read_cluster_state(with_, chosen_));
+    MOLDAU_TRY_ASSIGN(state_, read_cluster_state(with_, chosen_, options_.transaction_wait_ms));
     MOLDAU_TRY(check_topics());
     MOLDAU_TRY(find_complete_starts(with_, state_.topics));
     const std::vector<topic_partition> partitions = partitions_of(state_.topics);

@@ -120,7 +120,7 @@ class restore_run {
       }
       backup_.quotas.clear();
       backup_.topic_rules.clear();
-      backup_.left_out.clear();
+      std::erase_if(backup_.left_out, [](const std::string& part) { return !is_about_records(part); });
       std::erase_if(backup_.group_settings, [&](const auto& one) { return !backup_.groups.contains(one.first); });
     }
     MOLDAU_TRY_ASSIGN(const auto stored, with_.store.list_pieces());

@@ -33,6 +33,7 @@ namespace moldau::backup {
 /// For the operator, when `write_origin` returns false.
 inline constexpr std::string_view origin_refusal_note =
     "the destination runs an older moldau, which can't record where a topic comes from. So sinks take the copies for "
-    "new topics and write them again, and producer and schema ids may repeat. Upgrade it first";
+    "new topics and write them again, and producer and schema ids may repeat. Upgrade it, and then run this "
+    "command again before sinks and producers start";
 
 }  // namespace moldau::backup

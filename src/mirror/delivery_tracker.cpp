@@ -82,14 +82,14 @@ void delivery_tracker::sent(std::size_t bytes) {
   sent_.bytes += bytes;
 }
 
-void delivery_tracker::finished_batch(offset next) {
+void delivery_tracker::finished_batch(offset next, const source_evidence& last_read) {
   position_ = std::max(position_, next);
   // The tail was copied from below this offset, so the rest of it can no longer match.
   if (position_ >= tail_until_) tail_.clear();
   // No resume point fits while the tail has records of later batches.
   if (!tail_.empty()) return;
   const std::lock_guard held(mutex_);
-  marks_.push_back({sent_, position_});
+  marks_.push_back({sent_, position_, last_read});
   settle();
 }
 
@@ -115,6 +115,7 @@ void delivery_tracker::settle() {
   while (!has_failed_ && !marks_.empty() && marks_.front().sent.records <= delivered_) {
     settled_ = marks_.front().sent;
     reached_.source_next = marks_.front().next;
+    reached_.last_read = marks_.front().last_read;
     reached_.target_end = std::max({reached_.target_end, last_target_end_, tail_end_});
     marks_.pop_front();
   }

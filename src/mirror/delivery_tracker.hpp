@@ -10,6 +10,15 @@
 
 namespace moldau::mirror {
 
+/// Shows whether the source still has the records that were read, or others at their offsets.
+struct source_evidence {
+  /// At least that of the last batch.
+  leader_epoch epoch = no_leader_epoch;
+  /// Of the last record.
+  offset at = no_offset;
+  std::int64_t timestamp_ms = -1;
+};
+
 /// The position of a plain copy: the source's records below `source_next` are in the copy below `target_end`.
 struct resume_point {
   offset source_next;
@@ -17,6 +26,8 @@ struct resume_point {
   topic_id source_id;
   /// Zero for points of release 0.5, and for brokers without topic ids.
   topic_id target_id = {};
+  /// Empty for points of release 0.5.
+  source_evidence last_read = {};
 };
 
 /// The records that a killed mirror wrote behind its resume point. They are skipped when the source returns them again.
@@ -64,7 +75,7 @@ class delivery_tracker {
   void sent(std::size_t bytes);
   void skipped() { ++skipped_; }
   /// All records below `next` were sent or skipped, or are gone from the source.
-  void finished_batch(offset next);
+  void finished_batch(offset next, const source_evidence& last_read = {});
   /// A record was written at this offset of the copy, or at an unknown one if it is -1.
   /// Returns false, and counts it as failed, if that is below the resume point: the copy has then lost records.
   bool delivered(offset at);
@@ -80,6 +91,7 @@ class delivery_tracker {
   struct mark {
     amount sent;
     offset next;
+    source_evidence last_read;
   };
   void settle();
 

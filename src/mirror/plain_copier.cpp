@@ -46,7 +46,7 @@ bool sent_timestamps::is_kept(const client::delivery_report& report) {
 }
 
 void plain_partition::advance(offset to) {
-  tracker.finished_batch(to);
+  tracker.finished_batch(to, last_read);
   next = tracker.position();
   tail = log_tail{.start = next, .end = next};
   if (next >= stop_at) is_dropped = true;
@@ -82,7 +82,7 @@ result<void> plain_copier::fit_position(plain_partition& of, offset start, offse
   if (position < start) {
     note_(fmt::format("the source has deleted offsets {} to {} of partition {} of '{}' before they were copied",
                       position.value(), start.value() - 1, of.name.partition.value(), of.name.topic));
-    of.last_epoch = no_leader_epoch;
+    of.last_read = {};
     of.advance(start);
   }
   return {};
@@ -162,13 +162,14 @@ rt::task<result<void>> plain_copier::handle_out_of_range(fetch_slot& slot) {
 /// As a consumer does after a change of leader (KIP-320).
 rt::task<result<void>> plain_copier::check_truncation(fetch_round& round, fetch_slot& slot) {
   plain_partition& copy = as_plain(*slot.copy);
-  if (copy.last_epoch != no_leader_epoch && slot.epoch != copy.last_epoch && slot.epoch != copy.confirmed_epoch) {
-    const auto found = co_await find_epoch_end(round, slot, copy.last_epoch);
+  const leader_epoch last_epoch = copy.last_read.epoch;
+  if (last_epoch != no_leader_epoch && slot.epoch != last_epoch && slot.epoch != copy.confirmed_epoch) {
+    const auto found = co_await find_epoch_end(round, slot, last_epoch);
     if (!found && found.error().code != errc::unsupported_version) co_return std::unexpected(found.error());
     if (found && found->end >= offset(0) && found->end < copy.next) {
       co_return fail(errc::log_truncated,
-                     fmt::format("the source has lost the offsets {} to {}, which were copied. The next run skips the "
-                                 "new records at those offsets; --restart copies again from --offset",
+                     fmt::format("the source has lost the offsets {} to {}, which were copied; --restart copies "
+                                 "again from --offset",
                                  found->end.value(), copy.next.value() - 1));
     }
   }
@@ -181,7 +182,7 @@ rt::task<result<void>> plain_copier::take(fetch_round& round, fetch_slot& slot) 
   const auto& data = *slot.data;
   if (data.error_code == errc::offset_out_of_range) co_return co_await handle_out_of_range(slot);
   MOLDAU_CO_TRY(co_await check_truncation(round, slot));
-  backup::read_position position{.next = copy.next, .last_epoch = copy.last_epoch};
+  backup::read_position position{.next = copy.next, .last_epoch = copy.last_read.epoch};
   MOLDAU_CO_TRY(backup::take_committed(batches_of(round.response.bytes, data), position, copy.stop_at, slot.field));
   track_open_transaction(slot);
   if (position.next > copy.next) {
@@ -210,9 +211,9 @@ rt::task<result<void>> plain_copier::send_batches(fetch_slot& slot, wire::codec_
   wire::batch_iterator walk(slot.field);
   // A stop comes between two batches, where a resume point fits.
   while (copy.is_active() && !source_.cluster()->is_closed() && !failure()) {
+    copy.last_read.epoch = slot.last.epoch;
     MOLDAU_CO_TRY_ASSIGN(const auto batch, walk.next());
     if (!batch) {
-      copy.last_epoch = slot.last.epoch;
       copy.advance(slot.last.end);
       break;
     }
@@ -236,6 +237,8 @@ rt::task<result<void>> plain_copier::send_batch(plain_partition& to, wire::batch
     if (!has_record) co_return name_read_error(has_record.error());
     if (!*has_record) co_return result<void>();
     if (record.offset < to.next) continue;
+    to.last_read.at = record.offset;
+    to.last_read.timestamp_ms = record.timestamp_ms;
     if (to.tracker.is_copied(record)) {
       to.tracker.skipped();
       continue;

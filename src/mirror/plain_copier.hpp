@@ -31,7 +31,7 @@ class sent_timestamps {
 
 /// One partition of a plain mirror.
 struct plain_partition : partition_copy {
-  explicit plain_partition(resume_point begin) : tracker(begin) {}
+  explicit plain_partition(resume_point begin) : tracker(begin), last_read(begin.last_read) {}
 
   /// Moves the position over offsets whose records are sent, or don't exist.
   void advance(offset to);
@@ -41,8 +41,8 @@ struct plain_partition : partition_copy {
   sent_timestamps timestamps;
   /// The end of a single run.
   offset stop_at{INT64_MAX};
-  /// The epoch of the last batch that was read, and that of the leader which has confirmed the position.
-  leader_epoch last_epoch = no_leader_epoch;
+  source_evidence last_read;
+  /// Of the leader that has confirmed the position.
   leader_epoch confirmed_epoch = no_leader_epoch;
 };
 

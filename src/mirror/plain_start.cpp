@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/workers.hpp"
 #include "client/concurrently.hpp"
 
 namespace moldau::mirror {
@@ -66,6 +67,28 @@ rt::task<result<void>> read_copied_tails(site& destination, const std::vector<st
     auto done = co_await scan_all_records(destination, copy.target, one.second.start, one.second.end, add);
     if (!done) out = std::move(done);
     copy.tracker.set_tail(std::move(tail), one.second.end, copy.progress.source_end);
+  });
+  co_return out;
+}
+
+/// A source that was restored from its disks reuses leader epochs too, so only the records show the loss.
+rt::task<result<void>> check_last_records(site& source, const std::vector<plain_ptr>& partitions) {
+  result<void> out;
+  co_await client::for_each_concurrently(partitions, [&](const plain_ptr& one) -> rt::task<void> {
+    const source_evidence last = one->last_read;
+    if (last.at < offset(0)) co_return;
+    bool is_replaced = false;
+    const auto compare = [&](const record_view& record) {
+      if (record.offset == last.at) is_replaced = record.timestamp_ms != last.timestamp_ms;
+    };
+    auto done = co_await scan_all_records(source, one->name, last.at, last.at + 1, compare);
+    // Retention may have deleted the record.
+    if (!done && done.error().code != errc::offset_out_of_range) out = std::move(done);
+    if (!is_replaced) co_return;
+    out = fail(errc::log_truncated,
+               fmt::format("the source has lost records that were copied: {} now has another record at offset {}; "
+                           "--restart copies again from --offset",
+                           backup::name_of(one->name), last.at.value()));
   });
   co_return out;
 }
@@ -135,6 +158,7 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
     const log_tail& original = originals.at(one->name);
     MOLDAU_CO_TRY(copier.fit_position(*one, original.start, original.end));
   }
+  MOLDAU_CO_TRY(co_await check_last_records(source, made));
   // Without a point, a killed run's records would be copied twice.
   MOLDAU_CO_TRY(co_await store.write_all(std::move(fresh)));
   for (plain_ptr& one : made) copier.add(std::move(one));

@@ -24,6 +24,14 @@ std::string_view find_resume_field(std::string_view text, std::string_view name)
   return {};
 }
 
+/// -1 without such a field.
+std::int64_t find_resume_number(std::string_view text, std::string_view name) {
+  const std::string_view field = find_resume_field(text, name);
+  std::int64_t out = -1;
+  std::from_chars(field.data(), field.data() + field.size(), out);
+  return out;
+}
+
 }  // namespace
 
 result<resume_point> resume_store::parse(const topic_partition& target, const client::committed_offset& stored,
@@ -47,7 +55,10 @@ result<resume_point> resume_store::parse(const topic_partition& target, const cl
   return resume_point{.source_next = stored.offset,
                       .target_end = offset(target_end),
                       .source_id = source_id,
-                      .target_id = uuid::parse(find_resume_field(text, "copy")).value_or(topic_id())};
+                      .target_id = uuid::parse(find_resume_field(text, "copy")).value_or(topic_id()),
+                      .last_read = {.epoch = leader_epoch(static_cast<std::int32_t>(find_resume_number(text, "epoch"))),
+                                    .at = offset(find_resume_number(text, "last")),
+                                    .timestamp_ms = find_resume_number(text, "time")}};
 }
 
 rt::task<result<resume_points>> resume_store::read(const topic_table& sources, const std::string& prefix,
@@ -89,8 +100,10 @@ rt::task<result<void>> resume_store::write(const resume_points& points) {
   for (const auto& [target, point] : points) {
     offsets[target] = {
         .offset = point.source_next,
-        .metadata = fmt::format("{} cluster={} topic={} end={} copy={}", resume_format, source_cluster_,
-                                point.source_id.to_string(), point.target_end.value(), point.target_id.to_string())};
+        .metadata = fmt::format("{} cluster={} topic={} end={} copy={} epoch={} last={} time={}", resume_format,
+                                source_cluster_, point.source_id.to_string(), point.target_end.value(),
+                                point.target_id.to_string(), point.last_read.epoch.value(), point.last_read.at.value(),
+                                point.last_read.timestamp_ms)};
     // A commit that fails may take effect all the same, and must not look like another mirror's.
     written_.erase(target);
   }

@@ -215,6 +215,11 @@ class mirror_service {
     // A single run has no later round that would find the topics that a broker hides.
     const auto describe = options_.runs_once && !knows_topics_ ? describe_confirmed_topics : describe_topics;
     MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe(source_, follower_.chosen()));
+    if (!knows_topics_ || link_.problems.contains("hidden topics")) {
+      const result<void> visible = co_await check_hidden_topics(source_, follower_.chosen());
+      if (options_.runs_once) MOLDAU_CO_TRY(visible);
+      set_problem("hidden topics", visible);
+    }
     partitions_of_round_.clear();
     for (const auto& [name, topic] : sources) {
       partitions_of_round_[name] = topic.partitions;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "backup/current_settings.hpp"
+#include "backup/hidden_topics.hpp"
 #include "backup/restore_settings.hpp"
 #include "backup/topic_survey.hpp"
 #include "config/definition.hpp"
@@ -145,6 +146,27 @@ rt::task<result<topic_table>> list_topics(site& at, const topic_filter& chosen) 
     if (one.partitions == 0) out[one.name].failure = at.named({errc::leader_not_available, "it has no partitions yet"});
   }
   co_return out;
+}
+
+rt::task<result<void>> check_hidden_topics(site& at, const topic_filter& chosen) {
+  // This fails without an authorizer, and without the right that the log directories need too.
+  if (!co_await at.wait(at.admin().describe_acls().within(backup::log_dirs_timeout))) co_return result<void>();
+  const auto directories = co_await at.wait(at.admin().describe_log_dirs().within(backup::log_dirs_timeout));
+  if (!directories) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const topic_table listed, co_await list_topics(at, chosen));
+  std::vector<std::string> unlisted;
+  for (const std::string& name : backup::topics_in_log_dirs(*directories)) {
+    MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, chosen.includes(name));
+    if (is_chosen && !listed.contains(name)) unlisted.push_back(name);
+  }
+  if (unlisted.empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_topics(std::move(unlisted))));
+  const std::vector<std::string> hidden = backup::name_refused_topics(described);
+  if (hidden.empty()) co_return result<void>();
+  co_return fail(errc::topic_authorization_failed,
+                 fmt::format("this user may not describe {} at the source, so the copy lacks them: grant the right, or "
+                             "exclude them",
+                             backup::join_some(hidden)));
 }
 
 rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen) {

@@ -182,6 +182,22 @@ class Backups(FaultTest):
         self.tool(new, "restore", self.url, "-c", "retention.ms=-1")
         self.assertEqual(self.tool(new, "consume", "orders", "-g", "billing", "-e").lines, ["second", "third"])
 
+    def test_topics_that_the_user_may_not_describe_are_named_and_fail_a_backup_and_a_single_mirror(self):
+        guarded = self.started("guarded", {**AUTHORIZER, "super.users": "User:admin",
+                                           "allow.everyone.if.no.acl.found": "true"})
+        for topic in ("orders", "payroll"):
+            self.tool(guarded, "produce", topic, stdin="saved\n")
+        self.tool(guarded, "acl", "add", "User:other", "-t", "payroll", "--operation", "Read")
+        self.assertIn("may not describe: 'payroll'", self.refusal(guarded, "backup", "create", self.url))
+        for command in ("list", "verify"):
+            self.assertIn("may not describe: 'payroll'", self.tool(guarded, "backup", command, self.url).err)
+        self.assertEqual(self.back_up(guarded, "--exclude", "payroll")["topics"], 1)
+        copy = self.started("copy")
+        for mode in ([], ["--keep-offsets", "--no-acls"]):
+            done = run("mirror", guarded.bootstrap, copy.bootstrap, "--regex", ".*", "--once", *mode)
+            self.assertEqual(done.code, 1, done.err)
+            self.assertIn("may not describe 'payroll'", done.err)
+
     def test_damage_other_records_and_missing_rights_are_refused(self):
         old = self.started("old")
         self.tool(old, "produce", "orders", stdin="saved\n")

@@ -165,18 +165,31 @@ int print_backup(const context& in, std::string_view verb, const backup::catalog
   return exit_ok;
 }
 
+void note_missing_records(const backup::catalog& of) {
+  for (const std::string& part : of.left_out) {
+    if (backup::is_about_records(part)) print_backup_note(fmt::format("the backup {} lacks {}", of.id, part));
+  }
+}
+
 }  // namespace
 
 int backup_create(const context& in, const backup_arguments& told) {
   backup_session session;
   const auto made = session.run(in, told, true, [&](const backup::surroundings& with) {
-    return backup::create_backup(with, {.topics = told.topics,
-                                        .excluded = told.excluded,
-                                        .is_full = told.is_full,
-                                        .has_acls = !told.leaves_acls_out,
-                                        .verifies = !told.skips_verification});
+    return backup::create_backup(with,
+                                 {.topics = told.topics,
+                                  .excluded = told.excluded,
+                                  .is_full = told.is_full,
+                                  .has_acls = !told.leaves_acls_out,
+                                  .verifies = !told.skips_verification,
+                                  .transaction_wait_ms = in.is_timeout_given ? in.timeout_ms : backup_timeout_ms});
   });
-  return made ? print_backup(in, "created", *made, session.copied_bytes()) : report(made.error(), "no backup was made");
+  if (!made) return report(made.error(), "no backup was made");
+  const int code = print_backup(in, "created", *made, session.copied_bytes());
+  if (std::ranges::none_of(made->left_out, backup::is_about_records)) return code;
+  return report({errc::not_found,
+                 "the backup was made, but lacks the records that are named above. --timeout waits longer for a "
+                 "transaction, and --exclude leaves a topic out"});
 }
 
 int backup_restore(const context& in, const backup_arguments& told) {
@@ -210,6 +223,7 @@ int backup_list(const context& in, const backup_arguments& told) {
       code = report(one.error());
       continue;
     }
+    note_missing_records(*one);
     const backup_totals totals(*one);
     all.push_back(backup_summary(*one));
     out.add({id, one->cluster_id, std::to_string(one->topics.size()), std::to_string(totals.records),
@@ -232,6 +246,7 @@ int backup_verify(const context& in, const backup_arguments& told) {
     io::note(fmt::format("the newest backup, {}, has only the topics that were named for it; --id chooses another",
                          found->id));
   }
+  note_missing_records(*found);
   std::size_t failures = 0;
   {
     io::progress bar("verifying");

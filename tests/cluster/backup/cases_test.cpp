@@ -260,7 +260,9 @@ TEST_F(Backups, WaitForAShortTransactionAndNameALongOne) {
   client::transaction open = must(producer.begin_transaction());
   must(rig_->time.wait(open.send({.topic = "orders", .key = as_bytes("key")})));
   write_keys(orders_, 0, 1, "behind it");
-  EXPECT_TRUE(must(rig_->back_up()).pieces().empty());
+  const catalog cut = must(rig_->back_up());
+  EXPECT_TRUE(cut.pieces().empty());
+  EXPECT_TRUE(std::ranges::any_of(cut.left_out, is_about_records));
   EXPECT_TRUE(rig_->has_noted("open transaction: orders-0 at offset 0 of 2"));
   std::optional<rt::duration> commit_at = world_.now() + 1s;
   rig_->meanwhile = [&] {

@@ -75,7 +75,7 @@ TEST_F(PlainMirror, ReadsAndWritesTheReleasedResumePoints) {
   EXPECT_EQ(west().read(plain_orders), (backup::record_map{{0, {"b", "2"}}, {1, {"c", "3"}}}));
   const auto stored = must(sites->time.wait(west().admin().group_offsets("moldau-mirror"))).at(plain_orders);
   EXPECT_EQ(stored.offset, offset(3));
-  EXPECT_EQ(stored.metadata, metadata(2) + " copy=" + copy_id.to_string());
+  EXPECT_THAT(stored.metadata, ::testing::StartsWith(metadata(2) + " copy=" + copy_id.to_string() + " "));
 }
 
 TEST_F(PlainMirror, ACopyKeepsTheRecordsThatTheSourcesBrokersKeep) {
@@ -207,7 +207,42 @@ TEST_F(PlainMirror, FailsWhenAnUncleanElectionHasReplacedCopiedRecords) {
   sites->await("the mirror ends", [&] { return mirror.outcome.has_value(); });
   ASSERT_FALSE(*mirror.outcome);
   EXPECT_THAT(mirror.outcome->error().message, ::testing::HasSubstr("has lost the offsets 1 to 1"));
+  EXPECT_FALSE(mirror_once()) << "a restart must not turn the error into a skip";
   EXPECT_EQ(west().end_of(plain_orders), 2);
+}
+
+TEST_F(PlainMirror, FailsUntilARestartWhenTheSourcesDiskWasRestored) {
+  start(1);
+  east().write(plain_orders, {{"a", "kept"}});
+  testing::sim::disk& disk = source_host(1).disk();
+  std::map<std::string, std::string> snapshot;
+  for (const std::string& path : disk.files()) snapshot[path] = disk.content_of(path).value_or("");
+  const auto restart = [&](bool restores) {
+    source_host(1).kill();
+    if (restores) {
+      disk.image() = {};
+      for (const auto& [path, content] : snapshot) disk.put("/" + path, as_bytes(content));
+    }
+    sites->east.brokers[0]->restart();
+    sites->time.sleep_ms(30'000);
+  };
+  // Both histories get the same leader epochs.
+  restart(false);
+  east().write(plain_orders, {{"b", "lost"}});
+  must(mirror_once());
+  restart(true);
+  client::producer producer = must(client::producer::make({.client = east().options()}));
+  for (const char* const key : {"c", "d"}) {
+    must(sites->time.wait(producer.send({.topic = "orders", .key = as_bytes(key), .value = as_bytes("new")})));
+  }
+  for (int run = 0; run < 2; ++run) {
+    const result<void> outcome = mirror_once();
+    ASSERT_FALSE(outcome);
+    EXPECT_THAT(outcome.error().message, ::testing::HasSubstr("now has another record at offset 1"));
+  }
+  must(mirror_once({.restarts = true}));
+  must(mirror_once());
+  EXPECT_EQ(west().end_of(plain_orders), 5);
 }
 
 TEST_F(PlainMirror, NamesAPartitionThatMakesNoProgressAndGoesOnAfterwards) {
