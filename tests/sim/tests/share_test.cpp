@@ -171,6 +171,35 @@ TEST_F(ShareCluster, DeliversJobsAtTheOffsetsThatTheOnlyReplicaLostAfterACleanSt
   EXPECT_EQ(fetch(again), "3-7/1 ");
 }
 
+TEST_F(ShareCluster, DeliversJobsAtTheOffsetsThatTheOnlyReplicaLostInARestoreOfItsDisk) {
+  ASSERT_EQ(operator_.perform(operator_.reassign(jobs_, std::vector<std::size_t>{first})), errc::none);
+  brokers_.live(5s);
+  enqueue(3);
+  testing::sim::disk& disk = brokers_.at(first).host().disk();
+  const auto stop = [&] {
+    brokers_.at(first).stop();
+    return brokers_.live_until([&] { return !brokers_.at(first).host().running(); }, 1min);
+  };
+  // The copy is complete in itself, and has the mark of a clean stop.
+  ASSERT_TRUE(stop());
+  std::map<std::string, std::string> copy;
+  for (const std::string& path : disk.files()) copy[path] = disk.content_of(path).value_or("");
+  ASSERT_TRUE(brokers_.all_ready());
+  brokers_.live(5s);
+  enqueue(3);
+  EXPECT_EQ(fetch(), "0-5/1 ");
+  EXPECT_EQ(accept(0, 5), errc::none);
+  ASSERT_TRUE(stop());
+  disk.image() = {};
+  for (const auto& [path, content] : copy) disk.put("/" + path, as_bytes(content));
+  ASSERT_TRUE(brokers_.all_ready());
+  brokers_.live(5s);
+  enqueue(5);
+  session_epochs_.clear();
+  broker_sessions again(context_, "worker");
+  EXPECT_EQ(fetch(again), "3-7/1 ");
+}
+
 TEST_F(ShareCluster, HonoursAResetAfterAnUncleanElection) {
   lose_follower();
   enqueue(1);
