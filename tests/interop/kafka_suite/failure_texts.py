@@ -13,6 +13,8 @@ MASKS = (
     # Kafka's Uuid in Base64.
     (re.compile(r"(?<![\w-])[\w-]{21}[AQgw](?![\w-])"), "ID"),
     (re.compile(r"@[0-9a-f]{1,8}\b"), "@ID"),
+    # Java's immutable maps have another order in each JVM.
+    (re.compile(r"<\{.*"), "MAP"),
     (re.compile(r"(?<!opentest)\d+"), "N"),
 )
 # Longer messages end with collections, whose order may vary.
