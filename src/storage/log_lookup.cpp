@@ -17,7 +17,18 @@ struct search_range {
   std::shared_ptr<segment> in;
   std::uint64_t limit = 0;
   std::optional<std::uint64_t> position;
+  /// The entry of the time index in memory that `position` relies on, and the position from which its batch is found.
+  std::optional<located_time> claim = {};
 };
+
+/// The index in memory was loaded from a file, which may be damaged.
+result<bool> is_claim_true(rt::file_system& files, const search_range& range, const located_time& claim) {
+  MOLDAU_TRY_ASSIGN(const auto file, range.in->log_file.open(files, range.in->path(names::log), rt::open_mode::write));
+  const auto batch = seek_batch(*file, access::blocking, claim.position, range.limit, claim.entry.offset);
+  if (!batch && batch.error().code != errc::corrupt_message) return std::unexpected<error>(batch.error());
+  return batch && *batch && (*batch)->base <= claim.entry.offset &&
+         (*batch)->max_timestamp_ms == claim.entry.timestamp_ms;
+}
 
 template <typename Visit>
 result<found_record> search(rt::file_system& files, const search_range& range, std::uint64_t from, Visit visit) {
@@ -36,6 +47,10 @@ result<found_record> since_in(rt::file_system& files, const search_range& range,
                               offset start) {
   segment& in = *range.in;
   std::uint64_t from = range.position.value_or(0);
+  if (range.claim) {
+    MOLDAU_TRY_ASSIGN(const bool is_true, is_claim_true(files, range, *range.claim));
+    if (!is_true) from = 0;
+  }
   if (!range.position) {
     MOLDAU_TRY(check_descriptors(files.open_files()));
     MOLDAU_TRY_ASSIGN(const auto by_time, sealed_time_floor(files, in, timestamp_ms, range.limit));
@@ -65,8 +80,9 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
     if (one->written == 0) continue;
     search_range range{.in = one, .limit = one->written, .position = std::nullopt};
     if (one->indexes != nullptr) {
-      const offset from = std::max(one->indexes->times.floor(timestamp_ms).offset, start);
-      range.position = one->indexes->offsets.floor(from).position;
+      const time_position entry = one->indexes->times.floor(timestamp_ms);
+      range.position = one->indexes->offsets.floor(std::max(entry.offset, start)).position;
+      if (entry.timestamp_ms >= 0 && entry.offset > start) range.claim = {entry, *range.position};
     }
     ranges.push_back(std::move(range));
   }

@@ -133,6 +133,8 @@ result<offset> find_indexed_end(recovery_state& state, segment& one) {
   }
   const segment_summary* listed = state.summary->find(one.base);
   if (listed == nullptr) return one.base;
+  // A clean stop has saved the largest timestamp in both places.
+  if (state.options.clean_shutdown && times.back().timestamp_ms < listed->max_timestamp_ms) return one.base;
   MOLDAU_TRY(read_aborted(state, one));
   // An offset index that is too short is completed from its last entry on.
   if (times.size() * time_index::entry_size >= listed->time_index_bytes && listed->matches_aborted(one.aborted)) {

@@ -1,6 +1,7 @@
 // What is done about files that aren't as they were left.
 
 #include <algorithm>
+#include <map>
 
 #include "storage/file_names.hpp"
 #include "storage/log_recovery.hpp"
@@ -262,6 +263,25 @@ TEST_F(damaged_log, LooksForATimeBehindWhatADamagedTimeIndexSays) {
   rig.host.disk().corrupt(path, 9);
   ASSERT_TRUE(rig.open());
   EXPECT_EQ(found_at(3), offset(3));
+}
+
+TEST_F(damaged_log, FindsEveryTimeWhateverBitOfTheActiveTimeIndexIsWrong) {
+  rig.options.checks_segments = true;
+  // The segment's largest timestamp isn't in its last batches.
+  ASSERT_TRUE(rig.open());
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(rig.append_synced(one_record("late", begun_ms)));
+  ASSERT_TRUE(rig.close());
+  const std::string path = paths(".timeindex").back();
+  std::map<std::string, std::string> intact;
+  for (const std::string& each : paths("")) intact[each] = *rig.host.disk().content_of(each);
+  ASSERT_GE(size_of(path), 3 * time_index::entry_size);
+  for (std::size_t bit = 0; bit < 8 * intact.at(path).size(); ++bit) {
+    for (const auto& [each, content] : intact) rig.host.disk().put(each, as_bytes(content));
+    rig.host.disk().corrupt(path, bit / 8, std::byte{1} << (bit % 8));
+    ASSERT_TRUE(rig.open()) << bit;
+    for (int i = records - 10; i < records; ++i) ASSERT_EQ(found_at(i), offset(i)) << "bit " << bit;
+    ASSERT_TRUE(rig.close());
+  }
 }
 
 TEST_F(damaged_log, RetentionDoesNotBelieveADamagedTimeIndex) {
