@@ -55,6 +55,10 @@ class promotion_run {
         MOLDAU_CO_TRY_ASSIGN(unexplained_acls_,
                              co_await recover_lost_state(*source_, site_, log_, link().copied, options_.note));
       }
+      if (is_all()) {
+        MOLDAU_CO_TRY_ASSIGN(const topic_filter mirrored, topic_filter::make(link().copied));
+        MOLDAU_CO_TRY(co_await check_hidden_topics(*source_, mirrored));
+      }
       MOLDAU_CO_TRY(co_await seal_without_lag());
       const auto schemas = co_await check_late_schemas(*source_, site_, log_.state());
       if (!schemas) options_.note("schemas: " + schemas.error().message);
