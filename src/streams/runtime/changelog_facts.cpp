@@ -107,12 +107,14 @@ result<void> check_changelog_ends(const application_plan& plan, task_id task, co
     if (topic.empty() || !store->source_topic.empty()) continue;
     const std::int64_t end = changelogs.at({topic, partition_id(task.partition)}).end;
     const std::int64_t needed = committed_changelog_end(store->name, committed);
-    if (end >= needed) continue;
+    if (end >= needed && !has_lost_changelog(store->name, committed)) continue;
+    const std::string finding =
+        end >= needed ? "was deleted or truncated during an earlier run"
+                      : fmt::format("ends at offset {}, but had reached {} at the last commit", end, needed);
     return fail(errc::offset_out_of_range,
-                fmt::format("store {0} has lost rows: its changelog {1}-{2} ends at offset {3}, but had reached {4} at "
-                            "the last commit. Stop all instances. Then `moldau streams reset {5}` starts over, and "
-                            "`moldau group reset {5} --to +0` accepts the loss",
-                            store->name, topic, task.partition, end, needed, plan.application_id));
+                fmt::format("store {0} has lost rows: its changelog {1}-{2} {3}. Stop all instances. Then `moldau "
+                            "streams reset {4}` starts over, and `moldau group reset {4} --to +0` accepts the loss",
+                            store->name, topic, task.partition, finding, plan.application_id));
   }
   return {};
 }

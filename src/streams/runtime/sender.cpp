@@ -202,6 +202,7 @@ void sender::take_report(const client::delivery_report& report) {
   record.state = progress::written;
   if (record.changelog_end != nullptr) {
     if (report.offset.value() >= 0 && report.offset.value() < record.lowest_offset) {
+      lost_changelog_ = {std::string(report.topic), report.partition};
       abort({errc::offset_out_of_range,
              fmt::format("the changelog {} has lost rows, because it was deleted or truncated: a row went to offset {} "
                          "of partition {}, which had reached offset {}",

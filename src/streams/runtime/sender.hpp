@@ -74,6 +74,8 @@ class sender final : public record_output {
   void abort(error why);
   /// Forgets those records, the transaction and the error. The input that they come from must be processed again.
   rt::task<void> discard();
+  /// A changelog that has given a row an offset which it had passed before.
+  [[nodiscard]] const std::optional<topic_partition>& lost_changelog() const { return lost_changelog_; }
   rt::task<void> close(std::int64_t within_ms);
   /// Looks up the topics whose sinks choose partitions themselves.
   rt::task<result<void>> learn_partitions(std::vector<std::string> topics, std::stop_token stop);
@@ -162,6 +164,7 @@ class sender final : public record_output {
   std::size_t changes_since_flush_ = 0;
   bool has_refusals_ = false;
   std::optional<error> failure_;
+  std::optional<topic_partition> lost_changelog_;
   bool is_ready_;
   bool needs_new_producer_ = false;
   /// Last, for their destructors may still report.

@@ -70,6 +70,10 @@ std::uint32_t changelog_end_key(std::string_view store) {
   return operator_key(fmt::format("{} changelog end", store));
 }
 
+std::uint32_t lost_changelog_key(std::string_view store) {
+  return operator_key(fmt::format("{} lost changelog", store));
+}
+
 std::uint32_t waiting_records_key() {
   return operator_key(" waiting records");
 }
@@ -269,6 +273,14 @@ void note_changelog_end(std::string_view store, std::int64_t end, store_formats&
 std::int64_t committed_changelog_end(std::string_view store, const store_formats& committed) {
   const auto found = committed.find(changelog_end_key(store));
   return found == committed.end() ? 0 : found->second;
+}
+
+void note_lost_changelog(std::string_view store, store_formats& to_commit) {
+  to_commit[lost_changelog_key(store)] = 0;
+}
+
+bool has_lost_changelog(std::string_view store, const store_formats& committed) {
+  return committed.contains(lost_changelog_key(store));
 }
 
 result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,

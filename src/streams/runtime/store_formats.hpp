@@ -36,6 +36,10 @@ void note_changelog_end(std::string_view store, std::int64_t end, store_formats&
 /// The store's changelog must reach at least this offset. 0 if the commit doesn't say.
 [[nodiscard]] std::int64_t committed_changelog_end(std::string_view store, const store_formats& committed);
 
+/// The same for a changelog that is known to lack rows, wherever it ends.
+void note_lost_changelog(std::string_view store, store_formats& to_commit);
+[[nodiscard]] bool has_lost_changelog(std::string_view store, const store_formats& committed);
+
 /// A store that `committed` doesn't mention passes. Errors: `errc::invalid_argument` with the first store that has
 /// changed, or if records wait in batch steps that have.
 [[nodiscard]] result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,

@@ -46,11 +46,8 @@ bool has_other_key_form(const topology_parts& parts, const store_spec& store, by
 
 result<void> check_stored_batch(const application_plan& plan, const store_spec& store,
                                 const client::record_batch& batch) {
-  constexpr std::size_t sample_size = 100;
   const interpreter_batch entered(plan.parts().interpreter.get());
-  std::size_t count = 0;
   for (const record_view& record : batch) {
-    if (++count > sample_size) break;
     if (!record.key || !has_other_key_form(plan.parts(), store, *record.key)) continue;
     return fail(errc::invalid_argument,
                 fmt::format("store {} has keys in another form than the program writes, so it wouldn't find its rows: "
@@ -60,9 +57,8 @@ result<void> check_stored_batch(const application_plan& plan, const store_spec& 
   return {};
 }
 
-/// Reads the first batch of each partition.
-rt::task<result<void>> check_first_batches(client::consumer& reader, std::vector<topic_partition> partitions,
-                                           const keyed_stores& stores, const application_plan& plan) {
+rt::task<result<void>> check_changelog_keys(client::consumer& reader, std::vector<topic_partition> partitions,
+                                            const keyed_stores& stores, const application_plan& plan) {
   constexpr std::chrono::milliseconds poll_timeout{200};
   constexpr int empty_polls_max = 50;
   MOLDAU_CO_TRY_ASSIGN(auto starts, co_await reader.beginning_offsets(partitions));
@@ -77,12 +73,8 @@ rt::task<result<void>> check_first_batches(client::consumer& reader, std::vector
     MOLDAU_CO_TRY_ASSIGN(const client::polled polled, co_await reader.poll(poll_timeout));
     empty_polls = polled.batches.empty() ? empty_polls + 1 : 0;
     for (const client::record_batch& batch : polled.batches) {
-      const topic_partition from{std::string(batch.topic()), batch.partition()};
-      if (starts.erase(from) == 0) continue;
-      MOLDAU_CO_TRY(check_stored_batch(plan, *stores.at(from.topic), batch));
-      MOLDAU_CO_TRY(co_await reader.pause({from}));
+      MOLDAU_CO_TRY(check_stored_batch(plan, *stores.at(std::string(batch.topic())), batch));
     }
-    // A partition may have only markers and aborted records.
     for (auto each = starts.begin(); each != starts.end();) {
       MOLDAU_CO_TRY_ASSIGN(const offset position, co_await reader.position(each->first));
       each = position >= ends.at(each->first) ? starts.erase(each) : std::next(each);
@@ -118,7 +110,7 @@ rt::task<result<void>> check_stored_keys(client::admin& admin, client::consumer_
   if (partitions.empty()) co_return result<void>();
   reading.offset_reset = client::offset_reset::earliest;
   MOLDAU_CO_TRY_ASSIGN(client::consumer reader, client::consumer::make(std::move(reading)));
-  const result<void> checked = co_await check_first_batches(reader, std::move(partitions), stores, plan);
+  const result<void> checked = co_await check_changelog_keys(reader, std::move(partitions), stores, plan);
   static_cast<void>(co_await reader.close());
   co_return checked;
 }

@@ -116,6 +116,8 @@ class stream_thread {
   void cancel_doomed_commit();
   /// After a failed write or commit: all tasks resume at their last commit. Errors: `why`, if that can't help.
   rt::task<result<void>> recover(error why);
+  /// Notes the loss in its task's commits. The rows just written may hide it from the next start otherwise.
+  rt::task<result<void>> commit_loss_of(topic_partition changelog);
 
   // stream_thread_upkeep.cpp: periodic work.
   void do_upkeep();

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "streams/runtime/failures.hpp"
+#include "streams/runtime/store_formats.hpp"
 #include "streams/runtime/stream_thread.hpp"
 
 /// At least once, a commit has four steps, and each begins only when the one before has succeeded: results, changelogs,
@@ -184,8 +185,36 @@ rt::task<result<void>> stream_thread::commit_offsets(std::map<topic_partition, c
   }
 }
 
+rt::task<result<void>> stream_thread::commit_loss_of(topic_partition changelog) {
+  std::string store;
+  std::vector<topic_partition> inputs;
+  for (const task_slot* slot : tasks_.all()) {
+    if (slot->id().partition != changelog.partition.value()) continue;
+    for (const store_spec* each : with_.plan.stores_of(slot->id())) {
+      if (with_.plan.changelog_of(*each) != changelog.topic) continue;
+      store = each->name;
+      for (const auto& entry : slot->partitions) inputs.push_back(entry.first);
+    }
+  }
+  if (inputs.empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(auto offsets,
+                       co_await consumer_->committed(std::move(inputs)).stopped_by(aborting_.get_token()));
+  for (auto& [partition, commit] : offsets) {
+    offset_metadata times = read_offset_metadata(commit.metadata);
+    note_lost_changelog(store, times.formats);
+    commit.metadata = write_offset_metadata(times.partition_time_ms, times.operators, times.formats).text;
+  }
+  co_return co_await commit_offsets(std::move(offsets));
+}
+
 rt::task<result<void>> stream_thread::recover(error why) {
   co_await sender_->discard();
+  if (const std::optional<topic_partition> lost = sender_->lost_changelog()) {
+    if (const result<void> noted = co_await commit_loss_of(*lost); !noted) {
+      with_.warn("the next start may not notice that {} has lost rows: {}", lost->topic, noted.error().message);
+    }
+    co_return fail(errc::offset_out_of_range, why.message);
+  }
   const bool is_group_change = is_about_the_group(why.code);
   const bool may_succeed =
       why.retriable() || is_group_change || (with_.is_exactly_once() && is_about_the_transaction(why.code));

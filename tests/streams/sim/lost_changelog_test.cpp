@@ -73,6 +73,9 @@ TEST_P(LostChangelog, StopsARunningTaskIfTheTopicIsCreatedAgain) {
   cluster_.create("app-s-changelog", 1, {{"cleanup.policy", "compact"}});
   EXPECT_THAT(count_again(first_), HasSubstr("has lost rows"));
   EXPECT_EQ(cluster_.committed("in"), 1);
+  // The row of the failed commit has made the new changelog as long as the old one.
+  start(second_);
+  EXPECT_THAT(count_again(second_), HasSubstr("was deleted or truncated during an earlier run"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Guarantees, LostChangelog, ::testing::Values("at_least_once", "exactly_once_v2"),
