@@ -96,7 +96,7 @@ void delivery_tracker::finished_batch(offset next, const source_evidence& last_r
 bool delivery_tracker::delivered(offset at) {
   const std::lock_guard held(mutex_);
   if (at >= offset(0) && at < reached_.target_end) {
-    has_failed_ = true;
+    has_failed_ = reached_.has_lost_copy = true;
     return false;
   }
   ++delivered_;

@@ -28,6 +28,9 @@ struct resume_point {
   topic_id target_id = {};
   /// Empty for points of release 0.5.
   source_evidence last_read = {};
+  /// A side has lost records below this point. These stay set until `--restart`, because later writes hide the loss.
+  bool has_lost_source = false;
+  bool has_lost_copy = false;
 };
 
 /// The records that a killed mirror wrote behind its resume point. They are skipped when the source returns them again.

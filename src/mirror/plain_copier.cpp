@@ -25,6 +25,22 @@ error name_write_error(const topic_partition& target, const error& why) {
           fmt::format("writing to partition {} of '{}': {}", target.partition.value(), target.topic, why.message)};
 }
 
+/// False if compaction has removed the offset.
+result<bool> has_other_record(bytes_view batches, const source_evidence& last) {
+  wire::batch_iterator walk(batches);
+  MOLDAU_TRY_ASSIGN(const auto batch, walk.next());
+  if (!batch || batch->base_offset() > last.at || batch->last_offset() < last.at) return false;
+  if (batch->is_control()) return true;
+  wire::codec_context codecs;
+  MOLDAU_TRY_ASSIGN(auto reader, wire::record_reader::open(
+                                     *batch, codecs, {.record_bytes_max = wire::record_limits().batch_bytes_max}));
+  for (record_view record;;) {
+    MOLDAU_TRY_ASSIGN(const bool has_record, reader.next(record));
+    if (!has_record) return false;
+    if (record.offset == last.at) return record.timestamp_ms != last.timestamp_ms;
+  }
+}
+
 }  // namespace
 
 void sent_timestamps::add(std::int64_t ms) {
@@ -50,6 +66,21 @@ void plain_partition::advance(offset to) {
   next = tracker.position();
   tail = log_tail{.start = next, .end = next};
   if (next >= stop_at) is_dropped = true;
+}
+
+rt::task<result<void>> compare_last_record(site& source, const plain_partition& of) {
+  const source_evidence last = of.last_read;
+  if (last.at < offset(0)) co_return result<void>();
+  const auto fetched = co_await fetch_uncommitted(source, of.name, last.at);
+  // Retention may have deleted the record. The next fetch notices a log that has become shorter.
+  if (!fetched && fetched.error().code == errc::offset_out_of_range) co_return result<void>();
+  MOLDAU_CO_TRY(fetched);
+  MOLDAU_CO_TRY_ASSIGN(const bool is_replaced, has_other_record(*fetched, last));
+  if (!is_replaced) co_return result<void>();
+  co_return fail(errc::log_truncated,
+                 fmt::format("the source has lost records that were copied: {} now has another record at offset {}; "
+                             "--restart copies again from --offset",
+                             backup::name_of(of.name), last.at.value()));
 }
 
 result<void> plain_copier::open(client::producer_options options) {
@@ -112,7 +143,10 @@ void plain_copier::set_failure(error why) {
 
 resume_points plain_copier::reached() const {
   resume_points out;
-  for (const auto& [name, copy] : partitions_) out[as_plain(*copy).target] = as_plain(*copy).tracker.reached();
+  for (const auto& [name, copy] : partitions_) {
+    plain_partition& one = as_plain(*copy);
+    (out[one.target] = one.tracker.reached()).has_lost_source = one.has_lost_source;
+  }
   return out;
 }
 
@@ -134,6 +168,8 @@ plain_counts plain_copier::count() const {
 }
 
 void plain_copier::note_failure(partition_copy& copy, const error& why, bool backs_off) {
+  as_plain(copy).needs_comparison = true;
+  if (why.code == errc::log_truncated) as_plain(copy).has_lost_source = true;
   if (is_lasting_fetch_error(why.code))
     set_failure({why.code, fmt::format("reading {}: {}", backup::name_of(copy.name), why.message)});
   fetcher::note_failure(copy, why, backs_off);
@@ -152,7 +188,10 @@ rt::task<result<void>> plain_copier::handle_out_of_range(fetch_slot& slot) {
     const client::partition_view* known = view.partition(copy.name.topic, copy.name.partition);
     const bool is_current = known != nullptr && known->leader_epoch == slot.epoch &&
                             !are_different_topics(view.topic(copy.name.topic)->id, copy.source_id);
-    if (is_current) set_failure(fitted.error());
+    if (is_current) {
+      copy.has_lost_source = true;
+      set_failure(fitted.error());
+    }
     co_return fitted;
   }
   if (copy.next == slot.from) co_return fail(errc::offset_out_of_range, "the source refuses an offset that it has");
@@ -182,6 +221,10 @@ rt::task<result<void>> plain_copier::take(fetch_round& round, fetch_slot& slot) 
   const auto& data = *slot.data;
   if (data.error_code == errc::offset_out_of_range) co_return co_await handle_out_of_range(slot);
   MOLDAU_CO_TRY(co_await check_truncation(round, slot));
+  if (copy.needs_comparison) {
+    MOLDAU_CO_TRY(co_await compare_last_record(source_, copy));
+    copy.needs_comparison = false;
+  }
   backup::read_position position{.next = copy.next, .last_epoch = copy.last_read.epoch};
   MOLDAU_CO_TRY(backup::take_committed(batches_of(round.response.bytes, data), position, copy.stop_at, slot.field));
   track_open_transaction(slot);

@@ -44,7 +44,14 @@ struct plain_partition : partition_copy {
   source_evidence last_read;
   /// Of the leader that has confirmed the position.
   leader_epoch confirmed_epoch = no_leader_epoch;
+  /// A fetch has failed, so the source may have been restored meanwhile.
+  bool needs_comparison = false;
+  bool has_lost_source = false;
 };
+
+/// A source that was restored from its disks reuses leader epochs too, so only the records show the loss.
+/// Errors: `log_truncated` if the source has something else in place of the last record that was read; the broker's.
+[[nodiscard]] rt::task<result<void>> compare_last_record(site& source, const plain_partition& of);
 
 /// Sends the source's records to a producer. Call `close` before it is destroyed.
 class plain_copier final : public fetcher {

@@ -71,25 +71,39 @@ rt::task<result<void>> read_copied_tails(site& destination, const std::vector<st
   co_return out;
 }
 
-/// A source that was restored from its disks reuses leader epochs too, so only the records show the loss.
-rt::task<result<void>> check_last_records(site& source, const std::vector<plain_ptr>& partitions) {
+/// Stores the loss with the position, unless the end was that of a broker which is cut off from its cluster.
+rt::task<void> store_shortened_source(site& source, resume_store& store, plain_partition& of) {
+  std::set<std::string> topic{of.name.topic};
+  if (!co_await find_newest_leaders(source, std::move(topic))) co_return;
+  const auto end = co_await find_offset(source, of.name, client::offset_spec::latest());
+  if (!end || *end >= of.tracker.position()) co_return;
+  resume_points lost;
+  (lost[of.target] = of.tracker.reached()).has_lost_source = true;
+  // The run fails with the loss anyway.
+  static_cast<void>(co_await store.write(lost));
+}
+
+/// Fails if the source has lost records that were copied, and stores that with their positions.
+rt::task<result<void>> check_sources(site& source, resume_store& store, const plain_copier& copier,
+                                     const std::vector<plain_ptr>& partitions,
+                                     const std::map<topic_partition, log_tail>& ranges) {
+  for (const plain_ptr& one : partitions) {
+    const log_tail& range = ranges.at(one->name);
+    const result<void> fitted = copier.fit_position(*one, range.start, range.end);
+    if (fitted) continue;
+    co_await store_shortened_source(source, store, *one);
+    co_return fitted;
+  }
   result<void> out;
+  resume_points lost;
   co_await client::for_each_concurrently(partitions, [&](const plain_ptr& one) -> rt::task<void> {
-    const source_evidence last = one->last_read;
-    if (last.at < offset(0)) co_return;
-    bool is_replaced = false;
-    const auto compare = [&](const record_view& record) {
-      if (record.offset == last.at) is_replaced = record.timestamp_ms != last.timestamp_ms;
-    };
-    auto done = co_await scan_all_records(source, one->name, last.at, last.at + 1, compare);
-    // Retention may have deleted the record.
-    if (!done && done.error().code != errc::offset_out_of_range) out = std::move(done);
-    if (!is_replaced) co_return;
-    out = fail(errc::log_truncated,
-               fmt::format("the source has lost records that were copied: {} now has another record at offset {}; "
-                           "--restart copies again from --offset",
-                           backup::name_of(one->name), last.at.value()));
+    auto compared = co_await compare_last_record(source, *one);
+    if (compared) co_return;
+    if (compared.error().code == errc::log_truncated)
+      (lost[one->target] = one->tracker.reached()).has_lost_source = true;
+    out = std::move(compared);
   });
+  static_cast<void>(co_await store.write(lost));
   co_return out;
 }
 
@@ -142,6 +156,12 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
                       "has lost records: delete it to have it copied in full, or use --restart",
                       targets[i].partition.value(), targets[i].topic, copy.end.value(), point.target_end.value()));
     }
+    if (point.has_lost_source || point.has_lost_copy) {
+      co_return fail(errc::log_truncated,
+                     fmt::format("the {} has lost records of {}, as an earlier run has found: delete the copy to have "
+                                 "it copied in full, or use --restart",
+                                 point.has_lost_source ? "source" : "copy", backup::name_of(names[i])));
+    }
     const plain_ptr& one = made.emplace_back(std::make_shared<plain_partition>(point));
     one->name = names[i];
     one->target = targets[i];
@@ -154,11 +174,7 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
     if (!behind.is_empty()) tails.emplace_back(one, behind);
   }
   MOLDAU_CO_TRY(co_await read_copied_tails(destination, tails));
-  for (const plain_ptr& one : made) {
-    const log_tail& original = originals.at(one->name);
-    MOLDAU_CO_TRY(copier.fit_position(*one, original.start, original.end));
-  }
-  MOLDAU_CO_TRY(co_await check_last_records(source, made));
+  MOLDAU_CO_TRY(co_await check_sources(source, store, copier, made, originals));
   // Without a point, a killed run's records would be copied twice.
   MOLDAU_CO_TRY(co_await store.write_all(std::move(fresh)));
   for (plain_ptr& one : made) copier.add(std::move(one));

@@ -58,7 +58,9 @@ result<resume_point> resume_store::parse(const topic_partition& target, const cl
                       .target_id = uuid::parse(find_resume_field(text, "copy")).value_or(topic_id()),
                       .last_read = {.epoch = leader_epoch(static_cast<std::int32_t>(find_resume_number(text, "epoch"))),
                                     .at = offset(find_resume_number(text, "last")),
-                                    .timestamp_ms = find_resume_number(text, "time")}};
+                                    .timestamp_ms = find_resume_number(text, "time")},
+                      .has_lost_source = find_resume_field(text, "lost") == "source",
+                      .has_lost_copy = find_resume_field(text, "lost") == "copy"};
 }
 
 rt::task<result<resume_points>> resume_store::read(const topic_table& sources, const std::string& prefix,
@@ -104,6 +106,8 @@ rt::task<result<void>> resume_store::write(const resume_points& points) {
                                 source_cluster_, point.source_id.to_string(), point.target_end.value(),
                                 point.target_id.to_string(), point.last_read.epoch.value(), point.last_read.at.value(),
                                 point.last_read.timestamp_ms)};
+    if (point.has_lost_source || point.has_lost_copy)
+      offsets[target].metadata += point.has_lost_source ? " lost=source" : " lost=copy";
     // A commit that fails may take effect all the same, and must not look like another mirror's.
     written_.erase(target);
   }
@@ -142,6 +146,7 @@ bool written_points::is_due(const topic_partition& target, const resume_point& p
   if (found == all_.end()) return true;
   const resume_point& last = found->second.point;
   return last.source_next != point.source_next || last.target_end != point.target_end ||
+         last.has_lost_source != point.has_lost_source || last.has_lost_copy != point.has_lost_copy ||
          now_ns - found->second.at_ns >= resume_renewal.count();
 }
 

@@ -215,7 +215,9 @@ class mirror_service {
     // A single run has no later round that would find the topics that a broker hides.
     const auto describe = options_.runs_once && !knows_topics_ ? describe_confirmed_topics : describe_topics;
     MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe(source_, follower_.chosen()));
-    if (!knows_topics_ || link_.problems.contains("hidden topics")) {
+    // The brokers' lists of all replicas are long, so most rounds do without them.
+    constexpr std::uint64_t rounds_per_listing = 10;
+    if (topic_rounds_++ % rounds_per_listing == 0 || !knows_topics_ || link_.problems.contains("hidden topics")) {
       const result<void> visible = co_await check_hidden_topics(source_, follower_.chosen());
       if (options_.runs_once) MOLDAU_CO_TRY(visible);
       set_problem("hidden topics", visible);
@@ -462,6 +464,7 @@ class mirror_service {
   /// Count the checkpoints' requests for an early round.
   std::uint64_t topic_requests_ = 0;
   std::uint64_t served_topic_requests_ = 0;
+  std::uint64_t topic_rounds_ = 0;
   int new_topic_rounds_ = 0;
   bool knows_topics_ = false;
   bool has_only_promoted_topics_ = false;

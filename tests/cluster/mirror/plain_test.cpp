@@ -211,38 +211,99 @@ TEST_F(PlainMirror, FailsWhenAnUncleanElectionHasReplacedCopiedRecords) {
   EXPECT_EQ(west().end_of(plain_orders), 2);
 }
 
-TEST_F(PlainMirror, FailsUntilARestartWhenTheSourcesDiskWasRestored) {
-  start(1);
-  east().write(plain_orders, {{"a", "kept"}});
-  testing::sim::disk& disk = source_host(1).disk();
-  std::map<std::string, std::string> snapshot;
-  for (const std::string& path : disk.files()) snapshot[path] = disk.content_of(path).value_or("");
-  const auto restart = [&](bool restores) {
+/// The source has a snapshot of its disk with one record, and a second record since. Both histories will have the same
+/// leader epochs.
+class PlainMirrorOfARestoredSource : public PlainMirror {
+ protected:
+  void SetUp() override {
+    start(1);
+    east().write(plain_orders, {{"a", "kept"}});
+    testing::sim::disk& disk = source_host(1).disk();
+    for (const std::string& path : disk.files()) snapshot_[path] = disk.content_of(path).value_or("");
     source_host(1).kill();
-    if (restores) {
-      disk.image() = {};
-      for (const auto& [path, content] : snapshot) disk.put("/" + path, as_bytes(content));
+    restart_source();
+    east().write(plain_orders, {{"b", "lost"}});
+  }
+
+  void restore() {
+    source_host(1).kill();
+    testing::sim::disk& disk = source_host(1).disk();
+    disk.image() = {};
+    for (const auto& [path, content] : snapshot_) disk.put("/" + path, as_bytes(content));
+    restart_source();
+  }
+  /// With a new producer, since the source has forgotten the other's sequence numbers.
+  void write_two(std::optional<std::int64_t> timestamp_ms = {}) {
+    client::producer producer = must(client::producer::make({.client = east().options()}));
+    for (const char* const key : {"c", "d"}) {
+      must(sites->time.wait(producer.send({.topic = "orders", .key = as_bytes(key), .timestamp_ms = timestamp_ms})));
     }
+  }
+  std::string failure_of_run() {
+    const result<void> outcome = mirror_once();
+    return outcome ? "none" : outcome.error().message;
+  }
+
+ private:
+  void restart_source() {
     sites->east.brokers[0]->restart();
     sites->time.sleep_ms(30'000);
-  };
-  // Both histories get the same leader epochs.
-  restart(false);
-  east().write(plain_orders, {{"b", "lost"}});
+  }
+
+  std::map<std::string, std::string> snapshot_;
+};
+
+TEST_F(PlainMirrorOfARestoredSource, FailsUntilARestart) {
   must(mirror_once());
-  restart(true);
-  client::producer producer = must(client::producer::make({.client = east().options()}));
-  for (const char* const key : {"c", "d"}) {
-    must(sites->time.wait(producer.send({.topic = "orders", .key = as_bytes(key), .value = as_bytes("new")})));
-  }
-  for (int run = 0; run < 2; ++run) {
-    const result<void> outcome = mirror_once();
-    ASSERT_FALSE(outcome);
-    EXPECT_THAT(outcome.error().message, ::testing::HasSubstr("now has another record at offset 1"));
-  }
+  restore();
+  write_two();
+  EXPECT_THAT(failure_of_run(), ::testing::HasSubstr("now has another record at offset 1"));
+  EXPECT_THAT(failure_of_run(), ::testing::HasSubstr("as an earlier run has found"));
   must(mirror_once({.restarts = true}));
   must(mirror_once());
   EXPECT_EQ(west().end_of(plain_orders), 5);
+}
+
+TEST_F(PlainMirrorOfARestoredSource, RemembersALossWhoseEvidenceHasVanished) {
+  must(mirror_once());
+  const std::int64_t lost_ms =
+      east()
+          .all(east().admin().list_offsets({{plain_orders, client::offset_spec::max_timestamp()}}))
+          .at(plain_orders)
+          ->timestamp_ms;
+  restore();
+  EXPECT_THAT(failure_of_run(), ::testing::HasSubstr("ends at offset 1"));
+  write_two(lost_ms);
+  EXPECT_THAT(failure_of_run(), ::testing::HasSubstr("as an earlier run has found"));
+}
+
+TEST_F(PlainMirrorOfARestoredSource, NoticesTheLossAfterAnOutage) {
+  const mirror_process& mirror = start_mirror();
+  await_end(2);
+  mirror.host->pause(std::chrono::minutes(1));
+  restore();
+  write_two();
+  sites->await("the mirror ends", [&] { return mirror.outcome.has_value(); });
+  EXPECT_THAT(failure_of_run(), ::testing::HasSubstr("as an earlier run has found"));
+  EXPECT_EQ(west().end_of(plain_orders), 2);
+}
+
+TEST_F(PlainMirror, RemembersThatItsCopyHasLostRecordsThoughItsOwnWritesHideThat) {
+  start(1);
+  east().write(plain_orders, {{"a", "lost"}});
+  const mirror_process& mirror = start_mirror();
+  sites->time.sleep_ms(10'000);
+  auto& destination = *sites->west.brokers[0];
+  destination.stop();
+  sites->await("the destination stops", [&] { return !destination.host().running(); });
+  destination.host().disk().put("/data/orders-0/00000000000000000000.log", {});
+  destination.restart();
+  east().write(plain_orders, {{"c", "new"}, {"d", "new"}});
+  sites->await("the mirror ends", [&] { return mirror.outcome.has_value(); });
+  ASSERT_FALSE(*mirror.outcome);
+  const result<void> again = mirror_once();
+  ASSERT_FALSE(again) << mirror.outcome->error().message;
+  EXPECT_THAT(again.error().message, ::testing::HasSubstr("the copy has lost records"));
 }
 
 TEST_F(PlainMirror, NamesAPartitionThatMakesNoProgressAndGoesOnAfterwards) {
