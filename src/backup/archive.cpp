@@ -207,6 +207,10 @@ result<std::vector<std::string>> archive::plan_prune(const std::vector<std::stri
                       found->cluster_id, catalog_key(*id)));
     }
     std::size_t& count = counts[series_of(*found)];
+    if (const auto gap = std::ranges::find_if(found->left_out, is_about_records); gap != found->left_out.end()) {
+      note_(fmt::format("the backup {} doesn't count towards --keep: it lacks {}", *id, *gap));
+      continue;
+    }
     MOLDAU_TRY_ASSIGN(const std::string damage,
                       find_damage(*found, verifies && count == 0 && all.size() > keep, intact));
     if (damage.empty()) {

@@ -35,9 +35,7 @@ class backup_run {
     MOLDAU_TRY(begin());
     MOLDAU_TRY(describe_acls());
     MOLDAU_TRY(save_settings(with_, out_));
-    MOLDAU_TRY_ASSIGN(const auto hidden, find_hidden_topics(with_, chosen_));
-    if (!hidden.empty())
-      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(hidden));
+    if (options_.topics.empty()) MOLDAU_TRY(note_hidden_topics());
     if (auto done = copy_and_commit(); !done) {
       checkpoint_.flush(with_.store);
       return std::unexpected(std::move(done).error());
@@ -75,6 +73,20 @@ class backup_run {
       MOLDAU_TRY_ASSIGN(out_.acls, by.cluster.describe_acls());
       return {};
     });
+  }
+
+  result<void> note_hidden_topics() {
+    const auto hidden = find_hidden_topics(with_, chosen_);
+    if (!hidden && hidden.error().code == errc::cluster_authorization_failed) {
+      out_.left_out.emplace_back(
+          "any topics that its user may not describe, which only Describe on the cluster reveals");
+      return {};
+    }
+    MOLDAU_TRY(hidden);
+    if (!hidden->empty()) {
+      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(*hidden));
+    }
+    return {};
   }
 
   result<void> copy_and_commit() {

@@ -36,7 +36,9 @@ std::vector<std::string> name_refused_topics(const client::outcomes<std::string,
 result<std::vector<std::string>> find_hidden_topics(const surroundings& with, const topic_choice& chosen) {
   std::vector<std::string> unlisted;
   // This fails without an authorizer, and without the right that the log directories need too.
-  if (!with.time.wait(with.admin.describe_acls().within(log_dirs_timeout))) return unlisted;
+  const auto acls = with.time.wait(with.admin.describe_acls().within(log_dirs_timeout));
+  if (!acls && acls.error().code == errc::cluster_authorization_failed) return std::unexpected(acls.error());
+  if (!acls) return unlisted;
   const auto directories = with.time.wait(with.admin.describe_log_dirs().within(log_dirs_timeout));
   if (!directories) return unlisted;
   std::set<std::string> stored = topics_in_log_dirs(*directories);

@@ -22,7 +22,7 @@ inline constexpr std::chrono::seconds log_dirs_timeout(10);
 [[nodiscard]] std::vector<std::string> name_refused_topics(
     const client::outcomes<std::string, client::described_topic>& described);
 
-/// The chosen topics that are hidden, in quotes. None if the cluster doesn't list its log directories.
+/// The chosen topics that are hidden, in quotes. Errors: `cluster_authorization_failed` if the user may not ask.
 [[nodiscard]] result<std::vector<std::string>> find_hidden_topics(const surroundings& with, const topic_choice& chosen);
 
 }  // namespace moldau::backup

@@ -187,16 +187,21 @@ class Backups(FaultTest):
                                            "allow.everyone.if.no.acl.found": "true"})
         for topic in ("orders", "payroll"):
             self.tool(guarded, "produce", topic, stdin="saved\n")
+        whole = self.back_up(guarded)["id"]
         self.tool(guarded, "acl", "add", "User:other", "-t", "payroll", "--operation", "Read")
         self.assertIn("may not describe: 'payroll'", self.refusal(guarded, "backup", "create", self.url))
         for command in ("list", "verify"):
             self.assertIn("may not describe: 'payroll'", self.tool(guarded, "backup", command, self.url).err)
+        self.tool(guarded, "backup", "prune", self.url, "--keep", 1)
+        self.tool(guarded, "backup", "verify", self.url, "--id", whole)
         self.assertEqual(self.back_up(guarded, "--exclude", "payroll")["topics"], 1)
         copy = self.started("copy")
         for mode in ([], ["--keep-offsets", "--no-acls"]):
             done = run("mirror", guarded.bootstrap, copy.bootstrap, "--regex", ".*", "--once", *mode)
             self.assertEqual(done.code, 1, done.err)
             self.assertIn("may not describe 'payroll'", done.err)
+        self.tool(guarded, "acl", "add", "User:other", "--cluster", "--operation", "Describe")
+        self.assertIn("any topics that its user may not describe", " ".join(self.back_up(guarded, "--no-acls")["left_out"]))
 
     def test_damage_other_records_and_missing_rights_are_refused(self):
         old = self.started("old")
