@@ -93,14 +93,15 @@ result<void> accept_mismatch(const capture_setup& setup, const std::string& mism
 
 result<bool> check_skipped_commits(postgres_session& replication, const capture_setup& setup, lsn slot_position,
                                    postgres_offset& offset) {
-  if (slot_position >= offset.committed || offset.time_us <= 0) return true;
+  const std::int64_t read_us = std::max(offset.time_us, offset.newest_time_us);
+  if (slot_position >= offset.committed || read_us <= 0) return true;
   MOLDAU_TRY_ASSIGN(const std::string start_text,
                     replication.query_text("SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8"));
   const std::int64_t start_us = parse<std::int64_t>(start_text).value_or(0);
-  if (start_us <= offset.time_us) return true;
+  if (start_us <= read_us) return true;
   // Commit times are only roughly in the order of the log, but none of those that were read is later than a restart.
   constexpr std::int64_t disorder_max_us = 60'000'000;
-  const std::int64_t limit_us = std::min(start_us, offset.time_us + disorder_max_us) - postgres_epoch_us;
+  const std::int64_t limit_us = std::min(start_us, read_us + disorder_max_us) - postgres_epoch_us;
   const std::string end = postgres_literal(lsn_text(offset.committed));
   // A commit message begins with 'C', and has its time in the bytes 19 to 26.
   const auto later = replication.query_text(

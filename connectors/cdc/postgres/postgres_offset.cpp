@@ -13,6 +13,7 @@ result<postgres_offset> postgres_offset::from(const value& offset) {
   // Without a type, it is a snapshot's offset, or one that a person has written.
   out.committed = type.empty() && position("lsn_commit") == 0 ? position("lsn") : position("lsn_commit");
   out.time_us = offset["ts_usec"].integer();
+  out.newest_time_us = offset["moldau_newest_usec"].integer();
   out.log_identity = offset["moldau_log"];
   out.table_shapes = offset["moldau_tables"];
   for (std::string_view rest = offset[new_tables_key].text(); !rest.empty();) {
@@ -37,9 +38,9 @@ result<postgres_offset> postgres_offset::from(const value& offset) {
 }
 
 value postgres_offset::to_value() const {
-  static const value keys[] = {"lsn",         "lsn_proc",     "lsn_commit",           "ts_usec",
-                               "messageType", "txId",         "lsn_events_processed", "moldau_step",
-                               "moldau_log",  "moldau_tables"};
+  static const value keys[] = {"lsn",         "lsn_proc",      "lsn_commit",           "ts_usec",
+                               "messageType", "txId",          "lsn_events_processed", "moldau_step",
+                               "moldau_log",  "moldau_tables", "moldau_newest_usec"};
   static const value commit_type = "COMMIT";
   const auto position = static_cast<std::int64_t>(xid ? change : committed);
   value::entry entries[std::size(keys)] = {{keys[0], position},
@@ -53,6 +54,8 @@ value postgres_offset::to_value() const {
   std::size_t size = !xid ? 5 : step == change_step::none ? 7 : 8;
   if (!log_identity.is_null()) entries[size++] = {keys[8], log_identity};
   if (!table_shapes.is_null()) entries[size++] = {keys[9], table_shapes};
+  constexpr std::int64_t usual_disorder_us = 1'000'000;
+  if (newest_time_us > time_us + usual_disorder_us) entries[size++] = {keys[10], newest_time_us};
   return value::map(std::span(entries).first(size));
 }
 

@@ -22,6 +22,8 @@ struct postgres_offset {
   /// Debezium's name of the last change's kind.
   value message_type = {};
   std::int64_t time_us = 0;
+  /// The greatest of the earlier transactions' times. Those of a replication origin may be far out of order.
+  std::int64_t newest_time_us = 0;
   /// In a snapshot's offset: the tables that it adds to the publication and reads. Empty: it reads all tables.
   std::vector<std::uint32_t> new_tables = {};
   /// Names the log that the positions point into; see `check_log_identity`. Null: unknown.

@@ -38,11 +38,9 @@ class postgres_stream final : public change_reader, private change_position {
     const settings& with = setup_.options.all;
     MOLDAU_TRY_ASSIGN(postgres_offset from, postgres_offset::from(offset));
     MOLDAU_TRY_ASSIGN(replication_, postgres_session::open(to, true, setup_));
-    // Other programs' offsets may have other times.
-    const bool is_own_offset = !from.log_identity.is_null();
     MOLDAU_TRY_ASSIGN(bool is_same_log, check_log_identity(*replication_, setup_, from));
     MOLDAU_TRY_ASSIGN(const auto slot, check_slot(*control_, setup_, &from));
-    if (is_same_log && is_own_offset) {
+    if (is_same_log) {
       MOLDAU_TRY_ASSIGN(is_same_log, check_skipped_commits(*replication_, setup_, slot.value().confirmed, from));
     }
     access_ = to;
@@ -57,6 +55,7 @@ class postgres_stream final : public change_reader, private change_position {
     end_at_open_ = slot.value().server_end;
     at_.committed = received_ = std::max(from.committed, confirmed_);
     at_.time_us = from.time_us;
+    at_.newest_time_us = from.newest_time_us;
     at_.log_identity = from.log_identity;
     at_.table_shapes = from.table_shapes;
     source_.last_commit = from.committed;
@@ -265,6 +264,7 @@ class postgres_stream final : public change_reader, private change_position {
         at_ = {.committed = at_.committed,
                .xid = message_.xid,
                .time_us = message_.time_us,
+               .newest_time_us = std::max(at_.newest_time_us, at_.time_us),
                .log_identity = at_.log_identity,
                .table_shapes = at_.table_shapes};
         commit_position_ = message_.position;
@@ -298,6 +298,7 @@ class postgres_stream final : public change_reader, private change_position {
   void pass_commit(lsn end) {
     at_ = {.committed = std::max(at_.committed, end),
            .time_us = at_.time_us,
+           .newest_time_us = at_.newest_time_us,
            .log_identity = at_.log_identity,
            .table_shapes = at_.table_shapes};
     source_.last_commit = end;

@@ -309,6 +309,22 @@ TEST_F(PostgresCapture, DoesNotSkipTransactionsThatARestoredServerWroteBeforeThe
   EXPECT_THAT(shown(changes()), testing::Contains(R"(t c {"id":1})"));
 }
 
+TEST_F(PostgresCapture, TakesTheOldTimeOfAReplicatedCommitForNoRestore) {
+  run("CREATE TABLE t (id int PRIMARY KEY)");
+  start();
+  snapshot();
+  run("INSERT INTO t VALUES (1)");
+  const auto subscriber = connect_to(name_);
+  or_throw(subscriber->query("SELECT pg_replication_origin_create('" + name_ + "')"));
+  or_throw(subscriber->query("SELECT pg_replication_origin_session_setup('" + name_ + "')"));
+  or_throw(subscriber->query(
+      "BEGIN; SELECT pg_replication_origin_xact_setup('0/1', '2020-01-01'); INSERT INTO t VALUES (2); COMMIT"));
+  poll_until([](const record& one) { return one.topic == "p.public.t" && one.key["id"].integer() == 2; });
+  // No offset was committed, so the slot is behind both transactions.
+  start({}, last_offset_);
+  EXPECT_THAT(changes(), testing::IsEmpty());
+}
+
 TEST_F(PostgresCapture, EndsTheWorkersTransactionsOnlyWhereTheDatabasesEnd) {
   run("CREATE TABLE t (id int PRIMARY KEY)");
   worker_.transactions = connect::abi::transaction_mode::task;
