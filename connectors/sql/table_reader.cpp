@@ -171,9 +171,9 @@ result<std::optional<std::int64_t>> table_reader::last_time_within_limit(databas
 result<void> table_reader::compare_with_highest_number(database& from) {
   if (!position_.number) return {};
   const std::string number = from.quoted(std::string_view(options_.number_column));
-  MOLDAU_TRY_ASSIGN(const auto rows, from.query("SELECT 1 FROM " + from.quoted(table_) + " WHERE " + number +
-                                                    " >= " + from.parameter(1) + " LIMIT 1",
-                                                {value(*position_.number)}, 0));
+  MOLDAU_TRY_ASSIGN(const auto rows,
+                    from.query(select_text(from) + " WHERE " + number + " >= " + from.parameter(1) + " LIMIT 1",
+                               {value(*position_.number)}, 0));
   MOLDAU_TRY_ASSIGN(const row found, rows->next());
   if (!found.empty()) return {};
   shortfall_ = "the table has no " + options_.number_column + " of " + std::to_string(*position_.number) +
@@ -184,7 +184,7 @@ result<void> table_reader::compare_with_highest_number(database& from) {
 
 result<void> table_reader::begin(database& from) {
   MOLDAU_TRY(from.update_session_zone());
-  if (!is_described_ && options_.by_number && !options_.by_time && query_.empty()) {
+  if (!is_described_ && options_.by_number && !options_.by_time) {
     MOLDAU_TRY(compare_with_highest_number(from));
   }
   std::int64_t until_us = 0;

@@ -124,6 +124,9 @@ TEST_P(SqlSource, IncrementingGivesEachNewRowOnceAndGoesOnAfterARestart) {
   start({});
   EXPECT_EQ(names(read()) + names(read()), "");
   EXPECT_EQ(count_warnings(), 1);
+  start({{"query", "SELECT * FROM people"}, {"incrementing.column.name", "id"}, {"incrementing.initial", "4"}});
+  EXPECT_EQ(names(read()), "");
+  EXPECT_EQ(count_warnings(), 2);
 }
 
 TEST_P(SqlSource, TimestampGivesChangedRowsAgainAndSplitsNoGroupOfEqualTimes) {
