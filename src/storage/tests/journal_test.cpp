@@ -33,6 +33,23 @@ TEST(Journal, AcknowledgesSeveralLogsWithOneWriteAndRestoresThemAfterAPowerCut) 
   EXPECT_TRUE(rig.journal_files().empty());
 }
 
+TEST(Journal, KeepsABatchInMemoryUntilItsEntryIsWritten) {
+  journal_rig rig;
+  rig.start_journaling();
+  const auto before = rig.stats();
+  // The waiter learns of the segment's write while a worker still copies the batch into the journal.
+  rig.simulator.run(rig.host, [](log& to, std::int64_t now_ms) -> rt::task<void> {
+    const shared_bytes batch = one_record("x", now_ms);
+    EXPECT_TRUE(to.append_as_leader(batch, leader_epoch(0)));
+    EXPECT_TRUE(co_await to.await_written(to.log_end()));
+    EXPECT_LT(to.synced_end(), to.log_end());
+    const std::size_t holders = batch.use_count();
+    EXPECT_TRUE(co_await to.await_synced(to.log_end()));
+    EXPECT_EQ(batch.use_count(), holders - 1);
+  }(rig.at(0), rig.host.wall_ms()));
+  EXPECT_EQ(rig.stats().journal_rounds, before.journal_rounds + 1);
+}
+
 TEST(Journal, LargeBatchesSyncTheirSegment) {
   journal_rig rig;
   rig.start_journaling();

@@ -121,7 +121,8 @@ void log_writer::end_write() {
           uses_.directory);
     }
   }
-  write_.clear();
+  // A worker may still be copying these batches into the journal.
+  if (!write_.is_journaled) write_.clear();
   written_.advance(write_.end);
   if (listener_ != nullptr) listener_->on_written();
 }
@@ -212,6 +213,7 @@ void log_writer::begin_journal_write(std::vector<journal_write>& into) {
 void log_writer::end_journal_write() {
   change_state(write_state::awaiting_journal, write_state::idle);
   MOLDAU_ASSERT(write_.end == written_.reached());
+  write_.clear();
   advance_synced(write_.end);
 }
 
