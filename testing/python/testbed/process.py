@@ -1,6 +1,7 @@
 """The life of a server's process: launch, readiness, stop and kill."""
 
 import ctypes
+import re
 import signal
 import subprocess
 from collections.abc import Mapping, Sequence
@@ -11,6 +12,7 @@ from testbed.waiting import TIMEOUT_SECONDS, wait_until
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 PR_SET_PDEATHSIG = 1
+SANITIZER_REPORT = re.compile(rb"ERROR: AddressSanitizer|WARNING: ThreadSanitizer")
 
 
 def die_with_parent() -> None:
@@ -38,6 +40,7 @@ class Server:
         self.title = title
         self.log = log
         self.process: subprocess.Popen[bytes] | None = None
+        self.log_start = 0
 
     def launch(self) -> Self:
         """Starts the process and doesn't wait for it."""
@@ -50,6 +53,7 @@ class Server:
         """`options` are those of `subprocess.Popen`."""
         assert not self.alive(), f"{self.title} runs already"
         with open(self.log, "ab") as log:
+            self.log_start = log.tell()
             self.process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, preexec_fn=die_with_parent, **options)
         return self
@@ -104,11 +108,14 @@ class Server:
         return self.wait_for_exit(self.stop_seconds)
 
     def kill(self) -> None:
-        """kill -9."""
+        """kill -9. Fails if a sanitizer has reported an error, which would otherwise pass for the test's own kill."""
         if self.process is not None:
             self.process.kill()
             self.process.wait()
             self.process = None
+            output = self.log.read_bytes()[self.log_start:] if self.log.exists() else b""
+            if report := SANITIZER_REPORT.search(output):
+                raise AssertionError(f"{self.title}: {output[report.start():][:20_000].decode(errors='replace')}")
 
     def memory_mb(self, field: str) -> float:
         """`field` is VmRSS for the resident memory, or VmHWM for its peak."""
