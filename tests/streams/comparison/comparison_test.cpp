@@ -64,7 +64,7 @@ records without_old_rows(records changelog) {
     if (!each.value) continue;
     const held_change held = read_held_record(as_bytes(*each.value));
     const std::string due_ms = each.value->substr(each.value->size() - sizeof(std::int64_t));
-    each.value = ::testing::PrintToString(std::tie(held.value, held.timestamp_ms, held.topic, held.offset, due_ms));
+    each.value = ::testing::PrintToString(std::tuple(held.value, held.timestamp_ms, held.topic, held.offset, due_ms));
   }
   return changelog;
 }
