@@ -113,7 +113,8 @@ result<bool> check_skipped_commits(postgres_session& replication, const capture_
   if (*later == "0") return true;
   MOLDAU_TRY(accept_mismatch(setup,
                              "The log has transactions before the stored offset " + lsn_text(offset.committed) +
-                                 " that are newer than that offset: the server was restored from a disk snapshot",
+                                 " that are newer than that offset: the server was restored from a disk snapshot, "
+                                 "or the offset was moved by hand and kept its ts_usec",
                              offset));
   return false;
 }

@@ -217,7 +217,8 @@ class PostgresCapture(unittest.TestCase):
             "'1', 'publication_names', 'takeover') WHERE get_byte(data, 0) = ascii('I')").splitlines()[-1].split())
         # Debezium has stopped after two of the four rows that share a position.
         offset = recorded(self.database)["offset"]
-        own = {"lsn": lsn, "lsn_proc": lsn, "lsn_commit": committed, "txId": xid, "lsn_events_processed": 2}
+        own = {"lsn": lsn, "lsn_proc": lsn, "lsn_commit": committed, "txId": xid, "lsn_events_processed": 2,
+               "ts_usec": int(self.sql("SELECT (extract(epoch FROM now()) * 1000000)::int8;"))}
         self.assertLessEqual(own.keys(), offset.keys())
         texts = {key: str(text) for key, text in self.config().items()}
         ask = self.pipeline.worker.ask
