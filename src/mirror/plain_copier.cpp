@@ -168,7 +168,6 @@ plain_counts plain_copier::count() const {
 }
 
 void plain_copier::note_failure(partition_copy& copy, const error& why, bool backs_off) {
-  as_plain(copy).needs_comparison = true;
   if (why.code == errc::log_truncated) as_plain(copy).has_lost_source = true;
   if (is_lasting_fetch_error(why.code))
     set_failure({why.code, fmt::format("reading {}: {}", backup::name_of(copy.name), why.message)});
@@ -221,10 +220,10 @@ rt::task<result<void>> plain_copier::take(fetch_round& round, fetch_slot& slot) 
   const auto& data = *slot.data;
   if (data.error_code == errc::offset_out_of_range) co_return co_await handle_out_of_range(slot);
   MOLDAU_CO_TRY(co_await check_truncation(round, slot));
-  if (copy.needs_comparison) {
+  if (copy.connection && copy.connection->lock() != round.connection) {
     MOLDAU_CO_TRY(co_await compare_last_record(source_, copy));
-    copy.needs_comparison = false;
   }
+  copy.connection = round.connection;
   backup::read_position position{.next = copy.next, .last_epoch = copy.last_read.epoch};
   MOLDAU_CO_TRY(backup::take_committed(batches_of(round.response.bytes, data), position, copy.stop_at, slot.field));
   track_open_transaction(slot);

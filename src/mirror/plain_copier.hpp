@@ -44,8 +44,8 @@ struct plain_partition : partition_copy {
   source_evidence last_read;
   /// Of the leader that has confirmed the position.
   leader_epoch confirmed_epoch = no_leader_epoch;
-  /// A fetch has failed, so the source may have been restored meanwhile.
-  bool needs_comparison = false;
+  /// That of the last fetch. A broker behind another one may have been restored meanwhile.
+  std::optional<client::connection_ptr::weak_type> connection;
   bool has_lost_source = false;
 };
 

@@ -281,6 +281,8 @@ TEST_F(PlainMirrorOfARestoredSource, NoticesTheLossAfterAnOutage) {
   const mirror_process& mirror = start_mirror();
   await_end(2);
   mirror.host->pause(std::chrono::minutes(1));
+  // The last fetch gets its response, so that none fails.
+  sites->time.sleep_ms(5000);
   restore();
   write_two();
   sites->await("the mirror ends", [&] { return mirror.outcome.has_value(); });
