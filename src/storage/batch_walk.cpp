@@ -43,6 +43,13 @@ result<std::optional<batch_info>> seek_batch(rt::file& segment, access how, std:
   }
 }
 
+result<bool> matches_time_entry(rt::file& segment, std::uint64_t position, std::uint64_t end, offset at,
+                                std::int64_t timestamp_ms) {
+  const auto batch = seek_batch(segment, access::blocking, position, end, at);
+  if (!batch && batch.error().code != errc::corrupt_message) return std::unexpected<error>(batch.error());
+  return batch && *batch && (*batch)->base <= at && (*batch)->max_timestamp_ms == timestamp_ms;
+}
+
 result<bool> batch_walk::fill(std::size_t wanted, std::size_t read_ahead) {
   if (filled_ - from_ >= wanted) return true;
   const std::uint64_t rest = end_ - position_;

@@ -34,6 +34,10 @@ struct batch_info {
 [[nodiscard]] result<std::optional<batch_info>> seek_batch(rt::file& segment, access how, std::uint64_t position,
                                                            std::uint64_t end, offset at);
 
+/// Whether the batch with offset `at`, from `position` on, has this largest timestamp, as a time index claims. Blocks.
+[[nodiscard]] result<bool> matches_time_entry(rt::file& segment, std::uint64_t position, std::uint64_t end, offset at,
+                                              std::int64_t timestamp_ms);
+
 /// Reads whole batches one after another through a buffer. Blocks.
 class batch_walk {
  public:

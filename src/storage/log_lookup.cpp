@@ -24,10 +24,7 @@ struct search_range {
 /// The index in memory was loaded from a file, which may be damaged.
 result<bool> is_claim_true(rt::file_system& files, const search_range& range, const located_time& claim) {
   MOLDAU_TRY_ASSIGN(const auto file, range.in->log_file.open(files, range.in->path(names::log), rt::open_mode::write));
-  const auto batch = seek_batch(*file, access::blocking, claim.position, range.limit, claim.entry.offset);
-  if (!batch && batch.error().code != errc::corrupt_message) return std::unexpected<error>(batch.error());
-  return batch && *batch && (*batch)->base <= claim.entry.offset &&
-         (*batch)->max_timestamp_ms == claim.entry.timestamp_ms;
+  return matches_time_entry(*file, claim.position, range.limit, claim.entry.offset, claim.entry.timestamp_ms);
 }
 
 template <typename Visit>

@@ -3,6 +3,7 @@
 #include <memory>
 #include <string_view>
 
+#include "storage/batch_walk.hpp"
 #include "storage/recovery/steps.hpp"
 
 namespace moldau::storage::recovery {
@@ -106,6 +107,19 @@ result<void> resize_index(recovery_state& state, segment& in, std::string_view s
   return wanted == end ? result<void>() : file->truncate(wanted);
 }
 
+/// Whether the last entry that the summary lists is intact. A damaged one could hide the segment's largest timestamp.
+result<bool> is_last_time_intact(recovery_state& state, segment& one, const segment_summary& listed, bytes_view times) {
+  const time_position last = time_index::parse(times.first(listed.time_index_bytes), one.base, no_end).back();
+  const bool has_largest = last.timestamp_ms >= listed.max_timestamp_ms;
+  // A clean stop has saved the largest timestamp in both places. Otherwise it may lie behind the last entry.
+  if (state.options.clean_shutdown) return has_largest;
+  const bool is_loaded = last.offset < std::min(listed.end, state.options.recovery_point);
+  if (listed.time_index_bytes == 0 || (has_largest && is_loaded)) return true;
+  MOLDAU_TRY_ASSIGN(const auto file, state.open_log(one));
+  const std::uint64_t from = read_offset_index(state, one).floor(last.offset).position;
+  return matches_time_entry(*file, from, one.size, last.offset, last.timestamp_ms);
+}
+
 }  // namespace
 
 result<void> load_finished_segments(recovery_state& state, std::size_t count) {
@@ -132,15 +146,12 @@ result<offset> find_indexed_end(recovery_state& state, segment& one) {
     return has_transactions || times.back().offset < read_offset_index(state, one).back().offset ? one.base : no_end;
   }
   const segment_summary* listed = state.summary->find(one.base);
-  if (listed == nullptr) return one.base;
-  // A clean stop has saved the largest timestamp in both places.
-  if (state.options.clean_shutdown && times.back().timestamp_ms < listed->max_timestamp_ms) return one.base;
+  if (listed == nullptr || times.size() * time_index::entry_size < listed->time_index_bytes) return one.base;
+  MOLDAU_TRY_ASSIGN(const bool is_intact, is_last_time_intact(state, one, *listed, content));
+  if (!is_intact) return one.base;
   MOLDAU_TRY(read_aborted(state, one));
   // An offset index that is too short is completed from its last entry on.
-  if (times.size() * time_index::entry_size >= listed->time_index_bytes && listed->matches_aborted(one.aborted)) {
-    return std::max(listed->end, one.base);
-  }
-  return one.base;
+  return listed->matches_aborted(one.aborted) ? std::max(listed->end, one.base) : one.base;
 }
 
 result<void> load_indexes(recovery_state& state, segment& one, offset known) {

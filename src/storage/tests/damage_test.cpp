@@ -275,12 +275,16 @@ TEST_F(damaged_log, FindsEveryTimeWhateverBitOfTheActiveTimeIndexIsWrong) {
   std::map<std::string, std::string> intact;
   for (const std::string& each : paths("")) intact[each] = *rig.host.disk().content_of(each);
   ASSERT_GE(size_of(path), 3 * time_index::entry_size);
-  for (std::size_t bit = 0; bit < 8 * intact.at(path).size(); ++bit) {
-    for (const auto& [each, content] : intact) rig.host.disk().put(each, as_bytes(content));
-    rig.host.disk().corrupt(path, bit / 8, std::byte{1} << (bit % 8));
-    ASSERT_TRUE(rig.open()) << bit;
-    for (int i = records - 10; i < records; ++i) ASSERT_EQ(found_at(i), offset(i)) << "bit " << bit;
-    ASSERT_TRUE(rig.close());
+  for (const bool is_clean : {true, false}) {
+    rig.options.clean_shutdown = is_clean;
+    for (std::size_t bit = 0; bit < 8 * intact.at(path).size(); ++bit) {
+      SCOPED_TRACE(std::string(is_clean ? "clean stop" : "crash") + ", bit " + std::to_string(bit));
+      for (const auto& [each, content] : intact) rig.host.disk().put(each, as_bytes(content));
+      rig.host.disk().corrupt(path, bit / 8, std::byte{1} << (bit % 8));
+      ASSERT_TRUE(rig.open());
+      for (int i = records - 10; i < records; ++i) ASSERT_EQ(found_at(i), offset(i));
+      ASSERT_TRUE(rig.close());
+    }
   }
 }
 
