@@ -94,7 +94,10 @@ result<void> accept_mismatch(const capture_setup& setup, const std::string& mism
 result<bool> check_skipped_commits(postgres_session& replication, const capture_setup& setup, lsn slot_position,
                                    postgres_offset& offset) {
   const std::int64_t read_us = std::max(offset.time_us, offset.newest_time_us);
-  if (slot_position >= offset.committed || read_us <= 0) return true;
+  // An offset that was moved back by hand may name a later commit.
+  const bool expects_commit =
+      offset.last_commit >= slot_position && (offset.xid || offset.last_commit < offset.committed);
+  if ((slot_position >= offset.committed && !expects_commit) || read_us <= 0) return true;
   MOLDAU_TRY_ASSIGN(const std::string start_text,
                     replication.query_text("SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::int8"));
   const std::int64_t start_us = parse<std::int64_t>(start_text).value_or(0);
@@ -102,21 +105,30 @@ result<bool> check_skipped_commits(postgres_session& replication, const capture_
   // Commit times are only roughly in the order of the log, but none of those that were read is later than a restart.
   constexpr std::int64_t disorder_max_us = 60'000'000;
   const std::int64_t limit_us = std::min(start_us, read_us + disorder_max_us) - postgres_epoch_us;
-  const std::string end = postgres_literal(lsn_text(offset.committed));
-  // A commit message begins with 'C', and has its time in the bytes 19 to 26.
-  const auto later = replication.query_text(
-      "SELECT count(*) FROM pg_logical_slot_peek_binary_changes(" + postgres_literal(slot_name(setup)) + ", " + end +
+  const lsn last_commit = expects_commit ? offset.last_commit : 0;
+  // A commit message begins with 'C'. It has its position in the bytes 3 to 10, and its time in the bytes 19 to 26.
+  const std::string is_last = "substr(data, 3, 8) = int8send(" + std::to_string(last_commit) + "::int8)";
+  const auto counts = replication.query(
+      "SELECT count(*) FILTER (WHERE substr(data, 19, 8) > int8send(" +
+      std::to_string(std::max<std::int64_t>(limit_us, 0)) + "::int8)), count(*) FILTER (WHERE " + is_last +
+      ") FROM pg_logical_slot_peek_binary_changes(" + postgres_literal(slot_name(setup)) + ", " +
+      postgres_literal(lsn_text(std::max(offset.committed, last_commit + 1))) +
       ", NULL, 'proto_version', '1', 'publication_names', " + postgres_literal(postgres_name(publication_name(setup))) +
-      ") WHERE get_byte(data, 0) = 67 AND lsn <= " + end + " AND substr(data, 19, 8) > int8send(" +
-      std::to_string(std::max<std::int64_t>(limit_us, 0)) + "::int8)");
-  if (!later) return explain_decoding_error(later.error(), setup);
-  if (*later == "0") return true;
-  MOLDAU_TRY(accept_mismatch(setup,
-                             "The log has transactions before the stored offset " + lsn_text(offset.committed) +
-                                 " that are newer than that offset: the server was restored from a disk snapshot, "
-                                 "or the offset was moved by hand and kept its ts_usec",
-                             offset));
-  return false;
+      (replication.major_version() >= 14 ? ", 'messages', 'true'" : "") +
+      ") WHERE get_byte(data, 0) = 67 AND (lsn <= " + postgres_literal(lsn_text(offset.committed)) + " OR " + is_last +
+      ")");
+  if (!counts) return explain_decoding_error(counts.error(), setup);
+  std::string mismatch;
+  if (counts->at(0).at(0) != "0") {
+    mismatch = "The log has transactions before the stored offset " + lsn_text(offset.committed) +
+               " that are newer than that offset: the server was restored from a disk snapshot, or the offset was "
+               "moved by hand and kept its ts_usec";
+  } else if (expects_commit && counts->at(0).at(1) == "0") {
+    mismatch = "The log lacks the last transaction that was sent, which committed at " + lsn_text(last_commit) +
+               ": the server was restored from a disk snapshot, and the topics have changes that it has undone";
+  }
+  if (!mismatch.empty()) MOLDAU_TRY(accept_mismatch(setup, mismatch, offset));
+  return mismatch.empty();
 }
 
 result<bool> check_log_identity(postgres_session& replication, const capture_setup& setup, postgres_offset& offset) {

@@ -16,7 +16,8 @@ namespace moldau::connectors::cdc {
                                               postgres_offset& offset);
 
 /// A server that has gone back to a disk snapshot keeps its timeline, and writes other transactions at the positions
-/// that were read. Its slot is then behind the offset, at `slot_position`, and still has them.
+/// that were read. Its slot is then behind the offset, at `slot_position`, and still has them. It also lacks
+/// the offset's last commit, unless the snapshot was taken after that.
 ///
 /// Returns and fails as `check_log_identity`.
 [[nodiscard]] result<bool> check_skipped_commits(postgres_session& replication, const capture_setup& setup,

@@ -14,6 +14,7 @@ result<postgres_offset> postgres_offset::from(const value& offset) {
   out.committed = type.empty() && position("lsn_commit") == 0 ? position("lsn") : position("lsn_commit");
   out.time_us = offset["ts_usec"].integer();
   out.newest_time_us = offset["moldau_newest_usec"].integer();
+  out.last_commit = position("moldau_last_commit");
   out.log_identity = offset["moldau_log"];
   out.table_shapes = offset["moldau_tables"];
   for (std::string_view rest = offset[new_tables_key].text(); !rest.empty();) {
@@ -40,7 +41,7 @@ result<postgres_offset> postgres_offset::from(const value& offset) {
 value postgres_offset::to_value() const {
   static const value keys[] = {"lsn",         "lsn_proc",      "lsn_commit",           "ts_usec",
                                "messageType", "txId",          "lsn_events_processed", "moldau_step",
-                               "moldau_log",  "moldau_tables", "moldau_newest_usec"};
+                               "moldau_log",  "moldau_tables", "moldau_newest_usec",   "moldau_last_commit"};
   static const value commit_type = "COMMIT";
   const auto position = static_cast<std::int64_t>(xid ? change : committed);
   value::entry entries[std::size(keys)] = {{keys[0], position},
@@ -56,6 +57,7 @@ value postgres_offset::to_value() const {
   if (!table_shapes.is_null()) entries[size++] = {keys[9], table_shapes};
   constexpr std::int64_t usual_disorder_us = 1'000'000;
   if (newest_time_us > time_us + usual_disorder_us) entries[size++] = {keys[10], newest_time_us};
+  if (last_commit != 0) entries[size++] = {keys[11], static_cast<std::int64_t>(last_commit)};
   return value::map(std::span(entries).first(size));
 }
 

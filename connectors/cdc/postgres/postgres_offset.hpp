@@ -24,6 +24,8 @@ struct postgres_offset {
   std::int64_t time_us = 0;
   /// The greatest of the earlier transactions' times. Those of a replication origin may be far out of order.
   std::int64_t newest_time_us = 0;
+  /// The position of the commit record of the last transaction that was sent, in whole or in part. 0: unknown.
+  lsn last_commit = 0;
   /// In a snapshot's offset: the tables that it adds to the publication and reads. Empty: it reads all tables.
   std::vector<std::uint32_t> new_tables = {};
   /// Names the log that the positions point into; see `check_log_identity`. Null: unknown.

@@ -56,6 +56,7 @@ class postgres_snapshot final : public snapshot_reader {
     if (slot) position_.committed = std::max(position_.committed, slot->confirmed);
     if (is_passive) position_.committed = parse_lsn(now.at(0).at(1).value_or("")).value_or(1);
     source_.xid = parse<std::int64_t>(now.at(0).at(0).value_or("")).value_or(0);
+    if (new_tables.empty()) position_.last_commit = 0;
     source_.time_us = position_.time_us = wall_time_ns() / 1000;
     if (!is_passive && new_tables.empty()) {
       MOLDAU_TRY(add_new_tables(published));

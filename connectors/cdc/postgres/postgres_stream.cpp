@@ -56,6 +56,7 @@ class postgres_stream final : public change_reader, private change_position {
     at_.committed = received_ = std::max(from.committed, confirmed_);
     at_.time_us = from.time_us;
     at_.newest_time_us = from.newest_time_us;
+    at_.last_commit = from.last_commit;
     at_.log_identity = from.log_identity;
     at_.table_shapes = from.table_shapes;
     source_.last_commit = from.committed;
@@ -265,9 +266,9 @@ class postgres_stream final : public change_reader, private change_position {
                .xid = message_.xid,
                .time_us = message_.time_us,
                .newest_time_us = std::max(at_.newest_time_us, at_.time_us),
+               .last_commit = message_.position,
                .log_identity = at_.log_identity,
                .table_shapes = at_.table_shapes};
-        commit_position_ = message_.position;
         source_.xid = std::int64_t{message_.xid};
         source_.time_us = message_.time_us;
         shared_keys_.begin_transaction();
@@ -299,6 +300,7 @@ class postgres_stream final : public change_reader, private change_position {
     at_ = {.committed = std::max(at_.committed, end),
            .time_us = at_.time_us,
            .newest_time_us = at_.newest_time_us,
+           .last_commit = at_.last_commit,
            .log_identity = at_.log_identity,
            .table_shapes = at_.table_shapes};
     source_.last_commit = end;
@@ -327,7 +329,7 @@ class postgres_stream final : public change_reader, private change_position {
 
   /// A table that is renamed for a while, as some migrations do, keeps its topic.
   result<void> restore_captured_name(relation& described) {
-    const std::string name = migrations_.captured_name(described, commit_position_);
+    const std::string name = migrations_.captured_name(described, at_.last_commit);
     if (name.empty()) return {};
     MOLDAU_TRY(await_visibility());
     MOLDAU_TRY_ASSIGN(const text_rows rows,
@@ -341,12 +343,12 @@ class postgres_stream final : public change_reader, private change_position {
   }
 
   void note_relation(const captured_table* captured) {
-    if (!migrations_.note_relation(message_.described, captured, commit_position_) || has_new_check_) return;
+    if (!migrations_.note_relation(message_.described, captured, at_.last_commit) || has_new_check_) return;
     at_.table_shapes = migrations_.stored_shapes();
   }
 
   result<void> note_labels(const postgres_table& table) {
-    if (!labels_.collect_labels(table, message_.new_row, commit_position_, migrations_.shapes)) return {};
+    if (!labels_.collect_labels(table, message_.new_row, at_.last_commit, migrations_.shapes)) return {};
     MOLDAU_TRY(await_visibility());
     MOLDAU_TRY_ASSIGN(const bool has_noted, labels_.note_labels(table, *at_.xid, migrations_.shapes));
     if (has_noted && !has_new_check_) at_.table_shapes = migrations_.stored_shapes();
@@ -623,8 +625,6 @@ class postgres_stream final : public change_reader, private change_position {
   std::optional<postgres_offset> resumed_;
   /// That transaction may still come, so no offset may be stored that doesn't mention it.
   bool is_catching_up_ = false;
-  /// Of the current transaction.
-  lsn commit_position_ = 0;
   lsn end_at_open_ = 0;
   lsn received_ = 0;
   lsn confirmed_ = 0;

@@ -309,6 +309,33 @@ TEST_F(PostgresCapture, DoesNotSkipTransactionsThatARestoredServerWroteBeforeThe
   EXPECT_THAT(shown(changes()), testing::Contains(R"(t c {"id":1})"));
 }
 
+TEST_F(PostgresCapture, FailsIfARestoredServerLacksTheLastTransactionThatWasSent) {
+  run("CREATE TABLE t (id int PRIMARY KEY)");
+  start();
+  snapshot();
+  // The origin dates the commit before the server's start.
+  const auto subscriber = connect_to(name_);
+  or_throw(subscriber->query("SELECT pg_replication_origin_create('" + name_ + "')"));
+  or_throw(subscriber->query("SELECT pg_replication_origin_session_setup('" + name_ + "')"));
+  or_throw(subscriber->query(
+      "BEGIN; SELECT pg_replication_origin_xact_setup('0/1', '2020-01-01'); INSERT INTO t VALUES (1), (2); COMMIT"));
+  poll_until([](const record& one) { return one.topic == "p.public.t" && one.key["id"].integer() == 1; });
+  postgres_offset inside = or_throw(postgres_offset::from(last_offset_));
+  inside.newest_time_us = 0;
+  const postgres_offset behind{.committed = parse_lsn(run("SELECT pg_current_wal_lsn()")).value(),
+                               .time_us = inside.time_us,
+                               .last_commit = inside.last_commit};
+  for (postgres_offset offset : {behind, inside}) {
+    // The slot stays behind the commit, as that of a restored server is.
+    start({{"flush.lsn.source", "false"}}, offset.to_value());
+    EXPECT_THAT(shown(changes()), testing::Contains(R"(t c {"id":2})").Times(offset.xid ? 1 : 0));
+    // A restored server has no commit at that position.
+    offset.last_commit += 8;
+    start({{"flush.lsn.source", "false"}}, offset.to_value());
+    EXPECT_THAT(failure(), testing::HasSubstr("restored from a disk snapshot"));
+  }
+}
+
 TEST_F(PostgresCapture, TakesTheOldTimeOfAReplicatedCommitForNoRestore) {
   run("CREATE TABLE t (id int PRIMARY KEY)");
   start();
