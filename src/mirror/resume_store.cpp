@@ -90,12 +90,15 @@ rt::task<result<void>> resume_store::write(const resume_points& points) {
   if (points.empty()) co_return result<void>();
   // Two mirrors with one group would copy everything twice.
   MOLDAU_CO_TRY_ASSIGN(const auto now, co_await destination_.wait(destination_.admin().group_offsets(group_)));
+  // A destination that has lost records may have lost positions too, and the loss must be stored all the same.
+  const bool stores_loss = std::ranges::any_of(points, [](const auto& one) { return one.second.has_lost_copy; });
   for (const auto& [target, own] : written_) {
+    if (stores_loss) break;
     const auto found = now.find(target);
     if (found == now.end() || (found->second.offset == own.offset && found->second.metadata == own.metadata)) continue;
     co_return fail(errc::fenced_instance_id,
-                   fmt::format("another mirror writes to group '{}' of the destination (partition {} of '{}'): only "
-                               "one may use a group",
+                   fmt::format("another mirror writes to group '{}' of the destination (partition {} of '{}'), or the "
+                               "destination has lost its newest positions. Only one mirror may use a group",
                                group_, target.partition.value(), target.topic));
   }
   std::map<topic_partition, client::committed_offset> offsets;

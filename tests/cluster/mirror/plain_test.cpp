@@ -308,6 +308,31 @@ TEST_F(PlainMirror, RemembersThatItsCopyHasLostRecordsThoughItsOwnWritesHideThat
   EXPECT_THAT(again.error().message, ::testing::HasSubstr("the copy has lost records"));
 }
 
+TEST_F(PlainMirror, RemembersTheLossIfItsPositionsHaveGoneBackWithTheDestination) {
+  start(1);
+  east().write(plain_orders, {{"a", "kept"}});
+  const mirror_process& mirror = start_mirror();
+  sites->time.sleep_ms(10'000);
+  auto& destination = *sites->west.brokers[0];
+  testing::sim::disk& disk = destination.host().disk();
+  std::map<std::string, std::string> snapshot;
+  for (const std::string& path : disk.files()) snapshot[path] = disk.content_of(path).value_or("");
+  east().write(plain_orders, {{"b", "lost"}});
+  await_end(2);
+  sites->time.sleep_ms(10'000);
+  destination.host().kill();
+  disk.image() = {};
+  for (const auto& [path, content] : snapshot) disk.put("/" + path, as_bytes(content));
+  destination.restart();
+  east().write(plain_orders, {{"c", "new"}, {"d", "new"}});
+  sites->await("the mirror ends", [&] { return mirror.outcome.has_value(); });
+  ASSERT_FALSE(*mirror.outcome);
+  EXPECT_THAT(mirror.outcome->error().message, ::testing::HasSubstr("the copy has lost records"));
+  const result<void> again = mirror_once();
+  ASSERT_FALSE(again);
+  EXPECT_THAT(again.error().message, ::testing::HasSubstr("the copy has lost records"));
+}
+
 TEST_F(PlainMirror, NamesAPartitionThatMakesNoProgressAndGoesOnAfterwards) {
   start(1);
   const mirror_process& mirror = start_mirror();
