@@ -76,15 +76,20 @@ class backup_run {
   }
 
   result<void> note_hidden_topics() {
-    const auto hidden = find_hidden_topics(with_, chosen_);
-    if (!hidden && hidden.error().code == errc::cluster_authorization_failed) {
-      out_.left_out.emplace_back(
-          "any topics that its user may not describe, which only Describe on the cluster reveals");
-      return {};
+    hidden_topic_search search;
+    if (search.take_acls(with_.time.wait(with_.admin.describe_acls().within(hidden_topic_search::timeout)))) {
+      search.take_log_dirs(with_.time.wait(with_.admin.describe_log_dirs().within(hidden_topic_search::timeout)));
+      MOLDAU_TRY_ASSIGN(const auto listed, with_.time.wait(with_.admin.list_topics()));
+      MOLDAU_TRY_ASSIGN(auto unlisted, search.take_listing(
+                                           listed, [this](const std::string& name) { return chosen_.includes(name); }));
+      if (!unlisted.empty()) {
+        MOLDAU_TRY_ASSIGN(const auto described, with_.time.wait(with_.admin.describe_topics(std::move(unlisted))));
+        search.take_descriptions(described);
+      }
     }
-    MOLDAU_TRY(hidden);
-    if (!hidden->empty()) {
-      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(*hidden));
+    if (!search.gap().empty()) out_.left_out.push_back("any topics that its user may not describe, " + search.gap());
+    if (!search.hidden().empty()) {
+      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(search.hidden()));
     }
     return {};
   }

@@ -2,56 +2,57 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-
 #include "config/mirror_marker.hpp"
 
 namespace moldau::backup {
 
-std::set<std::string> topics_in_log_dirs(
-    const client::outcomes<broker_id, std::vector<client::described_log_dir>>& described) {
-  std::set<std::string> out;
-  for (const auto& [broker, directories] : described) {
-    if (!directories) continue;
+void hidden_topic_search::note_gap(const error& why) {
+  gap_ = why.code == errc::cluster_authorization_failed
+             ? "which only Describe on the cluster reveals"
+             : fmt::format("which couldn't be searched for ({})", why.message);
+}
+
+bool hidden_topic_search::take_acls(const result<std::vector<client::acl_binding>>& acls) {
+  if (acls) return true;
+  if (acls.error().code != errc::security_disabled && acls.error().code != errc::unsupported_version)
+    note_gap(acls.error());
+  return false;
+}
+
+void hidden_topic_search::take_log_dirs(
+    const result<client::outcomes<broker_id, std::vector<client::described_log_dir>>>& described) {
+  if (!described) return note_gap(described.error());
+  for (const auto& [broker, directories] : *described) {
+    if (!directories) {
+      note_gap(directories.error());
+      continue;
+    }
     for (const client::described_log_dir& directory : *directories) {
-      for (const client::log_dir_replica& replica : directory.replicas) out.insert(replica.partition.topic);
+      for (const client::log_dir_replica& replica : directory.replicas) stored_.insert(replica.partition.topic);
     }
   }
   for (const char* const name :
        {"__consumer_offsets", "__transaction_state", "__share_group_state", "__remote_log_metadata"}) {
-    out.erase(name);
+    stored_.erase(name);
   }
-  out.erase(std::string(config::mirror_state_topic));
-  return out;
+  stored_.erase(std::string(config::mirror_state_topic));
 }
 
-std::vector<std::string> name_refused_topics(const client::outcomes<std::string, client::described_topic>& described) {
+result<std::vector<std::string>> hidden_topic_search::take_listing(
+    const std::vector<client::listed_topic>& listed, const std::function<result<bool>(const std::string&)>& is_chosen) {
+  for (const client::listed_topic& one : listed) stored_.erase(one.name);
   std::vector<std::string> out;
-  for (const auto& [name, topic] : described) {
-    if (!topic && topic.error().code == errc::topic_authorization_failed) out.push_back(fmt::format("'{}'", name));
+  for (const std::string& name : stored_) {
+    MOLDAU_TRY_ASSIGN(const bool is_wanted, is_chosen(name));
+    if (is_wanted) out.push_back(name);
   }
   return out;
 }
 
-result<std::vector<std::string>> find_hidden_topics(const surroundings& with, const topic_choice& chosen) {
-  std::vector<std::string> unlisted;
-  // This fails without an authorizer, and without the right that the log directories need too.
-  const auto acls = with.time.wait(with.admin.describe_acls().within(log_dirs_timeout));
-  if (!acls && acls.error().code == errc::cluster_authorization_failed) return std::unexpected(acls.error());
-  if (!acls) return unlisted;
-  const auto directories = with.time.wait(with.admin.describe_log_dirs().within(log_dirs_timeout));
-  if (!directories) return unlisted;
-  std::set<std::string> stored = topics_in_log_dirs(*directories);
-  MOLDAU_TRY_ASSIGN(const auto listed, with.time.wait(with.admin.list_topics()));
-  for (const client::listed_topic& one : listed) stored.erase(one.name);
-  for (const std::string& name : stored) {
-    MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(name));
-    if (is_chosen) unlisted.push_back(name);
+void hidden_topic_search::take_descriptions(const client::outcomes<std::string, client::described_topic>& described) {
+  for (const auto& [name, topic] : described) {
+    if (!topic && topic.error().code == errc::topic_authorization_failed) hidden_.push_back(fmt::format("'{}'", name));
   }
-  if (unlisted.empty()) return unlisted;
-  // Some may have been deleted.
-  MOLDAU_TRY_ASSIGN(const auto described, with.time.wait(with.admin.describe_topics(std::move(unlisted))));
-  return name_refused_topics(described);
 }
 
 }  // namespace moldau::backup

@@ -53,7 +53,7 @@ class plain_service {
     const auto list = options_.runs_once ? list_confirmed_topics : list_topics;
     MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await list(source_, chosen_));
     MOLDAU_CO_TRY(co_await check_named_topics(source_, sources, options_.copied.topics));
-    if (const auto visible = co_await check_hidden_topics(source_, chosen_); !visible) {
+    if (const auto visible = co_await check_hidden_topics(source_, chosen_, options_.note); !visible) {
       if (options_.runs_once) co_return visible;
       options_.note(visible.error().message);
     }

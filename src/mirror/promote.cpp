@@ -57,7 +57,7 @@ class promotion_run {
       }
       if (is_all()) {
         MOLDAU_CO_TRY_ASSIGN(const topic_filter mirrored, topic_filter::make(link().copied));
-        MOLDAU_CO_TRY(co_await check_hidden_topics(*source_, mirrored));
+        MOLDAU_CO_TRY(co_await check_hidden_topics(*source_, mirrored, options_.note));
       }
       MOLDAU_CO_TRY(co_await seal_without_lag());
       const auto schemas = co_await check_late_schemas(*source_, site_, log_.state());

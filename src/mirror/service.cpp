@@ -218,7 +218,10 @@ class mirror_service {
     // The brokers' lists of all replicas are long, so most rounds do without them.
     constexpr std::uint64_t rounds_per_listing = 10;
     if (topic_rounds_++ % rounds_per_listing == 0 || !knows_topics_ || link_.problems.contains("hidden topics")) {
-      const result<void> visible = co_await check_hidden_topics(source_, follower_.chosen());
+      const auto note_once = [this](const std::string& line) {
+        if (!std::exchange(has_noted_search_gap_, true)) options_.note(line);
+      };
+      const result<void> visible = co_await check_hidden_topics(source_, follower_.chosen(), note_once);
       if (options_.runs_once) MOLDAU_CO_TRY(visible);
       set_problem("hidden topics", visible);
     }
@@ -467,6 +470,7 @@ class mirror_service {
   std::uint64_t topic_rounds_ = 0;
   int new_topic_rounds_ = 0;
   bool knows_topics_ = false;
+  bool has_noted_search_gap_ = false;
   bool has_only_promoted_topics_ = false;
   bool is_listening_ = false;
 };

@@ -148,25 +148,28 @@ rt::task<result<topic_table>> list_topics(site& at, const topic_filter& chosen) 
   co_return out;
 }
 
-rt::task<result<void>> check_hidden_topics(site& at, const topic_filter& chosen) {
-  // This fails without an authorizer, and without the right that the log directories need too.
-  if (!co_await at.wait(at.admin().describe_acls().within(backup::log_dirs_timeout))) co_return result<void>();
-  const auto directories = co_await at.wait(at.admin().describe_log_dirs().within(backup::log_dirs_timeout));
-  if (!directories) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const topic_table listed, co_await list_topics(at, chosen));
-  std::vector<std::string> unlisted;
-  for (const std::string& name : backup::topics_in_log_dirs(*directories)) {
-    MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, chosen.includes(name));
-    if (is_chosen && !listed.contains(name)) unlisted.push_back(name);
+rt::task<result<void>> check_hidden_topics(site& at, const topic_filter& chosen, note_sink note) {
+  constexpr auto timeout = backup::hidden_topic_search::timeout;
+  backup::hidden_topic_search search;
+  const auto acls = co_await at.wait(at.admin().describe_acls().within(timeout));
+  if (search.take_acls(acls)) {
+    const auto directories = co_await at.wait(at.admin().describe_log_dirs().within(timeout));
+    search.take_log_dirs(directories);
+    MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
+    MOLDAU_CO_TRY_ASSIGN(auto unlisted,
+                         search.take_listing(listed, [&](const std::string& name) { return chosen.includes(name); }));
+    if (!unlisted.empty()) {
+      MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_topics(std::move(unlisted))));
+      search.take_descriptions(described);
+    }
   }
-  if (unlisted.empty()) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_topics(std::move(unlisted))));
-  const std::vector<std::string> hidden = backup::name_refused_topics(described);
-  if (hidden.empty()) co_return result<void>();
+  if (!search.gap().empty() && !at.cluster()->is_closed())
+    note("the copy lacks any topics that this user may not describe at the source, " + search.gap());
+  if (search.hidden().empty()) co_return result<void>();
   co_return fail(errc::topic_authorization_failed,
                  fmt::format("this user may not describe {} at the source, so the copy lacks them: grant the right, or "
                              "exclude them",
-                             backup::join_some(hidden)));
+                             backup::join_some(search.hidden())));
 }
 
 rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen) {

@@ -70,8 +70,8 @@ using topic_table = std::map<std::string, topic_facts>;
 /// The same with their settings.
 [[nodiscard]] rt::task<result<topic_table>> describe_topics(site& at, const topic_filter& chosen);
 
-/// Fails if the cluster has chosen topics that this user may not describe, as far as backup/hidden_topics.hpp can tell.
-[[nodiscard]] rt::task<result<void>> check_hidden_topics(site& at, const topic_filter& chosen);
+/// Fails if the cluster has chosen topics that this user may not describe. An incomplete search gives a note.
+[[nodiscard]] rt::task<result<void>> check_hidden_topics(site& at, const topic_filter& chosen, note_sink note);
 
 /// A broker that is cut off from its cluster still responds, with old topics, leaders, end offsets and settings. The
 /// next five functions ask every broker, and fail if one doesn't respond.

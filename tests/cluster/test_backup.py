@@ -202,6 +202,22 @@ class Backups(FaultTest):
             self.assertIn("may not describe 'payroll'", done.err)
         self.tool(guarded, "acl", "add", "User:other", "--cluster", "--operation", "Describe")
         self.assertIn("any topics that its user may not describe", " ".join(self.back_up(guarded, "--no-acls")["left_out"]))
+        done = run("mirror", guarded.bootstrap, copy.bootstrap, "--regex", ".*", "--once")
+        self.assertEqual(done.code, 0, done.err)
+        self.assertIn("the copy lacks any topics that this user may not describe", done.err)
+
+    def test_a_topic_that_the_user_may_not_describe_fails_the_promotion_of_all_topics(self):
+        guarded = self.started("guarded", {**AUTHORIZER, "super.users": "User:admin",
+                                           "allow.everyone.if.no.acl.found": "true"})
+        copy = self.started("copy")
+        self.tool(guarded, "produce", "orders", stdin="saved\n")
+        done = run("mirror", guarded.bootstrap, copy.bootstrap, "--regex", ".*", "--once", "--keep-offsets", "--no-acls")
+        self.assertEqual(done.code, 0, done.err)
+        self.tool(guarded, "produce", "payroll", stdin="hidden\n")
+        self.tool(guarded, "acl", "add", "User:other", "-t", "payroll", "--operation", "Read")
+        done = run("mirror", "promote", guarded.bootstrap, copy.bootstrap, "--all")
+        self.assertEqual(done.code, 1, done.err)
+        self.assertIn("may not describe 'payroll'", done.err)
 
     def test_damage_other_records_and_missing_rights_are_refused(self):
         old = self.started("old")
