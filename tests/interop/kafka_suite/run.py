@@ -36,6 +36,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--both-layouts", action="store_true",
                         help="also use combined nodes where a test runs with a dedicated controller")
     parser.add_argument("--again", action="store_true", help="also repeat the tests that had the expected result")
+    parser.add_argument("--second-try", action="store_true",
+                        help=f"repeat each unlisted failure once, alone, if there are at most {table.MAX_SECOND_TRIES}")
     parser.add_argument("--record", action="store_true",
                         help="run only listed tests, and add their failures to failure_texts.json for your review")
     parser.add_argument("--list", action="store_true", help="only print the tests' names")
@@ -104,6 +106,7 @@ class Run:
             print(f"{name} {result.seconds} s {outcome}", flush=True)
 
     def run_tests(self, names: list[str]) -> None:
+        self.stopping = False
         for name in names:
             self.pending.put(name)
         workers = [Worker(self.moldau, self.arguments.both_layouts) for _ in range(min(self.arguments.jobs, len(names)))]
@@ -117,6 +120,13 @@ class Run:
             self.stopping = True
             for worker in workers:
                 worker.stop()
+
+    def retry_alone(self, name: str) -> None:
+        """Keeps the logs of the first try."""
+        kept = self.folder / f"{name}.first_try"
+        shutil.rmtree(kept, ignore_errors=True)
+        (self.folder / name).rename(kept)
+        self.run_tests([name])
 
 
 def record_failures(rows: Mapping[str, table.Row], results: Mapping[str, Result]) -> dict[str, table.Row]:
@@ -149,6 +159,10 @@ def main() -> int:
                        if name in chosen and not table.find_problems(accepted, {*tests, *rows}, {name: result})}
     print(f"{len(chosen)} tests, of which {len(run.results)} have run before. Logs of failures: {run.folder}", flush=True)
     run.run_tests([name for name in chosen if name not in run.results])
+    if arguments.second_try:
+        for name in table.choose_second_tries(rows, run.results):
+            earlier.append((name, run.results[name]))
+            run.retry_alone(name)
     if arguments.record:
         rows = record_failures(rows, run.results)
     problems = [f"{name} has no result" for name in chosen if name not in run.results]

@@ -11,6 +11,8 @@ TABLE = Path(__file__).with_name("known_failures.table")
 # These tests can't pass on any node that runs as a process of its own, or that is a release. They aren't counted.
 NOT_FROM_OUTSIDE = ("jvm", "unreleased")
 REASONS = (*NOT_FROM_OUTSIDE, "plug-in", "wording", "chosen", "feature", "chance")
+# More unlisted failures than this in one run aren't rare races.
+MAX_SECOND_TRIES = 5
 
 
 @dataclass(frozen=True)
@@ -68,6 +70,15 @@ def find_problems(rows: Mapping[str, Row], tests: Collection[str], results: Mapp
         elif name in rows:
             problems += find_other_failures(name, rows[name], result)
     return problems
+
+
+def choose_second_tries(rows: Mapping[str, Row], results: Mapping[str, Result]) -> list[str]:
+    """Returns the unlisted tests that failed by their own verdict, if they are few. Crashes and hangs aren't retried."""
+    failed = {name: result for name, result in results.items() if result.failures and name not in rows}
+    if len(failed) > MAX_SECOND_TRIES:
+        return []
+    return sorted(name for name, result in failed.items()
+                  if not result.crashes and all(map(failure_texts.is_from_test, result.failures)))
 
 
 def find_second_tries(rows: Mapping[str, Row], earlier: Iterable[tuple[str, Result]],

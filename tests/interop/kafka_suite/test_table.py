@@ -50,6 +50,18 @@ class TableTest(unittest.TestCase):
         results = {"A.plain": PASSED, "A.quota": PASSED, "A.steady": PASSED, "A.broken": FAILED}
         self.assertEqual(table.find_second_tries(ROWS, earlier, results), ["A.plain"])
 
+    def test_only_an_unlisted_test_with_a_verdict_of_its_own_is_retried(self):
+        asserted = Result([ASSERTION], [], 1)
+        results = {"A.plain": asserted, "A.quota": asserted, "A.steady": PASSED,
+                   "A.crashes": Result([ASSERTION], ["Node 1 ended with status 134"], 1),
+                   "A.hangs": Result(["Timeout after 600 s"], [], 600)}
+        self.assertEqual(table.choose_second_tries(ROWS, results), ["A.plain"])
+
+    def test_many_failures_are_not_retried(self):
+        results = {f"A.test{n}": Result([ASSERTION], [], 1) for n in range(table.MAX_SECOND_TRIES)}
+        self.assertEqual(table.choose_second_tries(ROWS, results), sorted(results))
+        self.assertEqual(table.choose_second_tries(ROWS, {**results, "A.plain": FAILED}), [])
+
     def test_no_row_excuses_a_crash(self):
         crashed = Result(["timeout"], ["Node 1 ended with status 134"], 1)
         self.assertEqual(table.find_problems(ROWS, TESTS, {"A.quota": crashed}),
