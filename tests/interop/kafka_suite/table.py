@@ -72,13 +72,18 @@ def find_problems(rows: Mapping[str, Row], tests: Collection[str], results: Mapp
     return problems
 
 
+def is_hang(failure: str) -> bool:
+    """True if the harness or JUnit's timeout ended the test."""
+    return not failure_texts.is_from_test(failure) or ") timed out after " in failure
+
+
 def choose_second_tries(rows: Mapping[str, Row], results: Mapping[str, Result]) -> list[str]:
-    """Returns the unlisted tests that failed by their own verdict, if they are few. Crashes and hangs aren't retried."""
+    """Returns the unlisted tests that failed, if they are few. Crashes and hangs aren't retried."""
     failed = {name: result for name, result in results.items() if result.failures and name not in rows}
     if len(failed) > MAX_SECOND_TRIES:
         return []
     return sorted(name for name, result in failed.items()
-                  if not result.crashes and all(map(failure_texts.is_from_test, result.failures)))
+                  if not result.crashes and not any(map(is_hang, result.failures)))
 
 
 def find_second_tries(rows: Mapping[str, Row], earlier: Iterable[tuple[str, Result]],

@@ -50,11 +50,12 @@ class TableTest(unittest.TestCase):
         results = {"A.plain": PASSED, "A.quota": PASSED, "A.steady": PASSED, "A.broken": FAILED}
         self.assertEqual(table.find_second_tries(ROWS, earlier, results), ["A.plain"])
 
-    def test_only_an_unlisted_test_with_a_verdict_of_its_own_is_retried(self):
+    def test_listed_tests_crashes_and_hangs_are_not_retried(self):
         asserted = Result([ASSERTION], [], 1)
         results = {"A.plain": asserted, "A.quota": asserted, "A.steady": PASSED,
                    "A.crashes": Result([ASSERTION], ["Node 1 ended with status 134"], 1),
-                   "A.hangs": Result(["Timeout after 600 s"], [], 600)}
+                   "A.hangs": Result(["Timeout after 600 s"], [], 600),
+                   "A.slow": Result(["java.util.concurrent.TimeoutException: slow() timed out after 60 seconds"], [], 60)}
         self.assertEqual(table.choose_second_tries(ROWS, results), ["A.plain"])
 
     def test_many_failures_are_not_retried(self):
