@@ -160,11 +160,13 @@ rt::task<result<void>> node::start_parts() {
   MOLDAU_CO_TRY(co_await prepare_directories());
   MOLDAU_CO_TRY(co_await join_quorum());
   if (static_config().is_controller()) {
-    life_.spawn(keep_controller_registered(*this, life_, directories_->metadata_directory));
+    controller_membership_ = std::make_unique<controller_membership>(*this, life_, directories_->metadata_directory);
+    life_.spawn(controller_membership_->keep_registered());
     life_.spawn(run_controller_duties());
   }
   if (static_config().is_broker()) co_return co_await start_broker();
-  co_return co_await await_quorum_leader(*this, life_, *metadata_);
+  MOLDAU_CO_TRY(co_await await_quorum_leader(*this, life_, *metadata_));
+  co_return co_await controller_membership_->await_registration();
 }
 
 rt::task<result<void>> node::prepare_directories() {
@@ -237,6 +239,7 @@ rt::task<result<void>> node::start_broker() {
   MOLDAU_CO_TRY(co_await membership_->register_broker());
   MOLDAU_CO_TRY(life_.advance_start(node_phase::recovering));
   MOLDAU_CO_TRY(co_await rollback_->check_metadata_age());
+  if (controller_membership_ != nullptr) MOLDAU_CO_TRY(co_await controller_membership_->await_registration());
   cluster_view loaded_with = view();
   MOLDAU_CO_TRY(co_await load_logs());
   MOLDAU_CO_TRY(co_await assign_roles(std::move(loaded_with)));

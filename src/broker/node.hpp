@@ -23,6 +23,7 @@ struct manager_options;
 namespace moldau::broker {
 
 class admin_port;
+class controller_membership;
 class directory_reporter;
 class directory_space;
 class metadata_recorder;
@@ -171,6 +172,7 @@ class node final : public control_plane {
   std::unique_ptr<quorum_meter> meter_;
   std::unique_ptr<controller_channel> controllers_;
   std::unique_ptr<broker_membership> membership_;
+  std::unique_ptr<controller_membership> controller_membership_;
   std::unique_ptr<rollback_guard> rollback_;
   std::unique_ptr<producer_ids> producer_ids_;
 };

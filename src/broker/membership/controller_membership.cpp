@@ -1,6 +1,7 @@
 #include "broker/membership/controller_membership.hpp"
 
 #include <chrono>
+#include <utility>
 
 #include "broker/authentication/node_security.hpp"
 #include "broker/control_plane.hpp"
@@ -35,39 +36,54 @@ rt::task<void> await_acls(control_plane& node, lifecycle& life, uuid incarnation
 
 }  // namespace
 
-rt::task<void> keep_controller_registered(control_plane& node, lifecycle& life, directory_id directory) {
-  const raft::quorum& quorum = node.metadata().quorum();
-  const auto is_registered = [&node] { return node.view().image->controllers->contains(node.id()); };
+bool controller_membership::is_registered() const {
+  return node_.view().image->controllers->contains(node_.id());
+}
+
+bool controller_membership::needs_registration() const {
   // A quorum of one needs no registration until it grows. But one that Apache Kafka or a larger quorum has left would
   // misstate this node's features.
-  const raft::replica_key self{.id = node.id(), .directory = directory};
-  while (node.cluster_id().empty() || quorum.leader() == no_broker ||
-         (quorum.voters().is_only_voter(self) && !is_registered())) {
-    if (life.has_given_up()) co_return;
-    co_await life.pause(controller_registration_interval);
+  return is_registered() || !node_.metadata().quorum().voters().is_only_voter({node_.id(), directory_});
+}
+
+rt::task<result<void>> controller_membership::await_registration() {
+  // The only voter's image is complete once it leads.
+  while (!has_tried_ && (needs_registration() || !node_.metadata().leads())) {
+    MOLDAU_CO_TRY(life_.check_waiting());
+    co_await life_.pause(controller_registration_interval);
+  }
+  co_return result<void>{};
+}
+
+rt::task<void> controller_membership::keep_registered() {
+  while (node_.cluster_id().empty() || node_.metadata().quorum().leader() == no_broker || !needs_registration()) {
+    if (life_.has_given_up()) co_return;
+    co_await life_.pause(controller_registration_interval);
   }
   wire::protocol::controller_registration_request wanted;
-  wanted.controller_id = node.id();
-  wanted.incarnation_id = co_await node.metadata().replica().new_incarnation();
-  add_listeners(wanted, node.listeners(), true);
-  add_features(wanted, node.static_config());
-  while (!life.has_given_up()) {
-    const auto got = co_await node.controllers().ask<wire::protocol::controller_registration_response>(wanted);
+  wanted.controller_id = node_.id();
+  wanted.incarnation_id = co_await node_.metadata().replica().new_incarnation();
+  add_listeners(wanted, node_.listeners(), true);
+  add_features(wanted, node_.static_config());
+  while (!life_.has_given_up()) {
+    const auto got = co_await node_.controllers().ask<wire::protocol::controller_registration_response>(wanted);
+    if (!std::exchange(has_tried_, true)) life_.notify();
     if (got && got->message.error_code == errc::none) {
-      if (node.view().access != nullptr || node.security().has_listeners()) {
-        co_await await_acls(node, life, wanted.incarnation_id);
+      if (node_.view().access != nullptr || node_.security().has_listeners()) {
+        co_await await_acls(node_, life_, wanted.incarnation_id);
       }
       // As in Kafka, a controller that is unregistered while it runs registers again.
       for (const bool state : {false, true}) {
-        while (!life.has_given_up() && is_registered() == state) co_await life.pause(controller_registration_interval);
+        while (!life_.has_given_up() && is_registered() == state)
+          co_await life_.pause(controller_registration_interval);
       }
       continue;
     }
     if (got) {
-      node.log().warn("the active controller refused this controller's registration ({})",
-                      name(got->message.error_code));
+      node_.log().warn("the active controller refused this controller's registration ({})",
+                       name(got->message.error_code));
     }
-    co_await life.pause(controller_registration_interval);
+    co_await life_.pause(controller_registration_interval);
   }
 }
 

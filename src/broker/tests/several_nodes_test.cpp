@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/node.hpp"
 #include "broker/tests/test_client.hpp"
@@ -49,14 +51,18 @@ class SeveralNodesTest : public ::testing::Test {
   member& launch(int id, std::string_view role = "broker,controller") {
     member& out = members_[id];
     if (out.host == nullptr) {
-      const bool votes = role != "broker";
+      const auto listeners_on = [role](std::string_view host) {
+        std::vector<std::string> all;
+        if (role != "controller") all.push_back(fmt::format("PLAINTEXT://{}:9092", host));
+        if (role != "broker") all.push_back(fmt::format("CONTROLLER://{}:9093", host));
+        return fmt::to_string(fmt::join(all, ","));
+      };
       out.host = &world_.add_host("node" + std::to_string(id), 1);
       out.properties = fmt::format(
-          "node.id={0}\nprocess.roles={1}\nlisteners=PLAINTEXT://:9092{2}\n"
-          "advertised.listeners=PLAINTEXT://node{0}:9092{3}\n"
+          "node.id={}\nprocess.roles={}\nlisteners={}\nadvertised.listeners={}\n"
           "controller.listener.names=CONTROLLER\n"
           "controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093\nlog.dirs=/data\n",
-          id, role, votes ? ",CONTROLLER://:9093" : "", votes ? fmt::format(",CONTROLLER://node{}:9093", id) : "");
+          id, role, listeners_on(""), listeners_on("node" + std::to_string(id)));
       out.host->start([&out](sim::host& host) { return run(host, out); });
     } else {
       out.host->restart();
@@ -158,6 +164,24 @@ TEST_F(SeveralNodesTest, HaveAnotherControllerSoonAfterTheActiveOneDied) {
     const member& one = members_.at(old);
     return one.serves && one.running->view().image->find_topic("orders") != nullptr;
   });
+}
+
+// The previous registration may lack a feature, such as tiered storage, and the controller would refuse its use.
+TEST_F(SeveralNodesTest, AreReadyOnlyAfterTheirControllerHasRegisteredAgain) {
+  launch(1);
+  launch(2);
+  launch(3, "controller");
+  const auto registrations = [this] { return *members_.at(leader()).running->view().image->controllers; };
+  await("three nodes serve", [this] { return std::ranges::all_of(members_, &member::serves, &entry::second); });
+  await("three controllers are registered", [&] { return leader() != 0 && registrations().size() == 3; });
+  for (auto& [id, one] : members_) {
+    const uuid previous = registrations().at(broker_id(id))->incarnation;
+    crash(id);
+    launch(id);
+    await("the node serves again", [&one] { return one.serves; });
+    ASSERT_NE(leader(), 0);
+    EXPECT_NE(registrations().at(broker_id(id))->incarnation, previous) << id;
+  }
 }
 
 TEST_F(SeveralNodesTest, LetABrokerJoin) {
