@@ -97,6 +97,7 @@ rt::task<result<void>> broker_membership::send_registration(const wire::protocol
   leader_epoch refusing_epoch = no_leader_epoch;
   rt::time_point refused_since = begun;
   for (bool told = false;;) {
+    const rt::time_point sent = world_.now();
     const auto got = co_await controllers_.ask<wire::protocol::broker_registration_response>(
         wanted, {.timeout_ms = registration_try_ms});
     const errc code = got ? got->message.error_code : got.error().code;
@@ -118,7 +119,8 @@ rt::task<result<void>> broker_membership::send_registration(const wire::protocol
     } else if (code == errc::duplicate_broker_registration) {
       const leader_epoch quorum_epoch = metadata_.quorum().epoch();
       if (std::exchange(refusing_epoch, quorum_epoch) != quorum_epoch) refused_since = world_.now();
-      is_final = is_final || world_.now() - refused_since >= session;
+      // Use the request's time: if this process was paused, the response may predate the end of that session.
+      is_final = (is_final && sent - begun >= most) || sent - refused_since >= session;
       why = is_final ? fmt::format("another broker that runs in this cluster has the node.id {}: give this one another",
                                    node_.id().value())
                      : fmt::format(

@@ -455,6 +455,25 @@ TEST_F(ReplicatedCluster, ACombinedNodeKeepsRunningWhenTheQuorumFailsDuringItsRe
   expect_all_records_everywhere();
 }
 
+TEST_F(ReplicatedCluster, ARefusalThatArrivesDuringAPauseDoesNotEndTheRegistration) {
+  start(controller_roles::dedicated);
+  // After the pause, the response races with the request's timeout.
+  for (int round = 0; round < 20; ++round) {
+    process(0).host().kill();
+    operator_->wipe(node(0));
+    process(0).restart();
+    brokers_->live(2s);
+    ASSERT_FALSE(process(0).ready());
+    // The controller delays its response to the next retry until the broker is paused.
+    for (std::size_t i = 0; i < first_; ++i) brokers_->at(i).host().pause(700ms);
+    brokers_->live(600ms);
+    process(0).host().pause(15s);
+    brokers_->live(16s);
+    ASSERT_TRUE(process(0).host().running()) << round;
+    expect_all_records_everywhere();
+  }
+}
+
 /// The parameter says whether the second broker had made the folder of a new topic before all nodes crashed.
 class MissingFolder : public ReplicatedCluster, public ::testing::WithParamInterface<bool> {};
 
