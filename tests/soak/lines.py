@@ -241,8 +241,9 @@ def suite_lines() -> list[Line]:
 def run_long(_done: int, _most: int) -> float:
     """It builds its own programs, so that no other line shares the cores with it."""
     run_dev("build", "check", "moldau", "connectors", "fault_load", "streams_counted_records")
-    command = [sys.executable, "-B", "-m", "tests.soak.long_run", "--seed", str(random.randrange(1 << 32))]
-    run_or_fail(command, f"for the same faults: {' '.join(command)}")
+    arguments = ["-B", "-m", "tests.soak.long_run", "--seed", str(random.randrange(1 << 32))]
+    # The tally keeps this text, so it omits the interpreter's path.
+    run_or_fail([sys.executable, *arguments], f"for the same faults: python3 {' '.join(arguments)}")
     return 1
 
 

@@ -234,6 +234,13 @@ class Lines(unittest.TestCase):
         tally.set_freeze("abc", [line])
         self.assertEqual("current", tally.state_of(after_a_fix))
 
+    def test_a_failed_long_run_names_its_seed_without_a_path_of_the_machine(self) -> None:
+        with (mock.patch.object(lines, "run_dev"), mock.patch.object(lines.random, "randrange", return_value=7),
+              mock.patch.object(sys, "executable", "/bin/false"), self.assertRaises(lines.Failed) as raised):
+            lines.run_long(0, 1)
+        self.assertEqual("for the same faults: python3 -B -m tests.soak.long_run --seed 7",
+                         str(raised.exception).splitlines()[-1])
+
     def test_a_digest_of_files_covers_tests_and_pages_but_not_the_tally(self) -> None:
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
