@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "json_member.hpp"
 #include "refusals.hpp"
 
 namespace moldau::connectors::search {
@@ -10,11 +11,6 @@ namespace {
 using nlohmann::json;
 
 constexpr const char* topic_ids_key = "moldau_topic_ids";
-
-/// Null if there is no such member.
-json member(const json& object, const std::string& name) {
-  return object.is_object() ? object.value(name, json()) : json();
-}
 
 std::unexpected<error> claim_error(const http_response& response, const std::string& index) {
   const refusal why = refusal::of(response);

@@ -121,7 +121,8 @@ config_definition search_definition() {
        .default_value = "offset",
        .doc =
            "offset: of two records with one key the later one in the topic wins, whatever the order of writing; none: "
-           "the last one written. Choose none for topics that are made anew",
+           "the last one written. Choose none for re-created topics. With key.ignore, none skips the check for reused "
+           "offsets",
        .group = how,
        .choices = {"offset", "none"}},
       text("external.version.header", "", "A header that has the version, instead of the offset", how),

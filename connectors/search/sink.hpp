@@ -52,6 +52,8 @@ class search_sink_task : public connect::sink_task {
   void check_index_name(const std::string& topic);
   /// For documents whose ids are made of offsets.
   result<void> check_topic_id(const connect::record& one, const std::string& index);
+  /// Fails if an item would replace another record's document. Removes the tombstones that would delete one.
+  result<void> check_offset_ids(std::vector<bulk_item>& items);
   result<void> send(std::vector<bulk_item> items);
   /// Gives those that must be sent again.
   result<std::vector<bulk_item>> send_once(std::vector<bulk_item> items, std::string& why);
@@ -85,6 +87,8 @@ class search_sink_task : public connect::sink_task {
   name_collisions index_names_;
   /// The pairs of index and topic that `check_topic_id` has passed.
   std::set<std::pair<std::string, std::string>> claimed_;
+  /// The indexes that `check_offset_ids` has warned of.
+  std::set<std::string> unreadable_;
   skipped_records skipped_;
   /// Records of this `put` that were refused for an unknown reason while the cluster took other writes. A second
   /// refusal is their own fault.

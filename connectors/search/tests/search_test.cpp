@@ -1,6 +1,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -346,6 +347,44 @@ TEST_F(SearchSink, ASkippedRecordHoldsItsOffsetUntilTheNewerOneArrives) {
   task_.close(partition);
   worker_.store(topic_lookup::query("end_offset", "Orders", 0), 3);
   EXPECT_TRUE(put(1, "a", "old").contains("Set document.versions=none"));
+}
+
+TEST_F(SearchSink, OffsetIdsWaitForAnUnavailableShardAndWarnOnceOfARefusedRead) {
+  std::atomic<int> reads = 0;
+  std::atomic<int> writes = 0;
+  const scripted_server server([&](const scripted_server::request& asked) -> std::pair<int, std::string> {
+    if (asked.line.contains("_bulk")) ++writes;
+    if (!asked.line.contains("_mget")) return {200, bulk_answer({201})};
+    if (++reads == 1) return {200, R"({"docs":[{"error":{"type":"no_shard_available_action_exception"}}]})"};
+    return {403, R"({"error":{"type":"security_exception"}})"};
+  });
+  start(server.url(), {{"key.ignore", "true"}});
+  const std::vector<record> records = {document(0, value(), value::map({{"n", 1}}))};
+  const auto delayed = task_.put(records);
+  ASSERT_FALSE(delayed);
+  EXPECT_TRUE(delayed.error().retriable());
+  EXPECT_EQ(writes, 0);
+  for (int run = 0; run < 2; ++run) EXPECT_TRUE(task_.put(records));
+  EXPECT_EQ(writes, 2);
+  ASSERT_EQ(worker_.lines.size(), 1U);
+  EXPECT_TRUE(worker_.lines[0].contains("security_exception")) << worker_.lines[0];
+}
+
+TEST_F(SearchSink, TopicsThatAreRoutedToOneNameDoNotShareAnOffsetId) {
+  std::atomic<int> writes = 0;
+  const scripted_server server([&](const scripted_server::request& asked) -> std::pair<int, std::string> {
+    if (asked.line.contains("_bulk")) ++writes;
+    if (!asked.line.contains("_mget")) return {200, bulk_answer({201})};
+    return {200, writes == 0 ? R"({"docs":[{"found":false}]})" : R"({"docs":[{"found":true,"_source":{"n":1}}]})"};
+  });
+  start(server.url(), {{"key.ignore", "true"}});
+  std::vector<record> records = {document(0, value(), value::map({{"n", 1}})),
+                                 document(0, value(), value::map({{"n", 2}}))};
+  records[1].original_topic = "Returns";
+  const auto done = task_.put(records);
+  ASSERT_FALSE(done);
+  EXPECT_TRUE(done.error().message.starts_with("Returns-0 offset 0 can't be written")) << done.error().message;
+  EXPECT_EQ(writes, 1);
 }
 
 TEST_F(SearchSink, IgnoredDocumentsStillReachADeadLetterTopic) {
