@@ -129,9 +129,10 @@ class Served(unittest.TestCase):
 
         def is_running():
             with contextlib.suppress(OSError):
-                return "RUNNING" in call(url, "GET", "/connectors/lost/status").text
+                return "RUNNING" in call(url, "GET", "/connectors/lost/tasks/0/status").text
 
-        wait_until("the third connector runs", is_running)
+        # The worker's start needs the file until it has configured the task.
+        wait_until("the third connector's task runs", is_running)
         secrets.unlink()
         call(url, "POST", "/connectors/lost/restart")
 
