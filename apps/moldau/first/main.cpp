@@ -2,24 +2,20 @@
 
 #include <fmt/format.h>
 
-#include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "apps/moldau/process.hpp"
 #include "apps/moldau/start.hpp"
 #include "apps/moldau/start_registry.hpp"
 #include "apps/moldau/start_rest.hpp"
 #include "apps/moldau/start_tiering.hpp"
-#include "apps/moldau/temporary_folders.hpp"
 #include "apps/moldau/version.hpp"
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
 #include "cli/records/schema_records.hpp"
 #include "cli/records/share_consume.hpp"
 #include "cli/run.hpp"
-#include "client/group/assignors/built_in.hpp"
 
 namespace moldau {
 namespace {
@@ -42,20 +38,6 @@ int start_first_broker(const cli::start_arguments& arguments) {
 }
 
 }  // namespace
-
-namespace client {
-
-std::vector<std::shared_ptr<assignor>> default_assignors() {
-  return {range_assignor()};
-}
-std::string_view built_in_assignor_names() {
-  return "range (the others aren't built yet)";
-}
-std::shared_ptr<assignor> assignor_by_name(std::string_view name) {
-  return name == "range" || name.ends_with("RangeAssignor") ? range_assignor() : nullptr;
-}
-
-}  // namespace client
 
 namespace cli {
 
@@ -126,11 +108,6 @@ rt::task<void> rest_port::stop() {
   co_return;
 }
 std::string rest_port::address() const {
-  return {};
-}
-
-/// Only the whole program has these warnings.
-std::vector<std::string> check_temporary_folders(const config::broker_config&) {
   return {};
 }
 

@@ -6,7 +6,6 @@
 
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/offset_calls.hpp"
-#include "client/group/assignors/built_in.hpp"
 #include "client/time.hpp"
 
 namespace moldau::client {
@@ -17,7 +16,7 @@ consumer::impl::impl(consumer_options options)
       cluster_(std::make_shared<cluster>(runtime_.world(), options_.client)),
       assignors_(options_.assignors),
       poll_size_(wait_time(options_.max_poll_interval_ms)) {
-  if (assignors_.empty()) assignors_ = default_assignors();
+  if (assignors_.empty()) assignors_ = {range_assignor(), cooperative_sticky_assignor()};
 }
 
 consumer::impl::~impl() = default;

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "client/group/assignors/built_in.hpp"
 #include "client/iso_duration.hpp"
 
 namespace moldau::client {
@@ -36,9 +35,9 @@ void take_assignors(property_reader& in, consumer_options& into) {
   for (const std::string& name : names) {
     auto made = assignor_by_name(name);
     if (made == nullptr) {
-      in.wrong(property, fmt::format("there is no assignor '{}' here: name {}, or hand over your own in "
-                                     "consumer_options::assignors",
-                                     name, built_in_assignor_names()));
+      in.wrong(property, fmt::format("there is no assignor '{}' here: name range, roundrobin, sticky or "
+                                     "cooperative-sticky, or hand over your own in consumer_options::assignors",
+                                     name));
     } else {
       into.assignors.push_back(std::move(made));
     }

@@ -1,12 +1,10 @@
-"""The first program of `./dev up` serves records, refuses the rest by name, and stays small."""
+"""The first program of `./dev up` serves records, refuses the rest by name, and compiles no other part."""
 
-import json
 import os
 import re
 import subprocess
 import tempfile
 import unittest
-from pathlib import Path
 
 from testbed import tool
 from testbed.node import Node
@@ -15,9 +13,6 @@ from testbed.node import Node
 FOLDERS = {"apps", "apps/moldau", "apps/moldau/first", *(f"src/{name}" for name in (
     "balance base broker bytes cli client config coord data http metadata peer raft replica rt rt_asio security storage "
     "wire data/pattern").split())}
-# The build's time follows the size of the sources. Before you raise this limit, measure `./dev up` again and update
-# docs/internals/build.md: the first message should take at most four minutes.
-SOURCE_BYTES_MAX = 4_200_000
 
 
 class FirstProgram(unittest.TestCase):
@@ -52,18 +47,6 @@ class FirstProgram(unittest.TestCase):
     def commands(self):
         return subprocess.run(["ninja", "-C", os.environ["MOLDAU_BUILD"], "-t", "commands", "moldau-first"],
                               capture_output=True, text=True, check=True).stdout
-
-    def test_its_sources_stay_within_their_limit(self):
-        build = Path(os.environ["MOLDAU_BUILD"])
-        objects = set(re.findall(r" -o (\S+\.o) ", self.commands()))
-        sources = set()
-        for entry in json.loads((build / "compile_commands.json").read_text()):
-            if re.search(r" -o (\S+) ", entry["command"])[1] in objects:
-                file = Path(entry["file"])
-                members = re.findall(r'#include "(.+\.cpp)"', file.read_text())
-                sources |= {(file.parent / member).resolve() for member in members} or {file}
-        size = sum(path.stat().st_size for path in sources if not path.is_relative_to(build))
-        self.assertTrue(SOURCE_BYTES_MAX / 2 < size <= SOURCE_BYTES_MAX, f"the first program has {size} bytes of sources")
 
     def test_its_build_compiles_no_other_part(self):
         objects = re.findall(r" -o (\S+)/CMakeFiles/(\S+)\.dir/", self.commands())

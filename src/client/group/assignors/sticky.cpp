@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "bytes/endian.hpp"
-#include "client/group/assignors/built_in.hpp"
 #include "client/group/group_protocol.hpp"
 #include "wire/reader.hpp"
 #include "wire/writer.hpp"
@@ -161,14 +160,6 @@ std::shared_ptr<assignor> sticky_assignor() {
 
 std::shared_ptr<assignor> cooperative_sticky_assignor() {
   return std::make_shared<cooperative_sticky>();
-}
-
-std::vector<std::shared_ptr<assignor>> default_assignors() {
-  return {range_assignor(), cooperative_sticky_assignor()};
-}
-
-std::string_view built_in_assignor_names() {
-  return "range, roundrobin, sticky or cooperative-sticky";
 }
 
 std::shared_ptr<assignor> assignor_by_name(std::string_view name) {
