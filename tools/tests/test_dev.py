@@ -93,3 +93,81 @@ class OutdatedProgram(unittest.TestCase):
         for name in ("src/storage/tests/log_test.cpp", "src/README.md", "src/.code.cpp.swp", "src/code.cpp~"):
             self.write(name)
         self.assertEqual("", self.warning())
+
+
+class Up(unittest.TestCase):
+    """The real script, with a build that ends when the test says so, and brokers that report their start and stop."""
+
+    BROKER = """#!/usr/bin/env python3
+import os, signal, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+print("NAME", *sys.argv[1:], "in", os.path.basename(os.getcwd()), flush=True)
+if "wrong" in sys.argv:
+    sys.exit(2)
+signal.sigtimedwait([signal.SIGTERM], 60)
+print("NAME stopped")
+"""
+    BUILD = """import os, sys
+if "product" in sys.argv:
+    if os.read(int(os.environ["VERDICT"]), 1) != b"y":
+        sys.exit("the build failed")
+    os.chmod("build/release/bin/moldau", 0o755)
+"""
+
+    def start(self, *words):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        files = {"tools/__init__.py": "", "tools/compile/__main__.py": self.BUILD, "tools/compile/packages.py": "",
+                 "build/first/first/moldau": self.BROKER.replace("NAME", "first"),
+                 "build/release/bin/moldau": self.BROKER.replace("NAME", "whole")}
+        for name, text in files.items():
+            (root / name).parent.mkdir(parents=True, exist_ok=True)
+            (root / name).write_text(text)
+        (root / "build/first/first/moldau").chmod(0o755)
+        for name in ("dev", "tools/compile/switch_broker.py"):
+            shutil.copy(DEV.parent / name, root / name)
+        (root / "home").mkdir()
+        os.mkfifo(root / "home/pipe")
+        reading, writing = os.pipe()
+        self.up = self.enterContext(subprocess.Popen(
+            [root / "dev", "up", *words], cwd=root / "home", env=os.environ | {"VERDICT": str(reading)},
+            pass_fds=[reading], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+        os.close(reading)
+        self.verdict = self.enterContext(os.fdopen(writing, "wb", buffering=0))
+        self.addCleanup(self.up.terminate)
+        self.expect("in another terminal", f"first {' '.join(('start', *words))} in home")
+
+    def expect(self, *lines):
+        for line in lines:
+            self.assertIn(line, self.up.stdout.readline())
+
+    def assert_stops(self, name):
+        self.up.terminate()
+        self.expect(f"{name} stopped")
+        self.assertEqual(self.up.wait(60), 0)
+
+    def test_the_optimised_broker_takes_over_with_the_same_folder_and_arguments(self):
+        self.start("--port", "1")
+        self.verdict.write(b"y")
+        self.expect("switching to the optimised broker", "first stopped", "whole start --port 1 in home")
+        self.assert_stops("whole")
+
+    def test_the_first_broker_stays_if_the_build_fails(self):
+        self.start()
+        self.verdict.write(b"n")
+        self.expect("the build failed")
+        self.assert_stops("first")
+
+    def test_the_first_broker_stays_if_its_configuration_was_a_pipe(self):
+        self.start("pipe")
+        self.verdict.write(b"y")
+        self.expect("can't be read twice")
+        self.assert_stops("first")
+
+    def test_a_failed_start_keeps_its_exit_status(self):
+        self.start("wrong")
+        self.assertEqual(self.up.wait(60), 2)
+
+    def test_a_kill_leaves_no_broker_behind(self):
+        self.start()
+        self.up.kill()
+        self.expect("first stopped")

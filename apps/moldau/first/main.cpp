@@ -32,7 +32,7 @@ int start_first_broker(const cli::start_arguments& arguments) {
 #ifndef __OPTIMIZE__
   fmt::print(stderr,
              "moldau: this first broker isn't optimised, so it is slow. Before you measure it, wait until "
-             "'./dev up' has built the other parts, and start it again\n");
+             "'./dev up' has switched to the optimised one\n");
 #endif
   return app::start(arguments);
 }
