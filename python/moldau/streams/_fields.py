@@ -10,7 +10,9 @@ import decimal
 import enum
 import inspect
 import operator
+import uuid
 from collections.abc import Callable, Hashable, Iterable, Mapping
+from datetime import date, time
 from decimal import Decimal
 from fractions import Fraction
 from typing import Any, NoReturn, cast
@@ -22,6 +24,7 @@ from ._serdes import JSON, JSON_FLOATS
 _REQUIRED = object()
 _NEEDS_PARENTHESES = "& and | combine conditions, each in parentheses: (field('a') > 1) & (field('b') > 1)"
 _PLAIN_TYPES = (str, bytes, int, float, Decimal, list, Mapping)
+_WRITTEN_AS_TEXT = (uuid.UUID, date, time)
 _EXACT = decimal.Context(prec=1000, traps=[decimal.Inexact, decimal.InvalidOperation, decimal.Overflow])
 
 
@@ -90,11 +93,25 @@ def _python_condition(test: Callable[[Any], bool]) -> Condition:
     return Condition(Operation.NONE, (), test)
 
 
+def _comparable(value: Any) -> Any:
+    return exact(value.value if isinstance(value, enum.Enum) else value)
+
+
+def _with_type_of(found: Any, constant: Any) -> Any:
+    """A UUID, date or time is text in JSON, so a constant that is compared with one is parsed."""
+    if not isinstance(found, _WRITTEN_AS_TEXT) or not isinstance(constant, str):
+        return constant
+    try:
+        return uuid.UUID(constant) if isinstance(found, uuid.UUID) else found.fromisoformat(constant)
+    except ValueError:
+        return constant
+
+
 def _checked_constant(constant: object) -> Any:
-    constant = from_numpy(constant)
+    constant = _comparable(from_numpy(constant))
     if constant is not None and not isinstance(constant, (str, int, float, Decimal)):
         raise TypeError(f"a field is compared with text, a number, a bool or None, not {constant!r}: use a lambda")
-    return exact(constant)
+    return constant
 
 
 def _attribute(value: object, name: str) -> Any:
@@ -131,15 +148,27 @@ class Field(NativeStep):
 
     def _compare(self, operation: Operation, compare: Callable[[Any, Any], Any], constant: object) -> Condition:
         other = _checked_constant(constant)
-        return Condition(operation, self._path, lambda value: compare(exact(self(value)), other),
-                         JSON.encode(other) or b"null")
+
+        def holds(value: Any) -> Any:
+            found = _comparable(self(value))
+            return compare(found, _with_type_of(found, other))
+
+        return Condition(operation, self._path, holds, JSON.encode(other) or b"null")
 
     def isin(self, constants: Iterable[object]) -> Condition:
         """Holds if the field equals one of the constants."""
         if isinstance(constants, (str, bytes)):
             raise TypeError(f"isin takes a list or a set: [{constants!r}]")
         allowed = frozenset(map(_checked_constant, constants))
-        return _python_condition(lambda value: isinstance(found := exact(self(value)), Hashable) and found in allowed)
+        parsed: dict[type, frozenset[Any]] = {}
+
+        def holds(value: Any) -> bool:
+            found = _comparable(self(value))
+            if isinstance(found, _WRITTEN_AS_TEXT) and type(found) not in parsed:
+                parsed[type(found)] = frozenset(_with_type_of(found, each) for each in allowed)
+            return isinstance(found, Hashable) and found in parsed.get(type(found), allowed)
+
+        return _python_condition(holds)
 
     def __eq__(self, constant: object) -> Condition:  # type: ignore[override]
         return self._compare(Operation.EQUAL, operator.eq, constant)

@@ -1,12 +1,14 @@
 """The steps that only Python has: batches, async functions, a stateful map, and conditions."""
 
 import asyncio
+import enum
 import operator
 import pickle
 import types
 import unittest
+import uuid
 from dataclasses import dataclass
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Literal, NamedTuple, NotRequired, TypedDict
 
@@ -156,6 +158,17 @@ class Values(Case):
                          b"[21.890,-9.45,79.6]")
         self.assertEqual(pickle.dumps(price), pickle.dumps(Decimal("19.90")))
         self.assertIn(price, {Decimal("19.9")})
+
+    def test_a_typed_field_compares_with_the_constant_that_json_has_for_it(self):
+        status, one = enum.Enum("Status", {"PAID": "paid", "OPEN": "open"}), uuid.UUID(int=1)
+        noon = datetime(2024, 1, 2, 12, tzinfo=timezone.utc)
+        for typed, same, other in ((status.PAID, "paid", "open"), (status.PAID, status.PAID, status.OPEN), (one, str(one), ""),
+                                   (noon.date(), "2024-01-02", "2024-01-03"), (noon, "2024-01-02T12:00:00Z", None)):
+            with self.subTest(typed):
+                member = ms.field("x")
+                conditions = member == same, member != other, member.isin([same, other]), member == other, member.isin([other])
+                self.assertEqual([each({"x": typed}) for each in conditions], [True, True, True, False, False])
+        self.assertTrue((ms.field("x") > "2024-01-02T12:30:00+01:00")({"x": noon}))
 
     def test_conditions_combine(self):
         condition = ((ms.field("n") > 1) & ~ms.field("tag").isin(["x", 0.1])) | ms.field("vip", default=False)
