@@ -45,6 +45,10 @@ struct file_listing {
 
 [[nodiscard]] file_listing list_files(const file_selection& selection);
 
+/// Returns a sentence if no task has a file, and a pattern is new or its folder is missing. Otherwise it returns an
+/// empty string: a folder that receives exports may well be empty at a restart.
+[[nodiscard]] std::string describe_missing_files(file_selection selection);
+
 /// Returns the path of the regular file with this inode beside `path` or its link's target, or an empty string.
 [[nodiscard]] std::string find_inode_near(const std::string& path, std::int64_t inode);
 

@@ -154,7 +154,8 @@ result<line_reader::outcome> line_reader::read(log_file& file, file_position& at
                            .has_invalid_bytes = row->has_invalid_bytes},
                           &*row));
       } else {
-        const auto line = next_line(used, chunk_rest, at.bytes);
+        MOLDAU_TRY_ASSIGN(const auto line, joiner_ ? joiner_->next(splitter_, chunk, used, chunk_rest)
+                                                   : next_line(used, chunk_rest, at.bytes));
         if (!line) break;
         advance(line->size_bytes);
         MOLDAU_TRY(handle(*line, nullptr));

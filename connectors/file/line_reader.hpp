@@ -10,6 +10,7 @@
 #include "common/text/csv_reader.hpp"
 #include "common/text/line_splitter.hpp"
 #include "file_position.hpp"
+#include "line_joiner.hpp"
 #include "log_file.hpp"
 
 namespace moldau::connectors::file {
@@ -21,9 +22,14 @@ class line_reader {
   using line_check = std::function<bool(std::string_view)>;
 
   /// With `csv`, it reads rows instead of lines. While a file may still grow, a last line without its end is held back
-  /// if it is a malformed row, or if `is_complete_line` is set and refuses it.
-  line_reader(line_splitter splitter, std::optional<csv_options> csv, line_check is_complete_line)
-      : splitter_(std::move(splitter)), csv_options_(std::move(csv)), is_complete_line_(std::move(is_complete_line)) {}
+  /// if it is a malformed row, or if `is_complete_line` is set and refuses it. With `joiner`, it reads whole log
+  /// entries.
+  line_reader(line_splitter splitter, std::optional<csv_options> csv, line_check is_complete_line,
+              std::optional<line_joiner> joiner)
+      : splitter_(std::move(splitter)),
+        csv_options_(std::move(csv)),
+        is_complete_line_(std::move(is_complete_line)),
+        joiner_(std::move(joiner)) {}
 
   enum class outcome : std::uint8_t {
     batch_full,
@@ -71,6 +77,7 @@ class line_reader {
   line_splitter splitter_;
   std::optional<csv_options> csv_options_;
   line_check is_complete_line_;
+  std::optional<line_joiner> joiner_;
   std::string warning_;
   std::string head_;
   std::string chunk_;

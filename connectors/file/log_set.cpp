@@ -20,7 +20,7 @@ constexpr auto moved_file_wait = 5min;
 
 log_set::log_set(options chosen, line_splitter splitter, const connect::source_context& context)
     : options_(std::move(chosen)),
-      reader_(std::move(splitter), options_.csv, options_.is_complete_line),
+      reader_(std::move(splitter), options_.csv, options_.is_complete_line, options_.joiner),
       context_(&context) {}
 
 other_positions log_set::positions_except(const log& owner, const followed_file* current) {

@@ -53,6 +53,15 @@ config_definition file_source::definition() {
        .doc = "What becomes of lines that are no JSON: fail stops the task, skip leaves them out with a warning, text "
               "sends them as they are",
        .choices = {"fail", "skip", "text"}},
+      {.name = "multiline.start",
+       .doc =
+           "A regular expression for the beginning of a log entry, such as [0-9]{4}- for a date. Other lines, such as "
+           "those of a stack trace, stay in the record of the entry before them",
+       .check = data::check_java_pattern},
+      {.name = "filename.as",
+       .default_value = "none",
+       .doc = "Gives each record the path of its log: header puts it into the header 'filename', and key into the key",
+       .choices = {"none", "header", "key"}},
       {.name = "encoding",
        .default_value = "UTF-8",
        .doc = "The files' encoding, such as ISO-8859-1 or UTF-16LE; a byte-order mark overrides it",
@@ -103,6 +112,12 @@ std::vector<config_mistake> file_source::check(const settings& with) {
   if (!has_file && patterns.empty() && with.text("format") == "csv") {
     out.push_back({"format", "CSV needs file or files: standard input can't be read as CSV"});
   }
+  if (!with.text("multiline.start").empty() && (with.text("format") != "lines" || (!has_file && patterns.empty()))) {
+    out.push_back({"multiline.start", "multiline.start needs format=lines, and file or files"});
+  }
+  if (!has_file && patterns.empty() && with.text("filename.as") != "none") {
+    out.push_back({"filename.as", "Standard input has no file name"});
+  }
   const auto is_changed = [&](const config_key& key) {
     return with.has(key.name) && with.text(key.name) != key.default_value;
   };
@@ -143,6 +158,13 @@ result<void> file_source_task::start(const settings& with, source_context& conte
   topic_ = with.text("topic");
   has_json_ = with.text("format") == "json";
   json_errors_ = with.text("json.errors");
+  has_filename_key_ = with.text("filename.as") == "key";
+  has_filename_header_ = with.text("filename.as") == "header";
+  joins_lines_ = !with.text("multiline.start").empty();
+  std::optional<line_joiner> joiner;
+  if (joins_lines_) {
+    MOLDAU_TRY_ASSIGN(joiner, line_joiner::open(with.text("multiline.start")));
+  }
   std::optional<csv_options> csv;
   if (with.text("format") == "csv") csv = csv_options::read(with);
   skips_bad_rows_ = csv && csv->skips_bad_rows;
@@ -157,12 +179,13 @@ result<void> file_source_task::start(const settings& with, source_context& conte
     return {};
   }
   logs_.emplace(
-      log_set::options{.selection = std::move(selection),
-                       .starts_at_end = with.text("start") == "end",
-                       .last_line_wait_ms = with.integer("last.line.wait.ms"),
-                       .csv = std::move(csv),
-                       .is_complete_line =
-                           has_json_ && json_errors_ != "text" ? line_reader::line_check(is_complete_json) : nullptr},
+      log_set::options{
+          .selection = std::move(selection),
+          .starts_at_end = with.text("start") == "end",
+          .last_line_wait_ms = with.integer("last.line.wait.ms"),
+          .csv = std::move(csv),
+          .is_complete_line = has_json_ && json_errors_ != "text" ? line_reader::line_check(is_complete_json) : nullptr,
+          .joiner = std::move(joiner)},
       std::move(splitter), context);
   // The end for start=end is fixed before the task counts as running.
   return logs_->scan(now_());
@@ -209,14 +232,23 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
   }
   if ((line.has_invalid_bytes || line.is_part) && now_() >= next_warning_) {
     next_warning_ = now_() + std::chrono::minutes(1);
-    context_->log(severity::warning, describe(line.is_part ? "a line is longer than line.max.bytes and is sent in parts"
-                                                           : "bytes that aren't valid in the encoding became U+FFFD"));
+    const char* const too_long = joins_lines_ ? "a log entry is too long and is sent in parts; check that "
+                                                "multiline.start matches the entries' first lines"
+                                              : "a line is longer than line.max.bytes and is sent in parts";
+    context_->log(severity::warning,
+                  describe(line.is_part ? too_long : "bytes that aren't valid in the encoding became U+FFFD"));
   }
+  static const schema text = schema::string();
   const auto add_record = [&](const schema& type, value content) {
     record& out = to.emplace_back();
     out.topic = topic_;
     out.value_schema = type;
     out.value = std::move(content);
+    if (has_filename_key_) {
+      out.key_schema = text;
+      out.key = found.partition["filename"];
+    }
+    if (has_filename_header_) out.headers.push_back({"filename", text, found.partition["filename"]});
     out.source_partition = found.partition;
     out.source_offset = std::move(found.offset);
   };
@@ -241,7 +273,6 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
       return {};
     }
   }
-  static const schema text = schema::string();
   add_record(text, value(line.text));
   return {};
 }
@@ -253,6 +284,8 @@ result<std::vector<record>> file_source_task::poll() {
     failure_ = done.error();
     if (out.empty()) return std::unexpected(*failure_);
   }
+  // The worker shows this in the task's status, and polls again.
+  if (out.empty() && logs_ && !logs_->missing_files().empty()) return retriable(logs_->missing_files());
   return out;
 }
 

@@ -51,6 +51,9 @@ class file_source_task final : public connect::source_task {
   std::string topic_;
   bool has_json_ = false;
   std::string json_errors_;
+  bool has_filename_key_ = false;
+  bool has_filename_header_ = false;
+  bool joins_lines_ = false;
   bool skips_bad_rows_ = false;
   bool fails_on_invalid_bytes_ = false;
   std::size_t batch_lines_ = 2000;

@@ -97,6 +97,66 @@ class FileConnector : public testing::Test {
   std::unique_ptr<file_source_task> task_;
 };
 
+TEST_F(FileConnector, AStackTraceStaysInOneRecordWhereverItsWriterPausesOrTheTaskRestarts) {
+  const std::string log = "orphan\n2024 ERROR\r\n\tat a\r\n\nCaused by: 2024\n2024 INFO\n2025 last\n";
+  for (std::size_t cut = 0; cut <= log.size(); ++cut) {
+    worker_.stored.clear();
+    write("app.log", log.substr(0, cut), true);
+    start({{"multiline.start", "[0-9]{4} "}});
+    const std::string before = read();
+    write("app.log", log.substr(cut));
+    start();
+    EXPECT_EQ(before + read(), "orphan|2024 ERROR\n\tat a\n\nCaused by: 2024|2024 INFO|") << cut;
+  }
+}
+
+TEST_F(FileConnector, TheLastLogEntryIsSentAfterTheWaitOrARotation) {
+  write("app.log", "1 a\n b\n");
+  start({{"multiline.start", "[0-9]"}, {"last.line.wait.ms", "10000"}});
+  EXPECT_EQ(read(), "");
+  EXPECT_EQ(read_for_a_while(), "1 a\n b|");
+  write("app.log", "2 c\n d\n");
+  start({{"last.line.wait.ms", "-1"}});
+  EXPECT_EQ(read_for_a_while(), "");
+  rename("app.log", "app.log.1");
+  EXPECT_EQ(read_for_a_while(), "2 c\n d|");
+}
+
+TEST_F(FileConnector, ALogEntryAboveTheLimitComesInPartsWithAWarning) {
+  const std::string line(line_joiner::entry_bytes_max / 2 - 1, 'x');
+  write("app.log", line + "\n" + line + "\n" + line + "\n1\n");
+  start({{"multiline.start", "[0-9]"}});
+  EXPECT_TRUE(read() == line + "\n" + line + "|" + line + "|");
+  EXPECT_THAT(worker_.lines, testing::Contains(testing::HasSubstr("check that multiline.start")));
+}
+
+TEST_F(FileConnector, RecordsCarryThePathOfTheirLogOnRequest) {
+  write("app.log", "one\n");
+  use_pattern("*.log");
+  const value path((folder_ / "app.log").string());
+  start({{"filename.as", "key"}});
+  EXPECT_EQ(first_lines().at(0).key, path);
+  start({{"filename.as", "header"}});
+  const record with_header = first_lines().at(0);
+  EXPECT_TRUE(with_header.key.is_null());
+  EXPECT_THAT(with_header.headers, testing::ElementsAre(header{"filename", schema::string(), path}));
+}
+
+TEST_F(FileConnector, ANewPatternWithoutFilesStallsButAnEmptiedFolderDoesNot) {
+  use_pattern("logs/*.log");
+  start();
+  EXPECT_THAT(read(), testing::HasSubstr("logs/*.log (its folder doesn't exist)"));
+  EXPECT_TRUE(task_->poll().error().retriable());
+  std::filesystem::create_directory(folder_ / "logs");
+  EXPECT_THAT(read(), testing::StartsWith("No file matches"));
+  write("logs/a.log", "one\n");
+  EXPECT_EQ(read(), "one|");
+  std::filesystem::remove(folder_ / "logs/a.log");
+  EXPECT_EQ(read_for_a_while(), "");
+  start();
+  EXPECT_EQ(read(), "");
+}
+
 TEST_F(FileConnector, LinesEndAsInKafkasConnectorAndTheLastOneWaitsForItsEnd) {
   write("app.log",
         "\xef\xbb\xbf"

@@ -282,10 +282,13 @@ result<void> source_runner::turn() {
   }
   if (!got) {
     if (!got.error().retriable()) return got;
-    env_.say(severity::warning, "will poll again: " + got.error().message);
+    if (std::exchange(last_poll_error_, got.error().message) != got.error().message) {
+      env_.say(severity::warning, "will poll again: " + got.error().message);
+    }
     status_.stalled(stall::plugin, got.error().message);
     static_cast<void>(env_.wishes->wait_ms(100));
   } else {
+    last_poll_error_.clear();
     status_.recovered(stall::plugin);
   }
   return {};

@@ -146,6 +146,8 @@ class source_runner {
   std::set<std::string, std::less<>> topics_;
   /// What the last poll's records came to; after an error the others are left.
   result<void> poll_result_;
+  /// A transient error is logged once, however many polls in a row return it.
+  std::string last_poll_error_;
   std::int64_t polled_ = 0;
   bool has_checkpoints_ = false;
   std::int64_t sent_count_ = 0;
