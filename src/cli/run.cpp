@@ -38,6 +38,27 @@ void remove_bracket_guards_from_values(CLI::App& command) {
     remove_bracket_guards_from_values(*sub);
 }
 
+using option_variables = std::vector<std::pair<CLI::Option*, std::string>>;
+
+/// CLI11 applies the environment to every command, and commands share their storage. So a variable would reach another
+/// command's option, and overwrite the value from the command line. A command gets its variables back when it is
+/// chosen.
+void hide_variables_until_chosen(CLI::App& parent, option_variables& hidden) {
+  for (CLI::App* command : parent.get_subcommands([](const CLI::App*) { return true; })) {
+    option_variables own;
+    for (CLI::Option* option : command->get_options()) {
+      if (option->get_envname().empty()) continue;
+      own.emplace_back(option, option->get_envname());
+      hidden.push_back(own.back());
+      option->envname("");
+    }
+    command->preparse_callback([own](std::size_t) {
+      for (const auto& [option, name] : own) option->envname(name);
+    });
+    hide_variables_until_chosen(*command, hidden);
+  }
+}
+
 void parse(CLI::App& root, const std::vector<const char*>& words) {
   // CLI11 takes them in reverse order, without the program's name.
   std::vector<std::string> arguments(words.rbegin(), words.rend());
@@ -49,7 +70,11 @@ void parse(CLI::App& root, const std::vector<const char*>& words) {
     has_guards = true;
   }
   if (has_guards) remove_bracket_guards_from_values(root);
+  option_variables hidden;
+  hide_variables_until_chosen(root, hidden);
   root.parse(std::move(arguments));
+  // The manual lists the variables of all commands.
+  for (const auto& [option, name] : hidden) option->envname(name);
 }
 
 /// What was probably meant by the first word that nothing takes.
