@@ -1,8 +1,11 @@
 """The tool's commands for connectors, with the guide's first example."""
 
 import json
+import os
 import re
+import sqlite3
 import unittest
+from unittest import mock
 
 from testbed import ROOT
 from testbed.cases import FaultTest
@@ -53,6 +56,73 @@ class Commands(FaultTest):
         self.connect("delete", "numbers")
         self.assertEqual([], self.connect("list").lines)
         self.assertIn("numbers", self.connect("status", "numbers", code=1).err)
+
+    def create(self, name, config):
+        file = self.folder / f"{name}.json"
+        file.write_text(json.dumps({"name": name, "config": config}))
+        self.connect("create", file)
+
+    def test_an_option_wins_over_its_variable(self):
+        nowhere = f"127.0.0.1:{free_port()}"
+        with mock.patch.dict(os.environ, MOLDAU_CONNECT_URL=f"http://{nowhere}", MOLDAU_SCHEMA_REGISTRY=f"http://{nowhere}"):
+            self.connect("list")
+            self.assertIn(nowhere, run("connect", "list").err)
+            self.assertIn(nowhere, run("schema", "list").err)
+            chosen = f"127.0.0.1:{free_port()}"
+            self.assertIn(chosen, run("schema", "list", "--schema-registry", f"http://{chosen}").err)
+
+    def test_a_source_says_that_no_file_matches_and_repeats_lines_from_an_edited_offset(self):
+        def lines():
+            return self.tool(self.broker, "consume", "lines", "-e").lines
+
+        self.tool(self.broker, "topic", "create", "lines")
+        self.create("logs", {"connector.class": "FileStreamSource", "files": f"{self.folder}/app/*.log", "topic": "lines",
+                             "value.converter": "org.apache.kafka.connect.storage.StringConverter"})
+        self.until("the status has the reason", lambda: "No file matches" in self.connect("status").out)
+        self.connect("status", "--strict", code=1)
+        (self.folder / "app").mkdir()
+        log = self.folder / "app/a.log"
+        log.write_text("one\ntwo\n")
+        self.until("the lines arrive", lambda: lines() == ["one", "two"])
+        self.until("the reason is gone", lambda: "No file matches" not in self.connect("status").out)
+        self.connect("status", "--strict")
+
+        self.assertIn("moldau connect stop logs", self.connect("offsets", "logs", "--reset", code=2).err)
+        self.connect("stop", "logs")
+        self.assertIn("--set is for sinks", self.connect("offsets", "logs", "--set", "lines:0=1", code=2).err)
+        shown = self.connect("offsets", "logs", "--output", "json").json
+        entry, = (one for one in shown["offsets"] if one["partition"] == {"filename": str(log)})
+        self.assertEqual(entry["offset"]["position"], 8)
+        entry["offset"]["position"] = 4
+        (self.folder / "offsets.json").write_text(json.dumps(shown), encoding="utf-8-sig")
+        self.assertIn('"position":4', self.connect("offsets", "logs", "--file", self.folder / "offsets.json").out)
+        self.connect("resume", "logs")
+        self.until("the second line comes again", lambda: lines() == ["one", "two", "two"])
+
+    def test_a_sink_follows_offsets_that_are_set_or_reset_although_its_target_keeps_them(self):
+        database = sqlite3.connect(self.folder / "report.db", isolation_level=None, timeout=60)
+        self.addCleanup(database.close)
+        database.execute("CREATE TABLE orders (id INTEGER)")
+
+        def wait_for(ids):
+            self.until(f"the table has {ids}", lambda: [row[0] for row in database.execute("SELECT id FROM orders")] == ids)
+
+        run("produce", "orders", stdin='{"id":0}\n{"id":1}\n{"id":2}\n', bootstrap=self.broker.bootstrap)
+        self.create("report", {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "orders",
+                               "connection.url": f"jdbc:sqlite:{self.folder}/report.db",
+                               "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+                               "value.converter.schemas.enable": "false"})
+        wait_for([0, 1, 2])
+        self.connect("stop", "report")
+        self.assertEqual(self.connect("offsets", "report", "--set", "orders:0=2").rows, [["orders", "0", "2"]])
+        for wrong in ("orders", "orders=1", ":0=1", "orders:0=-1", "orders:x=1"):
+            self.assertIn("TOPIC:PARTITION=OFFSET", self.connect("offsets", "report", "--set", wrong, code=2).err)
+        self.connect("resume", "report")
+        wait_for([0, 1, 2, 2])
+        self.connect("stop", "report")
+        self.assertEqual(self.connect("offsets", "report", "--reset").out, "")
+        self.connect("resume", "report")
+        wait_for([0, 1, 2, 2, 0, 1, 2])
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@
 
 #include "cli/parser/tree.hpp"
 #include "cli/services/connect.hpp"
+#include "cli/services/connect_offsets.hpp"
 #include "security/sasl/client_settings.hpp"
 #include "security/tls/settings.hpp"
 
@@ -94,9 +95,10 @@ void tree::add_connect() {
         ->required(is_required);
   };
   add_call("list", "Names of all connectors", [this, told] { return connect_list(context_, *told); });
-  add_names(add_call("status", "Show the status of connectors and their tasks",
-                     [this, told] { return connect_status(context_, *told); }),
-            false);
+  CLI::App& status = add_call("status", "Show the status of connectors and their tasks",
+                              [this, told] { return connect_status(context_, *told); });
+  add_names(status, false);
+  status.add_flag("--strict", told->is_strict, "Exit with 1 if a connector or task has failed or is stalled");
   CLI::App& create = add_call("create", "Create a connector, or update its configuration",
                               [this, told] { return connect_create(context_, *told); });
   create.add_option("file", told->file, "Its configuration, as properties or JSON; - is standard input")->required();
@@ -113,6 +115,21 @@ void tree::add_connect() {
   add_names(restart, true);
   restart.add_flag("--tasks", told->include_tasks, "Their tasks too");
   restart.add_flag("--failed", told->only_failed, "Only failed connectors and tasks");
+  const auto change = std::make_shared<connector_offset_change>();
+  CLI::App& offsets = add_call("offsets", "Show a connector's offsets, or change those of a stopped one",
+                               [this, told, change] { return connect_offsets(context_, *told, *change); });
+  offsets
+      .add_option_function<std::string>(
+          "name", [told](const std::string& name) { told->names = {name}; }, "The connector")
+      ->required();
+  offsets.add_flag("--reset", change->resets, "Remove all offsets, so that the connector starts like a new one");
+  repeated(
+      offsets.add_option("--set", change->sink_offsets, "The next record that a sink reads: TOPIC:PARTITION=OFFSET"))
+      ->excludes("--reset");
+  offsets
+      .add_option("--file", change->file,
+                  "Set the offsets in this file, which has the form of --output json; - is standard input")
+      ->excludes("--reset", "--set");
   add_names(add_call("delete", "Delete connectors", [this, told] { return connect_delete(context_, *told); }), true);
 }
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -13,11 +14,9 @@
 #include "data/percent_encoding.hpp"
 
 namespace moldau::cli {
-namespace {
 
-/// Asks a worker; null for an answer without a body. Errors: the worker's own sentence.
 result<json> ask_worker(const context& in, const connector_arguments& told, const std::string& verb,
-                        const std::string& target, const std::string& body = {}) {
+                        const std::string& target, const std::string& body) {
   if (!told.user.empty() && !told.user.contains(':'))
     return fail(errc::invalid_argument, "--user should be name:password");
   io::http_credentials credentials{.user = told.user};
@@ -43,6 +42,8 @@ result<json> ask_worker(const context& in, const connector_arguments& told, cons
   return fail(errc::unknown_server_error, fmt::format("{} answered with status {}", told.worker, answer.status));
 }
 
+namespace {
+
 std::string text_of(const json& of, const char* name) {
   return of.is_object() && of.contains(name) && of[name].is_string() ? of[name].get<std::string>() : "";
 }
@@ -52,6 +53,14 @@ std::vector<std::string> status_row(std::string name, std::string part, const js
   const std::string trace = text_of(of, "trace");
   return {std::move(name), std::move(part), text_of(of, "state"), text_of(of, "worker_id"),
           trace.substr(0, trace.find('\n'))};
+}
+
+bool has_failed_or_stalled(const json& connector_status) {
+  const auto is_bad = [](const json& part) {
+    return text_of(part, "state") == "FAILED" || text_of(part, "trace").starts_with("Stalled:");
+  };
+  return connector_status.is_object() && (is_bad(connector_status.value("connector", json())) ||
+                                          std::ranges::any_of(connector_status.value("tasks", json::array()), is_bad));
 }
 
 template <typename Body>
@@ -119,9 +128,10 @@ int connect_status(const context& in, const connector_arguments& told) {
     if (!all->contains(name)) return report({errc::not_found, fmt::format("there is no connector '{}'", name)});
     chosen[name] = (*all)[name].value("status", json());
   }
+  const int code = told.is_strict && std::ranges::any_of(chosen, has_failed_or_stalled) ? exit_failed : exit_ok;
   if (in.output == output_form::json) {
     print_json(chosen);
-    return exit_ok;
+    return code;
   }
   table rows({"CONNECTOR", "TASK", "STATE", "WORKER", "ERROR"});
   for (const auto& [name, one] : chosen.items()) {
@@ -132,7 +142,7 @@ int connect_status(const context& in, const connector_arguments& told) {
     }
   }
   const auto written = io::write_out(rows.to_text());
-  return written ? exit_ok : report(written.error());
+  return written ? code : report(written.error());
 }
 
 int connect_create(const context& in, const connector_arguments& told) {

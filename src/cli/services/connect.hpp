@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cli/context.hpp"
+#include "cli/text/json_text.hpp"
 
 /// The subcommands that look after connectors, through the REST of a Connect worker (Kafka's too).
 namespace moldau::cli {
@@ -20,7 +21,12 @@ struct connector_arguments {
   std::optional<std::string> name;
   bool include_tasks = false;
   bool only_failed = false;
+  bool is_strict = false;
 };
+
+/// Asks a worker; null for an answer without a body. Errors: the worker's own sentence.
+[[nodiscard]] result<json> ask_worker(const context& in, const connector_arguments& told, const std::string& verb,
+                                      const std::string& target, const std::string& body = {});
 
 int connect_list(const context& in, const connector_arguments& told);
 int connect_status(const context& in, const connector_arguments& told);
