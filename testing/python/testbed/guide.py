@@ -1,6 +1,10 @@
 """Reads the examples that the guide shows, so that tests run exactly those."""
 
+import os
 import re
+import subprocess
+from collections.abc import Mapping
+from pathlib import Path
 
 from testbed import ROOT
 
@@ -11,3 +15,19 @@ def example(page: str, file: str) -> dict[str, str]:
     block = re.search(rf"^# {re.escape(file)}\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
     assert block, f"{page} doesn't show {file}"
     return dict(line.split("=", 1) for line in block[1].splitlines())
+
+
+def fenced_blocks(page: str, language: str) -> list[str]:
+    """The blocks of code in this language that a page of docs/guide shows."""
+    text = (ROOT / "docs" / "guide" / page).read_text()
+    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
+
+
+def run_shell(commands: str, folder: Path, variables: Mapping[str, str]) -> str:
+    """Runs commands of the guide with `moldau` on the PATH, and returns their output. Each must succeed."""
+    path = f"{Path(os.environ['MOLDAU_BIN']).parent}:{os.environ['PATH']}"
+    done = subprocess.run(["bash", "-e", "-o", "pipefail", "-c", commands], cwd=folder, stdin=subprocess.DEVNULL,
+                          env={**os.environ, "PATH": path, **variables}, capture_output=True, text=True, timeout=60,
+                          check=False)
+    assert done.returncode == 0, f"{commands}\n{done.stdout}{done.stderr}"
+    return done.stdout

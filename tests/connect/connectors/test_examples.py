@@ -5,7 +5,7 @@ import sqlite3
 import unittest
 
 from examples import ExampleTest
-from testbed.guide import example
+from testbed.guide import example, fenced_blocks
 
 KILLS = int(os.environ.get("MOLDAU_KILLS") or 3)
 
@@ -39,6 +39,14 @@ class Examples(ExampleTest):
                 self.until_there("some rows are copied", lambda before=before: len(copied()) > before)
                 self.kill_worker()
         self.until_there("all rows are copied", lambda: copied() == expected)
+
+    def test_a_csv_file_becomes_the_json_that_the_page_shows(self):
+        (table,), (shown,) = fenced_blocks("connect/files.md", "csv"), fenced_blocks("connect/files.md", "json")
+        (self.folder / "orders.csv").write_text(table)
+        source = example("files.md", "orders-csv.properties")
+        self.tool(self.broker, "topic", "create", "orders")
+        self.start_worker(self.write("source.properties", source | {"files": self.folder / source["files"]}))
+        self.assertEqual(self.tool(self.broker, "consume", "orders", "-c", 2).out, shown)
 
     def test_a_log_is_copied_whole_through_a_rotation_and_a_kill(self):
         source, sink = example("files.md", "logs-source.properties"), example("files.md", "logs-sink.properties")
