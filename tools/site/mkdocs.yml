@@ -125,6 +125,9 @@ nav:
       - reference/group.md
       - reference/client.md
       - reference/streams.md
+      - reference/streams-behaviour.md
+      - reference/streams-python.md
+      - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md
       - Connectors: [CONNECTORS]
       - Transforms: reference/transforms.md

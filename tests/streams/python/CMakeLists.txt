@@ -9,7 +9,8 @@ moldau_test(streams.python KIND unit ${common} UNITTEST test_recorded_runs test_
 moldau_test(streams.python_libraries KIND unit SLOW ${common} PYTHON with_libraries.py TIMEOUT 600)
 moldau_test(streams.python_types KIND unit SLOW ${common} UNITTEST test_types TIMEOUT 600)
 list(APPEND common PROGRAM TIMEOUT 600)
-moldau_test(streams.python_cluster KIND faults SLOW ${common} UNITTEST test_application test_example.OnMoldau)
+moldau_test(streams.python_cluster KIND faults SLOW ${common} UNITTEST test_application test_example.OnMoldau
+            test_example.Commands)
 moldau_test(streams.python_changes KIND faults SLOW ${common} UNITTEST test_changed_programs test_released_state)
 moldau_test(streams.python_lifetime KIND faults SLOW ${common} UNITTEST test_lifetime)
 moldau_test(streams.python_kills KIND faults SLOW ${common} UNITTEST test_kills.OnThreeNodes)

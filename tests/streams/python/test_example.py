@@ -1,13 +1,14 @@
 """The guide's Python examples are shown as they are, and run on both brokers."""
 
 import os
-import re
+import subprocess
 import sys
 import unittest
 
 from example_run import check_revenue
 from testbed import ROOT
 from testbed.cases import WithFolder
+from testbed.guide import fenced_blocks, run_shell
 from testbed.node import Node
 
 GUIDE = ROOT / "docs/guide/streams"
@@ -15,11 +16,11 @@ GUIDE = ROOT / "docs/guide/streams"
 
 class Page(unittest.TestCase):
     def test_it_shows_the_files_and_its_other_blocks_build_topologies(self):
-        blocks = re.findall(r"^```python\n(.*?)^```$", (GUIDE / "python.md").read_text(), re.DOTALL | re.MULTILINE)
-        files = [GUIDE / "examples" / name for name in ("revenue.py", "test_revenue.py")]
-        self.assertEqual(blocks[:2], [file.read_text() for file in files])
+        blocks = fenced_blocks("streams/python.md", "python")
+        files = [GUIDE / "examples" / name for name in ("revenue.py", "test_revenue.py", "receipts.py")]
+        self.assertEqual(blocks[:3], [file.read_text() for file in files])
         names = {"__name__": __name__}
-        for block in (blocks[0], *blocks[2:]):
+        for block in (blocks[0], *blocks[3:]):
             exec(block, names)
         driver = names["ms"].TopologyDriver(names["flow"])
         for _ in range(2):
@@ -37,6 +38,26 @@ class OnMoldau(WithFolder):
         broker.start()
         check_revenue([sys.executable, GUIDE / "examples/revenue.py"], os.environ["MOLDAU_BIN"], broker.bootstrap,
                       cwd=self.folder)
+
+
+class Commands(WithFolder):
+    def test_each_program_gives_the_result_that_the_page_names(self):
+        broker = Node("moldau", self.folder / "broker", {})
+        self.addCleanup(broker.kill)
+        broker.start()
+        address = {"MOLDAU_BOOTSTRAP_SERVER": broker.bootstrap}
+        blocks = fenced_blocks("streams/python.md", "sh")
+        results = ("12.50", '{"item":"Green tea","total":7.50}')
+        for starting, reading, result in zip(blocks[::2], blocks[1::2], results, strict=True):
+            self.assertIn(f"`{result}`", (GUIDE / "python.md").read_text())
+            preparing, arguments = starting.split("\npython ")
+            run_shell(preparing, self.folder, address)
+            program = GUIDE / "examples" / arguments.split()[0]
+            with subprocess.Popen([sys.executable, program, broker.bootstrap], cwd=self.folder) as running:
+                try:
+                    self.assertIn(result + "\n", run_shell(reading, self.folder, address))
+                finally:
+                    running.kill()
 
 
 class OnKafka(OnMoldau):
