@@ -4,6 +4,9 @@ foreach(suite topics records consume groups queues configs access users cluster 
   moldau_test(cli.${suite} KIND cli PROGRAM UNITTEST test_${suite} TIMEOUT 300)
 endforeach()
 
+moldau_test(cli.everyday KIND cli PROGRAM UNITTEST test_everyday TIMEOUT 300
+            ENVIRONMENT MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
+
 # The same with Apache Kafka for the broker, or for the source of a mirror. One process, so that the suites share one Kafka.
 moldau_test(interop.cli KIND interop PROGRAM UNITTEST test_topics test_records test_groups test_mirror test_configs
             ENVIRONMENT MOLDAU_INTEROP_BROKER=kafka REQUIRES interop_peers)

@@ -27,6 +27,7 @@ nav:
   - guide/index.md
   - Try it:
       - guide/getting-started.md
+      - guide/everyday.md
       - guide/topics.md
       - guide/groups.md
       - guide/queues.md
