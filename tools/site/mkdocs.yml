@@ -27,6 +27,7 @@ nav:
   - guide/index.md
   - Try it:
       - guide/getting-started.md
+      - guide/everyday.md
       - guide/topics.md
       - guide/groups.md
       - guide/queues.md
@@ -125,6 +126,9 @@ nav:
       - reference/group.md
       - reference/client.md
       - reference/streams.md
+      - reference/streams-behaviour.md
+      - reference/streams-python.md
+      - reference/schema-registry.md
       - Connect worker: reference/connect-worker.md
       - Connectors: [CONNECTORS]
       - Transforms: reference/transforms.md
