@@ -115,6 +115,10 @@ class Release:
         return self
 
 
+RECENT_PROGRAMS = (
+    WORD_COUNT, "docs/guide/examples/in_memory.cpp", "docs/guide/examples/transactions.cpp",
+    "docs/guide/examples/coroutines.cpp", "docs/guide/examples/share_consumer.cpp",
+    "docs/guide/streams/examples/page_views.cpp", "docs/guide/streams/examples/session_fraud.cpp")
 RELEASES = (
     Release("052bb61", (0, 1), ("moldau",), UNOPTIMISED),
     Release("e22d06f", (0, 2), ("moldau", "connectors", *LIBRARIES), UNOPTIMISED, (WORD_COUNT,)),
@@ -122,10 +126,8 @@ RELEASES = (
     Release("793025f8", (0, 4), ("product", "parquet"), (), (
         WORD_COUNT, "docs/guide/examples/in_memory.cpp", "docs/guide/examples/transactions.cpp",
         "docs/guide/examples/coroutines.cpp", "docs/guide/streams/examples/page_views.cpp")),
-    Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding"), (), (
-        WORD_COUNT, "docs/guide/examples/in_memory.cpp", "docs/guide/examples/transactions.cpp",
-        "docs/guide/examples/coroutines.cpp", "docs/guide/examples/share_consumer.cpp",
-        "docs/guide/streams/examples/page_views.cpp", "docs/guide/streams/examples/session_fraud.cpp")),
+    Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
+    Release("0ebcaebb", (0, 6), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
 )
 
 
