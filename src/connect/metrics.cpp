@@ -5,6 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "data/percent_encoding.hpp"
+#include "moldau/connect/utf8.hpp"
+
 namespace moldau::connect {
 namespace {
 
@@ -35,6 +38,8 @@ constexpr counted all_counts[] = {
 }  // namespace
 
 std::string metric_label(std::string_view text) {
+  // Prometheus would refuse the whole page for a name that isn't UTF-8.
+  if (!is_utf8(text)) return data::percent_encode(text);
   std::string out;
   for (const char one : text) {
     if (one == '\\' || one == '"') out.push_back('\\');
