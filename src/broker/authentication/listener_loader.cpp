@@ -8,6 +8,7 @@
 
 #include "config/listener_security.hpp"
 #include "config/text.hpp"
+#include "security/tls/certificate.hpp"
 #include "security/tls/partial_reload.hpp"
 
 namespace moldau::broker {
@@ -161,22 +162,16 @@ result<void> check_replacement(const tls::certificate_info& current, const tls::
   const auto allows = [&](std::string_view property) {
     return config::equal_ignoring_case(text_in(properties, property), "true");
   };
-  const auto is_valid = [&](const tls::certificate_info& one) {
-    return one.not_before_ms <= now_ms && now_ms <= one.not_after_ms;
-  };
-  if (!is_valid(next) && is_valid(current)) {
-    return fail(errc::invalid_config, now_ms < next.not_before_ms ? "the new certificate isn't valid yet"
-                                                                  : "the new certificate has expired");
-  }
+  MOLDAU_TRY(tls::check_renewed_dates(current, next, now_ms));
   if (next.subject != current.subject && !allows("ssl.allow.dn.changes")) {
     return fail(errc::invalid_config, fmt::format("the new certificate is for '{}' instead of '{}', which needs "
                                                   "ssl.allow.dn.changes=true or a restart",
                                                   next.subject, current.subject));
   }
-  for (const std::string& host : current.alternative_names) {
-    if (std::ranges::count(next.alternative_names, host) > 0 || allows("ssl.allow.san.changes")) continue;
-    return fail(errc::invalid_config,
-                fmt::format("the new certificate lacks {}, which needs ssl.allow.san.changes=true or a restart", host));
+  if (const auto host = tls::find_lost_name(current, next); host && !allows("ssl.allow.san.changes")) {
+    return fail(
+        errc::invalid_config,
+        fmt::format("the new certificate lacks {}, which needs ssl.allow.san.changes=true or a restart", *host));
   }
   return {};
 }

@@ -356,6 +356,27 @@ TEST(Tls, HttpsTakesUpAReplacedCertificateAndSurvivesABrokenOne) {
   pair.simulator.run(pair.server_host, web.stop());
 }
 
+TEST(Tls, HttpsKeepsItsCertificateIfTheNewOneIsInvalidOrAnotherHosts) {
+  tls_pair pair;
+  pair.save("/web.pem", pair.server.key_pem + pair.server.certificate_pem);
+  rt::world& world = pair.server_host.core();
+  http::server web(world, {.secure = reloading_https(world, {.keystore_location = "/web.pem"}, side::server).value()});
+  world.post([&] { EXPECT_TRUE(web.listen({"", 443})); });
+  const http::secure_layer secure = https(pair.load(pair.client, side::client).value());
+  const std::pair<std::string, testing::certificate_request> renewals[] = {
+      {"isn't valid yet", {.subject = {{"CN", "a"}}, .alternative_names = "DNS:a", .not_before = 4'000'000'000}},
+      {"has expired", {.subject = {{"CN", "a"}}, .alternative_names = "DNS:a", .not_after = 1'000'000'000}},
+      {"lacks DNS:", {.subject = {{"CN", "a"}}, .alternative_names = "DNS:elsewhere"}}};
+  for (const auto& [fault, wanted] : renewals) {
+    const auto next = testing::issue(pair.authority, wanted);
+    pair.save("/web.pem", next.key + next.certificate);
+    pair.simulator.run_for(std::chrono::seconds(11));
+    EXPECT_TRUE(pair.simulator.run(pair.client_host, http::ask(pair.client_host.core(), {"a", 443}, {}, 5000, secure)));
+    EXPECT_TRUE(pair.simulator.logs().contains("a", "the new certificate " + fault)) << fault;
+  }
+  pair.simulator.run(pair.server_host, web.stop());
+}
+
 TEST(Tls, AServerNeverTrustsTheSystemsAuthorities) {
   tls_pair pair;
   pair.server.truststore_pem.clear();

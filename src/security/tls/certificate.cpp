@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
 #include <array>
 #include <ctime>
 #include <span>
@@ -134,6 +135,22 @@ certificate_info describe(const x509_st* certificate) {
 
 std::string utc_text(std::int64_t ms) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(ms / 1000)));
+}
+
+result<void> check_renewed_dates(const certificate_info& current, const certificate_info& next, std::int64_t now_ms) {
+  const auto is_valid = [&](const certificate_info& one) {
+    return one.not_before_ms <= now_ms && now_ms <= one.not_after_ms;
+  };
+  if (is_valid(next) || !is_valid(current)) return {};
+  return fail(errc::invalid_config,
+              now_ms < next.not_before_ms ? "the new certificate isn't valid yet" : "the new certificate has expired");
+}
+
+std::optional<std::string> find_lost_name(const certificate_info& current, const certificate_info& next) {
+  for (const std::string& host : current.alternative_names) {
+    if (std::ranges::count(next.alternative_names, host) == 0) return host;
+  }
+  return std::nullopt;
 }
 
 }  // namespace moldau::security::tls

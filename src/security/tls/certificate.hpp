@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "security/tls/context.hpp"
@@ -14,5 +15,11 @@ namespace moldau::security::tls {
 [[nodiscard]] certificate_info describe(const x509_st* certificate);
 /// "2031-05-01 12:00:00 UTC".
 [[nodiscard]] std::string utc_text(std::int64_t ms);
+
+/// Refuses to replace a valid certificate with one that isn't valid now. Errors: `invalid_config`.
+[[nodiscard]] result<void> check_renewed_dates(const certificate_info& current, const certificate_info& next,
+                                               std::int64_t now_ms);
+/// The first alternative name of `current` that `next` lacks.
+[[nodiscard]] std::optional<std::string> find_lost_name(const certificate_info& current, const certificate_info& next);
 
 }  // namespace moldau::security::tls

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "rt/event.hpp"
+#include "security/tls/certificate.hpp"
 #include "security/tls/connection.hpp"
 #include "security/tls/partial_reload.hpp"
 
@@ -28,12 +29,28 @@ struct reloading_context {
   rt::event handshake_ended;
 };
 
+result<void> check_https_renewal(const context& current, const context& next, std::int64_t now_ms) {
+  if (!current.certificate() || !next.certificate()) return {};
+  const certificate_info& before = *current.certificate();
+  const certificate_info& after = *next.certificate();
+  MOLDAU_TRY(check_renewed_dates(before, after, now_ms));
+  // An expired certificate serves none of its names.
+  if (current.side() == side::client || now_ms > before.not_after_ms) return {};
+  auto lost = find_lost_name(before, after);
+  // Clients read the subject only if there are no alternative names.
+  if (!lost && after.alternative_names.empty() && after.subject != before.subject) lost = before.subject;
+  if (!lost) return {};
+  return fail(errc::invalid_config, "the new certificate lacks " + *lost + ", which needs a restart");
+}
+
 rt::task<void> reload_context(reloading_context& state, rt::world& world) {
   std::string problem;
+  const std::int64_t now_ms = world.wall_ms();
   const auto load = [&] {
     auto whole = context::load(world.files(), state.chosen, state.current->side());
-    if (whole) return whole;
-    problem = whole.error().message;
+    const auto checked = whole ? check_https_renewal(*state.current, **whole, now_ms) : std::unexpected(whole.error());
+    if (checked) return whole;
+    problem = checked.error().message;
     return load_with_earlier_key(world.files(), state.chosen, *state.current);
   };
   state.is_loading = true;
