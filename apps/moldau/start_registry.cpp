@@ -16,6 +16,7 @@
 #include "http_listener.hpp"
 #include "registry/service.hpp"
 #include "rest/cluster_users.hpp"
+#include "security/basic_login.hpp"
 
 namespace moldau::app {
 namespace {
@@ -26,6 +27,11 @@ std::unexpected<error> bad_registry_setting(std::string_view why) {
 
 bool is_every_address(const std::string& host) {
   return host.empty() || host == "0.0.0.0" || host == "::";
+}
+
+bool is_reachable_by_producers(const config::broker_config& config, const std::string& registry_host) {
+  const auto producers = http::parse_url(config.string("moldau.rest.listener"));
+  return is_every_address(registry_host) || (producers && producers->server.host == registry_host);
 }
 
 constexpr http_listener_properties registry_properties{
@@ -124,14 +130,22 @@ result<void> registry_port::start(broker::node& node, const config::broker_confi
   const http_listener& listener = *state_->listener;
   registry::service::options options{.topic = registry_topic(node, config),
                                      .secure = listener.secure,
-                                     .users = listener.users,
                                      .metrics = &node.registry(),
                                      .audit = {node.audit_log(), &node.main_world(), "registry"}};
   options.default_compatibility = config.string("moldau.schema.registry.compatibility");
   if (state_->checks_acls) {
     options.login = rest::cluster_login(node, listener.users);
     options.rights_of = [&node](const http::request& request) { return rest::rights_on_subjects({node, request}); };
+  } else {
+    options.login = security::basic_login(node.main_world(), listener.users);
   }
+  // Without a login, only its address guards the registry, and HTTP producers come through another port.
+  if (!options.login && !is_reachable_by_producers(config, listener.url.server.host)) {
+    options.rights_of_producer = [&node](const http::request& request, std::string topic) {
+      return rest::rights_of_producer({node, request}, std::move(topic));
+    };
+  }
+  options.login = rest::unless_blocked(node, std::move(options.login));
   auto made = std::make_unique<registry::service>(node.main_world(), std::move(options));
   if (const auto opened = made->listen(listener.url.server); !opened) {
     return bad_registry_setting(fmt::format("{}. Change moldau.schema.registry.listener, or stop what listens on {}.",

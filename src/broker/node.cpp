@@ -4,10 +4,12 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include "broker/admin_port.hpp"
 #include "broker/auditing/events.hpp"
+#include "broker/authentication/lockout_check.hpp"
 #include "broker/authentication/node_security.hpp"
 #include "broker/directories/directory_health.hpp"
 #include "broker/directories/directory_reporter.hpp"
@@ -156,7 +158,7 @@ rt::task<result<void>> node::start_parts() {
   MOLDAU_CO_TRY_ASSIGN(audit_log_, open_audit_log(main_world(), static_config(), *health_, registry_));
   audit_node_event(*this, "start");
   MOLDAU_CO_TRY(admin_->start(static_config()));
-  MOLDAU_CO_TRY(co_await security_->start(options_.config));
+  MOLDAU_CO_TRY(co_await security_->start(options_.config, std::bind_front(&check_changed_files, std::ref(*this))));
   MOLDAU_CO_TRY(co_await prepare_directories());
   MOLDAU_CO_TRY(co_await join_quorum());
   if (static_config().is_controller()) {

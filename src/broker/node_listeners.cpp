@@ -63,17 +63,17 @@ node_listeners::node_listeners(control_plane& node, lifecycle& life, std::string
       acceptor_(node.main_world(), admission_.extend(make_limits()), socket_buffers_of(node.static_config()),
                 std::bind_front(&node_listeners::pass_to_shard, this)) {}
 
+std::int32_t node_listeners::connections_max_of(std::string_view address) const {
+  const auto own = connections_of_host_max_.find(address);
+  return own != connections_of_host_max_.end() ? own->second : node_.view().config->int32("max.connections.per.ip");
+}
+
 accept_limits node_listeners::make_limits() {
   const cluster_view& view = node_.view();
   return {.connections_max = [&view] { return view.config->int32("max.connections"); },
           .per_listener_max =
               [&view](std::string_view listener) { return view.config->limit_on(listener, "max.connections"); },
-          .per_host_max =
-              [this, &view](std::string_view host) {
-                const auto own = connections_of_host_max_.find(host);
-                return own != connections_of_host_max_.end() ? own->second
-                                                             : view.config->int32("max.connections.per.ip");
-              },
+          .per_host_max = std::bind_front(&node_listeners::connections_max_of, this),
           .rate_max = [&view] { return view.config->int32("max.connection.creation.rate"); },
           .per_listener_rate_max =
               [&view](std::string_view listener) {

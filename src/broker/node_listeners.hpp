@@ -52,6 +52,8 @@ class node_listeners {
   /// The listeners of the moment. Call it after `bind`.
   [[nodiscard]] const listener_set& open() const { return open_.value(); }
   [[nodiscard]] std::uint64_t connections_refused() const { return acceptor_.refused(); }
+  /// `max.connections.per.ip`, or its override for this address.
+  [[nodiscard]] std::int32_t connections_max_of(std::string_view address) const;
 
   // Any core may call these.
   void connection_closed(const rt::world& from, const std::string& host, const std::string& listener);

@@ -18,6 +18,8 @@ namespace moldau::registry {
 namespace {
 
 constexpr std::string_view response_media_type = "application/vnd.schemaregistry.v1+json";
+/// Marks the requests of HTTP producers. No route has this parameter.
+constexpr std::string_view producer_topic_parameter = "producer_topic";
 constexpr std::size_t logged_warnings_max = 1000;
 /// Producers with unknown ids cause at most one barrier in this time.
 constexpr auto barrier_interval = std::chrono::milliseconds(50);
@@ -63,6 +65,7 @@ service::service(rt::world& world, options chosen)
       timeout_ms_(chosen.timeout_ms),
       login_(chosen.login ? std::move(chosen.login) : security::basic_login(world, chosen.users)),
       rights_of_(std::move(chosen.rights_of)),
+      rights_of_producer_(std::move(chosen.rights_of_producer)),
       topic_(world, std::move(chosen.topic)),
       audit_(chosen.audit),
       server_(world, server_options(std::move(chosen.secure), login_, chosen.metrics, audit_)),
@@ -96,6 +99,7 @@ rt::task<http::response> service::serve_for(const http::request& sender, http::o
                         .body = std::move(asked.body),
                         .client_address = sender.client_address,
                         .user = sender.user};
+  request.parameters.emplace_back(producer_topic_parameter, sender.parameter("topic"));
   // With rights, the sender's own port has checked the login of the same cluster's user.
   if (login_ && !rights_of_) {
     if (const auto given = sender.header("Authorization")) request.headers.emplace_back("Authorization", *given);
@@ -213,9 +217,16 @@ rt::task<api_result<api_reply>> service::evaluate(const api_route& route, const 
   state_.set_cluster_id(topic_.cluster_id());
   state_.set_copied_ms(copied_ms_);
   const subject_rights rights = rights_of_ ? rights_of_(request) : subject_rights();
+  const std::string topic(request.parameter(producer_topic_parameter));
+  std::optional<subject_rights> producer_rights;
+  if (rights_of_producer_ && !topic.empty()) producer_rights = rights_of_producer_(request, topic);
   auto reply = co_await world_.offload([&]() -> api_result<api_reply> {
     if (rights_of_) MOLDAU_API_TRY(check_rights(route, state_, request, rights));
     auto made = route.handler(state_, request, rights);
+    // Registering a known schema changes nothing.
+    if (producer_rights && made && !made->records.empty()) {
+      MOLDAU_API_TRY(check_rights(route, state_, request, *producer_rights));
+    }
     if (made && is_writer && audit_.to != nullptr) made->audited = describe_changes(state_, made->records);
     return made;
   });

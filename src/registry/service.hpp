@@ -39,6 +39,8 @@ class service {
     http::login_check login = {};
     /// Empty: every user may do everything.
     std::function<subject_rights(const http::request&)> rights_of = {};
+    /// Limits the changes of an HTTP producer that writes to `topic`. Empty: only the checks above apply.
+    std::function<subject_rights(const http::request&, std::string topic)> rights_of_producer = {};
     /// Null, or outlives the service.
     base::metrics* metrics = nullptr;
     security::audit::http_events audit = {};
@@ -52,7 +54,7 @@ class service {
   [[nodiscard]] result<void> listen(const rt::endpoint& at) { return server_.listen(at); }
   [[nodiscard]] rt::endpoint local() const { return server_.local(); }
   [[nodiscard]] rt::task<void> stop();
-  /// Serves a request of this process, with the credentials and the address of `sender`.
+  /// Serves a request for the HTTP producer `sender`, with its credentials, its address and its parameter "topic".
   [[nodiscard]] rt::task<http::response> serve_for(const http::request& sender, http::outgoing_request asked);
   /// `explain_unregistered` for each query, after every write that any registry has acknowledged. It needs no `listen`.
   /// Errors: the topic wasn't available until `deadline`. The call must have returned before the service is destroyed.
@@ -96,6 +98,7 @@ class service {
   const std::int64_t timeout_ms_;
   const http::login_check login_;
   const std::function<subject_rights(const http::request&)> rights_of_;
+  const decltype(options::rights_of_producer) rights_of_producer_;
   schema_topic topic_;
   http::router routes_;
   const security::audit::http_events audit_;

@@ -14,6 +14,7 @@
 #include "broker/authentication/node_security.hpp"
 #include "broker/authentication/secure_listener.hpp"
 #include "broker/control_plane.hpp"
+#include "broker/node_listeners.hpp"
 #include "metadata/scram.hpp"
 #include "moldau/connect/config.hpp"
 #include "security/basic_login.hpp"
@@ -25,7 +26,7 @@ namespace sasl = security::sasl;
 
 constexpr std::string_view user_prefix = "User:";
 
-security::stored_password scram_password(const metadata::image& image, std::string_view user) {
+security::stored_password scram_password(broker::control_plane& node, std::string_view user) {
   struct candidate {
     sasl::mechanism mechanism;
     metadata::scram_credential stored;
@@ -33,9 +34,9 @@ security::stored_password scram_password(const metadata::image& image, std::stri
   };
   security::stored_password out;
   std::vector<candidate> candidates;
-  for (const auto& [type, users] : *image.scram) {
+  for (const auto& [type, users] : *node.view().image->scram) {
     const auto mechanism = metadata::scram_mechanism_of(type);
-    if (!mechanism || users.empty()) continue;
+    if (!mechanism || users.empty() || !node.security().accepts_over_http(*mechanism)) continue;
     const auto own = users.find(user);
     // Another user's credential makes an unknown name take as long.
     candidates.push_back({*mechanism, (own == users.end() ? users.begin() : own)->second, own != users.end()});
@@ -78,6 +79,18 @@ rt::task<std::optional<http::login_refusal>> admit_request() {
   co_return std::nullopt;
 }
 
+rt::task<std::optional<http::login_refusal>> refuse_address(std::string address) {
+  co_return http::login_refusal{
+      .status = 403,
+      .message = fmt::format("The address {} is blocked by max.connections.per.ip or its overrides", address)};
+}
+
+/// Whether the strategy TOPIC_RECORD_NAME gives this subject to `topic`, and no strategy gives it to a longer topic.
+bool is_record_subject_of(const std::string& topic, std::string_view subject) {
+  if (!subject.starts_with(topic + "-")) return false;
+  return !subject.substr(topic.size() + 1).contains('-');
+}
+
 std::tuple<metadata::acl_operation, metadata::acl_resource, std::string> acl_for(registry::subject_right right,
                                                                                  const registry::scope& of) {
   using enum metadata::acl_operation;
@@ -97,7 +110,7 @@ std::tuple<metadata::acl_operation, metadata::acl_resource, std::string> acl_for
 
 http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users,
                                 std::function<bool()> admits_anonymous) {
-  const auto store = [&of](std::string_view user) { return scram_password(*of.view().image, user); };
+  const auto store = [&of](std::string_view user) { return scram_password(of, user); };
   return [&of, admits_anonymous, basic = security::basic_login_with(of.main_world(), users, store)](
              http::request& head, std::string address) {
     constexpr std::string_view scheme = "Bearer ";
@@ -107,6 +120,13 @@ http::login_check cluster_login(broker::control_plane& of, const security::basic
       return check_bearer_token(of, head, std::string(connect::detail::trim(given->substr(scheme.size()))));
     }
     return basic(head, std::move(address));
+  };
+}
+
+http::login_check unless_blocked(broker::control_plane& of, http::login_check login) {
+  return [&of, login = std::move(login)](http::request& head, std::string address) {
+    if (of.ports().connections_max_of(address) == 0) return refuse_address(std::move(address));
+    return login ? login(head, std::move(address)) : admit_request();
   };
 }
 
@@ -144,6 +164,15 @@ registry::subject_rights rights_on_subjects(const user_rights& of) {
                 const auto [operation, resource, name] = acl_for(right, subject);
                 return of.denial(operation, resource, name);
               }};
+}
+
+registry::subject_rights rights_of_producer(const user_rights& of, std::string topic) {
+  registry::subject_rights out = rights_on_subjects(of);
+  out.allows = [by_acls = out.allows, topic = std::move(topic)](registry::subject_right right,
+                                                                const registry::scope& subject) {
+    return by_acls(right, subject) || (subject && is_record_subject_of(topic, *subject));
+  };
+  return out;
 }
 
 }  // namespace moldau::rest

@@ -23,6 +23,9 @@ namespace moldau::rest {
 [[nodiscard]] http::login_check cluster_login(broker::control_plane& of, const security::basic_users& users,
                                               std::function<bool()> admits_anonymous = {});
 
+/// Refuses the addresses to which the Kafka listeners allow no connection, and then runs `login`, which may be empty.
+[[nodiscard]] http::login_check unless_blocked(broker::control_plane& of, http::login_check login);
+
 /// The rights of a request's user, by the ACLs at one moment. Any thread may ask.
 class user_rights {
  public:
@@ -46,5 +49,7 @@ class user_rights {
 
 /// A subject has the ACLs of the topic with its name, without a final "-key" or "-value".
 [[nodiscard]] registry::subject_rights rights_on_subjects(const user_rights& of);
+/// The same for a user who may write to `topic`, and so also has the subjects "TOPIC-RECORD_NAME".
+[[nodiscard]] registry::subject_rights rights_of_producer(const user_rights& of, std::string topic);
 
 }  // namespace moldau::rest

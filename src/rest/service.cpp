@@ -53,7 +53,7 @@ http::server::options produce_server_options(broker::control_plane& node, const 
       .error_response = [](int status, std::string_view sentence) { return error_response(status, sentence); },
       .secure = chosen.secure,
       .check_access = check_sender,
-      .check_login = cluster_login(node, chosen.users, chosen.admits_anonymous),
+      .check_login = unless_blocked(node, cluster_login(node, chosen.users, chosen.admits_anonymous)),
       .decode_body = &decompress_body,
       .on_response = http::count_responses(metrics, "moldau_rest"),
       .observer = producer_audit_events(node).observer()};

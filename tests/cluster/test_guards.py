@@ -5,17 +5,19 @@ import contextlib
 import http.client
 import json
 import os
+import ssl
 import struct
 import subprocess
 from urllib.parse import urlsplit
 
-from test_audit import AuditTest, read_events
+from test_audit import CLIENT_ADDRESS, AuditTest, ask, read_events
 from testbed.acls import ALLOW, AUTHORIZER, DENY, add_read_acl
+from testbed.certificates import Authority
 from testbed.node import BrokerFailed
 from testbed.ports import free_ports
 from testbed.process import die_with_parent, write_properties
 from testbed.raw_client import RawClient
-from testbed.secured import SecuredNode
+from testbed.secured import SecuredNode, password_of
 from testbed.tool import run
 
 PHASES = ("file", "dynamic", "restarted")
@@ -25,6 +27,8 @@ LIMITED = [f"{route}-{phase}" for route in ("protocol", "controller", "http", "c
 USERS = ["node", "admin", "ann", "mover", *LIMITED]
 NAME_RULE = "moldau.topic.rules.name.pattern"
 CONTROLLER_LOGIN = "listener.name.controller.plain.sasl.jaas.config"
+ADDRESS_LIMITS = "max.connections.per.ip.overrides"
+LOADED = "has loaded new certificates"
 VALIDATION = "moldau.value.schema.validation=true"
 # A burst has room for one batch with a small record. The large value overdraws it for an hour.
 BYTE_RATE = 10
@@ -83,7 +87,7 @@ class GuardsTest(AuditTest):
             "moldau.rest.listener": self.rest, "moldau.rest.users.file": self.folder / "users",
             "moldau.schema.registry.listener": self.registry, "moldau.schema.registry.users.file": self.folder / "users",
             "moldau.schema.registry.acls.enable": "true", "moldau.audit.dir": self.audit,
-            "moldau.audit.topics": "open-valid"}
+            "moldau.audit.topics": "open-valid", ADDRESS_LIMITS: f"{CLIENT_ADDRESS}:0"}
         self.controller_audit = self.folder / "controller-audit" if is_dedicated else self.audit
         of_controller = {NAME_RULE: "[a-z-]+", "moldau.audit.dir": self.controller_audit}
         [self.controller] = self.nodes(1, {**common, **of_controller, **({} if is_dedicated else of_broker)})
@@ -141,6 +145,9 @@ class Table(GuardsTest):
         self.prepare()
         self.check_routes("file", allowed="a", banned="A", known="early", unknown="late")
 
+        for count, status in ((5, 200), (0, 403)):
+            self.admin("config", "set", "cluster", "-", f"{ADDRESS_LIMITS}={CLIENT_ADDRESS}:{count}")
+            self.until("the limit applies", lambda status=status: ask(self.rest, "GET", "/topics", "ann:ann-pw") == status)
         self.admin("config", "set", "cluster", "-", f"{NAME_RULE}=[a-zA-Z-]+")
         for node, port, listener in ((self.broker, self.broker.port, "plaintext"),
                                      (self.controller, self.controller.controller_port, "controller")):
@@ -231,6 +238,8 @@ class Table(GuardsTest):
 
     def check_protocol(self):
         self.check_kafka_port(self.broker.port, self.audit)
+        with self.assertRaises((BrokerFailed, OSError)):
+            RawClient(self.broker.port, "ann", "ann-pw", CLIENT_ADDRESS)
         self.assert_validated("open-valid")
         self.event("access", principal="User:ann", listener="PLAINTEXT", operation="Write", resource="open-valid")
 
@@ -245,6 +254,7 @@ class Table(GuardsTest):
 
         self.assert_status(produce("ann", self.good), 200)
         self.assert_status(produce("ann", self.good, password="wrong"), 401)
+        self.assertEqual(ask(self.rest, "POST", f"/topics/{self.good}", "ann:ann-pw", {}), 403)
         self.assert_status(produce("ann", self.closed), 403, "User:ann")
         self.assert_status(produce("ann", self.banned), 403, "User:ann", NAME_RULE)
         self.assert_status(produce(self.limited, self.good + "x"), 200)
@@ -264,6 +274,7 @@ class Table(GuardsTest):
             return send(self.registry, f"/subjects/{topic}-value/versions", {"schema": '"int"'}, basic("ann", password))
 
         self.assert_status(register(self.good, "wrong"), 401)
+        self.assertEqual(ask(self.registry, "GET", "/subjects", "ann:ann-pw"), 403)
         self.assert_status(register(self.closed), 403, "User:ann")
         subject = f"{self.good}-value"
         schema_id = json.loads(register(self.good)[1])["id"]
@@ -443,6 +454,14 @@ class SingleGuards(GuardsTest):
                                     bootstrap=cluster.bootstrap), "logs in as node")
             self.assertTrue(cluster.can_log_in("node", "node-secret", "SCRAM-SHA-256"))
 
+    def test_an_unused_scram_mechanism_of_a_node_or_the_caller_can_be_deleted(self):
+        cluster = SecuredNode(self.folder, self.addCleanup)
+        login = ("-Xsasl.mechanism=SCRAM-SHA-512", "-Xsasl.username=node", "-Xsasl.password=node-secret")
+        self.assert_done(run("--command-config", cluster.client_file, *login, "user", "delete", "node", "--mechanism",
+                             "SCRAM-SHA-256", bootstrap=cluster.bootstrap))
+        self.assertEqual([cluster.can_log_in("node", "node-secret", f"SCRAM-SHA-{bits}") for bits in (256, 512)],
+                         [False, True])
+
     def test_user_set_reaches_the_node_that_can_test_the_password(self):
         scram = "listener.name.controller.scram-sha-512.sasl.jaas.config"
         module = "org.apache.kafka.common.security.scram.ScramLoginModule required"
@@ -539,3 +558,134 @@ class SingleGuards(GuardsTest):
                    "10.0.0.0/8")
         self.assert_refused(done, "metadata.version")
         self.assertEqual(self.admin("acl", "list", "--output", "json").json, [])
+
+
+class HttpLogins(GuardsTest):
+    def test_only_the_listeners_scram_mechanisms_count(self):
+        cluster = SecuredNode(self.folder, self.addCleanup, {"sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER"})
+
+        def statuses(password):
+            return [ask(url, "GET", path, f"shop:{password}")
+                    for url, path in ((cluster.rest_url, "/topics"), (cluster.registry_url, "/subjects"))]
+
+        cluster.add_user("shop")
+        self.assertEqual(statuses(password_of("shop")), [200, 200])
+        cluster.tool("user", "set", "shop", "--mechanism", "SCRAM-SHA-512", stdin="new\n")
+        self.assertEqual(statuses(password_of("shop")) + statuses("new"), [401, 401, 200, 200])
+        cluster.tool("user", "delete", "shop", "--mechanism", "SCRAM-SHA-512")
+        self.assertEqual(statuses(password_of("shop")) + statuses("new"), 4 * [401])
+
+    def test_removing_a_listener_admits_nobody(self):
+        rest, secure = free_ports(2)
+        url = f"http://127.0.0.1:{rest}"
+        node = self.broker_on(self.folder / "node", {"moldau.rest.listener": url})
+        plain = f"PLAINTEXT://{node.bootstrap},CONTROLLER://127.0.0.1:{node.controller_port}"
+        node.is_ready = lambda: "moldau: ready" in node.said()
+
+        def statuses():
+            return [ask(url, "GET", "/topics", login) for login in (None, "shop:256", "shop:512")]
+
+        node.start()
+        for bits in (256, 512):
+            self.tool(node, "user", "set", "shop", "--mechanism", f"SCRAM-SHA-{bits}", stdin=f"{bits}\n")
+        self.assertEqual(statuses(), [200, 200, 200])
+        node.properties |= {
+            "listeners": f"{plain},OUT://127.0.0.1:{secure}", "listener.name.out.sasl.enabled.mechanisms": "SCRAM-SHA-512",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUT:SASL_PLAINTEXT"}
+        node.write_config()
+        node.restart(hard=False)
+        self.assertEqual(statuses(), [401, 401, 200])
+        self.tool(node, "config", "set", "broker", 1, f"listeners={plain}")
+        self.assertEqual(statuses(), [401, 401, 200])
+        node.restart(hard=False)
+        self.assertEqual(statuses(), [401, 401, 200])
+
+    def start_open_registry(self, producers_host):
+        """Returns a function with which ann, who may write only to clicks, produces with a schema."""
+        rest, registry = free_ports(2)
+        url, self.registry = f"http://{producers_host}:{rest}", f"http://127.0.0.1:{registry}"
+        cluster = SecuredNode(self.folder, self.addCleanup, {
+            "moldau.rest.listener": url, "moldau.schema.registry.listener": self.registry,
+            "moldau.schema.registry.acls.enable": None})
+        cluster.add_user("ann")
+        cluster.allow("ann", "Write", "--topic", "clicks")
+        cluster.tool("topic", "create", "clicks")
+        self.assert_status(send(self.registry, "/subjects/payments-value/versions", {"schema": '"int"'}, {}), 200)
+        return lambda subject, schema: send(
+            url, f"/v3/clusters/{cluster.node.cluster_id()}/topics/clicks/records",
+            {"value": {"type": "AVRO", "subject": subject, "schema": json.dumps(schema), "data": 1}},
+            basic("ann", password_of("ann")))
+
+    def test_a_producer_changes_only_its_own_subjects_in_a_registry_on_another_address(self):
+        produce = self.start_open_registry("127.0.0.2")
+        self.assert_status(send(self.registry, "/config/clicks-key", {"alias": "payments-value"}, {}, "PUT"), 200)
+        for subject in ("payments-value", ":.:payments-value", "clicks-key", "clicks-eu-value"):
+            self.assert_status(produce(subject, "long"), 403, "lacks Write")
+        for subject in ("clicks-value", "clicks-shop.Click", "payments-value"):
+            self.assert_status(produce(subject, "int"), 200)
+        self.assertEqual(send(self.registry, "/subjects/payments-value/versions", b"", {}, "GET")[1], "[1]")
+
+    def test_a_producer_changes_any_subject_of_an_open_registry_that_it_reaches(self):
+        self.assert_status(self.start_open_registry("127.0.0.1")("shop.Click", "long"), 200)
+
+
+class RenewedFiles(GuardsTest):
+    """Three nodes that know one another by certificates, each with files of its own."""
+
+    def setUp(self):
+        super().setUp()
+        self.old, self.new = (Authority(self.folder / name, name) for name in ("old", "new"))
+        self.all_nodes = self.nodes(3, {
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL", "ssl.client.auth": "required",
+            "ssl.keystore.type": "PEM", "ssl.truststore.type": "PEM", "moldau.security.reload.interval.ms": 200,
+            "moldau.log.level": "info", "moldau.cores": 1})
+        for node in self.all_nodes:
+            node.properties |= {f"ssl.{kind}.location": node.folder / kind for kind in ("keystore", "truststore")}
+            node.write_config()
+            self.replace(node, "keystore", self.old.issue("node").pem)
+            self.replace(node, "truststore", self.old.certificate)
+            node.is_ready = lambda node=node: "moldau: ready" in node.said()
+            node.launch()
+        for node in self.all_nodes:
+            node.wait_until_ready()
+        for node in self.all_nodes:
+            with RawClient(node.controller_port) as raw:
+                context = ssl.create_default_context(cafile=self.old.certificate)
+                context.load_cert_chain(node.folder / "keystore")
+                raw.socket = context.wrap_socket(raw.socket, server_hostname="localhost")
+                self.until("all controllers have registered",
+                           lambda raw=raw: len(raw.call("DescribeCluster", 1, {"endpoint_type": 2})["brokers"]) == 3)
+
+    def replace(self, node, kind, *parts):
+        (node.folder / "next").write_text("".join(part.read_text() for part in parts))
+        (node.folder / "next").rename(node.folder / kind)
+
+    def await_line(self, node, text, count=1):
+        self.until(f"node {node.number} logs '{text}'", lambda: node.said().count(text) >= count, details=node.said)
+
+    def load(self, node, kind, *parts):
+        count = node.said().count(LOADED)
+        self.replace(node, kind, *parts)
+        self.await_line(node, LOADED, count + 1)
+
+    def test_the_guides_change_of_the_authority_gives_no_warning(self):
+        for step in (("truststore", self.old.certificate, self.new.certificate), ("keystore", self.new.issue("node").pem),
+                     ("truststore", self.new.certificate)):
+            for node in self.all_nodes:
+                self.load(node, *step)
+        for node in self.all_nodes:
+            self.assertNotIn("would lock", node.said())
+
+    def test_a_certificate_waits_until_every_node_trusts_it(self):
+        first, second, last = self.all_nodes
+        for node in (first, second):
+            self.load(node, "truststore", self.old.certificate, self.new.certificate)
+        self.replace(first, "keystore", self.new.issue("node").pem)
+        self.await_line(first, f"a login at 127.0.0.1:{last.controller_port} failed")
+        self.assertEqual(first.said().count(LOADED), 1)
+        self.load(last, "truststore", self.old.certificate, self.new.certificate)
+        self.await_line(first, LOADED, 2)
+
+        # A removed authority is dropped even if that locks nodes out.
+        self.load(last, "truststore", self.new.certificate)
+        self.assertIn("despite a failed check", last.said())

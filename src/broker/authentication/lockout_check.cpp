@@ -3,13 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "broker/access/authorizer.hpp"
 #include "broker/control_plane.hpp"
+#include "broker/lifecycle.hpp"
 #include "broker/wiring/metadata_service.hpp"
+#include "rt/spawn.hpp"
 #include "security/sasl/gssapi.hpp"
 #include "security/tls/trial_handshake.hpp"
 
@@ -21,25 +23,48 @@ std::unexpected<error> refuse_lockout(const listener_change& change, std::string
               fmt::format("The change would lock {} out of the listener {}: {}.", whom, change.listener, why));
 }
 
-/// The listener's address on another node that is running, if there is one.
-std::optional<rt::endpoint> find_other_node(control_plane& node, std::string_view listener) {
+/// The listener's addresses on the other brokers that are running, or on the other controllers.
+std::vector<rt::endpoint> find_other_nodes(control_plane& node, std::string_view listener) {
   const metadata::image& image = *node.view().image;
-  const auto find_in = [&](broker_id id, const auto& listeners) -> std::optional<rt::endpoint> {
+  std::vector<rt::endpoint> out;
+  const auto add = [&](broker_id id, const auto& listeners) {
     const auto found = std::ranges::find(listeners, listener, &metadata::listener::name);
-    if (id == node.id() || found == listeners.end()) return std::nullopt;
-    return rt::endpoint{found->host, found->port};
+    if (id != node.id() && found != listeners.end()) out.push_back({found->host, found->port});
   };
   if (listener == node.view().config->inter_broker_listener()) {
     for (const auto& [id, one] : *image.brokers) {
-      if (auto found = find_in(id, one->listeners); found && one->active()) return found;
+      if (one->active()) add(id, one->listeners);
     }
-    return std::nullopt;
+    return out;
   }
-  if (auto leader = node.metadata().leader_endpoint()) return leader;
-  for (const auto& [id, one] : *image.controllers) {
-    if (auto found = find_in(id, one->listeners)) return found;
+  for (const auto& [id, one] : *image.controllers) add(id, one->listeners);
+  const auto leader = node.metadata().leader_endpoint();
+  if (leader && std::ranges::count(out, *leader) == 0) out.push_back(*leader);
+  return out;
+}
+
+/// Sets `outcome` to a refusal if this node can log in at `other` now, and then couldn't.
+rt::task<void> check_login_at(rt::world& world, const listener_change& change, rt::endpoint other,
+                              result<void>& outcome) {
+  const auto after = co_await try_remote_login(world, other, change.next);
+  if (after) co_return;
+  const auto before = co_await try_remote_login(world, other, change.present);
+  if (!before) co_return;
+  outcome = refuse_lockout(change, "this node",
+                           fmt::format("a login at {} failed: {}", other.to_string(), after.error().message));
+}
+
+rt::task<result<void>> check_remote_logins(rt::world& world, const listener_change& change,
+                                           std::vector<rt::endpoint> others) {
+  std::vector<result<void>> outcomes(others.size());
+  // In parallel, so that the timeouts of unreachable nodes don't add up.
+  rt::gate trials;
+  for (std::size_t i = 0; i < others.size(); ++i) trials.spawn(check_login_at(world, change, others[i], outcomes[i]));
+  co_await trials.drained();
+  for (const result<void>& one : outcomes) {
+    if (!one) co_return one;
   }
-  return std::nullopt;
+  co_return result<void>();
 }
 
 /// Other nodes presumably have this node's present credentials, or its file with their own dynamic SASL properties.
@@ -100,6 +125,7 @@ result<void> check_handshake(rt::file_system& files, const listener_change& chan
 rt::task<result<void>> check_node_logins(control_plane& node, const listener_change& change) {
   rt::world& world = node.main_world();
   const cluster_view view = node.view();
+  const std::vector<rt::endpoint> others = find_other_nodes(node, change.listener);
   const loaded_listener& present = change.present;
   const loaded_listener& next = change.next;
   const auto own = std::ranges::find(node.listeners(), change.listener, &advertised_listener::name);
@@ -125,14 +151,7 @@ rt::task<result<void>> check_node_logins(control_plane& node, const listener_cha
   if (before && !after->empty() && is_super_user(*before) && !is_super_user(*after)) {
     co_return refuse_lockout(change, "this node", fmt::format("it would be User:{}, who isn't in super.users", *after));
   }
-  const auto other = find_other_node(node, change.listener);
-  if (!other) co_return result<void>();
-  const auto remote = co_await try_remote_login(world, *other, next);
-  if (remote) co_return remote;
-  const auto works_now = co_await try_remote_login(world, *other, present);
-  if (!works_now) co_return result<void>();
-  co_return refuse_lockout(change, "this node",
-                           fmt::format("a login at {} failed: {}", other->to_string(), remote.error().message));
+  co_return co_await check_remote_logins(world, change, others);
 }
 
 /// With its realm. The listener has GSSAPI.
@@ -175,6 +194,14 @@ rt::task<result<void>> check_lockout(control_plane& node, listener_change change
   MOLDAU_CO_TRY(check_handshake(node.main_world().files(), change));
   if (change.caller.login == nullptr || change.caller.listener != change.listener) co_return result<void>();
   co_return co_await check_caller_login(node, change);
+}
+
+rt::task<result<void>> check_changed_files(control_plane& node, std::string_view listener,
+                                           const loaded_listener& present, const loaded_listener& next) {
+  if (node.life().phase() != node_phase::serving) co_return result<void>();
+  const peer_info nobody{};
+  const client_credentials none{};
+  co_return co_await check_lockout(node, {listener, present, next, nobody, none});
 }
 
 }  // namespace moldau::broker

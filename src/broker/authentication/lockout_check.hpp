@@ -26,4 +26,8 @@ struct listener_change {
 /// Errors: `invalid_config`.
 [[nodiscard]] rt::task<result<void>> check_lockout(control_plane& node, listener_change change);
 
+/// The same check for files that were replaced, where there is no caller. It passes while the node starts or stops.
+[[nodiscard]] rt::task<result<void>> check_changed_files(control_plane& node, std::string_view listener,
+                                                         const loaded_listener& present, const loaded_listener& next);
+
 }  // namespace moldau::broker

@@ -8,6 +8,7 @@
 
 #include "broker/authentication/listener_loader.hpp"
 #include "config/listener_security.hpp"
+#include "config/text.hpp"
 #include "metadata/scram.hpp"
 #include "security/sasl/client.hpp"
 
@@ -24,6 +25,15 @@ std::vector<config::settings> admission_settings(const config::broker_config& co
   for (const sasl::mechanism of : sasl::all_mechanisms) {
     std::erase_if(out.emplace_back(config::security_settings(config, listener, sasl::name(of))),
                   [](const auto& one) { return one.first.starts_with("ssl.key"); });
+  }
+  return out;
+}
+
+std::set<sasl::mechanism> scram_mechanisms_of(const config::broker_config& config, std::string_view listener) {
+  std::set<sasl::mechanism> out;
+  const std::string enabled = text_in(config::security_settings(config, listener), "sasl.enabled.mechanisms");
+  for (const std::string& each : config::split_list(config::upper_case(enabled))) {
+    if (const auto known = sasl::parse_mechanism(each); known && sasl::is_scram(*known)) out.insert(*known);
   }
   return out;
 }
@@ -64,8 +74,11 @@ node_security::node_security(rt::world& main, base::metrics& registry, base::log
 
 node_security::~node_security() = default;
 
-rt::task<result<void>> node_security::start(std::shared_ptr<const config::broker_config> config) {
+rt::task<result<void>> node_security::start(std::shared_ptr<const config::broker_config> config,
+                                            change_check check_files) {
   config_ = std::move(config);
+  check_files_ = std::move(check_files);
+  update_http_mechanisms();
   co_await derive_initial_user();
   for (const auto& [name, protocol] : config::listeners_in_use(*config_)) {
     if (protocol != config::security_protocol::plaintext) names_.push_back(name);
@@ -191,8 +204,22 @@ rt::task<std::vector<std::string>> node_security::reconfigure(std::shared_ptr<co
     if (admission_settings(*config_, name) != admission_settings(*config, name)) changed.push_back(name);
   }
   config_ = std::move(config);
+  update_http_mechanisms();
   if (!names_.empty()) co_await reload();
   co_return changed;
+}
+
+void node_security::update_http_mechanisms() {
+  std::set<sasl::mechanism> offered;
+  for (const config::endpoint& each : config_->broker_listeners()) {
+    if (config::uses_sasl(each.protocol)) offered.merge(scram_mechanisms_of(*config_, each.listener));
+  }
+  if (!offered.empty()) http_mechanisms_ = std::move(offered);
+  if (!http_mechanisms_.empty()) return;
+  // `sasl.enabled.mechanisms` outlasts a listener that was removed before this start.
+  for (const auto& [name, protocol] : config::listeners_in_use(*config_)) {
+    http_mechanisms_.merge(scram_mechanisms_of(*config_, name));
+  }
 }
 
 rt::task<void> node_security::reload() {
@@ -209,6 +236,10 @@ rt::task<void> node_security::reload() {
 rt::task<void> node_security::reload_listener(const config::broker_config& config, const std::string& listener) {
   const version_ptr before = current(listener);
   auto next = co_await load(config, listener);
+  if (next && *next != before) {
+    const auto checked = co_await check_renewal(config, listener, *next);
+    if (!checked) next = std::unexpected(checked.error());
+  }
   std::string failure = next ? std::string() : next.error().message;
   // With changed properties the listener closes instead: after a restart, the earlier key is the static one.
   if (!next && (before->inbound == nullptr || before->admission == admission_settings(config, listener))) {
@@ -227,6 +258,30 @@ rt::task<void> node_security::reload_listener(const config::broker_config& confi
   if (std::exchange(last_failure_[listener], failure) != failure && !failure.empty()) log_.warn("{}", failure);
   const std::scoped_lock locked(guard_);
   versions_[listener] = *next;
+}
+
+rt::task<result<void>> node_security::check_renewal(const config::broker_config& config, const std::string& listener,
+                                                    version_ptr next) {
+  const version_ptr before = current(listener);
+  // Properties were checked when they were set.
+  if (before->properties != next->properties || before->admission != next->admission) co_return result<void>();
+  const auto whole = co_await check_files_(listener, before->loaded, next->loaded);
+  if (whole) co_return whole;
+  std::string why = whole.error().message;
+  if (why.ends_with('.')) why.pop_back();
+  const auto kept = co_await load(config, listener, true);
+  bool earlier_key_works = kept.has_value();
+  if (kept && *kept != before) {
+    const auto checked = co_await check_files_(listener, before->loaded, (*kept)->loaded);
+    earlier_key_works = checked.has_value();
+  }
+  if (earlier_key_works) {
+    co_return fail(errc::invalid_config, fmt::format("listener {} refuses its new certificate. {}", listener, why));
+  }
+  log_.warn(
+      "listener {} loads its changed trust store or JAAS file, which may revoke access, despite a failed check. {}",
+      listener, why);
+  co_return result<void>();
 }
 
 rt::task<node_security::version_ptr> node_security::closed_version(const config::broker_config& config,

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -35,12 +36,14 @@ class node_security {
   node_security(rt::world& main, base::metrics& registry, base::logger log);
   ~node_security();
 
-  /// Before any connection is made or served. Errors: `invalid_config`.
-  [[nodiscard]] rt::task<result<void>> start(std::shared_ptr<const config::broker_config> config);
-  /// Returns when new connections get the new properties, with the listeners that now admit other clients.
-  rt::task<std::vector<std::string>> reconfigure(std::shared_ptr<const config::broker_config> config);
   using change_check = std::function<rt::task<result<void>>(std::string_view listener, const loaded_listener& present,
                                                             const loaded_listener& next)>;
+  /// Before any connection is made or served. `check_files` is asked about each listener whose files change later.
+  /// Errors: `invalid_config`.
+  [[nodiscard]] rt::task<result<void>> start(std::shared_ptr<const config::broker_config> config,
+                                             change_check check_files);
+  /// Returns when new connections get the new properties, with the listeners that now admit other clients.
+  rt::task<std::vector<std::string>> reconfigure(std::shared_ptr<const config::broker_config> config);
   /// Tries properties without using them, and asks `check_change` about each open listener that they change.
   /// Errors: `invalid_config`.
   [[nodiscard]] rt::task<result<void>> check(config::broker_config proposed, change_check check_change);
@@ -56,6 +59,11 @@ class node_security {
   [[nodiscard]] bool has_listeners() const { return !names_.empty(); }
   /// The metadata records that create `moldau.initial.user`.
   [[nodiscard]] const std::vector<shared_bytes>& initial_records() const { return initial_records_; }
+  /// Whether the HTTP ports accept stored passwords of this SCRAM mechanism. They follow the listeners, and keep the
+  /// mechanisms of the last SCRAM listener that was removed. A node that is configured with none accepts both.
+  [[nodiscard]] bool accepts_over_http(security::sasl::mechanism of) const {
+    return http_mechanisms_.empty() || http_mechanisms_.contains(of);
+  }
 
   // Any core may call these.
   /// Null for a PLAINTEXT listener.
@@ -80,6 +88,10 @@ class node_security {
   rt::task<version_ptr> closed_version(const config::broker_config& config, const std::string& listener);
   rt::task<void> reload();
   rt::task<void> reload_listener(const config::broker_config& config, const std::string& listener);
+  /// Fails if the new key in `next` would lock somebody out. Other files may revoke access, so they only get a warning.
+  rt::task<result<void>> check_renewal(const config::broker_config& config, const std::string& listener,
+                                       version_ptr next);
+  void update_http_mechanisms();
   rt::task<void> watch_files();
   rt::task<void> derive_initial_user();
   void warn_of_expiry(const std::string& listener);
@@ -89,6 +101,8 @@ class node_security {
   std::shared_ptr<const config::broker_config> config_;
   login_monitor logins_;
   std::vector<shared_bytes> initial_records_;
+  change_check check_files_;
+  std::set<security::sasl::mechanism> http_mechanisms_;
 
   /// The names of the listeners with TLS or SASL. Changed on core 0, under `guard_` once connections are served.
   std::vector<std::string> names_;

@@ -16,7 +16,7 @@ namespace {
 
 namespace sasl = security::sasl;
 
-// Tools change a user's mechanisms in separate requests. All are refused, so that a command never takes half effect.
+// Tools set a user's mechanisms in separate requests. All are refused, or a refused password would work with one.
 bool logs_in_as(const metadata::broker_registration& broker, std::string_view user) {
   return broker.features.contains(scram_login_feature(sasl::mechanism::scram_sha_256, user)) ||
          broker.features.contains(scram_login_feature(sasl::mechanism::scram_sha_512, user));
@@ -48,11 +48,14 @@ std::string scram_login_feature(sasl::mechanism of, std::string_view user) {
 
 result<void> check_scram_deletion(shard& at, const peer_info& caller, std::string_view user, sasl::mechanism of) {
   if (!is_stored_user(at.image(), user, of)) return {};
-  if (find_own_login(at, user)) return refuse_node_user(at.owner().id(), user);
-  for (const auto& [id, one] : *at.image().brokers) {
-    if (logs_in_as(*one, user)) return refuse_node_user(id, user, one->fenced ? ", or unregister it" : "");
+  for (const sasl::client_settings& own : at.owner().security().scram_logins()) {
+    if (own.username == user && own.mechanism == of) return refuse_node_user(at.owner().id(), user);
   }
-  if (!caller.sasl_mechanism.starts_with("SCRAM") || caller.principal != fmt::format("User:{}", user)) return {};
+  for (const auto& [id, one] : *at.image().brokers) {
+    if (!one->features.contains(scram_login_feature(of, user))) continue;
+    return refuse_node_user(id, user, one->fenced ? ", or unregister it" : "");
+  }
+  if (caller.sasl_mechanism != name(of) || caller.principal != fmt::format("User:{}", user)) return {};
   return fail(errc::invalid_request,
               fmt::format("You are logged in as {}, and would be locked out. Delete it with another login.", user));
 }

@@ -19,7 +19,7 @@ class shard;
 inline constexpr std::string_view scram_feature_prefix = "moldau.scram.";
 [[nodiscard]] std::string scram_login_feature(security::sasl::mechanism of, std::string_view user);
 
-/// Refuses to delete the credential of a node, also of a stopped broker, or of the caller's own login.
+/// Refuses to delete the credential with which the caller or a node logs in, also a stopped broker.
 [[nodiscard]] result<void> check_scram_deletion(shard& at, const peer_info& caller, std::string_view user,
                                                 security::sasl::mechanism of);
 

@@ -1,6 +1,7 @@
 // Calls for SCRAM users (KIP-554).
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <deque>
 #include <optional>
@@ -90,6 +91,14 @@ rt::task<result<outcomes<std::string>>> admin::impl::alter_users(call_token call
   outcomes<std::string> out;
   for (const user_change& change : changes) {
     if (auto& outcome = out[change.user]; outcome) outcome = check_user_change(change);
+  }
+  // A broker refuses to delete a credential that is in use. The likeliest goes first, so that its refusal stops the
+  // rest.
+  const scram_mechanism likeliest = options_.security.mechanism == sasl_mechanism::scram_sha_256
+                                        ? scram_mechanism::sha_256
+                                        : scram_mechanism::sha_512;
+  if (std::ranges::none_of(changes, [](const user_change& one) { return one.password.has_value(); })) {
+    std::ranges::partition(changes, [&](const user_change& one) { return one.mechanism == likeliest; });
   }
   // Kafka takes one change of a user in a request.
   while (true) {
