@@ -1,3 +1,6 @@
+#include <sys/resource.h>
+
+#include <algorithm>
 #include <cstdint>
 #include <random>
 #include <span>
@@ -9,12 +12,27 @@
 #include "image_start.hpp"
 #include "kafka_tools/run.hpp"
 #include "process.hpp"
+#include "rt_asio/cgroup.hpp"
 #include "rt_asio/posix_file_system.hpp"
 #include "version.hpp"
+#include "wire/decompression_limit.hpp"
+
+namespace {
+
+/// Connect, the console and a mirror read many users' batches, and one of those must not end the process.
+void limit_decompression() {
+  auto limit = static_cast<std::uint64_t>(moldau::rt_asio::memory_limit().value_or(INT64_MAX));
+  if (rlimit data{}; getrlimit(RLIMIT_DATA, &data) == 0) limit = std::min<std::uint64_t>(limit, data.rlim_cur);
+  // A buffer grows by copying, and its reader copies the records again.
+  moldau::wire::decompressed_bytes_max = limit / 8;
+}
+
+}  // namespace
 
 int main(int argc, char** argv) {
   moldau::app::set_archive_environment();
   moldau::app::prepare_process();
+  limit_decompression();
   moldau::rt_asio::posix_file_system files;
   const auto random = [] {
     std::random_device device;

@@ -20,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/memory_limits.hpp"
 #include "broker/node.hpp"
 #include "broker/node_listeners.hpp"
 #include "cli/context.hpp"
@@ -41,6 +42,7 @@
 #include "start_tiering.hpp"
 #include "temporary_folders.hpp"
 #include "watchdog.hpp"
+#include "wire/decompression_limit.hpp"
 
 namespace moldau::app {
 namespace {
@@ -194,6 +196,9 @@ class run {
     const config::memory_plan memory = config::plan_memory(*config_, host_.core_count());
     memory_.emplace(host_.core(0), node_->registry(), memory, budget_source_ != budget_source::built_in);
     security::tls::set_buffer_budget(static_cast<std::size_t>(memory.tls_bytes));
+    if (budget_source_ != budget_source::built_in) {
+      wire::decompressed_bytes_max = broker::expanded_bytes_max(memory.budget_bytes);
+    }
     auto started = co_await node_->start();
     started_ = true;
     slow_start_timer_.reset();

@@ -43,6 +43,12 @@ rt::task<bool> response_room::take(std::size_t bytes) {
   co_return true;
 }
 
+rt::task<bool> response_room::take(std::size_t bytes, std::string_view name) {
+  if (!names_.insert(name).second) repeated_bytes_ += bytes;
+  if (repeated_bytes_ > at_.expanded_bytes_max() / at_.world().core_count()) is_full_ = true;
+  return take(bytes);
+}
+
 rt::task<void> wait_for_memory(shard& at, request& what, std::size_t bytes) {
   if (!at.answers().try_grow(bytes, what.answer_memory)) co_await at.answers().grow(bytes, what.answer_memory);
 }

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string_view>
 
 #include "broker/request.hpp"
@@ -20,13 +21,16 @@ class shard;
 class response_room {
  public:
   static constexpr std::string_view refusal =
-      "The answer would be larger than socket.request.max.bytes: ask for less at a time.";
+      "The response would be too large for socket.request.max.bytes or moldau.memory.bytes: ask for less at a time.";
 
   response_room(shard& at, request& what) : at_(at), what_(what) {}
 
   /// Takes `bytes` more. False, from then on always, if the answer would become larger than one may be. Also false for
   /// a large one if the connection is ending; the request is then abandoned.
   [[nodiscard]] rt::task<bool> take(std::size_t bytes);
+  /// The same for the entry `name`, which outlives this object. Repeated entries get only this core's share
+  /// of the limit, because every core may be making such a response.
+  [[nodiscard]] rt::task<bool> take(std::size_t bytes, std::string_view name);
 
  private:
   shard& at_;
@@ -34,6 +38,8 @@ class response_room {
   std::size_t taken_bytes_ = 0;
   /// Since others last had their turn.
   std::size_t since_turn_bytes_ = 0;
+  std::set<std::string_view> names_;
+  std::size_t repeated_bytes_ = 0;
   bool is_full_ = false;
 };
 

@@ -9,6 +9,7 @@
 
 #include "broker/access/request_quota.hpp"
 #include "broker/control_plane.hpp"
+#include "broker/memory_limits.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -113,11 +114,11 @@ rt::task<std::expected<void, wire::produce_error>> schema_validator::check_batch
   } else {
     // A larger batch couldn't have come uncompressed.
     const auto most = static_cast<std::size_t>(at.config().int32("socket.request.max.bytes"));
-    const auto turn = co_await at.unpacking().lock();
-    read = co_await world_.offload([&] {
+    read = co_await decompress_within_budget(at, [&](std::size_t bytes_max) {
       const request_stopwatch watch(world_, what);
       wire::codec_context codecs;
-      return uses.add_batch(batch, codecs, {.batch_bytes_max = most, .record_bytes_max = most});
+      uses = schema_uses(wanted, wire::record_errors_max);
+      return uses.add_batch(batch, codecs, {.batch_bytes_max = most, .record_bytes_max = std::min(most, bytes_max)});
     });
   }
   if (!read) {

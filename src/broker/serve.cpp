@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "broker/access/request_quota.hpp"
+#include "broker/refusals.hpp"
 #include "broker/shard.hpp"
 #include "bytes/endian.hpp"
 #include "wire/protocol/api_keys.hpp"
@@ -26,8 +27,12 @@ std::vector<wire::splice> room_for_splices(std::size_t count) {
 
 }  // namespace
 
-void charge_decoded(shard& at, request& what, std::size_t bytes) {
+bool charge_decoded(shard& at, request& what, std::size_t bytes) {
   at.budget().charge(bytes, what.memory);
+  // A response has an entry for each of the request's, which is several times as large.
+  if (bytes <= at.expanded_bytes_max() / 4) return true;
+  at.refused(name_of_client(what) + ": its request has more entries than moldau.memory.bytes allows");
+  return false;
 }
 
 void release_request(shard& at, request& what) {

@@ -18,7 +18,8 @@ namespace moldau::broker {
 class shard;
 
 /// Charges what a request's decoded message takes to the core's memory budget, until it is answered.
-void charge_decoded(shard& at, request& what, std::size_t bytes);
+/// Returns false, and logs why, if that is too much for the node's budget.
+[[nodiscard]] bool charge_decoded(shard& at, request& what, std::size_t bytes);
 /// Gives all of that back before, and the frame with it: a request that waits for what others do must not take the
 /// memory that they need. The handler has let go of the message's arrays, and looks at nothing that views the frame any
 /// more but the client's id. Other requests may run inside this call.
@@ -29,8 +30,7 @@ template <typename Request>
 [[nodiscard]] std::optional<Request> decode_request(shard& at, request& what) {
   wire::reader from(what.body);
   auto message = Request::decode(from, what.api_version);
-  charge_decoded(at, what, from.memory_taken());
-  if (!message) return std::nullopt;
+  if (!charge_decoded(at, what, from.memory_taken()) || !message) return std::nullopt;
   return *std::move(message);
 }
 
@@ -96,8 +96,7 @@ rt::task<answer> serve(shard& at, request& what, Handler handler) {
     bool decode(shard& on, request& asked) override {
       wire::reader from(asked.body);
       auto decoded = Request::decode(from, asked.api_version);
-      charge_decoded(on, asked, from.memory_taken());
-      if (decoded) message_.set(*std::move(decoded));
+      if (charge_decoded(on, asked, from.memory_taken()) && decoded) message_.set(*std::move(decoded));
       return message_.is_set();
     }
     rt::any_task act(shard& on, request& asked) override { return handler_(on, asked, message_.get()); }

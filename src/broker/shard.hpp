@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <list>
@@ -65,6 +66,8 @@ class shard final : public request_handler {
 
   struct options {
     std::size_t request_memory_bytes = 64U << 20U;
+    /// For the whole node; see `memory_limits.hpp`.
+    std::size_t expanded_bytes_max = SIZE_MAX;
     connection_limits limits;
     std::int64_t idle_max_ms = 600'000;
     std::size_t fetch_session_slots = 1000;
@@ -97,8 +100,11 @@ class shard final : public request_handler {
   /// The same again for large answers: what clients ask for and don't take keeps nobody's request from coming in.
   [[nodiscard]] memory_budget& answers() { return answers_; }
   [[nodiscard]] const memory_budget& answers() const { return answers_; }
-  /// One answer may be as large as one request: `socket.request.max.bytes`.
-  [[nodiscard]] std::size_t response_bytes_max() const { return options_.limits.request_max_bytes; }
+  [[nodiscard]] std::size_t expanded_bytes_max() const { return options_.expanded_bytes_max; }
+  /// A response may be as large as a request, if the memory budget allows that.
+  [[nodiscard]] std::size_t response_bytes_max() const {
+    return std::min(options_.limits.request_max_bytes, expanded_bytes_max());
+  }
   /// Whether no answer to this API was found before that can't be encoded.
   [[nodiscard]] bool is_first_unanswerable(std::int16_t api_key) { return unanswerable_.insert(api_key).second; }
   /// Any core may ask it whether it has reports.

@@ -76,6 +76,8 @@ outcome<wire::protocol::delete_acls_response> controller::delete_acls(
   response.filter_results.reserve(request.filters.size());
   std::set<uuid> removed;
   std::size_t matches = 0;
+  constexpr std::size_t repeated_bytes_max = std::size_t{4} << 20U;
+  std::size_t repeated_bytes = 0;
   bool is_too_large = request.filters.size() > acls_per_request_max;
   for (const auto& fields : request.filters) {
     auto& out = response.filter_results.emplace_back();
@@ -89,9 +91,11 @@ outcome<wire::protocol::delete_acls_response> controller::delete_acls(
     }
     for (const auto& [id, one] : *latest_.acls) {
       if (!filter.matches(one)) continue;
-      removed.insert(id);
+      if (!removed.insert(id).second)
+        repeated_bytes += one.resource_name.size() + one.principal.size() + one.host.size();
       // Filters may overlap, and the response lists an ACL once for each.
-      is_too_large = removed.size() > acls_per_request_max || ++matches > 10 * acls_per_request_max;
+      is_too_large = removed.size() > acls_per_request_max || ++matches > 10 * acls_per_request_max ||
+                     repeated_bytes > repeated_bytes_max;
       if (is_too_large) break;
       out.matching_acls.push_back({.error_code = errc::none,
                                    .error_message = std::nullopt,

@@ -15,6 +15,7 @@
 #include "wire/compression.hpp"
 #include "wire/compression_snappy.hpp"
 #include "wire/compression_state.hpp"
+#include "wire/decompression_limit.hpp"
 
 namespace moldau::wire {
 
@@ -276,6 +277,14 @@ class zstd_source final : public decompressor::source {
       if (!frame_ended_ && input_.pos == input_before && output.pos == output_before)
         return corrupt(codec::zstd, "it is cut short");
     }
+    // A window takes memory only as far as it is filled, and high levels declare a large one for any batch.
+    total_bytes_ += output.pos;
+    const std::size_t bytes_max = decompressed_bytes_max;
+    if (total_bytes_ > bytes_max && ZSTD_sizeof_DCtx(with_.get()) > bytes_max) {
+      return fail(
+          errc::message_too_large,
+          fmt::format("the zstd data needs a window of more than {} bytes, which is the limit here", bytes_max));
+    }
     return output.pos;
   }
 
@@ -283,6 +292,7 @@ class zstd_source final : public decompressor::source {
   codec_context::state& state_;
   zstd_decompression with_;
   ZSTD_inBuffer input_{};
+  std::size_t total_bytes_ = 0;
   bool frame_ended_ = false;
 };
 

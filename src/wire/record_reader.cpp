@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "wire/compression_state.hpp"
+#include "wire/decompression_limit.hpp"
 #include "wire/legacy_message_set.hpp"
 #include "wire/record_varint.hpp"
 
@@ -70,7 +71,8 @@ record_reader::~record_reader() = default;
 
 result<record_reader> record_reader::open(batch_view batch, codec_context& context, record_limits limits) {
   if (batch.is_legacy()) {
-    MOLDAU_TRY_ASSIGN(legacy_records records, read_legacy(batch, context, limits.batch_bytes_max));
+    MOLDAU_TRY_ASSIGN(legacy_records records,
+                      read_legacy(batch, context, std::min(limits.batch_bytes_max, decompressed_bytes_max.load())));
     record_reader out;
     out.legacy_ = std::make_unique<legacy>(legacy{.records = std::move(records)});
     return out;
@@ -79,6 +81,7 @@ result<record_reader> record_reader::open(batch_view batch, codec_context& conte
   if (batch.compression() == codec::none) return out;
   MOLDAU_TRY_ASSIGN(decompressor source, decompressor::open(batch.compression(), batch.payload(), context));
   out.rest_ = {};
+  limits.record_bytes_max = std::min(limits.record_bytes_max, decompressed_bytes_max.load());
   out.stream_ = std::make_unique<stream>(std::move(source), context.internals(), limits);
   return out;
 }

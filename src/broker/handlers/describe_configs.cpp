@@ -45,7 +45,7 @@ class describe_call {
       result.error_message = std::nullopt;
       if (!full) {
         describe(resource, result);
-        full = !co_await room.take(size_of(result));
+        full = !co_await room.take(size_of(result), resource.resource_name);
       }
       if (full) {
         result.configs = {};

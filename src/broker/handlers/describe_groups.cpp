@@ -17,10 +17,12 @@ constexpr std::int16_t message_since = 6;
 
 /// What it takes, encoded or not.
 std::size_t size_of(const coord::described_group& group) {
-  std::size_t out = sizeof group + sizeof(describe_groups_response::described_group);
+  std::size_t out = sizeof group + sizeof(describe_groups_response::described_group) + group.error_message.size() +
+                    group.protocol_type.size() + group.protocol.size();
   for (const auto& member : group.members) {
     out += sizeof member + sizeof(describe_groups_response::described_group_member) + member.id.size() +
-           member.client_id.size() + member.client_host.size() + member.metadata.size() + member.assignment.size();
+           member.client_id.size() + member.client_host.size() + member.metadata.size() + member.assignment.size() +
+           member.instance_id.value_or("").size();
   }
   return out;
 }
@@ -45,7 +47,7 @@ rt::task<describe_groups_response> answer_describe_groups(shard& at, request& wh
           });
     }
     described.push_back(one ? *std::move(one) : coord::described_group{.error = one.error().code});
-    if (co_await room.take(size_of(described.back()))) continue;
+    if (co_await room.take(size_of(described.back()), group)) continue;
     // A name may take a single byte: to refuse all that are left would make a huge answer as well.
     described.back() = too_large();
     break;

@@ -122,7 +122,7 @@ rt::task<describe_share_group_offsets_response> answer_describe_share_group_offs
       for (const auto& part : topic.partitions)
         bytes += part.unknown_tags.empty() ? 0 : part.unknown_tags[0].data.size();
     }
-    if (co_await room.take(bytes)) continue;
+    if (co_await room.take(bytes, asked.group_id)) continue;
     group = {.group_id = asked.group_id, .error_code = errc::invalid_request, .error_message = response_room::refusal};
     break;
   }

@@ -114,7 +114,7 @@ rt::task<Response> answer_group_describe(shard& at, request& what, const Request
   for (const std::string_view id : message.group_ids) {
     described.push_back(
         co_await describe_one_modern_group(at, what, id, std::is_same_v<Request, share_group_describe_request>));
-    if (co_await room.take(size_of(described.back()))) continue;
+    if (co_await room.take(size_of(described.back()), id)) continue;
     // An id may take a single byte, so refusing each of the rest would make a huge response too.
     described.back() = undescribed(errc::invalid_request, response_room::refusal);
     break;

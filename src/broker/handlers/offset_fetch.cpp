@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -41,6 +42,20 @@ rt::task<bool> confirm_coordinator(shard& at, const request& what, std::string_v
       core, [&] { return at.on_core(core).groups().leads().confirm(place->partition, what.received); });
 }
 
+/// Each repetition of a partition copies its metadata, before the memory for the response is waited for. So such a
+/// request gets a limit in proportion to its own size.
+void limit_repeated_partitions(coord::fetch_request& wanted) {
+  constexpr std::size_t entry_bytes = 128;
+  std::set<std::pair<std::string_view, partition_id>> distinct;
+  std::size_t entries = 0;
+  for (const auto& topic : *wanted.topics) {
+    entries += topic.partitions.size();
+    for (const partition_id partition : topic.partitions) distinct.emplace(topic.name, partition);
+  }
+  if (distinct.size() == entries) return;
+  wanted.answer_bytes_max = std::min(wanted.answer_bytes_max, large_response_bytes + (entries * entry_bytes));
+}
+
 /// The offsets that the client may see. Topics that it named and may not describe come last, with an error.
 rt::task<coord::fetch_result> ask(shard& at, request& what, coord::fetch_request wanted) {
   if (!authorize(at, what, privileges::describe_group, wanted.group)) {
@@ -48,6 +63,7 @@ rt::task<coord::fetch_result> ask(shard& at, request& what, coord::fetch_request
   }
   std::vector<coord::fetch_result::topic> denied;
   if (wanted.topics) {
+    limit_repeated_partitions(wanted);
     std::erase_if(*wanted.topics, [&](const auto& topic) {
       if (authorize(at, what, privileges::describe_topic, topic.name)) return false;
       auto& to = denied.emplace_back();
@@ -170,7 +186,7 @@ rt::task<offset_fetch_response> answer_offset_fetch(shard& at, request& what, co
     }
     questions.push_back(question_of(at, what, group, message.require_stable));
     answers.push_back(co_await ask(at, what, std::move(questions.back().wanted)));
-    full = !co_await room.take(size_of(answers.back()));
+    full = !co_await room.take(size_of(answers.back()), group.group_id);
     if (full) answers.back() = {.error = errc::invalid_request, .topics = {}};
   }
   const auto& fetched = keep(what, std::move(answers));

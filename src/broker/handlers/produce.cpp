@@ -12,6 +12,7 @@
 #include "broker/access/throttle.hpp"
 #include "broker/flush_rule.hpp"
 #include "broker/handlers.hpp"
+#include "broker/memory_limits.hpp"
 #include "broker/metrics.hpp"
 #include "broker/node_services.hpp"
 #include "broker/pool_allocator.hpp"
@@ -185,6 +186,7 @@ class produce_call {
   std::vector<validated_entry> validated_;
   std::vector<std::pair<entry*, wire::compression>> rebuilds_;
   std::size_t bad_records_ = 0;
+  std::size_t grown_bytes_ = 0;
   coord::transaction_writer producer_;
   /// One for the request itself, and one for each core that still verifies batches.
   std::size_t unqueued_ = 1;
@@ -392,20 +394,31 @@ void produce_call::judge(entry& e, std::expected<wire::validated_batch, wire::pr
 }
 
 rt::task<void> produce_call::rebuild(entry& e, wire::compression how) {
-  const auto turn = co_await shard_.unpacking().lock();
-  auto rebuilt = co_await shard_.world().offload([&] {
+  shared_bytes rebuilt;
+  auto done = co_await decompress_within_budget(shard_, [&](std::size_t bytes_max) -> result<void> {
     const request_stopwatch watch(shard_.world(), what_);
     wire::codec_context context;
-    return wire::rebuild(wire::batch_view(e.batch), how, context);
+    const wire::record_limits limits{.batch_bytes_max = bytes_max, .record_bytes_max = bytes_max};
+    MOLDAU_TRY_ASSIGN(rebuilt, wire::rebuild(wire::batch_view(e.batch), how, context, limits));
+    return {};
   });
-  if (!rebuilt) co_return e.fail(std::move(rebuilt).error());
-  if (rebuilt->size() > e.bytes_max) {
+  if (!done) co_return e.fail(std::move(done).error());
+  if (rebuilt.size() > e.bytes_max) {
     co_return e.fail(
         {errc::message_too_large, fmt::format("The batch takes {} bytes with the topic's compression.type, which "
                                               "exceeds the maximum configured value of {}.",
-                                              rebuilt->size(), e.bytes_max)});
+                                              rebuilt.size(), e.bytes_max)});
   }
-  e.batch = *std::move(rebuilt);
+  // A request may have thousands of tiny batches that each grow to the topic's limit.
+  const std::size_t growth_bytes = rebuilt.size() - std::min(rebuilt.size(), e.batch.size());
+  if (growth_bytes > shard_.expanded_bytes_max() - grown_bytes_) {
+    co_return e.fail(
+        {errc::message_too_large,
+         "With their topics' compression.type, the request's batches take more than moldau.memory.bytes allows."});
+  }
+  grown_bytes_ += growth_bytes;
+  shard_.budget().charge(growth_bytes, what_.memory);
+  e.batch = std::move(rebuilt);
 }
 
 result<void> produce_call::note_transaction(const wire::batch_view& batch) {

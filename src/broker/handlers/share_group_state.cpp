@@ -55,8 +55,18 @@ void write_share_state_part(const coord::share_state_result& from, Part& part) {
   }
 }
 
+/// Each partition's key has a copy of the group's id. Abandons the request if those take too much memory.
+template <typename Request>
+bool charge_share_keys(shard& at, request& what, const Request& message) {
+  std::size_t bytes = 0;
+  for (const auto& topic : message.topics) bytes += topic.partitions.size() * message.group_id.size();
+  if (!charge_decoded(at, what, bytes)) what.is_abandoned = true;
+  return !what.is_abandoned;
+}
+
 template <typename Request, typename Response, share_operation Operation>
 rt::task<Response> answer_share_state(shard& at, request& what, const Request& message) {
+  if (!charge_share_keys(at, what, message)) co_return Response();
   std::vector<coord::share_state_request> requests;
   const bool is_allowed = authorize(at, what, privileges::cluster_action);
   for (const auto& topic : message.topics) {
@@ -92,6 +102,7 @@ rt::task<wire::protocol::read_share_group_state_summary_response> answer_share_s
                                           read_share_group_state_summary_response, share_operation::summarize>(at, what,
                                                                                                                message);
   }
+  if (!charge_share_keys(at, what, message)) co_return read_share_group_state_summary_response();
   what.settle_order();
   std::vector<share_backlog_query> queries;
   for (const auto& topic : message.topics) {

@@ -134,7 +134,7 @@ rt::task<streams_group_describe_response> answer_streams_group_describe(shard& a
       to.authorized_operations = authorized_operations(at, what, metadata::acl_resource::group, id);
     }
     const std::size_t bytes = to.encoded_size(what.api_version) * memory_per_encoded_byte;
-    if (co_await room.take(sizeof(streams_description) + sizeof to + bytes)) continue;
+    if (co_await room.take(sizeof(streams_description) + sizeof to + bytes, id)) continue;
     // An id may take a single byte, so refusing each of the rest would make a huge response too.
     to = {.error_code = errc::invalid_request, .error_message = response_room::refusal, .group_id = id};
     break;

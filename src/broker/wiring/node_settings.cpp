@@ -9,6 +9,7 @@
 #include "balance/plan.hpp"
 #include "base/topic_name.hpp"
 #include "broker/directories/directory_health.hpp"
+#include "broker/memory_limits.hpp"
 #include "broker/publishing/log_configs.hpp"
 #include "broker/wiring/disk_monitor.hpp"
 #include "config/memory_plan.hpp"
@@ -64,7 +65,9 @@ void warn_if_initial_user_is_missing(const config::broker_config& config, const 
 
 shard::options shard_options(const config::broker_config& config, unsigned cores) {
   const auto request_max = static_cast<std::size_t>(config.int32("socket.request.max.bytes"));
-  return {.request_memory_bytes = static_cast<std::size_t>(config::plan_memory(config, cores).request_bytes) / cores,
+  const config::memory_plan memory = config::plan_memory(config, cores);
+  return {.request_memory_bytes = static_cast<std::size_t>(memory.request_bytes) / cores,
+          .expanded_bytes_max = expanded_bytes_max(memory.budget_bytes),
           .limits = {.request_max_bytes = request_max},
           .idle_max_ms = config.wait_ms("connections.max.idle.ms"),
           .fetch_session_slots =

@@ -7,6 +7,7 @@
 #include <exception>
 #include <utility>
 
+#include "wire/decompression_limit.hpp"
 #include "wire/record_control.hpp"
 #include "wire/record_reader.hpp"
 
@@ -15,6 +16,12 @@ namespace moldau::client {
 namespace {
 
 constexpr std::size_t inflated_bytes_max = std::size_t{1} << 30U;
+
+std::unexpected<error> batch_exceeds_memory() {
+  return fail(errc::message_too_large,
+              fmt::format("a compressed batch needs more than {} bytes: raise this program's memory limit",
+                          wire::decompressed_bytes_max.load()));
+}
 
 record_view copied(const record_view& from, wire::arena& into) {
   record_view out = from;
@@ -33,12 +40,13 @@ result<shared_bytes> inflate(wire::codec type, bytes_view payload, decode_contex
     MOLDAU_TRY_ASSIGN(const std::size_t got, source.read(out.writable().subspan(size)));
     size += got;
     if (size < out.size()) break;
+    if (size >= wire::decompressed_bytes_max) return batch_exceeds_memory();
     if (size >= inflated_bytes_max) {
       return fail(
           errc::message_too_large,
           fmt::format("a compressed batch holds more than {} bytes, which is the limit here", inflated_bytes_max));
     }
-    shared_bytes larger = with.buffers.take(out.size() * 2);
+    shared_bytes larger = with.buffers.take(std::min(out.size() * 2, wire::decompressed_bytes_max.load()));
     std::memcpy(larger.writable().data(), out.data(), size);
     out = std::move(larger);
   }
@@ -183,6 +191,10 @@ result<void> fetched_partition::open_batch(const wire::batch_view& batch, record
   if (aborted) return {};
   bytes_view payload = batch.payload();
   if (batch.compression() != wire::codec::none) {
+    // The view of an empty record takes many times its bytes.
+    if (std::cmp_greater(batch.header().record_count, wire::decompressed_bytes_max / sizeof(record_view))) {
+      return batch_exceeds_memory();
+    }
     MOLDAU_TRY_ASSIGN(shared_bytes inflated, inflate(batch.compression(), payload, with));
     payload = inflated;
     into.inflated.push_back(std::move(inflated));
