@@ -186,7 +186,8 @@ rt::task<result<void>> node::prepare_directories() {
   space_ = std::make_unique<directory_space>(*this, life_);
   co_await disks().start();
   // After the disk monitor, which frees the spare space on a full disk.
-  co_return co_await replay_journals(main_world(), directories_->usable, static_config().metadata_log_dir());
+  MOLDAU_CO_TRY_ASSIGN(replay_failures_, co_await replay_journals(main_world(), directories_->usable, static_config().metadata_log_dir()));
+  co_return result<void>{};
 }
 
 rt::task<result<void>> node::join_quorum() {
@@ -260,6 +261,7 @@ rt::task<result<void>> node::start_broker() {
 storage::manager_options node::manager_options() {
   storage::manager_options out = log_manager_options(view(), core_count(), disks());
   out.directories = directories_->usable;
+  out.replay_failures = replay_failures_;
   out.is_stale_copy = membership_->is_stale_copy() || recorder_->applied().accepts_older();
   out.is_cordoned = [this](const directory_id& one) {
     return health_->is_cordoned(one) || space_->is_short_of_space(one);

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -146,6 +147,7 @@ class node final : public control_plane {
   std::atomic<bool> has_pending_roles_ = false;
   schema_lookup schema_lookup_;
   std::unique_ptr<prepared_directories> directories_;
+  std::map<std::string, error> replay_failures_;
   std::unique_ptr<node_security> security_;
   std::shared_ptr<const connection_factory> connections_;
   std::unique_ptr<broker::quota_usage> quota_usage_;

@@ -13,13 +13,15 @@ std::unique_ptr<bulk_sync> bulk_sync::open(rt::file_system& files, const std::st
   return calls == nullptr ? nullptr : std::make_unique<bulk_sync>(*std::move(opened), *calls);
 }
 
-bool bulk_sync::try_first_sync(std::span<const std::string> folders, const base::logger& log) const {
-  if (!calls_.is_file_system_sync_useful(folders.size())) return false;
-  if (!std::ranges::all_of(folders, [this](const std::string& folder) { return covers(folder); })) return false;
-  const auto synced = sync();
-  if (!synced)
-    log.warn("a sync of the whole file system failed ({}): each log is synced by itself", synced.error().message);
-  return synced.has_value();
+bool bulk_sync::suits(std::span<const std::string> folders) const {
+  return calls_.is_file_system_sync_useful(folders.size()) &&
+         std::ranges::all_of(folders, [this](const std::string& folder) { return covers(folder); });
+}
+
+result<void> bulk_sync::sync() const {
+  const auto synced = calls_.sync_file_system();
+  if (synced) return {};
+  return fail(errc::io_error, "a sync of the whole file system failed: " + synced.error().message);
 }
 
 result<void> bulk_sync::adopt(rt::file& segment, const std::string& path) const {

@@ -1,32 +1,27 @@
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
 
-#include "base/log.hpp"
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
 #include "rt/file_system_sync.hpp"
 
 namespace moldau::storage {
 
-/// Syncs the file system of a log directory with one call, in place of several for each of its logs. Only starts,
-/// stops and bulk rounds use it, because it also waits for other programs' files. All calls block, and any worker may
-/// make them.
+/// Syncs the file system of a log directory with one call, in place of several for each of its logs. Only starts and
+/// stops use it, because it also waits for other programs' files. All calls block, and any worker may make them.
 class bulk_sync {
  public:
   /// Open it before the writes that it is to sync. Null if the directory has no `meta.properties`, or can't be read.
   [[nodiscard]] static std::unique_ptr<bulk_sync> open(rt::file_system& files, const std::string& directory);
 
-  /// Makes all changes so far durable, if that is the faster way for these partitions' folders. After false, the caller
-  /// syncs file by file. That includes an error, which may concern another program's file.
-  [[nodiscard]] bool try_first_sync(std::span<const std::string> folders, const base::logger& log) const;
-  [[nodiscard]] bool is_reliable() const { return calls_.is_file_system_sync_reliable(); }
-  [[nodiscard]] std::uint64_t unwritten_bytes() const { return calls_.unwritten_bytes(); }
-  /// Only if it `is_reliable`. The first error may concern another program's file. Errors: `io_error`, `disk_full`.
-  [[nodiscard]] result<void> sync() const { return calls_.sync_file_system(); }
+  /// Whether `sync` covers these partitions' folders reliably, and is faster than syncing them file by file.
+  [[nodiscard]] bool suits(std::span<const std::string> folders) const;
+  /// Makes all changes so far durable. Errors: `io_error`, which must fail the directory, though it may concern another
+  /// program's file: after a failed write to ext4's journal, each file's own sync succeeds without making it durable.
+  [[nodiscard]] result<void> sync() const;
   /// False for a file that is a link to another file system, or is missing.
   [[nodiscard]] bool covers(const std::string& path) const { return calls_.shares_file_system(path); }
   /// Takes the place of syncing a segment: it reports its failed writes, also those of an earlier process, and

@@ -3,6 +3,7 @@
 // The first sync makes the segments durable. Indexes, snapshots, summaries and the removals of markers follow in any
 // order, and the second sync makes those durable. A power cut in between is safe: the recovery points on the disk are
 // still the old ones, so recovery ignores the new snapshots and index entries.
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "storage/log.hpp"
 #include "storage/parallel_jobs.hpp"
 #include "storage/save_job.hpp"
+#include "storage/segment.hpp"
 
 namespace moldau::storage {
 
@@ -65,6 +67,8 @@ rt::task<std::vector<log*>> log::save_together(std::vector<log*> logs, const bul
   std::vector<bulk_closing> all;
   std::vector<std::string> folders;
   std::vector<std::string> active_segments;
+  // Null for a closed file, which is synced.
+  std::vector<std::shared_ptr<rt::file>> active_files;
   for (log* one : logs) {
     MOLDAU_ASSERT(&one->sync_ == &group);
     auto held = co_await one->changing_.lock();
@@ -74,14 +78,20 @@ rt::task<std::vector<log*>> log::save_together(std::vector<log*> logs, const bul
     all.push_back(std::move(next));
     folders.push_back(one->directory_);
     active_segments.push_back(one->segments_.active().path(names::log));
+    active_files.push_back(one->segments_.active().log_file.get());
   }
-  const bool is_synced = co_await world.offload([&] {
-    if (!bulk.try_first_sync(folders, world.log())) return false;
-    for (std::size_t i = 0; i < all.size(); ++i) all[i].is_segment_covered = bulk.covers(active_segments[i]);
+  const auto is_synced = co_await world.offload([&]() -> result<bool> {
+    if (!bulk.suits(folders)) return false;
+    for (std::size_t i = 0; i < all.size(); ++i) {
+      all[i].is_segment_covered = bulk.covers(active_segments[i]);
+      if (const auto file = std::move(active_files[i])) MOLDAU_TRY(bulk.adopt(*file, active_segments[i]));
+    }
+    MOLDAU_TRY(bulk.sync());
     return true;
   });
   std::vector<log*> saved;
-  if (!is_synced) co_return saved;
+  if (!is_synced) group.fail(is_synced.error());
+  if (!is_synced.value_or(false)) co_return saved;
 
   std::vector<bulk_closing*> planned;
   for (bulk_closing& one : all) {

@@ -110,9 +110,6 @@ rt::task<void> log_manager::make_cores() {
         // Without `log.flush.ack`, no acknowledgement waits for a sync.
         if (!options_.storage.write_while_syncing) core->sync.back()->report_syncs_to(directory->scheduler);
         if (const auto size = options_.storage.journal_bytes) core->sync.back()->use_journal(directory->path, size);
-        if (const auto size = options_.storage.bulk_round_bytes) {
-          core->sync.back()->use_bulk_rounds(directory->bulk_rounds, size);
-        }
       }
       cores_[i] = std::move(core);
       co_return;
@@ -166,7 +163,9 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
       if (!meta) return fail(meta.error().code, fmt::format("{}: {}", in.path, meta.error().message));
       in.meta = *std::move(meta);
       in.bulk = bulk_sync::open(files, in.path);
-      if (in.bulk != nullptr && in.bulk->is_reliable()) in.bulk_rounds.enable(*in.bulk);
+    }
+    if (const auto failed = options_.replay_failures.find(in.path); failed != options_.replay_failures.end()) {
+      return std::unexpected<error>(failed->second);
     }
     in.distrusted = files.exists(path(names::distrusted));
     in.synced_acks = files.exists(path(names::synced_acks));
@@ -396,7 +395,6 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     std::size_t directory = 0;
     std::optional<result<loaded_log>> loaded;
   };
-  std::vector<opening> all(found.size());
   const rt::time_point begun = world_.now();
   const std::int64_t now_ms = world_.wall_ms();
   // By directory; null where each log syncs its own files.
@@ -407,10 +405,17 @@ rt::task<result<bool>> log_manager::open_found(std::vector<found_log> found) {
     for (const found_log& one : found) {
       if (one.directory == in->index) folders.push_back(one.path);
     }
-    if (co_await world_.offload([&] { return in->bulk->try_first_sync(folders, world_.log()); })) {
+    if (!co_await world_.offload([&] { return in->bulk->suits(folders); })) continue;
+    const auto synced = co_await world_.offload([&] { return in->bulk->sync(); });
+    if (synced) {
       bulk[in->index] = in->bulk.get();
+      continue;
     }
+    co_await world_.offload([&] { distrust_page_cache(world_.files(), in->path); });
+    MOLDAU_CO_TRY(spare_directory(in->index, synced.error()));
   }
+  std::erase_if(found, [this](const found_log& one) { return has_failed(one.directory); });
+  std::vector<opening> all(found.size());
   for (std::size_t i = 0; i < found.size(); ++i) {
     const directory_state& in = *directories_[found[i].directory];
     // Journal rule 8: loading a log removes its marker, so the replay comes first.

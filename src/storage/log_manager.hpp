@@ -80,6 +80,8 @@ struct manager_options {
   bool acks_synced = false;
   /// The directories are copies from before the broker's last run, so their replicated logs count as incomplete.
   bool is_stale_copy = false;
+  /// By directory: the disk's error in a replay of its journal before `load`. Such a directory counts as failed.
+  std::map<std::string, error> replay_failures = {};
   /// Whether a directory gets new logs only if there is no other; null: none. Called on the manager's core.
   std::function<bool(const directory_id& directory)> is_cordoned;
   /// Whether the broker can go on without that directory while it has another; null: never.

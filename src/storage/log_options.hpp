@@ -91,8 +91,6 @@ struct storage_options {
   bool write_while_syncing = false;
   /// `moldau.log.journal.bytes`: how large each core's lane of a directory's journal may grow; 0: no journal.
   std::uint64_t journal_bytes = 0;
-  /// `moldau.log.bulk.sync.bytes`: a round with this much for several logs syncs the whole file system; 0: none does.
-  std::uint64_t bulk_round_bytes = 0;
 
   /// The free bytes below which producers are refused on a disk of this size; null: none. Any thread may call it.
   std::function<std::uint64_t(std::uint64_t total_bytes)> write_reserve = {};

@@ -13,7 +13,6 @@
 #include "storage/log_copy.hpp"
 #include "storage/log_manager.hpp"
 #include "storage/meta_properties.hpp"
-#include "storage/shared_sync.hpp"
 
 namespace moldau::storage {
 
@@ -39,7 +38,6 @@ struct log_manager::directory_state {
   meta_properties meta;
   /// Opened at the start, so that it reports every failed write of this process. May be null.
   std::unique_ptr<bulk_sync> bulk;
-  shared_sync bulk_rounds;
   bool clean = false;
   std::int64_t broker_epoch = -1;
   bool failed = false;

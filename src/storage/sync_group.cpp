@@ -16,9 +16,6 @@ namespace {
 /// copying. Less than that is quickly written, and gathering it all in one write costs less.
 constexpr std::uint64_t write_ahead_bytes = 512U << 10U;
 
-/// A sync of the file system would also wait for smaller writes, and the next one write their last blocks again.
-constexpr std::uint64_t bulk_write_ahead_bytes_per_log = 128U << 10U;
-
 /// One job writes several logs before it syncs any, so that their disk writes overlap. That costs less than waking a
 /// worker for each.
 constexpr std::size_t logs_per_job = 8;
@@ -132,16 +129,10 @@ void sync_group::schedule() {
   }(*this));
 }
 
-bool sync_group::may_write_ahead() const {
-  if (write_while_syncing_) return true;
-  if (queued_bytes_ < write_ahead_bytes) return false;
-  return !bulk_busy_ || queued_bytes_ >= to_write_.size() * bulk_write_ahead_bytes_per_log;
-}
-
 void sync_group::start_rounds() {
   if (failure_) return;
   start_journal_work();
-  const bool ahead = may_write_ahead();
+  const bool ahead = write_while_syncing_ || queued_bytes_ >= write_ahead_bytes;
   const bool can_write = !to_write_.empty() && !write_busy_;
   // What is written already doesn't wait for large writes; small ones it takes along.
   if (!to_sync_.empty() && !sync_busy_ && (ahead || !can_write)) running_.spawn(sync_round());
@@ -207,18 +198,7 @@ rt::task<void> sync_group::run_parts(std::vector<member*> logs, bool write, bool
   for (auto& one : parts) one = std::make_shared<part>(phase);
   for (std::size_t i = 0; i < logs.size(); ++i) parts[i % count]->logs.push_back(logs[i]);
 
-  unsynced_bytes_ += bytes;
-  if (sync && choose_bulk_sync(logs.size())) {
-    bulk_busy_ = true;
-    if (write) co_await run_jobs(parts, true, false);
-    for (const auto& mine : parts) {
-      if (write && !failure_) mine->tell_written();
-    }
-    if (!failure_ && !co_await sync_in_bulk(logs) && !failure_) co_await run_jobs(parts, false, true);
-    bulk_busy_ = false;
-  } else {
-    co_await run_jobs(parts, write, sync);
-  }
+  co_await run_jobs(parts, write, sync);
   if (sync) end_timing(begun);
   for (const auto& mine : parts) {
     if (write && !failure_) mine->tell_written();
@@ -249,7 +229,7 @@ rt::task<void> sync_group::run_jobs(const std::vector<std::shared_ptr<part>>& pa
         }
         if (!do_sync) return;
         for (member* log : my->logs) {
-          if (auto done = log->sync(nullptr); !done) {
+          if (auto done = log->sync(); !done) {
             my->failure = std::move(done).error();
             return;
           }

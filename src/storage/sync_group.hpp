@@ -20,10 +20,8 @@
 
 namespace moldau::storage {
 
-class bulk_sync;
 class disk_scheduler;
 class journal_lane;
-class shared_sync;
 
 /// The journal's metrics on one core.
 struct journal_metrics {
@@ -33,7 +31,8 @@ struct journal_metrics {
   std::unique_ptr<base::counter> missed_writes;
   std::unique_ptr<base::counter> written_bytes;
   std::unique_ptr<base::gauge> size_bytes;
-  std::unique_ptr<base::counter> bulk_rounds;
+  /// Always 0. Dashboards of release 0.6 may ask for it.
+  std::unique_ptr<base::counter> bulk_syncs;
 };
 
 /// Group commit for the logs of one directory on one core.
@@ -45,7 +44,6 @@ struct journal_metrics {
 ///
 /// With a journal, logs that have little to write take rounds of their own: one job writes their segments to the page
 /// cache, and the same bytes durably to the journal. Their segments are synced later (docs/internals/journal.md).
-/// When the journal falls behind, bulk rounds bypass it: they write the segments and sync the whole file system.
 ///
 /// A write or sync that fails is never retried: the group is failed for good, every member hears `on_failed`, the
 /// owner's callback is called once, and nothing is written any more. Lives on one core; outlives its members.
@@ -61,8 +59,7 @@ class sync_group {
     virtual void end_write() = 0;
     /// Takes the files for `sync`: those that were written, with `and_taken` those that `write` is about to.
     virtual void begin_sync(bool and_taken) = 0;
-    /// `covering` has synced the file system since the write. It may be null.
-    virtual result<void> sync(const bulk_sync* covering) = 0;
+    virtual result<void> sync() = 0;
     virtual void end_sync() = 0;
     /// Nothing will be written or synced any more.
     virtual void on_failed(const error& why) = 0;
@@ -98,8 +95,6 @@ class sync_group {
   /// Small writes go to this core's lane of the directory's journal, once there have been enough to pay for creating
   /// it. Call it before `add`. The owner replays and removes the journal (journal/replay.hpp).
   void use_journal(const std::string& directory, std::uint64_t size_bytes_max);
-  /// Rounds with `bytes_min` or more for several logs sync the whole file system, while `calls` is enabled.
-  void use_bulk_rounds(shared_sync& calls, std::uint64_t bytes_min);
   [[nodiscard]] bool has_durable_lane() const;
   /// Only with a lane.
   [[nodiscard]] std::uint64_t lane_id() const;
@@ -128,7 +123,6 @@ class sync_group {
     std::uint64_t write_rounds = 0;
     std::uint64_t sync_rounds = 0;
     std::uint64_t journal_rounds = 0;
-    std::uint64_t bulk_rounds = 0;
   };
   [[nodiscard]] const statistics& stats() const { return stats_; }
   /// How many bytes its logs have had to write so far. Any thread.
@@ -153,18 +147,8 @@ class sync_group {
   rt::task<void> run_parts(std::vector<member*> logs, bool write, bool sync);
   /// Runs one worker job for each part, and fails the group if one fails.
   rt::task<void> run_jobs(const std::vector<std::shared_ptr<part>>& parts, bool write, bool sync);
-  [[nodiscard]] bool may_write_ahead() const;
   /// Puts the log into the next write round. Returns whether that may let a round start.
   bool queue_write(member& log, std::uint64_t bytes);
-
-  // bulk_rounds.cpp
-  [[nodiscard]] bool can_sync_in_bulk() const;
-  [[nodiscard]] bool suits_bulk_round(const member& log) const;
-  void bypass_journal_if_behind();
-  /// Call it once for each round that syncs. A small round ends the journal's bypass.
-  [[nodiscard]] bool choose_bulk_sync(std::size_t log_count);
-  /// False if the logs have to sync their own files, or the group has failed.
-  rt::task<bool> sync_in_bulk(const std::vector<member*>& logs);
 
   // journal/rounds.cpp
   [[nodiscard]] bool suits_journal(const member& log) const;
@@ -191,14 +175,6 @@ class sync_group {
   bool scheduled_ = false;
   bool write_busy_ = false;
   bool sync_busy_ = false;
-  /// Null without bulk rounds.
-  shared_sync* shared_sync_ = nullptr;
-  std::uint64_t bulk_round_bytes_ = 0;
-  /// The bytes that rounds have written since the last sync began.
-  std::uint64_t unsynced_bytes_ = 0;
-  rt::time_point bulk_retry_at_{};
-  bool bulk_busy_ = false;
-  bool is_journal_bypassed_ = false;
   /// Null without a journal.
   std::unique_ptr<journal_lane> lane_;
   std::vector<member*> to_journal_;

@@ -52,16 +52,13 @@ replica.lag.time.max.ms=10000
 replica.fetch.wait.max.ms=500
 moldau.admin.port=-1
 moldau.log.journal.bytes={7}
-moldau.log.bulk.sync.bytes={8}
-moldau.replica.fetch.ahead.min.bytes={9}
+moldau.replica.fetch.ahead.min.bytes={8}
 {5})",
       number, by_role("broker", "controller"), by_role("PLAINTEXT://:9092", "CONTROLLER://:9093"),
       by_role(fmt::format("PLAINTEXT://broker-{}:9092", number), fmt::format("CONTROLLER://broker-{}:9093", number)),
       voters, more, broker_group::offsets_partitions,
       // Small enough to be created soon, to grow, to wrap and to fill up.
       65'536 << (number % 3),
-      // One of the brokers often syncs its whole file system.
-      number % 3 == 0 ? 256 : 1 << 20,
       // The records are small. One of the brokers alternates between fetching ahead and waiting.
       number % 3 == 1 ? 200 : 0);
 }

@@ -34,12 +34,11 @@ moldau.log.preallocate.step.bytes={}
 moldau.log.checkpoint.bytes={}
 moldau.log.journal.enable={}
 moldau.log.journal.bytes={}
-moldau.log.bulk.sync.bytes={}
 {})",
                      random.chance(0.3) ? "/data-a,/data-b" : "/data", random.between(200, 5000),
                      random.between(500, 3000), random.between(1000, 20'000), random.chance(0.5) ? 0 : 65'536,
                      random.chance(0.5) ? 20'000 : 64'000'000, random.chance(0.8), random.between(65'536, 400'000),
-                     random.chance(0.3) ? random.between(1, 2000) : 1 << 20, more);
+                     more);
 }
 
 }  // namespace

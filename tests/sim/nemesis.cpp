@@ -265,11 +265,6 @@ void nemesis::strike(fault what) {
       return line.at >= struck_at && line.message.contains(text);
     });
   };
-  // That call also reports other programs' errors, so only a failure of the broker's own file has to end it.
-  if (what == fault::failing_sync && host.running() && has_logged("each log syncs its own files from now on")) {
-    disk.fail_nth(sim::disk_op::sync, 1 + random.below(20));
-    wait_for_end(30s);
-  }
   const bool has_warned = has_logged("the disk is full: ") || has_logged("for its journal marker");
   // A full disk only costs a log its list of segments, its summary or its journal marker, with a warning: retention
   // must still be able to free space.

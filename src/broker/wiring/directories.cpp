@@ -393,9 +393,6 @@ storage::storage_options to_storage_options(const config::broker_config& from) {
   if (from.boolean("log.flush.ack") && from.boolean("moldau.log.journal.enable")) {
     out.journal_bytes = static_cast<std::uint64_t>(from.int64("moldau.log.journal.bytes"));
   }
-  if (from.boolean("log.flush.ack")) {
-    out.bulk_round_bytes = static_cast<std::uint64_t>(from.int64("moldau.log.bulk.sync.bytes"));
-  }
   out.cleaner_enable = from.boolean("log.cleaner.enable");
   out.cleaner_dedupe_buffer_bytes = static_cast<std::uint64_t>(from.int64("log.cleaner.dedupe.buffer.size"));
   out.cleaner_load_factor = from.float64("log.cleaner.io.buffer.load.factor");

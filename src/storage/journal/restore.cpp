@@ -39,7 +39,7 @@ std::unique_ptr<bulk_sync> begin_bulk_replay(rt::world& world, const std::string
   std::vector<std::string> folders;
   for (const marked_folder& one : marked) folders.push_back(one.path);
   auto bulk = bulk_sync::open(world.files(), directory);
-  return bulk != nullptr && bulk->try_first_sync(folders, world.log()) ? std::move(bulk) : nullptr;
+  return bulk != nullptr && bulk->suits(folders) ? std::move(bulk) : nullptr;
 }
 
 }  // namespace

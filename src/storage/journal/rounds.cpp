@@ -28,8 +28,7 @@ journal_metrics::journal_metrics(base::metrics& in)
                                     "Small writes to a partition that synced its segment instead of the journal")),
       written_bytes(in.make_counter("moldau_journal_written_bytes_total", "Bytes of the journal's records")),
       size_bytes(in.make_gauge("moldau_journal_size_bytes", "Disk space of all journals")),
-      bulk_rounds(in.make_counter("moldau_log_bulk_syncs_total",
-                                  "Syncs of a whole file system that made writes to several partitions durable")) {}
+      bulk_syncs(in.make_counter("moldau_log_bulk_syncs_total", "Always 0: no write waits for a sync of a whole file system")) {}
 
 void sync_group::measure_journal(journal_metrics& into) {
   MOLDAU_ASSERT(journal_metrics_ == nullptr);
@@ -52,14 +51,12 @@ std::uint64_t sync_group::lane_id() const {
 }
 
 bool sync_group::suits_journal(const member& log) const {
-  if (is_journal_bypassed_ && suits_bulk_round(log)) return false;
   return has_durable_lane() && log.queued_bytes_ <= journaled_bytes_max &&
          log.queued_bytes_ + journal_entry_bytes <= lane_->room_bytes_max();
 }
 
 void sync_group::count_missed_sync(const member& log) {
   if (lane_ == nullptr || log.queued_bytes_ == 0 || log.queued_bytes_ > journaled_bytes_max) return;
-  if (is_journal_bypassed_) return;
   lane_->count_missed_syncs(1);
   if (journal_metrics_ != nullptr) journal_metrics_->missed_writes->add();
 }
@@ -92,7 +89,6 @@ void sync_group::start_journal_work() {
   // No record is under way, so every entry below the head is in a segment's file.
   if (!release_busy_ && lane_->wants_release()) running_.spawn(release_journal());
   if (to_journal_.empty()) return;
-  bypass_journal_if_behind();
   std::vector<member*> logs = take_journal_logs();
   if (!logs.empty() || lane_->has_unannounced_release()) running_.spawn(journal_round(std::move(logs)));
 }

@@ -131,12 +131,10 @@ TEST(ManyLogs, ABulkCloseDurablyLeavesTheSameFilesAsSingleCloses) {
   for (many_logs_rig* rig : {&bulk, &single}) {
     ASSERT_TRUE(rig->simulator.run(rig->host, rig->manager->checkpoint(true)));
     rig->write_to_all(2);
-    // A failure of the first sync may concern another program's file, so the logs are then closed one by one.
-    if (rig == &single) rig->host.disk().fail_nth(sim::disk_op::sync, 1);
+    for (int p = 0; rig == &single && p < 64; ++p) ASSERT_TRUE(rig->simulator.run(rig->host, rig->at(p).close()));
     ASSERT_TRUE(rig->simulator.run(rig->host, rig->manager->stop(1)));
     rig->cut_power();
   }
-  EXPECT_TRUE(single.simulator.logs().contains("broker", "each log is synced by itself"));
   EXPECT_EQ(bulk.count_files(".kafka_cleanshutdown"), 1);
   EXPECT_EQ(bulk.count_files(".moldau-journal"), 0);
   ASSERT_EQ(bulk.host.disk().files(), single.host.disk().files());
@@ -147,14 +145,34 @@ TEST(ManyLogs, ABulkCloseDurablyLeavesTheSameFilesAsSingleCloses) {
   bulk.expect_all_records();
 }
 
-TEST(ManyLogs, AFailedSecondSyncLeavesNoCleanStopMarker) {
-  many_logs_rig rig;
-  rig.host.disk().fail_nth(sim::disk_op::sync, 2);
-  EXPECT_FALSE(rig.simulator.run(rig.host, rig.manager->stop(1)));
-  EXPECT_EQ(rig.count_files(".kafka_cleanshutdown"), 0);
-  rig.cut_power({});
-  rig.start();
-  rig.expect_all_records();
+TEST(ManyLogs, AFailedSyncOfTheFileSystemFailsTheStop) {
+  for (const std::uint64_t nth : {1U, 2U}) {
+    SCOPED_TRACE(nth);
+    many_logs_rig rig;
+    rig.host.disk().fail_nth(sim::disk_op::sync, nth);
+    EXPECT_FALSE(rig.simulator.run(rig.host, rig.manager->stop(1)));
+    EXPECT_EQ(rig.count_files(".kafka_cleanshutdown"), 0);
+    rig.cut_power({});
+    rig.start();
+    rig.expect_all_records();
+  }
+}
+
+TEST(ManyLogs, AFailedSyncOfTheFileSystemFailsTheStart) {
+  // The replay and the recovery make two each.
+  for (const std::uint64_t nth : {1U, 2U, 3U, 4U}) {
+    SCOPED_TRACE(nth);
+    many_logs_rig rig;
+    rig.cut_power();
+    rig.host.disk().fail_nth(sim::disk_op::sync, nth);
+    rig.manager = std::make_unique<log_manager>(rig.host.core(0), rig.options);
+    const auto loaded = rig.simulator.run(rig.host, rig.manager->load());
+    ASSERT_FALSE(loaded);
+    EXPECT_TRUE(loaded.error().message.contains("a sync of the whole file system failed")) << loaded.error().message;
+    rig.cut_power({});
+    rig.start();
+    rig.expect_all_records();
+  }
 }
 
 TEST(ManyLogs, KeepAcknowledgedRecordsThroughPowerCutsInAStopAndInTheNextStart) {

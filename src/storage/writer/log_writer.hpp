@@ -123,7 +123,7 @@ class log_writer final : private sync_group::member {
   result<void> write() override;
   void end_write() override;
   void begin_sync(bool and_taken) override;
-  result<void> sync(const bulk_sync* covering) override { return round_sync_.run(covering); }
+  result<void> sync() override { return round_sync_.run(); }
   void end_sync() override;
   void on_failed(const error& why) override;
   bool prepare_for_journal() override;

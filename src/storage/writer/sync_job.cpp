@@ -4,7 +4,6 @@
 
 #include "base/assert.hpp"
 #include "rt/cache_hints.hpp"
-#include "storage/bulk_sync.hpp"
 #include "storage/segment.hpp"
 
 namespace moldau::storage {
@@ -43,12 +42,12 @@ void sync_job::start_writeback() const {
   }
 }
 
-result<void> sync_job::run(const bulk_sync* covering) {
+result<void> sync_job::run() {
   for (part& one : parts_) {
     const auto file = one.of->log_file.get();
     one.was_closed = file == nullptr;
     if (one.was_closed) continue;
-    MOLDAU_TRY(covering != nullptr ? covering->adopt(*file, one.of->path(names::log)) : file->sync_data());
+    MOLDAU_TRY(file->sync_data());
     if (one.evict_to == one.evict_from) continue;
     if (auto* const hints = dynamic_cast<rt::cache_hints*>(file.get())) {
       hints->evict(one.evict_from, one.evict_to - one.evict_from);

@@ -10,7 +10,6 @@
 
 namespace moldau::storage {
 
-class bulk_sync;
 class segment;
 
 /// One sync of a log's segments. It is planned and finished on the core, and runs on a worker in between.
@@ -27,8 +26,8 @@ class sync_job {
   void cover(const std::shared_ptr<segment>& one, std::uint64_t size_bytes, const log_options& options);
   /// Starts the disk's writes without waiting for them. On a worker.
   void start_writeback() const;
-  /// `covering` has synced the file system since the bytes were written. Blocks. Errors: `io_error`, `disk_full`.
-  [[nodiscard]] result<void> run(const bulk_sync* covering = nullptr);
+  /// Blocks. Errors: `io_error`, `disk_full`.
+  [[nodiscard]] result<void> run();
   /// Records in the segments that the covered bytes are synced, and empties the job. Call it after a successful `run`.
   void finish();
 

@@ -5,7 +5,6 @@ MOLDAU_POWER_CUTS says how often each file system loses its power (6 without it)
 
 import ctypes
 import os
-import subprocess
 import time
 import unittest
 
@@ -32,7 +31,7 @@ PROPERTIES = {
     "moldau.log.journal.bytes": "1048576",
     "log.cleaner.backoff.ms": "500",
 }
-BULK_ROUNDS = PROPERTIES | {"moldau.cores": "1", "moldau.log.bulk.sync.bytes": "4096"}
+WITHOUT_JOURNAL = PROPERTIES | {"moldau.cores": "1", "moldau.log.journal.enable": "false"}
 
 
 def setUpModule():
@@ -88,8 +87,6 @@ class PowerCuts(WithDisks):
         loads = [Load.produce(self, self.broker, dict.fromkeys(TOPICS, PARTITIONS)),
                  Load.produce(self, self.broker, {"trickle": PARTITIONS}, name="trickle", burst=1, pause_ms=20)]
         for cut in range(POWER_CUTS):
-            # The disk's image counts as the machine's unwritten data, and too much of that suspends bulk rounds.
-            subprocess.run(["sync", "--file-system", self.folder], check=True)
             for load in loads:
                 load.goes_on()
             if cut % 3 != 2:
@@ -114,11 +111,11 @@ class PowerCuts(WithDisks):
     def test_xfs_keeps_every_acknowledged_record(self):
         self.cut_under_load("xfs")
 
-    def test_ext4_keeps_the_records_of_bulk_rounds(self):
-        self.cut_under_load("ext4", BULK_ROUNDS, "moldau_log_bulk_syncs_total")
+    def test_ext4_keeps_records_without_the_journal(self):
+        self.cut_under_load("ext4", WITHOUT_JOURNAL, "kafka_log_logflushstats_logflush_seconds_count")
 
-    def test_xfs_keeps_the_records_of_bulk_rounds(self):
-        self.cut_under_load("xfs", BULK_ROUNDS, "moldau_log_bulk_syncs_total")
+    def test_xfs_keeps_records_without_the_journal(self):
+        self.cut_under_load("xfs", WITHOUT_JOURNAL, "kafka_log_logflushstats_logflush_seconds_count")
 
     def cut_with_many_partitions(self, kind):
         """With so many partitions, a start and a stop sync the whole file system."""
