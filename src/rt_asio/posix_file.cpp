@@ -72,12 +72,13 @@ posix_file::posix_file(unique_fd fd, std::string path, std::shared_ptr<file_call
 
 result<std::size_t> posix_file::read_at(std::uint64_t position, mutable_bytes into) {
   const file_call_tracker::call tracked(tracker_.get(), "read", path_);
+  MOLDAU_TRY(failures_.check());
   std::size_t done = 0;
   while (done < into.size()) {
     const auto got = retry_interrupted([&] {
       return ::pread(fd_.get(), into.data() + done, into.size() - done, static_cast<off_t>(position + done));
     });
-    if (got < 0) return file_error("read", path_, errno);
+    if (got < 0) return failures_.keep(file_error("read", path_, errno).error());
     if (got == 0) break;
     done += static_cast<std::size_t>(got);
   }
@@ -86,6 +87,7 @@ result<std::size_t> posix_file::read_at(std::uint64_t position, mutable_bytes in
 
 result<void> posix_file::write_at(std::uint64_t position, std::span<const bytes_view> parts) {
   const file_call_tracker::call tracked(tracker_.get(), "write", path_);
+  MOLDAU_TRY(failures_.check());
   std::array<iovec, max_parts> vectors;
   std::size_t skip = 0;  // Bytes of parts.front() that are written.
   while (true) {
@@ -122,11 +124,15 @@ result<void> posix_file::write_at(std::uint64_t position, std::span<const bytes_
 }
 
 result<void> posix_file::sync_by(int (*call)(int), std::function<std::uint64_t()> progress) {
-  const std::lock_guard lock(sync_mutex_);
-  const file_call_tracker::call tracked(tracker_.get(), "sync", path_, std::move(progress));
-  if (sync_errno_ == 0 && retry_interrupted([&] { return call(fd_.get()); }) != 0) sync_errno_ = errno;
-  if (sync_errno_ != 0) return file_error("sync", path_, sync_errno_);
-  return {};
+  return failures_.run_sync([&]() -> result<void> {
+    const file_call_tracker::call tracked(tracker_.get(), "sync", path_, std::move(progress));
+    if (retry_interrupted([&] { return call(fd_.get()); }) != 0) return file_error("sync", path_, errno);
+    return {};
+  });
+}
+
+bool posix_file::is_refusal(int number) {
+  return number == ENOSYS || number == EPERM || number == EACCES || number == EOPNOTSUPP;
 }
 
 result<void> posix_file::sync_data() {
@@ -179,10 +185,11 @@ bool posix_file::end_direct_writes() {
 
 result<void> posix_file::write_durably(std::uint64_t position, bytes_view bytes) {
   const file_call_tracker::call tracked(tracker_.get(), "write", path_);
+  MOLDAU_TRY(failures_.check());
   const iovec vector{.iov_base = const_cast<std::byte*>(bytes.data()), .iov_len = bytes.size()};
   const auto written =
       retry_interrupted([&] { return ::pwritev2(fd_.get(), &vector, 1, static_cast<off_t>(position), RWF_DSYNC); });
-  if (written < 0 && errno != EINVAL && errno != EOPNOTSUPP && errno != ENOSYS)
+  if (written < 0 && errno != EINVAL && !is_refusal(errno))
     return file_error("write", path_, errno);
   if (std::cmp_not_equal(written, bytes.size())) {
     MOLDAU_TRY(write_at(position, bytes));
@@ -198,6 +205,8 @@ posix_file::nowait posix_file::learn_nowait() {
 }
 
 result<std::size_t> posix_file::read_resident(std::uint64_t position, mutable_bytes into) {
+  // The caller then reads on a worker, and handles the error there.
+  if (failures_.has_failed()) return fail(errc::would_block);
   nowait how = nowait_.load(std::memory_order_relaxed);
   if (how == nowait::supported) {
     const iovec vector{.iov_base = into.data(), .iov_len = into.size()};
@@ -205,7 +214,10 @@ result<std::size_t> posix_file::read_resident(std::uint64_t position, mutable_by
         retry_interrupted([&] { return ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(position), RWF_NOWAIT); });
     if (got >= 0) return static_cast<std::size_t>(got);
     if (errno == EAGAIN) return fail(errc::would_block);
-    if (errno != EOPNOTSUPP && errno != ENOSYS) return file_error("read", path_, errno);
+    if (!is_refusal(errno)) {
+      failures_.keep(file_error("read", path_, errno).error());
+      return fail(errc::would_block);
+    }
     how = learn_nowait();
   }
   if (how == nowait::in_memory) return read_at(position, into);
@@ -213,6 +225,7 @@ result<std::size_t> posix_file::read_resident(std::uint64_t position, mutable_by
 }
 
 bool posix_file::is_resident(std::uint64_t position, std::uint64_t size) {
+  if (failures_.has_failed()) return false;
   if (size == 0 || nowait_.load(std::memory_order_relaxed) == nowait::in_memory) return true;
   const std::uint64_t page = page_bytes();
   const std::uint64_t from = position / page * page;
@@ -226,7 +239,7 @@ void posix_file::make_resident(std::uint64_t position, std::uint64_t size) {
     const file_call_tracker::call tracked(tracker_.get(), "read", path_);
     ::posix_fadvise(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
   }
-  // The advice only starts the reading; waiting for it means reading.
+  // The advice only starts the reading; waiting for it means reading. The next call reports any error.
   std::vector<std::byte> scratch(std::min<std::uint64_t>(size, 256 * 1024));
   for (std::uint64_t done = 0; done < size;) {
     const auto want = std::min<std::uint64_t>(scratch.size(), size - done);
@@ -238,8 +251,14 @@ void posix_file::make_resident(std::uint64_t position, std::uint64_t size) {
 
 void posix_file::start_writeback(std::uint64_t position, std::uint64_t size) {
   const file_call_tracker::call tracked(tracker_.get(), "write", path_);
-  // Without a flag that waits, this call doesn't take the file's error away from the sync.
-  (void)::sync_file_range(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
+  // If ext4 can't allocate blocks, it discards the pages. Linux 6.1 reports that only to this call.
+  failures_.run_writeback([&]() -> result<void> {
+    const int failed = retry_interrupted([&] {
+      return ::sync_file_range(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
+    });
+    if (failed != 0 && !is_refusal(errno)) return file_error("write back", path_, errno);
+    return {};
+  });
 }
 
 void posix_file::evict(std::uint64_t position, std::uint64_t size) {

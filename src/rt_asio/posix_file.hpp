@@ -3,11 +3,11 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "rt/cache_hints.hpp"
 #include "rt/direct_writes.hpp"
+#include "rt/failure_latch.hpp"
 #include "rt/file.hpp"
 #include "rt/file_system_sync.hpp"
 #include "rt_asio/unique_fd.hpp"
@@ -50,6 +50,7 @@ class posix_file final : public rt::file,
   /// For sendfile, as long as this object lives.
   [[nodiscard]] int descriptor() const { return fd_.get(); }
   [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] rt::failure_latch& failures() { return failures_; }
 
  private:
   /// What this file's file system does with a read that must not wait.
@@ -57,6 +58,8 @@ class posix_file final : public rt::file,
 
   [[nodiscard]] nowait learn_nowait();
   [[nodiscard]] result<void> sync_by(int (*call)(int), std::function<std::uint64_t()> progress = {});
+  /// Whether the error number means that the system lacks or forbids a call, as a seccomp filter may.
+  [[nodiscard]] static bool is_refusal(int number);
   /// Goes back to the page cache, for a disk that refuses direct writes. False if the file wasn't direct.
   [[nodiscard]] bool end_direct_writes();
 
@@ -64,9 +67,7 @@ class posix_file final : public rt::file,
   std::string path_;
   std::shared_ptr<file_call_tracker> tracker_;
   std::atomic<nowait> nowait_{nowait::supported};
-  /// Linux reports a failed writeback to only one sync of a descriptor. So syncs take turns, and the error is kept.
-  std::mutex sync_mutex_;
-  int sync_errno_ = 0;
+  rt::failure_latch failures_;
 };
 
 }  // namespace moldau::rt_asio

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <cerrno>
 #include <cstdint>
 #include <fstream>
 #include <limits>
@@ -34,6 +35,11 @@ bool does_syncfs_report_errors() {
   std::pair<int, int> version;
   char dot = 0;
   return release >> version.first >> dot >> version.second && version >= std::pair(5, 17);
+}
+
+/// A seccomp filter's refusal must not pass for a failed sync.
+bool is_syncfs_allowed() {
+  return ::syncfs(-1) != 0 && errno == EBADF;
 }
 
 /// The reads and writes that the file's device has completed, or 0 if the system doesn't tell.
@@ -74,7 +80,7 @@ bool posix_file::is_file_system_sync_reliable() {
   const bool is_known =
       ::fstatfs(fd_.get(), &about) == 0 && (about.f_type == EXT4_SUPER_MAGIC || about.f_type == XFS_SUPER_MAGIC);
   // Without the device's count, a long call would pass for a hung disk.
-  return is_known && does_syncfs_report_errors() && count_completed_requests(find_device(fd_.get())) > 0;
+  return is_known && is_syncfs_allowed() && does_syncfs_report_errors() && count_completed_requests(find_device(fd_.get())) > 0;
 }
 
 bool posix_file::shares_file_system(const std::string& path) {
@@ -91,7 +97,11 @@ result<void> posix_file::sync_file_system() {
 }
 
 result<void> posix_file::check_earlier_writes() {
-  return sync_by([](int fd) { return ::sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE); });
+  return sync_by([](int fd) {
+    // It also starts the writeback, because only the call that does so may see its error.
+    const int failed = ::sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    return failed != 0 && is_refusal(errno) ? ::fdatasync(fd) : failed;
+  });
 }
 
 }  // namespace moldau::rt_asio

@@ -247,8 +247,12 @@ socket_state::step socket_state::send_memory() {
 
 socket_state::step socket_state::send_file() {
   const auto& range = std::get<rt::file_range>(chunks_[chunk_]);
-  const auto* source = dynamic_cast<const posix_file*>(range.source.get());
+  auto* const source = dynamic_cast<posix_file*>(range.source.get());
   MOLDAU_ASSERT(source != nullptr);
+  if (auto readable = source->failures().check(); !readable) {
+    write_error_ = std::move(readable).error();
+    return step::failed;
+  }
   auto position = static_cast<off_t>(range.position + chunk_done_);
   const std::uint64_t left = range.size_bytes - chunk_done_;
   const std::uint64_t wanted = std::min(left, turn_bytes_max);
@@ -261,7 +265,11 @@ socket_state::step socket_state::send_file() {
   }
   if (errno == EINTR) return step::progress;
   if (errno == EAGAIN) return step::blocked;
-  write_error_ = system_error("write to", errno).error();
+  if (errno == EIO) {
+    write_error_ = source->failures().keep(file_error("read", source->path(), EIO).error()).error();
+  } else {
+    write_error_ = system_error("write to", errno).error();
+  }
   return step::failed;
 }
 

@@ -27,12 +27,14 @@ bool directory_checkpoints::mention(const topic_partition& log) const {
   return std::ranges::any_of(checkpoint_files, [&](const checkpoint& one) { return (this->*one.rows).contains(log); });
 }
 
-directory_checkpoints read_checkpoints(rt::file_system& files, const std::string& directory, const base::logger& log) {
+result<directory_checkpoints> read_checkpoints(rt::file_system& files, const std::string& directory, const base::logger& log) {
   directory_checkpoints out;
   for (const checkpoint& one : checkpoint_files) {
     auto read = read_offset_checkpoint(files, rt::join_path(directory, one.name));
     if (read) {
       out.*one.rows = *std::move(read);
+    } else if (read.error().code == errc::io_error) {
+      return std::unexpected<error>(std::move(read).error());
     } else {
       log.warn("{}: it is ignored", read.error().message);
     }

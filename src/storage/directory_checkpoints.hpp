@@ -22,8 +22,8 @@ struct directory_checkpoints {
   [[nodiscard]] bool mention(const topic_partition& log) const;
 };
 
-/// A file that can't be read is like one that isn't there: more is recovered than need be. Blocks.
-[[nodiscard]] directory_checkpoints read_checkpoints(rt::file_system& files, const std::string& directory,
+/// A malformed file is like one that isn't there: more is recovered than need be. Blocks. Errors: `io_error`.
+[[nodiscard]] result<directory_checkpoints> read_checkpoints(rt::file_system& files, const std::string& directory,
                                                      const base::logger& log);
 /// Writes those files that aren't there or that differ: `before` is what they say now. Blocks.
 [[nodiscard]] result<void> write_checkpoints(rt::file_system& files, const std::string& directory,

@@ -313,6 +313,11 @@ class log final {
   [[nodiscard]] offset intended_start() const { return missing_from_.value_or(log_start_); }
   /// Notes damage in the segment that holds `near`, or in a later one; logs it and tells the listener.
   void report_damage(offset near, std::string_view why);
+  /// Call with the outcome of reading the log's files. An `io_error` fails the directory.
+  template <typename T>
+  void report_read(const result<T>& outcome) {
+    if (!outcome && outcome.error().code == errc::io_error) sync_.fail(outcome.error());
+  }
   /// Call when a reader is given a file range, whose checksums nobody has checked here. A reader that meets a bad one
   /// asks for the same offset again: then the range is verified in the background.
   void verify_if_repeated(offset from, std::uint32_t max_bytes);

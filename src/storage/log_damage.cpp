@@ -60,6 +60,7 @@ rt::task<void> log::verify(offset from, std::uint32_t max_bytes) {
   } else if (!found->chunks.empty()) {
     checked = co_await world_.offload([&] { return verify_range(std::get<rt::file_range>(found->chunks.front())); });
   }
+  report_read(checked);
   if (!checked && checked.error().code == errc::corrupt_message) report_damage(from, checked.error().message);
 }
 

@@ -91,6 +91,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_for_timestamp(std:
     }
     return std::nullopt;
   });
+  report_read(found);
   // A segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
   if (!std::ranges::all_of(ranges, [&](const auto& range) { return holds(segments_, range.in); })) {
     co_return co_await offset_for_timestamp(timestamp_ms);
@@ -132,6 +133,7 @@ rt::task<result<std::optional<timestamp_offset>>> log::offset_of_max_timestamp()
       return wire::first_of_max_timestamp(batch, codecs);
     });
   });
+  report_read(found);
   if (!holds(segments_, latest)) co_return co_await offset_of_max_timestamp();
   if (!found) co_return std::unexpected<error>(read_failure(world_, found.error()));
   if (!*found) co_return std::nullopt;

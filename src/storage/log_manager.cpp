@@ -174,7 +174,7 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
       MOLDAU_TRY_ASSIGN(const shared_bytes content, files.read_file(path(names::clean_shutdown)));
       in.broker_epoch = parse_clean_shutdown(as_text(content));
     }
-    in.checkpoints = read_checkpoints(files, in.path, world_.log());
+    MOLDAU_TRY_ASSIGN(in.checkpoints, read_checkpoints(files, in.path, world_.log()));
     MOLDAU_TRY_ASSIGN(const auto entries, files.list(in.path));
     for (const auto& entry : entries) {
       if (!entry.is_directory) continue;

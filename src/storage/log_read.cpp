@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 
@@ -10,6 +11,20 @@
 #include "storage/segment.hpp"
 
 namespace moldau::storage {
+namespace {
+
+/// Finds the range, and brings it into the page cache. Blocks.
+result<std::optional<located_range>> locate_and_load(rt::file_system& files, const locate_request& request) {
+  MOLDAU_TRY_ASSIGN(auto range, locate(files, request, access::blocking));
+  if (!range || range->size == 0) return range;
+  range->file->make_resident(range->position, range->size);
+  // A file keeps the error of that call for its next read.
+  std::array<std::byte, 1> first{};
+  MOLDAU_TRY(range->file->read_at(range->position, first));
+  return range;
+}
+
+}  // namespace
 
 result<void> log::check_range(offset from) const {
   MOLDAU_TRY(usable());
@@ -93,17 +108,13 @@ rt::task<result<read_result>> log::read(read_options asked) {
     }
     const locate_request request = prepare(options, in);
     const rt::time_point begun = world_.now();
-    auto found = co_await world_.offload([&] {
-      auto range = locate(world_.files(), request, access::blocking);
-      if (range && *range && (*range)->size > 0) (*range)->file->make_resident((*range)->position, (*range)->size);
-      return range;
-    });
+    auto found = co_await world_.offload([&] { return locate_and_load(world_.files(), request); });
+    report_read(found);
     if (scheduler_ != nullptr && asked.is_background) scheduler_->note_job(begun, world_.now());
     // The segment was deleted or compacted meanwhile, so its name may have led to no file, or to the compacted one.
     if (!holds(segments_, in)) continue;
     if (!found) {
       MOLDAU_CO_TRY(usable());
-      if (found.error().code == errc::io_error) co_return std::unexpected<error>(fail_directory(found.error()));
       // Damage is the same error whether the file was in the page cache or not.
       if (found.error().code == errc::corrupt_message) co_return std::unexpected<error>(found.error());
       co_return std::unexpected<error>(read_failure(world_, found.error()));

@@ -47,11 +47,13 @@ rt::task<result<std::optional<finished_segment>>> log::open_finished(offset from
                        .size_bytes = in->size,
                        .modified_ms = in->modified_ms,
                        .aborted = in->aborted};
-  MOLDAU_CO_TRY(co_await world_.offload([&]() -> result<void> {
+  const auto opened = co_await world_.offload([&]() -> result<void> {
     MOLDAU_TRY_ASSIGN(out.file, world_.files().open(in->path(names::log), rt::open_mode::read));
     MOLDAU_TRY_ASSIGN(out.producers, producers_after(world_.files(), directory_, out));
     return {};
-  }));
+  });
+  report_read(opened);
+  MOLDAU_CO_TRY(opened);
   co_return out;
 }
 

@@ -108,6 +108,7 @@ rt::task<result<void>> log::load_times() {
     }
     return {};
   });
+  report_read(done);
   if (!done) {
     const bool all_there = std::ranges::all_of(unknown, [&](const auto& one) { return holds(segments_, one); });
     // A segment that was deleted or compacted meanwhile is no error of the disk.

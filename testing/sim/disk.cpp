@@ -11,7 +11,7 @@ void disk::fail_nth(disk_op op, std::uint64_t n, errc code) {
 }
 
 std::size_t disk::failures_to_come() const {
-  std::size_t out = 0;
+  std::size_t out = failing_writeback_ ? 1 : 0;
   for (const auto& [op, failures] : planned_) out += failures.size();
   return out;
 }
@@ -95,8 +95,35 @@ std::uint64_t disk::free_bytes() const {
   return used < faults_.capacity_bytes ? faults_.capacity_bytes - used : 0;
 }
 
-bool disk::is_hung(std::string_view path) const {
+bool disk::is_in_hung_directory(std::string_view path) const {
   return !hung_directory_.empty() && (path == hung_directory_ || path.starts_with(hung_directory_ + "/"));
+}
+
+bool disk::is_hung(const rt::pending_file_call& call) const {
+  return is_in_hung_directory(call.path) ||
+         (call.operation == "read" && unreadable_ && unreadable_->hangs && unreadable_->is_in(call.path));
+}
+
+bool disk::is_unreadable(std::string_view path, std::uint64_t position, std::uint64_t size) const {
+  return unreadable_ && unreadable_->is_in(path) && position < unreadable_->to && unreadable_->from < position + size;
+}
+
+result<void> disk::begin_read(std::string_view path, std::uint64_t position, std::uint64_t size, const actor& who) {
+  MOLDAU_TRY(begin(disk_op::read, path, who));
+  if (!is_unreadable(path, position, size)) return {};
+  ++bad_reads_;
+  if (!unreadable_->hangs) return fail(errc::io_error, fmt::format("{}: unreadable sector", path));
+  if (!is_on_worker_) path_blocking_core_ = path;
+  if (!hung_call_) hung_call_ = {.operation = "read", .path = std::string(path)};
+  return {};
+}
+
+result<void> disk::write_back(std::string_view path, inode& file) {
+  if (!failing_writeback_ || !path.starts_with(*failing_writeback_)) return {};
+  if (std::erase_if(file.unsynced, [](const inode::unsynced_change& one) { return !one.resize; }) == 0) return {};
+  failing_writeback_.reset();
+  file.evict();
+  return fail(errc::io_error, fmt::format("{}: the writeback has discarded its pages", path));
 }
 
 result<bool> disk::begin(disk_op op, std::string_view path, const actor& who) {
@@ -107,7 +134,7 @@ result<bool> disk::begin(disk_op op, std::string_view path, const actor& who) {
   const bool slow = random_.chance(faults_.slow);
   queue_.charge(random_.within(slow ? faults_.slow_latency : syncs ? faults_.sync_latency : faults_.latency));
 
-  if (!hung_call_ && is_hung(path)) {
+  if (!hung_call_ && is_in_hung_directory(path)) {
     hung_call_ = {.operation = syncs ? "sync" : op == disk_op::read ? "read" : "write", .path = std::string(path)};
   }
   if (!dead_directory_.empty() && (path == dead_directory_ || path.starts_with(dead_directory_ + "/"))) {

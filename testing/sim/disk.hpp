@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <map>
 #include <optional>
 #include <string>
@@ -25,6 +26,21 @@ enum class ending : unsigned char {
 
 enum class disk_op : unsigned char { read, write, sync, truncate, create, rename, remove, sync_directory };
 
+/// Bytes that aren't in the page cache, and whose reads fail or hang. Writes and syncs still work.
+struct unreadable_range {
+  /// The range is in each file whose path has this prefix and suffix.
+  std::string path_prefix;
+  std::string path_suffix = {};
+  std::uint64_t from = 0;
+  std::uint64_t to = std::numeric_limits<std::uint64_t>::max();
+  /// A read hangs as in `disk::set_hung_directory`, instead of failing.
+  bool hangs = false;
+
+  [[nodiscard]] bool is_in(std::string_view path) const {
+    return path.starts_with(path_prefix) && path.ends_with(path_suffix);
+  }
+};
+
 /// One host's disk, which outlives its processes. What rules what survives is told at `disk_image`, `power_cut` and
 /// `disk_options`; this class adds the controls for tests and checkers, which take no time and are never faulty.
 ///
@@ -46,14 +62,27 @@ class disk {
   /// Every operation on this absolute path and below it hangs, until this is called again. Empty: none does. A worker's
   /// job can't be interrupted, so all its changes are made; it then keeps its worker, and doesn't complete.
   void set_hung_directory(std::string path) { hung_directory_ = std::move(path); }
-  [[nodiscard]] bool is_hung(std::string_view path) const;
+  /// Replaces the previous range. With none, reads work again and the hung ones complete.
+  void set_unreadable(std::optional<unreadable_range> range) { unreadable_ = std::move(range); }
+  [[nodiscard]] bool is_unreadable(std::string_view path, std::uint64_t position, std::uint64_t size) const;
+  /// How many reads have met an unreadable range.
+  [[nodiscard]] std::uint64_t bad_reads() const { return bad_reads_; }
+  /// The last file whose hanging range was read on a core instead of a worker; empty if there is none.
+  [[nodiscard]] const std::string& path_blocking_core() const { return path_blocking_core_; }
+  /// The next writeback of a file with this prefix discards its unsynced writes. Only that call sees the error, as with
+  /// ext4 on Linux 6.1: the disk lets the next sync succeed.
+  void fail_next_writeback(std::string path_prefix = {}) { failing_writeback_ = std::move(path_prefix); }
+  [[nodiscard]] bool is_hung(const rt::pending_file_call& call) const;
   /// The first operation that has hung since the last call.
   [[nodiscard]] std::optional<rt::pending_file_call> take_hung_call() { return std::exchange(hung_call_, {}); }
   /// The `n`th operation of that kind from now on (1: the next) fails with `code`.
   void fail_nth(disk_op op, std::uint64_t n, errc code = errc::io_error);
   /// How many of those failures haven't come yet; and takes them back.
   [[nodiscard]] std::size_t failures_to_come() const;
-  void forget_failures() { planned_.clear(); }
+  void forget_failures() {
+planned_.clear();
+failing_writeback_.reset();
+}
 
   /// How many operations that change something were begun, by all processes so far.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
@@ -78,6 +107,11 @@ class disk {
   /// For the world's file system: accounts for an operation that begins. Fails as faults say; otherwise tells whether
   /// this is the crash point, in which case the caller makes its change, calls `crash` and returns its result.
   [[nodiscard]] result<bool> begin(disk_op op, std::string_view path, const actor& who);
+  /// `begin` for a read of a file's bytes.
+  [[nodiscard]] result<void> begin_read(std::string_view path, std::uint64_t position, std::uint64_t size, const actor& who);
+  [[nodiscard]] result<void> write_back(std::string_view path, inode& file);
+  /// Whether a worker's job makes the following calls.
+  void set_on_worker(bool is_on_worker) { is_on_worker_ = is_on_worker; }
   /// What is written counts in the trace.
   void trace(bytes_view written);
   /// Ends the process, and throws (unless an exception is on its way already: then fails).
@@ -94,6 +128,7 @@ class disk {
   };
 
   [[nodiscard]] std::optional<std::string> read_all(std::string_view path, bool durable) const;
+  [[nodiscard]] bool is_in_hung_directory(std::string_view path) const;
 
   scheduler& queue_;
   random_source random_;
@@ -103,6 +138,11 @@ class disk {
   std::string dead_directory_;
   std::string hung_directory_;
   std::optional<rt::pending_file_call> hung_call_;
+  std::optional<unreadable_range> unreadable_;
+  std::uint64_t bad_reads_ = 0;
+  bool is_on_worker_ = false;
+  std::string path_blocking_core_;
+  std::optional<std::string> failing_writeback_;
   std::uint64_t changes_ = 0;
   std::optional<std::uint64_t> crash_at_;
   ending crash_as_ = ending::power_cut;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "bytes/crc32c.hpp"
+#include "testing/sim/simulated_file.hpp"
 
 namespace moldau::testing::sim {
 
@@ -102,8 +103,8 @@ result<void> link::fill(std::size_t i) {
     if (memory != nullptr) {
       std::memcpy(copy.writable().data(), memory->data() + writing.offset, size);
     } else {
-      MOLDAU_TRY_ASSIGN(const std::size_t got,
-                        range->source->read_at(range->position + writing.offset, copy.writable()));
+      auto& source = dynamic_cast<simulated_file&>(*range->source);
+      MOLDAU_TRY_ASSIGN(const std::size_t got, source.read_for_sending(range->position + writing.offset, copy.writable()));
       if (got < size) return fail(errc::io_error, "the file ends within the range to be sent");
     }
     writing.offset += size;

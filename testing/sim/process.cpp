@@ -178,7 +178,9 @@ void process::hand_out_work(worker_pool& pool) {
 void process::run_job(worker_pool& pool, std::uint64_t id) {
   // Calls outside of a job can't hang.
   static_cast<void>(disk_.take_hung_call());
+  disk_.set_on_worker(true);
   const rt::duration cost = shared_.queue.run_as(*this, std::move(pool.running.at(id).what));
+  disk_.set_on_worker(false);
   if (dead()) return;
   if (auto call = disk_.take_hung_call()) hung_calls_.emplace(id, *std::move(call));
   const rt::duration delay = shared_.queue.random().within(shared_.settings.worker_delay);
@@ -186,7 +188,7 @@ void process::run_job(worker_pool& pool, std::uint64_t id) {
 }
 
 void process::finish_job(worker_pool& pool, std::uint64_t id) {
-  if (const auto call = hung_calls_.find(id); call != hung_calls_.end() && disk_.is_hung(call->second.path)) {
+  if (const auto call = hung_calls_.find(id); call != hung_calls_.end() && disk_.is_hung(call->second)) {
     constexpr auto poll_interval = std::chrono::milliseconds(100);
     shared_.queue.at(shared_.queue.now() + poll_interval, this, [this, &pool, id] { finish_job(pool, id); });
     return;

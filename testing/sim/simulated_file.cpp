@@ -15,10 +15,23 @@ constexpr std::uint64_t file_size_max = 1ULL << 44U;
 
 result<void> simulated_file::must_be_writable() const {
   if (!writable_) return fail(errc::io_error, fmt::format("{}: opened for reading only", path_));
-  return {};
+  return failures_.check();
+}
+
+result<void> simulated_file::begin_read(std::uint64_t position, std::uint64_t size) {
+  MOLDAU_TRY(failures_.check());
+  auto begun = storage_.begin_read(path_, position, size, who_);
+  if (!begun && begun.error().code == errc::io_error) return failures_.keep(std::move(begun).error());
+  return begun;
 }
 
 result<std::size_t> simulated_file::read_at(std::uint64_t position, mutable_bytes into) {
+  MOLDAU_TRY(begin_read(position, into.size()));
+  return node_->current.read(position, into);
+}
+
+result<std::size_t> simulated_file::read_for_sending(std::uint64_t position, mutable_bytes into) {
+  MOLDAU_TRY(failures_.check());
   MOLDAU_TRY(storage_.begin(disk_op::read, path_, who_));
   return node_->current.read(position, into);
 }
@@ -67,11 +80,17 @@ result<void> simulated_file::write_whole(std::uint64_t position, bytes_view byte
   return {};
 }
 
+void simulated_file::start_writeback(std::uint64_t /*position*/, std::uint64_t /*size*/) {
+  if (!who_.dead()) failures_.run_writeback([this] { return storage_.write_back(path_, *node_); });
+}
+
 result<void> simulated_file::sync_data() {
-  if (sync_failure_) return std::unexpected(*sync_failure_);
+  return failures_.run_sync([this] { return sync_file(); });
+}
+
+result<void> simulated_file::sync_file() {
   const auto begun = storage_.begin(disk_op::sync, path_, who_);
   if (!begun) {
-    sync_failure_ = begun.error();
     if (!who_.dead()) node_->fail_sync(storage_.random());
     return std::unexpected(begun.error());
   }
@@ -94,8 +113,7 @@ std::uint64_t simulated_file::unwritten_bytes() {
 }
 
 result<void> simulated_file::check_earlier_writes() {
-  if (sync_failure_) return std::unexpected(*sync_failure_);
-  return {};
+  return failures_.run_sync([this] { return storage_.write_back(path_, *node_); });
 }
 
 bool simulated_file::shares_file_system(const std::string& path) {
@@ -103,12 +121,12 @@ bool simulated_file::shares_file_system(const std::string& path) {
 }
 
 result<void> simulated_file::sync_file_system() {
-  if (sync_failure_) return std::unexpected(*sync_failure_);
+  return failures_.run_sync([this] { return sync_folder_tree(); });
+}
+
+result<void> simulated_file::sync_folder_tree() {
   const auto begun = storage_.begin(disk_op::sync, path_, who_);
-  if (!begun) {
-    sync_failure_ = begun.error();
-    return std::unexpected(begun.error());
-  }
+  if (!begun) return std::unexpected(begun.error());
   const auto sync_tree = [&](const auto& self, const disk_image::node& at) -> void {
     for (const auto& [name, child] : at->entries) self(self, child);
     if (*begun && storage_.random().chance(0.5)) return;
@@ -163,6 +181,7 @@ void simulated_file::evict(std::uint64_t position, std::uint64_t size) {
 }
 
 bool simulated_file::is_resident(std::uint64_t position, std::uint64_t size) {
+  if (failures_.has_failed() || storage_.is_unreadable(path_, position, size)) return false;
   const auto overlaps = [&](const auto& range) { return range.first < position + size && position < range.second; };
   if (std::ranges::any_of(evicted_, overlaps)) return false;
   return !who_.dead() && storage_.random().chance(storage_.faults().resident);
@@ -171,7 +190,7 @@ bool simulated_file::is_resident(std::uint64_t position, std::uint64_t size) {
 void simulated_file::make_resident(std::uint64_t position, std::uint64_t size) {
   std::erase_if(evicted_, [&](const auto& range) { return range.first < position + size && position < range.second; });
   // Costs what a read costs; whether it helped is drawn at the next question, as pages can be evicted meanwhile.
-  if (!storage_.begin(disk_op::read, path_, who_)) return;
+  if (!begin_read(position, size)) return;
   storage_.random().below(position + size + 1);
 }
 

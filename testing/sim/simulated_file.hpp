@@ -2,12 +2,12 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "rt/cache_hints.hpp"
+#include "rt/failure_latch.hpp"
 #include "rt/file.hpp"
 #include "rt/file_system_sync.hpp"
 #include "testing/sim/disk.hpp"
@@ -37,8 +37,8 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   [[nodiscard]] result<std::size_t> read_resident(std::uint64_t position, mutable_bytes into) override;
   [[nodiscard]] bool is_resident(std::uint64_t position, std::uint64_t size) override;
   void make_resident(std::uint64_t position, std::uint64_t size) override;
-  /// A power cut may keep any unsynced write already, so this changes nothing.
-  void start_writeback(std::uint64_t /*position*/, std::uint64_t /*size*/) override {}
+  /// A power cut may keep any unsynced write already, so this changes nothing unless it fails.
+  void start_writeback(std::uint64_t position, std::uint64_t size) override;
   void evict(std::uint64_t position, std::uint64_t size) override;
   [[nodiscard]] bool is_file_system_sync_reliable() override { return true; }
   [[nodiscard]] std::uint64_t unwritten_bytes() override;
@@ -47,10 +47,15 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   /// The file's folder stands for its file system.
   [[nodiscard]] bool shares_file_system(const std::string& path) override;
   [[nodiscard]] result<void> sync_file_system() override;
-  /// A simulated write fails only in a sync, whose error stays.
   [[nodiscard]] result<void> check_earlier_writes() override;
 
+  /// For a socket. The range was resident when it was queued, and stays so: no `unreadable_range` affects it.
+  [[nodiscard]] result<std::size_t> read_for_sending(std::uint64_t position, mutable_bytes into);
+
  private:
+  [[nodiscard]] result<void> begin_read(std::uint64_t position, std::uint64_t size);
+  [[nodiscard]] result<void> sync_file();
+  [[nodiscard]] result<void> sync_folder_tree();
   [[nodiscard]] result<void> must_be_writable() const;
   [[nodiscard]] result<void> write_whole(std::uint64_t position, bytes_view bytes);
 
@@ -60,8 +65,7 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   disk_image::node node_;
   std::string path_;
   bool writable_;
-  /// As with a real file, every sync fails after one has failed.
-  std::optional<error> sync_failure_;
+  rt::failure_latch failures_;
   /// Starts and ends of the ranges that aren't resident until `make_resident` touches them.
   std::vector<std::pair<std::uint64_t, std::uint64_t>> evicted_;
 };

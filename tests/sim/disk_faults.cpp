@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/directories/directory_health.hpp"
 #include "broker/node.hpp"
 #include "metadata/image.hpp"
 #include "storage/log_manager.hpp"
@@ -54,6 +55,40 @@ rt::task<void> move_logs_between_disks(testing::sim::simulator& world, broker_gr
     has_stopped = co_await throttle_moves_between_disks(by, std::nullopt) == errc::none;
     co_await own.sleep_for(std::chrono::seconds(1));
   }
+}
+
+testing::sim::unreadable_range draw_unreadable_range(testing::sim::random_source& random, std::string directory, bool hangs) {
+  return {.path_prefix = std::move(directory), .path_suffix = ".log", .from = random.below(300), .hangs = hangs};
+}
+
+void strike_pages(testing::sim::simulator& world, broker_process& broker, const std::string& directory, verdict& out) {
+  testing::sim::random_source& random = world.random();
+  testing::sim::disk& disk = broker.host().disk();
+  const bool is_writeback = random.chance(0.5);
+  const bool hangs = !is_writeback && random.chance(0.5);
+  const std::string_view fault = is_writeback ? "a failed writeback" : hangs ? "hanging reads" : "failed reads";
+  const std::string what = fmt::format("{} in {} of {}", fault, directory, broker.host().name());
+  world.logs().add("nemesis", base::log_level::warn, "nemesis", what);
+  const std::uint64_t bad_reads_before = disk.bad_reads();
+  if (is_writeback) {
+    disk.fail_next_writeback(directory);
+  } else {
+    disk.set_unreadable(draw_unreadable_range(random, directory, hangs));
+  }
+  const auto has_met_error = [&] {
+    return is_writeback ? disk.failures_to_come() == 0 : !hangs && disk.bad_reads() > bad_reads_before;
+  };
+  world.run_until(has_met_error, std::chrono::seconds(hangs ? 3 : 10));
+  const bool must_fail = has_met_error();
+  disk.forget_failures();
+  disk.set_unreadable(std::nullopt);
+  if (!disk.path_blocking_core().empty()) out.fail("a core waits for a read of " + disk.path_blocking_core());
+  if (!must_fail) return;
+  const auto has_failed = [&] {
+    return !broker.host().running() || (broker.ready() && broker.node()->directories().failed_count() > 0);
+  };
+  if (!world.run_until(has_failed, std::chrono::minutes(3))) return out.fail("the broker goes on after " + what);
+  broker.restart();
 }
 
 std::string find_leader_on_failed_disk(broker_group& brokers, std::size_t node) {

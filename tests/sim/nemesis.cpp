@@ -7,6 +7,7 @@
 #include "broker/directories/directory_health.hpp"
 #include "broker/node.hpp"
 #include "storage/log_manager.hpp"
+#include "tests/sim/disk_faults.hpp"
 
 namespace moldau::scenarios {
 namespace {
@@ -62,6 +63,12 @@ std::string_view name(fault what) {
       return "failing_sync";
     case fault::failing_write:
       return "failing_write";
+    case fault::failing_writeback:
+      return "failing_writeback";
+    case fault::failing_reads:
+      return "failing_reads";
+    case fault::hanging_reads:
+      return "hanging_reads";
     case fault::read_only_disk:
       return "read_only_disk";
   }
@@ -72,7 +79,7 @@ const std::vector<fault>& all_faults() {
   static const std::vector<fault> all{
       fault::kill,       fault::power_cut,    fault::crash_point,   fault::stop,          fault::pause,
       fault::clock_step, fault::cut,          fault::partition,     fault::slow_network,  fault::slow_disk,
-      fault::disk_full,  fault::failing_sync, fault::failing_write, fault::read_only_disk};
+      fault::disk_full,  fault::failing_sync, fault::failing_write, fault::read_only_disk, fault::failing_writeback, fault::failing_reads, fault::hanging_reads};
   return all;
 }
 
@@ -123,6 +130,7 @@ void nemesis::heal_disk() {
   sim::disk& disk = broker_.host().disk();
   disk.set_read_only(false);
   disk.forget_failures();
+  disk.set_unreadable(std::nullopt);
   disk.disarm();
   disk.faults() = disk_before_;
   disk_fails_ = false;
@@ -168,6 +176,7 @@ void nemesis::strike(fault what) {
   sim::random_source& random = world_.random();
   sim::host& client = *clients_[random.below(clients_.size())];
   bool is_write_without_space = false;
+  const std::uint64_t bad_reads_before = disk.bad_reads();
   switch (what) {
     case fault::kill:
       host.kill();
@@ -251,6 +260,21 @@ void nemesis::strike(fault what) {
       disk.fail_nth(sim::disk_op::write, nth, is_write_without_space ? errc::disk_full : errc::io_error);
       break;
     }
+    case fault::failing_writeback:
+      disk_fails_ = true;
+      disk.fail_next_writeback();
+      break;
+    case fault::failing_reads:
+      disk_fails_ = true;
+      disk.set_unreadable(draw_unreadable_range(random, "/", false));
+      break;
+    case fault::hanging_reads:
+      disk.set_unreadable(draw_unreadable_range(random, "/", true));
+      live(up_to(15s));
+      if (!disk.path_blocking_core().empty()) out_.fail("a core waits for a read of " + disk.path_blocking_core());
+      heal_disk();
+      // The next fault mustn't prolong the same calls, until their directory fails.
+      return live(1s);
     case fault::read_only_disk:
       disk_fails_ = true;
       disk.set_read_only(true);
@@ -259,7 +283,10 @@ void nemesis::strike(fault what) {
   // The broker meets the fault sooner or later. It has to end by itself, with a sentence, or take its second log
   // directory offline.
   const auto struck_at = world_.now();
-  wait_for_end(30s);
+  wait_for_end(what == fault::failing_reads ? 10s : 30s);
+  // Reads work again, so a broker that only retries them would go on.
+  disk.set_unreadable(std::nullopt);
+  const bool has_read_only_memory = what == fault::failing_reads && disk.bad_reads() == bad_reads_before;
   const auto has_logged = [&](std::string_view text) {
     return std::ranges::any_of(world_.logs().lines(), [&](const sim::log_line& line) {
       return line.at >= struck_at && line.message.contains(text);
@@ -268,7 +295,7 @@ void nemesis::strike(fault what) {
   const bool has_warned = has_logged("the disk is full: ") || has_logged("for its journal marker");
   // A full disk only costs a log its list of segments, its summary or its journal marker, with a warning: retention
   // must still be able to free space.
-  const bool may_go_on = what == fault::disk_full || (is_write_without_space && has_warned);
+  const bool may_go_on = what == fault::disk_full || has_read_only_memory || (is_write_without_space && has_warned);
   // The first directory holds the metadata, so the broker mustn't go on without it.
   const auto has_offline_directory = [&] {
     return broker_.ready() && broker_.node()->directories().failed_count() > 0 && !broker_.node()->logs().has_failed(0);

@@ -27,6 +27,9 @@ enum class fault : unsigned char {
   disk_full,       ///< Writes fail: the broker stops with a sentence.
   failing_sync,    ///< A sync fails: the same.
   failing_write,   ///< A write fails: the same.
+  failing_writeback,  ///< A writeback discards its pages, and no sync reports that: the same.
+  failing_reads,  ///< Reads of segments fail: the same.
+  hanging_reads,  ///< Reads of segments hang for seconds.
   read_only_disk,  ///< Every change fails: the same.
 };
 

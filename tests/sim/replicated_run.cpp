@@ -336,6 +336,11 @@ bool replicated_run::add_empty_voters(const std::string& cluster_id, rt::duratio
 void replicated_run::strike() {
   brokers_.live(up_to(3s));
   const std::size_t first = world_.random().below(brokers_.size());
+  if ((what_.new_disks || what_.several_disks) && brokers_.at(first).ready() && world_.random().chance(0.25)) {
+    const std::string directory(several_directories[what_.several_disks ? world_.random().below(3) : 0]);
+    strike_pages(world_, brokers_.at(first), directory, found_);
+    brokers_.live(up_to(5s));
+  }
   if (what_.several_disks && brokers_.is_broker(first) && world_.random().chance(0.6)) return lose_log_directory(first);
   if (what_.new_disks && world_.random().chance(0.2)) return replace_disk(brokers_.at(first).host());
   if (what_.operations && world_.random().chance(0.65)) {

@@ -30,7 +30,7 @@ const std::vector<scenario>& all_scenarios() {
        .strikes = 8},
       {.name = "failing_disk",
        .about = "slow, full, read-only and failing disks",
-       .faults = {fault::slow_disk, fault::disk_full, fault::failing_sync, fault::failing_write, fault::read_only_disk,
+       .faults = {fault::slow_disk, fault::disk_full, fault::failing_sync, fault::failing_write, fault::read_only_disk, fault::failing_writeback, fault::failing_reads, fault::hanging_reads,
                   fault::kill}},
       {.name = "network",
        .about = "cuts, partitions, delays, clock steps",

@@ -35,7 +35,8 @@ struct scenario {
   bool synced = true;
   /// With several, the faults are brought by `run_replicated`, and `clients` doesn't count.
   std::size_t brokers = 1;
-  /// Some strikes replace a broker's disk by an empty one, when the others have everything.
+  /// Some strikes replace a broker's disk by an empty one, when the others have everything. Writebacks and reads
+  /// fail too.
   bool new_disks = false;
   /// Operators are at work: topics come and go, all nodes crash at once, disks are wiped, formatted or damaged, and
   /// brokers are unregistered. Each seed draws the cluster's shape and `kraft.version`; `brokers` only has to be

@@ -1,6 +1,10 @@
 #include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -32,6 +36,60 @@ int in_child(F body) {
   int status = -1;
   ::waitpid(child, &status, 0);
   return status;
+}
+
+/// Makes a system call of this process fail from now on.
+bool fail_system_call(unsigned call, unsigned error_number) {
+  std::array<sock_filter, 4> steps{{BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+                                    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1),
+                                    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error_number),
+                                    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)}};
+  const sock_fprog program{.len = steps.size(), .filter = steps.data()};
+  return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
+}
+
+struct FailingCalls : Files {
+  void SetUp() override { ASSERT_TRUE(file.write_at(0, as_bytes("batch"))); }
+  bool does_every_call_fail() {
+    return !file.sync_data() && !file.check_earlier_writes() && !file.write_at(5, as_bytes("more")) &&
+           !file.read_at(0, buffer) && !file.read_resident(0, buffer) && !file.is_resident(0, 5);
+  }
+
+  posix_file file{unique_fd(::open((where / "f").c_str(), O_CREAT | O_RDWR | O_CLOEXEC, 0600)), "segment"};
+  std::array<std::byte, 5> buffer{};
+};
+
+TEST_F(FailingCalls, AFailedWritebackFailsEveryLaterCall) {
+  const auto child = [&] {
+    if (!fail_system_call(SYS_sync_file_range, ENOSPC)) return false;
+    file.start_writeback(0, 5);
+    return does_every_call_fail();
+  };
+  EXPECT_EQ(in_child(child), 0);
+}
+
+TEST_F(FailingCalls, AFailedReadFailsEveryLaterCall) {
+  const auto child = [&] {
+    if (!fail_system_call(SYS_pread64, EIO)) return false;
+    file.make_resident(0, 5);
+    return does_every_call_fail();
+  };
+  EXPECT_EQ(in_child(child), 0);
+}
+
+TEST_F(FailingCalls, OptionalCallsMayBeForbidden) {
+  for (const unsigned refusal : {EPERM, ENOSYS}) {
+    const auto child = [&] {
+      for (const unsigned call : {SYS_sync_file_range, SYS_syncfs, SYS_preadv2, SYS_pwritev2}) {
+        if (!fail_system_call(call, refusal)) return false;
+      }
+      file.start_writeback(0, 5);
+      static_cast<void>(file.read_resident(0, buffer));
+      return file.check_earlier_writes() && file.write_durably(5, as_bytes("more")) && file.read_at(0, buffer) &&
+             !file.is_file_system_sync_useful(10'000);
+    };
+    EXPECT_EQ(in_child(child), 0) << refusal;
+  }
 }
 
 TEST_F(Files, ReadsDoNotChangeTheAccessTime) {

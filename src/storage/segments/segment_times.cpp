@@ -13,6 +13,7 @@ result<segment_times> read_segment_times(rt::file_system& files, segment& in, co
   MOLDAU_TRY_ASSIGN(const std::uint64_t size, file->size());
   segment_times out;
   const auto first = read_batch_info(*file, access::blocking, 0, size);
+  if (!first && first.error().code == errc::io_error) return std::unexpected<error>(first.error());
   if (first && *first) out.first_ms = (*first)->max_timestamp_ms;
   MOLDAU_TRY_ASSIGN(const auto told, sealed_time_floor(files, in, std::numeric_limits<std::int64_t>::max(), size));
   const bool has_entry = told && told->entry.timestamp_ms >= 0;

@@ -175,6 +175,15 @@ TEST(ManyLogs, AFailedSyncOfTheFileSystemFailsTheStart) {
   }
 }
 
+TEST(ManyLogs, AFailedWritebackFailsTheStopAndKeepsTheJournal) {
+  many_logs_rig rig;
+  rig.host.disk().fail_next_writeback();
+  EXPECT_FALSE(rig.simulator.run(rig.host, rig.manager->stop(1)));
+  rig.cut_power();
+  rig.start();
+  rig.expect_all_records();
+}
+
 TEST(ManyLogs, KeepAcknowledgedRecordsThroughPowerCutsInAStopAndInTheNextStart) {
   // The first two points are the first sync and the first write.
   for (std::uint64_t point = 1;; point += point == 1 ? 1 : 97) {

@@ -14,6 +14,7 @@
 #include "broker/node.hpp"
 #include "metadata/reassignment.hpp"
 #include "replica/partition.hpp"
+#include "storage/log_manager.hpp"
 #include "tests/sim/broker_group.hpp"
 #include "tests/sim/cluster_operator.hpp"
 #include "tests/sim/disk_faults.hpp"
@@ -225,6 +226,30 @@ TEST_F(SeveralDisks, AFollowersFailedDiskDelaysNoWrite) {
   const rt::duration begun = world_.now();
   for (int i = 0; i < 3; ++i) EXPECT_EQ(write("followed"), errc::none);
   EXPECT_LT(world_.now() - begun, 1s);
+}
+
+TEST_F(SeveralDisks, AFailedReplayOfTheJournalIsNotRetried) {
+  for (int i = 0; i < 10; ++i) ASSERT_EQ(operator_->perform(operator_->write("t", "key", "small")), errc::none);
+  brokers_->at(0).host().kill();
+  disk(0).set_unreadable({{.path_prefix = "/disk-a/.moldau-journal-"}});
+  brokers_->at(0).restart();
+  ASSERT_TRUE(world_.run_until([&] { return disk(0).bad_reads() > 0; }, 10s));
+  disk(0).set_unreadable(std::nullopt);
+  ASSERT_TRUE(brokers_->all_ready());
+  EXPECT_EQ(brokers_->at(0).node()->directories().failed_count(), 1U);
+  restart();
+  expect_all_in_sync();
+}
+
+TEST_F(SeveralDisks, AnUnreadablePageMovesTheLeader) {
+  disk(0).set_unreadable({{.path_prefix = "/disk-a/t-0/", .path_suffix = ".log", .from = 4096, .to = 8192}});
+  broker::node& node = *brokers_->at(0).node();
+  const topic_id_partition id = brokers_->find_replica(0, "t", partition_id(0))->id();
+  const unsigned core = node.logs().logs().at(id).core;
+  const storage::read_options first_batch{.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false};
+  EXPECT_FALSE(world_.run(brokers_->at(0).host(), node.logs().find(core, id)->read(first_batch), core));
+  EXPECT_TRUE(brokers_->live_until([&] { return state().leader == broker_id(2); }, 1s));
+  EXPECT_EQ(state("other").leader, broker_id(1));
 }
 
 TEST_F(SeveralDisks, AHungDiskLosesItsLeadersWhileTheNodeServesTheOthers) {

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "moldau/core/result.hpp"
+
+namespace moldau::rt {
+
+/// Keeps the disk errors of one open file, real or simulated. Thread safe.
+///
+/// Linux may report an error to only one call, and some callers can't act on it, such as a socket that sends the file.
+/// So after a failed read or writeback, every read, write and sync fails. After a failed sync, every sync does.
+class failure_latch {
+ public:
+  /// Whether a read or writeback has failed. Never blocks.
+  [[nodiscard]] bool has_failed() const { return has_failed_.load(std::memory_order_acquire); }
+  /// Call it before each read and write. Errors: `io_error`.
+  [[nodiscard]] result<void> check() const {
+    if (has_failed()) return std::unexpected<error>(*failure_);
+    return {};
+  }
+
+  /// Keeps the first error, and returns it as an `io_error`. Never waits for the disk.
+  std::unexpected<error> keep(error why) {
+    const std::lock_guard lock(failure_mutex_);
+    if (!failure_) failure_ = error{errc::io_error, std::move(why.message)};
+    has_failed_.store(true, std::memory_order_release);
+    return std::unexpected<error>(*failure_);
+  }
+
+  /// `call` starts a writeback and returns a `result<void>`. It doesn't wait for a running sync.
+  template <typename Call>
+  void run_writeback(Call call) {
+    const std::lock_guard lock(writeback_mutex_);
+    if (auto started = call(); !started) keep(std::move(started).error());
+  }
+
+  /// Syncs take turns, because only one of two concurrent ones would see an error.
+  template <typename Call>
+  [[nodiscard]] result<void> run_sync(Call call) {
+    const std::lock_guard lock(sync_mutex_);
+    MOLDAU_TRY(check());
+    if (synced_) synced_ = call();
+    if (!synced_) return synced_;
+    // A concurrent writeback may have discarded pages that this sync was meant for.
+    const std::lock_guard after_writeback(writeback_mutex_);
+    return check();
+  }
+
+ private:
+  std::mutex sync_mutex_;
+  result<void> synced_;
+  std::mutex writeback_mutex_;
+  std::mutex failure_mutex_;
+  /// Constant once `has_failed_` is set.
+  std::optional<error> failure_;
+  std::atomic<bool> has_failed_ = false;
+};
+
+}  // namespace moldau::rt
