@@ -12,7 +12,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -37,8 +36,10 @@ auto retry_interrupted(Call call) {
   }
 }
 
-/// Pages of the range that are cached, by cachestat (Linux 6.5); nothing where the system doesn't have or allow it.
-std::optional<std::uint64_t> cached_pages(int fd, std::uint64_t position, std::uint64_t size) {
+/// Whether the page cache lacks a page of the range, by cachestat (Linux 6.5); false without that call. It is cheap, but
+/// can't prove the range readable: it also counts pages whose read has only begun.
+bool lacks_pages(int fd, std::uint64_t position, std::uint64_t size) {
+  if (size == 0) return false;
   constexpr long cachestat_number = 451;
   struct range {
     std::uint64_t offset;
@@ -51,11 +52,11 @@ std::optional<std::uint64_t> cached_pages(int fd, std::uint64_t position, std::u
     std::uint64_t evicted;
     std::uint64_t recently_evicted;
   } found{};
-  if (::syscall(cachestat_number, fd, &asked, &found, 0U) != 0) return std::nullopt;
-  return found.cached;
+  if (::syscall(cachestat_number, fd, &asked, &found, 0U) != 0) return false;
+  return found.cached <= (position + size - 1) / page_bytes() - position / page_bytes();
 }
 
-/// The same question by mincore, which needs the range mapped but touches none of it.
+/// Whether all pages are cached and have been read. mincore needs the range mapped, but touches none of it.
 bool all_in_core(int fd, std::uint64_t position, std::uint64_t size) {
   void* mapped = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, fd, static_cast<off_t>(position));
   if (mapped == MAP_FAILED) return false;
@@ -209,6 +210,11 @@ result<std::size_t> posix_file::read_resident(std::uint64_t position, mutable_by
   if (failures_.has_failed()) return fail(errc::would_block);
   nowait how = nowait_.load(std::memory_order_relaxed);
   if (how == nowait::supported) {
+    // Newer kernels start to read a missing page in spite of RWF_NOWAIT, and that can wait for the disk's queue. An
+    // overlay has no pages of its own, so mincore has to confirm the lack.
+    if (lacks_pages(fd_.get(), position, into.size()) && !is_resident(position, into.size())) {
+      return fail(errc::would_block);
+    }
     const iovec vector{.iov_base = into.data(), .iov_len = into.size()};
     const auto got =
         retry_interrupted([&] { return ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(position), RWF_NOWAIT); });
@@ -230,7 +236,6 @@ bool posix_file::is_resident(std::uint64_t position, std::uint64_t size) {
   const std::uint64_t page = page_bytes();
   const std::uint64_t from = position / page * page;
   const std::uint64_t end = (position + size + page - 1) / page * page;
-  if (const auto cached = cached_pages(fd_.get(), from, end - from)) return *cached >= (end - from) / page;
   return all_in_core(fd_.get(), from, end - from);
 }
 

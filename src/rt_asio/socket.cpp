@@ -92,7 +92,7 @@ void socket_state::on_ready(std::uint32_t events) {
   const bool can_write = (events & (failed | EPOLLOUT)) != 0;
   may_have_bytes_ |= can_read;
   // Only for operations that waited before this event: each step may start others, or close the socket.
-  const bool resumes_write = can_write && is_write_blocked_;
+  const bool resumes_write = can_write && is_write_blocked_ && file_load_ != file_load::running;
   if (can_read && read_done_ != nullptr) try_read();
   if (resumes_write && std::exchange(is_write_blocked_, false)) {
     turn_bytes_ = 0;
@@ -256,6 +256,11 @@ socket_state::step socket_state::send_file() {
   auto position = static_cast<off_t>(range.position + chunk_done_);
   const std::uint64_t left = range.size_bytes - chunk_done_;
   const std::uint64_t wanted = std::min(left, turn_bytes_max);
+  // Pages may be evicted while a response waits for a slow reader. After a load, the write goes on in any case.
+  if (std::exchange(file_load_, file_load::none) != file_load::done && !source->is_resident(range.position + chunk_done_, wanted)) {
+    load_file({.source = range.source, .position = range.position + chunk_done_, .size_bytes = wanted});
+    return step::blocked;
+  }
   const auto sent = ::sendfile(fd_, source->descriptor(), &position, wanted);
   if (sent > 0) return sent_some(static_cast<std::size_t>(sent), wanted);
   if (sent == 0) {
@@ -271,6 +276,15 @@ socket_state::step socket_state::send_file() {
     write_error_ = system_error("write to", errno).error();
   }
   return step::failed;
+}
+
+void socket_state::load_file(rt::file_range range) {
+  file_load_ = file_load::running;
+  home_.run_on_worker([part = std::move(range)] { part.source->make_resident(part.position, part.size_bytes); },
+                      [self = socket_ptr(this)] {
+                        self->file_load_ = file_load::done;
+                        if (self->is_write_blocked_) self->request_event();
+                      });
 }
 
 socket_state::step socket_state::sent_some(std::size_t bytes, std::uint64_t wanted) {

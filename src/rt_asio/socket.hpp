@@ -55,6 +55,7 @@ class socket_state final : public boost::intrusive_ref_counter<socket_state, boo
 
  private:
   enum class step : unsigned char { progress, blocked, failed };
+  enum class file_load : unsigned char { none, running, done };
 
   [[nodiscard]] bool is_turn_over() const;
   void count(std::size_t bytes);
@@ -72,6 +73,8 @@ class socket_state final : public boost::intrusive_ref_counter<socket_state, boo
   void pump_when_writable();
   [[nodiscard]] step send_memory();
   [[nodiscard]] step send_file();
+  /// Brings the range into the page cache on a worker, and then resumes the blocked write.
+  void load_file(rt::file_range range);
   /// `bytes` of the `wanted` ones are gone.
   step sent_some(std::size_t bytes, std::uint64_t wanted);
   void advance(std::size_t bytes);
@@ -95,6 +98,7 @@ class socket_state final : public boost::intrusive_ref_counter<socket_state, boo
 
   rt::completion<result<void>>* write_done_ = nullptr;
   bool is_write_blocked_ = false;
+  file_load file_load_ = file_load::none;
   std::vector<rt::chunk> chunks_;
   std::size_t chunk_ = 0;
   /// Bytes of `chunks_[chunk_]` that are gone.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "rt/cache_hints.hpp"
 #include "rt_asio/socket.hpp"
 #include "rt_asio/tests/support.hpp"
 
@@ -148,6 +149,31 @@ TEST(Transport, ReadsOnBehindUrgentData) {
         EXPECT_EQ(::send(fd, "cd", 2, 0), 2);
       },
       4, "abcd");
+}
+
+TEST(Transport, LeavesEvictedPagesToAWorker) {
+  temporary_directory where;
+  run_on_host(1, [&](host& h) -> rt::task<void> {
+    for (const bool closes : {true, false}) {
+      auto p = co_await make_pair(h.core(0));
+      const std::string content(10'000, 'x');
+      const std::shared_ptr<rt::file> file = *h.core(0).files().open(where / (closes ? "a" : "b"), rt::open_mode::create);
+      EXPECT_TRUE(file->write_at(0, as_bytes(content)) && file->sync());
+      dynamic_cast<rt::cache_hints&>(*file).evict(0, 0);
+      // A file system in memory evicts nothing.
+      const bool is_resident = file->is_resident(0, content.size());
+      std::vector<rt::chunk> chunks{rt::file_range{file, 0, content.size()}};
+      rt::completion<result<void>> done;
+      dynamic_cast<tcp_connection&>(*p.server).socket().write(chunks, done);
+      EXPECT_EQ(done.is_set(), is_resident);
+      if (closes) p.server.reset();
+      const result<void> sent = co_await done;
+      EXPECT_EQ(sent.has_value(), is_resident || !closes);
+      if (!sent) continue;
+      const std::string got = co_await read_text(*p.client, content.size());
+      EXPECT_TRUE(got == content);
+    }
+  });
 }
 
 TEST(Transport, GathersMemoryAndFileRangesInOrder) {

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -96,6 +97,31 @@ TEST_F(HungRead, AFetchReturnsItsOtherPartitions) {
   brokers_.live(2s);
   ASSERT_EQ(operator_.perform(fetch_both()), errc::none);
   EXPECT_TRUE(has_records_.at("hung"));
+}
+
+TEST_F(HungRead, APageWhoseReadHangsIsNotSent) {
+  disk().set_hung_directory("");
+  disk().faults().resident = 1;
+  // The batch's header is cached.
+  disk().set_unreadable({{.path_prefix = "/disk-a/hung-0/", .path_suffix = ".log", .from = 64, .hangs = true}});
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_EQ(operator_.perform(fetch_both()), errc::none);
+    EXPECT_FALSE(has_records_.at("hung"));
+    EXPECT_TRUE(has_records_.at("healthy"));
+  }
+  EXPECT_EQ(disk().path_blocking_core(), "");
+  disk().set_unreadable(std::nullopt);
+  brokers_.live(2s);
+  ASSERT_EQ(operator_.perform(fetch_both()), errc::none);
+  EXPECT_TRUE(has_records_.at("hung"));
+}
+
+TEST_F(HungRead, AStalledDisksFilesAreNotSentThoughTheyAreCached) {
+  ASSERT_EQ(operator_.perform(fetch_both()), errc::none);
+  disk().faults().resident = 1;
+  ASSERT_EQ(operator_.perform(fetch_both()), errc::none);
+  EXPECT_FALSE(has_records_.at("hung"));
+  EXPECT_TRUE(has_records_.at("healthy"));
 }
 
 TEST_F(HungRead, ASearchByTimeGetsARetriableError) {
