@@ -171,6 +171,20 @@ TEST(Tls, CarriesMemoryAndFileRangesInBothDirectionsAtOnce) {
   }
 }
 
+TEST(Tls, LeavesEvictedPagesToAWorker) {
+  tls_pair pair(1, sim::calm());
+  ASSERT_EQ(pair.connect(), "no error");
+  sim::disk& disk = pair.server_host.disk();
+  disk.set_unreadable({{.path_prefix = "/segment", .hangs = true}});
+  rt::world& server = pair.server_host.core();
+  const auto repair = server.post_at(server.now() + std::chrono::seconds(5), [&] { disk.set_unreadable(std::nullopt); });
+  const std::string text(700'000, 'x');
+  pair.run_both(exchange_random_chunks(server, *pair.server_end, text, text),
+                exchange_random_chunks(pair.client_host.core(), *pair.client_end, text, text));
+  EXPECT_GT(disk.bad_reads(), 0U);
+  EXPECT_EQ(disk.path_blocking_core(), "");
+}
+
 TEST(Tls, FewStalledReadersKeepALargeBuffer) {
   constexpr std::size_t readers = 100;
   constexpr std::size_t records = 32;

@@ -111,6 +111,8 @@ class connection::session {
 
   rt::task<result<void>> receive(bool expects_much);
   rt::task<result<void>> flush();
+  /// The parts of files among the next `bytes_max` plain bytes that aren't in the page cache.
+  [[nodiscard]] std::vector<rt::file_range> find_evicted(std::uint64_t bytes_max) const;
   result<void> encrypt_round(std::size_t bytes_max);
   result<void> encrypt(bytes_view plain);
   result<void> copy_plain(mutable_bytes into);
@@ -412,6 +414,20 @@ void connection::session::advance(std::size_t size) {
   }
 }
 
+std::vector<rt::file_range> connection::session::find_evicted(std::uint64_t bytes_max) const {
+  std::vector<rt::file_range> out;
+  for (std::size_t i = plain_index_; i < plain_.size() && bytes_max > 0; ++i) {
+    const std::uint64_t sent = i == plain_index_ ? plain_offset_ : 0;
+    const std::uint64_t size = std::min(chunk_bytes(plain_[i]) - sent, bytes_max);
+    bytes_max -= size;
+    const auto* range = std::get_if<rt::file_range>(&plain_[i]);
+    if (range != nullptr && !range->source->is_resident(range->position + sent, size)) {
+      out.push_back({.source = range->source, .position = range->position + sent, .size_bytes = size});
+    }
+  }
+  return out;
+}
+
 result<void> connection::session::copy_plain(mutable_bytes into) {
   while (!into.empty()) {
     const rt::chunk& piece = plain_[plain_index_];
@@ -469,6 +485,11 @@ rt::task<void> connection::session::write(std::shared_ptr<session> self, rt::com
   while (outcome && self->plain_left_ > 0) {
     const buffer_permit permit(self->plain_left_ > record_bytes_max ? large_block_bytes : 0,
                                self->plain_left_ > small_block_bytes ? record_block_bytes : 0);
+    const std::vector<rt::file_range> evicted = self->find_evicted(round_bytes_of(permit));
+    const auto load = [&evicted] {
+      for (const rt::file_range& one : evicted) one.source->make_resident(one.position, one.size_bytes);
+    };
+    if (!evicted.empty()) co_await self->world_.offload(load);
     if (self->failure_) {
       outcome = std::unexpected(*self->failure_);
     } else if (outcome = self->encrypt_round(round_bytes_of(permit)); outcome) {
