@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/assert.hpp"
+
 namespace moldau::storage {
 namespace {
 
@@ -73,11 +75,21 @@ void disk_scheduler::note_job(rt::time_point begun, rt::time_point now) {
 void disk_scheduler::begin_sync(rt::time_point now) {
   const std::lock_guard lock(mutex_);
   share_.begin_sync(now);
+  sync_starts_.push_back(now);
 }
 
 void disk_scheduler::end_sync(rt::time_point begun, rt::time_point now) {
   const std::lock_guard lock(mutex_);
   share_.end_sync(begun, now);
+  const auto start = std::ranges::find(sync_starts_, begun);
+  MOLDAU_ASSERT(start != sync_starts_.end());
+  sync_starts_.erase(start);
+}
+
+std::optional<rt::time_point> disk_scheduler::oldest_sync_start() {
+  const std::lock_guard lock(mutex_);
+  if (sync_starts_.empty()) return std::nullopt;
+  return std::ranges::min(sync_starts_);
 }
 
 rt::task<void> run_background_job(disk_scheduler* scheduler, rt::world& disk, rt::work job) {

@@ -5,7 +5,9 @@
 #include <list>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "rt/event.hpp"
 #include "rt/task.hpp"
@@ -41,6 +43,8 @@ class disk_scheduler {
 
   void begin_sync(rt::time_point now);
   void end_sync(rt::time_point begun, rt::time_point now);
+  /// When the oldest running sync began. Its wait for a worker counts too.
+  [[nodiscard]] std::optional<rt::time_point> oldest_sync_start();
 
  private:
   class ticket;
@@ -56,6 +60,8 @@ class disk_scheduler {
   std::list<waiter> queue_;
   rt::time_point next_warning_{};
   background_share share_;
+  /// At most two for each core.
+  std::vector<rt::time_point> sync_starts_;
 };
 
 /// Runs a blocking job on a worker of `disk` when its turn has come; without a scheduler, at once. A job should take

@@ -32,6 +32,10 @@ bool log_manager::is_hung(std::size_t index) const {
   return directories_[index]->hung;
 }
 
+std::optional<rt::time_point> log_manager::oldest_sync_start(std::size_t index) const {
+  return directories_[index]->scheduler.oldest_sync_start();
+}
+
 bool log_manager::is_stalled(std::size_t index) const {
   return options_.is_stalled && options_.is_stalled(directories_[index]->path);
 }

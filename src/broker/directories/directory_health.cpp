@@ -44,6 +44,7 @@ directory_health::directory_health(node_services& node, lifecycle& life, const c
 void directory_health::attach_roles(partition_roles& roles) {
   MOLDAU_ASSERT(logs_ != nullptr && roles_ == nullptr);
   roles_ = &roles;
+  slow_syncs_.resize(usable().size());
 }
 
 std::size_t directory_health::index_of(const std::string& path) const {
@@ -58,8 +59,28 @@ bool directory_health::is_cordoned(const directory_id& directory) const {
 
 void directory_health::disks_checked() {
   if (roles_ == nullptr) return;
+  for (std::size_t i = 0; i < usable().size(); ++i) check_syncs(i);
   logs_->end_blocked_waits();
   roles_->disks_checked();
+}
+
+void directory_health::check_syncs(std::size_t directory) {
+  slow_sync_detector& syncs = slow_syncs_[directory];
+  // These have messages of their own.
+  if (logs_->has_failed(directory) || watchdog_.is_stalled(usable()[directory])) {
+    syncs = {};
+    return;
+  }
+  const bool was_slow = syncs.is_slow();
+  syncs.check(world_.now(), logs_->oldest_sync_start(directory));
+  if (syncs.is_slow() && !was_slow) node_.log().warn("{}", describe_slow_syncs(directory));
+  if (!syncs.is_slow() && was_slow) node_.log().warn("acknowledgements in {} are no longer stalled", usable()[directory]);
+}
+
+std::string directory_health::describe_slow_syncs(std::size_t directory) const {
+  if (!slow_syncs_[directory].is_slow()) return {};
+  return fmt::format("acknowledgements in {} are stalled: writes wait more than {} s for its disk. Look for other programs that use the disk, or lower the load",
+                     usable()[directory], slow_sync_detector::slow_seconds);
 }
 
 void directory_health::disk_hung(const std::string& path, const std::string& why) {
@@ -156,6 +177,7 @@ wire::directory_status directory_health::status(std::size_t directory) const {
     add(out.warnings, disks.describe_weakness(index));
   };
   add_findings(directory, usable()[directory]);
+  add(out.problems, describe_slow_syncs(directory));
   if (directory > 0) return out;
   // The first directory also reports for the node: a response has no entry for a separate metadata directory.
   const std::string& metadata_path = node_.static_config().metadata_log_dir();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/cluster_view.hpp"
+#include "broker/directories/slow_sync_detector.hpp"
 #include "broker/wiring/directories.hpp"
 #include "broker/wiring/disk_watchdog.hpp"
 #include "moldau/core/ids.hpp"
@@ -77,6 +78,9 @@ class directory_health {
   /// The size of `usable` for another path.
   [[nodiscard]] std::size_t index_of(const std::string& path) const;
   void disks_checked();
+  void check_syncs(std::size_t directory);
+  /// A sentence; empty unless acknowledgements are stalled.
+  [[nodiscard]] std::string describe_slow_syncs(std::size_t directory) const;
   void disk_hung(const std::string& path, const std::string& why);
   void end_blocked_stop(const std::string& path);
   /// Returns false if the node gives up first.
@@ -96,6 +100,7 @@ class directory_health {
   partition_roles* roles_ = nullptr;
 
   std::vector<directory_id> failed_;
+  std::vector<slow_sync_detector> slow_syncs_;
   std::string awaited_directory_;
   std::optional<rt::time_point> blocked_stop_since_;
 };

@@ -118,6 +118,25 @@ TEST_F(ThreeNodes, ANodeWhoseOnlyDiskHangsStopsSoThatOthersLead) {
   EXPECT_EQ(write(), errc::none);
 }
 
+TEST_F(ThreeNodes, StalledAcknowledgementsAreReportedThoughNoCallHangs) {
+  brokers_.emplace(world_, 1, "min.insync.replicas=1\n", found_);
+  operator_.emplace(world_, *brokers_, found_);
+  brokers_->start();
+  create("t", {0});
+  brokers_->live(10s);
+  const auto problems = [&] { return brokers_->at(0).node()->directories().status(0).problems; };
+  EXPECT_THAT(problems(), ::testing::IsEmpty());
+  // The first write also syncs the leader epochs and their folder.
+  disk(0).faults().sync_latency = {3s, 3s};
+  write();
+  ASSERT_TRUE(brokers_->live_until([&] { return !problems().empty(); }, 7s));
+  EXPECT_THAT(problems(), ::testing::ElementsAre(HasSubstr("acknowledgements in /data are stalled")));
+  EXPECT_TRUE(world_.logs().contains("broker-1", "acknowledgements in /data are stalled"));
+  disk(0).faults() = {};
+  EXPECT_TRUE(brokers_->live_until([&] { return problems().empty(); }, 20s));
+  EXPECT_TRUE(world_.logs().contains("broker-1", "are no longer stalled"));
+}
+
 TEST_F(ThreeNodes, TheOnlyControllerWaitsForItsHungDisk) {
   brokers_.emplace(world_, 1, "min.insync.replicas=1\n", found_);
   operator_.emplace(world_, *brokers_, found_);
