@@ -51,6 +51,11 @@ std::optional<std::int64_t> memory_limit(const std::string& root) {
       apply(group.read("memory.high"));
     } else {
       apply(group.read("memory.limit_in_bytes"));
+      // A container doesn't see the groups above its own, but this line has their lowest limit.
+      std::ifstream statistics(group.directory + "/memory.stat");
+      for (std::string name, value; statistics >> name >> value;) {
+        if (name == "hierarchical_memory_limit") apply(value);
+      }
     }
   }
   return lowest < unlimited_bytes ? std::optional(lowest) : std::nullopt;

@@ -66,6 +66,13 @@ TEST_F(MemoryLimit, IsTheLowestOfAllGroupsAbove) {
   EXPECT_EQ(memory_limit(root.path()), 268'435'456);
 }
 
+TEST_F(MemoryLimit, IncludesAHiddenParentGroupInTheFirstVersion) {
+  put("proc/self/cgroup", "5:memory:/task/0123");
+  put("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712");
+  put("sys/fs/cgroup/memory/memory.stat", "cache 4096\nhierarchical_memory_limit 268435456\ntotal_cache 4096");
+  EXPECT_EQ(memory_limit(root.path()), 268'435'456);
+}
+
 TEST_F(MemoryLimit, IsFoundInTheFirstVersionOfControlGroups) {
   put("proc/self/cgroup", "5:memory:/docker/0123\n0::/");
   put("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712");
