@@ -142,6 +142,7 @@ nav:
       - internals/dependencies.md
       - internals/benchmarks.md
       - internals/journal.md
+      - internals/disk-errors.md
       - internals/tiered-storage.md
       - internals/mirror.md
       - internals/groups.md
