@@ -186,7 +186,8 @@ rt::task<result<void>> node::prepare_directories() {
   space_ = std::make_unique<directory_space>(*this, life_);
   co_await disks().start();
   // After the disk monitor, which frees the spare space on a full disk.
-  MOLDAU_CO_TRY_ASSIGN(replay_failures_, co_await replay_journals(main_world(), directories_->usable, static_config().metadata_log_dir()));
+  MOLDAU_CO_TRY_ASSIGN(replay_failures_, co_await replay_journals(main_world(), directories_->usable,
+                                                                  static_config().metadata_log_dir()));
   co_return result<void>{};
 }
 

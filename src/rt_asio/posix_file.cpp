@@ -36,8 +36,8 @@ auto retry_interrupted(Call call) {
   }
 }
 
-/// Whether the page cache lacks a page of the range, by cachestat (Linux 6.5); false without that call. It is cheap, but
-/// can't prove the range readable: it also counts pages whose read has only begun.
+/// Whether the page cache lacks a page of the range, by cachestat (Linux 6.5); false without that call. It is cheap,
+/// but can't prove the range readable: it also counts pages whose read has only begun.
 bool lacks_pages(int fd, std::uint64_t position, std::uint64_t size) {
   if (size == 0) return false;
   constexpr long cachestat_number = 451;
@@ -190,8 +190,7 @@ result<void> posix_file::write_durably(std::uint64_t position, bytes_view bytes)
   const iovec vector{.iov_base = const_cast<std::byte*>(bytes.data()), .iov_len = bytes.size()};
   const auto written =
       retry_interrupted([&] { return ::pwritev2(fd_.get(), &vector, 1, static_cast<off_t>(position), RWF_DSYNC); });
-  if (written < 0 && errno != EINVAL && !is_refusal(errno))
-    return file_error("write", path_, errno);
+  if (written < 0 && errno != EINVAL && !is_refusal(errno)) return file_error("write", path_, errno);
   if (std::cmp_not_equal(written, bytes.size())) {
     MOLDAU_TRY(write_at(position, bytes));
     return sync_data();
@@ -259,7 +258,8 @@ void posix_file::start_writeback(std::uint64_t position, std::uint64_t size) {
   // If ext4 can't allocate blocks, it discards the pages. Linux 6.1 reports that only to this call.
   failures_.run_writeback([&]() -> result<void> {
     const int failed = retry_interrupted([&] {
-      return ::sync_file_range(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size), SYNC_FILE_RANGE_WRITE);
+      return ::sync_file_range(fd_.get(), static_cast<off_t>(position), static_cast<off_t>(size),
+                               SYNC_FILE_RANGE_WRITE);
     });
     if (failed != 0 && !is_refusal(errno)) return file_error("write back", path_, errno);
     return {};

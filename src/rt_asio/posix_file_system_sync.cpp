@@ -80,7 +80,8 @@ bool posix_file::is_file_system_sync_reliable() {
   const bool is_known =
       ::fstatfs(fd_.get(), &about) == 0 && (about.f_type == EXT4_SUPER_MAGIC || about.f_type == XFS_SUPER_MAGIC);
   // Without the device's count, a long call would pass for a hung disk.
-  return is_known && is_syncfs_allowed() && does_syncfs_report_errors() && count_completed_requests(find_device(fd_.get())) > 0;
+  return is_known && is_syncfs_allowed() && does_syncfs_report_errors() &&
+         count_completed_requests(find_device(fd_.get())) > 0;
 }
 
 bool posix_file::shares_file_system(const std::string& path) {

@@ -257,7 +257,8 @@ socket_state::step socket_state::send_file() {
   const std::uint64_t left = range.size_bytes - chunk_done_;
   const std::uint64_t wanted = std::min(left, turn_bytes_max);
   // Pages may be evicted while a response waits for a slow reader. After a load, the write goes on in any case.
-  if (std::exchange(file_load_, file_load::none) != file_load::done && !source->is_resident(range.position + chunk_done_, wanted)) {
+  if (std::exchange(file_load_, file_load::none) != file_load::done &&
+      !source->is_resident(range.position + chunk_done_, wanted)) {
     load_file({.source = range.source, .position = range.position + chunk_done_, .size_bytes = wanted});
     return step::blocked;
   }

@@ -27,7 +27,8 @@ bool directory_checkpoints::mention(const topic_partition& log) const {
   return std::ranges::any_of(checkpoint_files, [&](const checkpoint& one) { return (this->*one.rows).contains(log); });
 }
 
-result<directory_checkpoints> read_checkpoints(rt::file_system& files, const std::string& directory, const base::logger& log) {
+result<directory_checkpoints> read_checkpoints(rt::file_system& files, const std::string& directory,
+                                               const base::logger& log) {
   directory_checkpoints out;
   for (const checkpoint& one : checkpoint_files) {
     auto read = read_offset_checkpoint(files, rt::join_path(directory, one.name));

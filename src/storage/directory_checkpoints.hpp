@@ -24,7 +24,7 @@ struct directory_checkpoints {
 
 /// A malformed file is like one that isn't there: more is recovered than need be. Blocks. Errors: `io_error`.
 [[nodiscard]] result<directory_checkpoints> read_checkpoints(rt::file_system& files, const std::string& directory,
-                                                     const base::logger& log);
+                                                             const base::logger& log);
 /// Writes those files that aren't there or that differ: `before` is what they say now. Blocks.
 [[nodiscard]] result<void> write_checkpoints(rt::file_system& files, const std::string& directory,
                                              const directory_checkpoints& now, const directory_checkpoints& before);

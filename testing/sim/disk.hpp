@@ -80,9 +80,9 @@ class disk {
   /// How many of those failures haven't come yet; and takes them back.
   [[nodiscard]] std::size_t failures_to_come() const;
   void forget_failures() {
-planned_.clear();
-failing_writeback_.reset();
-}
+    planned_.clear();
+    failing_writeback_.reset();
+  }
 
   /// How many operations that change something were begun, by all processes so far.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
@@ -108,7 +108,8 @@ failing_writeback_.reset();
   /// this is the crash point, in which case the caller makes its change, calls `crash` and returns its result.
   [[nodiscard]] result<bool> begin(disk_op op, std::string_view path, const actor& who);
   /// `begin` for a read of a file's bytes.
-  [[nodiscard]] result<void> begin_read(std::string_view path, std::uint64_t position, std::uint64_t size, const actor& who);
+  [[nodiscard]] result<void> begin_read(std::string_view path, std::uint64_t position, std::uint64_t size,
+                                        const actor& who);
   [[nodiscard]] result<void> write_back(std::string_view path, inode& file);
   /// Whether a worker's job makes the following calls.
   void set_on_worker(bool is_on_worker) { is_on_worker_ = is_on_worker; }

@@ -104,7 +104,8 @@ result<void> link::fill(std::size_t i) {
       std::memcpy(copy.writable().data(), memory->data() + writing.offset, size);
     } else {
       auto& source = dynamic_cast<simulated_file&>(*range->source);
-      MOLDAU_TRY_ASSIGN(const std::size_t got, source.read_for_sending(range->position + writing.offset, copy.writable()));
+      MOLDAU_TRY_ASSIGN(const std::size_t got,
+                        source.read_for_sending(range->position + writing.offset, copy.writable()));
       if (got < size) return fail(errc::io_error, "the file ends within the range to be sent");
     }
     writing.offset += size;

@@ -57,7 +57,8 @@ rt::task<void> move_logs_between_disks(testing::sim::simulator& world, broker_gr
   }
 }
 
-testing::sim::unreadable_range draw_unreadable_range(testing::sim::random_source& random, std::string directory, bool hangs) {
+testing::sim::unreadable_range draw_unreadable_range(testing::sim::random_source& random, std::string directory,
+                                                     bool hangs) {
   return {.path_prefix = std::move(directory), .path_suffix = ".log", .from = random.below(300), .hangs = hangs};
 }
 

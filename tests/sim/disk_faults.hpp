@@ -21,7 +21,8 @@ rt::task<void> move_logs_between_disks(testing::sim::simulator& world, broker_gr
                                        const bool& stops, bool& has_stopped);
 
 /// A range in all segments below `directory`. It often spares the first batch's header, so that only its records fail.
-[[nodiscard]] testing::sim::unreadable_range draw_unreadable_range(testing::sim::random_source& random, std::string directory, bool hangs);
+[[nodiscard]] testing::sim::unreadable_range draw_unreadable_range(testing::sim::random_source& random,
+                                                                   std::string directory, bool hangs);
 
 /// A writeback or reads fail in one of a ready node's directories, or reads hang for a moment. After an error, the node
 /// must stop or take the directory offline. It is then restarted with a healthy disk.

@@ -77,9 +77,10 @@ std::string_view name(fault what) {
 
 const std::vector<fault>& all_faults() {
   static const std::vector<fault> all{
-      fault::kill,       fault::power_cut,    fault::crash_point,   fault::stop,          fault::pause,
-      fault::clock_step, fault::cut,          fault::partition,     fault::slow_network,  fault::slow_disk,
-      fault::disk_full,  fault::failing_sync, fault::failing_write, fault::read_only_disk, fault::failing_writeback, fault::failing_reads, fault::hanging_reads};
+      fault::kill,          fault::power_cut,    fault::crash_point,   fault::stop,           fault::pause,
+      fault::clock_step,    fault::cut,          fault::partition,     fault::slow_network,   fault::slow_disk,
+      fault::disk_full,     fault::failing_sync, fault::failing_write, fault::read_only_disk, fault::failing_writeback,
+      fault::failing_reads, fault::hanging_reads};
   return all;
 }
 

@@ -14,23 +14,23 @@ namespace moldau::scenarios {
 
 /// What may befall a broker and its network.
 enum class fault : unsigned char {
-  kill,            ///< SIGKILL.
-  power_cut,       ///< All that wasn't synced is lost, torn, or some of it kept.
-  crash_point,     ///< The power goes, or a SIGKILL comes, inside one of the next changes of the disk.
-  stop,            ///< A clean stop.
-  pause,           ///< The machine stands still for seconds.
-  clock_step,      ///< The wall clock jumps, forward or back.
-  cut,             ///< Connections break.
-  partition,       ///< Clients and broker don't hear each other, one way or both.
-  slow_network,    ///< Segments come late.
-  slow_disk,       ///< Calls take up to seconds.
-  disk_full,       ///< Writes fail: the broker stops with a sentence.
-  failing_sync,    ///< A sync fails: the same.
-  failing_write,   ///< A write fails: the same.
+  kill,               ///< SIGKILL.
+  power_cut,          ///< All that wasn't synced is lost, torn, or some of it kept.
+  crash_point,        ///< The power goes, or a SIGKILL comes, inside one of the next changes of the disk.
+  stop,               ///< A clean stop.
+  pause,              ///< The machine stands still for seconds.
+  clock_step,         ///< The wall clock jumps, forward or back.
+  cut,                ///< Connections break.
+  partition,          ///< Clients and broker don't hear each other, one way or both.
+  slow_network,       ///< Segments come late.
+  slow_disk,          ///< Calls take up to seconds.
+  disk_full,          ///< Writes fail: the broker stops with a sentence.
+  failing_sync,       ///< A sync fails: the same.
+  failing_write,      ///< A write fails: the same.
   failing_writeback,  ///< A writeback discards its pages, and no sync reports that: the same.
-  failing_reads,  ///< Reads of segments fail: the same.
-  hanging_reads,  ///< Reads of segments hang for seconds.
-  read_only_disk,  ///< Every change fails: the same.
+  failing_reads,      ///< Reads of segments fail: the same.
+  hanging_reads,      ///< Reads of segments hang for seconds.
+  read_only_disk,     ///< Every change fails: the same.
 };
 
 [[nodiscard]] std::string_view name(fault what);

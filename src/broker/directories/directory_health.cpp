@@ -74,13 +74,16 @@ void directory_health::check_syncs(std::size_t directory) {
   const bool was_slow = syncs.is_slow();
   syncs.check(world_.now(), logs_->oldest_sync_start(directory));
   if (syncs.is_slow() && !was_slow) node_.log().warn("{}", describe_slow_syncs(directory));
-  if (!syncs.is_slow() && was_slow) node_.log().warn("acknowledgements in {} are no longer stalled", usable()[directory]);
+  if (!syncs.is_slow() && was_slow)
+    node_.log().warn("acknowledgements in {} are no longer stalled", usable()[directory]);
 }
 
 std::string directory_health::describe_slow_syncs(std::size_t directory) const {
   if (!slow_syncs_[directory].is_slow()) return {};
-  return fmt::format("acknowledgements in {} are stalled: writes wait more than {} s for its disk. Look for other programs that use the disk, or lower the load",
-                     usable()[directory], slow_sync_detector::slow_seconds);
+  return fmt::format(
+      "acknowledgements in {} are stalled: writes wait more than {} s for its disk. Look for other programs that use "
+      "the disk, or lower the load",
+      usable()[directory], slow_sync_detector::slow_seconds);
 }
 
 void directory_health::disk_hung(const std::string& path, const std::string& why) {

@@ -8,8 +8,8 @@
 
 namespace moldau::broker {
 
-/// Notices that a directory's rounds of writes and syncs take seconds. The `disk_watchdog` misses that while each single
-/// call is quick enough. Time is counted in checks, so that a pause of the process doesn't count.
+/// Notices that a directory's rounds of writes and syncs take seconds. The `disk_watchdog` misses that while each
+/// single call is quick enough. Time is counted in checks, so that a pause of the process doesn't count.
 class slow_sync_detector {
  public:
   static constexpr std::size_t slow_seconds = 5;

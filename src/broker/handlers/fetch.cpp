@@ -476,7 +476,8 @@ rt::task<void> fetch_call::read(shard& there, fetched_partition& one, std::uint6
   }
   auto records = log.try_read(wanted);
   // Even for cached pages, sendfile may wait for a stalled disk: it starts the read-ahead, and XFS locks the file.
-  const bool is_in_file = records && !records->chunks.empty() && std::holds_alternative<rt::file_range>(records->chunks.front());
+  const bool is_in_file =
+      records && !records->chunks.empty() && std::holds_alternative<rt::file_range>(records->chunks.front());
   if (is_in_file && !is_from_follower() && there.owner().watchdog().is_stalled(log.directory())) {
     if (level_ == replica::isolation::read_committed) one.aborted.emplace();
     co_return;

@@ -33,15 +33,15 @@ rt::task<result<void>> replay_before_joining(rt::world& world, const std::string
 }  // namespace
 
 rt::task<result<std::map<std::string, error>>> replay_journals(rt::world& world, std::vector<std::string> directories,
-                                       std::string metadata_directory) {
+                                                               std::string metadata_directory) {
   std::map<std::string, error> failures;
   for (const std::string& path : directories) {
     auto done = co_await replay_before_joining(world, path);
     if (done) continue;
     const bool is_disk_fault = done.error().code == errc::io_error || done.error().code == errc::disk_full;
     if (!is_disk_fault || path == metadata_directory || directories.size() == 1) {
-co_return std::unexpected<error>(std::move(done).error());
-}
+      co_return std::unexpected<error>(std::move(done).error());
+    }
     world.log().error("the journal of {} can't be replayed: {}", path, done.error().message);
     failures.emplace(path, std::move(done).error());
   }

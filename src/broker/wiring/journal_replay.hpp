@@ -15,7 +15,8 @@ namespace moldau::broker {
 ///
 /// Errors: a missing journal, with advice; a disk's failure if the node can't do without that directory. The log
 /// manager later deals with damaged journals, because it knows which partitions have other replicas.
-[[nodiscard]] rt::task<result<std::map<std::string, error>>> replay_journals(rt::world& world, std::vector<std::string> directories,
-                                                     std::string metadata_directory);
+[[nodiscard]] rt::task<result<std::map<std::string, error>>> replay_journals(rt::world& world,
+                                                                             std::vector<std::string> directories,
+                                                                             std::string metadata_directory);
 
 }  // namespace moldau::broker

@@ -157,7 +157,8 @@ TEST(Transport, LeavesEvictedPagesToAWorker) {
     for (const bool closes : {true, false}) {
       auto p = co_await make_pair(h.core(0));
       const std::string content(10'000, 'x');
-      const std::shared_ptr<rt::file> file = *h.core(0).files().open(where / (closes ? "a" : "b"), rt::open_mode::create);
+      const std::shared_ptr<rt::file> file =
+          *h.core(0).files().open(where / (closes ? "a" : "b"), rt::open_mode::create);
       EXPECT_TRUE(file->write_at(0, as_bytes(content)) && file->sync());
       dynamic_cast<rt::cache_hints&>(*file).evict(0, 0);
       // A file system in memory evicts nothing.

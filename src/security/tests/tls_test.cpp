@@ -177,7 +177,8 @@ TEST(Tls, LeavesEvictedPagesToAWorker) {
   sim::disk& disk = pair.server_host.disk();
   disk.set_unreadable({{.path_prefix = "/segment", .hangs = true}});
   rt::world& server = pair.server_host.core();
-  const auto repair = server.post_at(server.now() + std::chrono::seconds(5), [&] { disk.set_unreadable(std::nullopt); });
+  const auto repair =
+      server.post_at(server.now() + std::chrono::seconds(5), [&] { disk.set_unreadable(std::nullopt); });
   const std::string text(700'000, 'x');
   pair.run_both(exchange_random_chunks(server, *pair.server_end, text, text),
                 exchange_random_chunks(pair.client_host.core(), *pair.client_end, text, text));

@@ -38,7 +38,9 @@ class FailedRead : public ::testing::Test, public journal_rig {
     start();
     append(0, std::string(20'000, 'x'));
   }
-  void spoil_second_page() { host.disk().set_unreadable({{.path_prefix = first_segment(0), .from = 4096, .to = 8192}}); }
+  void spoil_second_page() {
+    host.disk().set_unreadable({{.path_prefix = first_segment(0), .from = 4096, .to = 8192}});
+  }
   result<read_result> read_batch() {
     return simulator.run(host, at(0).read({.from = offset(0), .upper_bound = offset(1), .may_hold_memory = false}));
   }
