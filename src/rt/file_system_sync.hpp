@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <string>
 
 #include "moldau/core/result.hpp"
@@ -11,10 +10,6 @@ namespace moldau::rt {
 /// Optional calls of a `file` that sync the whole file system that holds it. They may block.
 class file_system_sync {
  public:
-  /// Whether `sync_file_system` makes everything durable here, and reports every error.
-  [[nodiscard]] virtual bool is_file_system_sync_reliable() = 0;
-  /// An upper bound of the bytes that `sync_file_system` would have to write, for any program.
-  [[nodiscard]] virtual std::uint64_t unwritten_bytes() = 0;
   /// Whether `sync_file_system` is reliable here, and likely to be faster than syncing that many folders file by file.
   [[nodiscard]] virtual bool is_file_system_sync_useful(std::size_t folder_count) = 0;
   /// Whether `sync_file_system` covers that path. False if it doesn't exist.

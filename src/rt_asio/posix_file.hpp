@@ -40,8 +40,6 @@ class posix_file final : public rt::file,
   bool is_in_memory() override;
   void bypass_cache() override;
   result<void> write_durably(std::uint64_t position, bytes_view bytes) override;
-  bool is_file_system_sync_reliable() override;
-  std::uint64_t unwritten_bytes() override;
   bool is_file_system_sync_useful(std::size_t folder_count) override;
   bool shares_file_system(const std::string& path) override;
   result<void> sync_file_system() override;
@@ -57,6 +55,8 @@ class posix_file final : public rt::file,
   enum class nowait : unsigned char { supported, in_memory, unsupported };
 
   [[nodiscard]] nowait learn_nowait();
+  /// Whether `sync_file_system` makes everything durable here, and reports every error.
+  [[nodiscard]] bool is_file_system_sync_reliable();
   [[nodiscard]] result<void> sync_by(int (*call)(int), std::function<std::uint64_t()> progress = {});
   /// Whether the error number means that the system lacks or forbids a call, as a seccomp filter may.
   [[nodiscard]] static bool is_refusal(int number);

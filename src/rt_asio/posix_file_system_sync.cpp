@@ -56,9 +56,7 @@ dev_t find_device(int fd) {
   return ::fstat(fd, &about) == 0 ? about.st_dev : 0;
 }
 
-}  // namespace
-
-std::uint64_t posix_file::unwritten_bytes() {
+std::uint64_t unwritten_bytes() {
   // Linux counts them only for all file systems together.
   std::ifstream in("/proc/meminfo");
   std::uint64_t dirty_kib = 0;
@@ -67,6 +65,8 @@ std::uint64_t posix_file::unwritten_bytes() {
   }
   return std::numeric_limits<std::uint64_t>::max();
 }
+
+}  // namespace
 
 bool posix_file::is_file_system_sync_useful(std::size_t folder_count) {
   return folder_count >= syncfs_folders_min && is_file_system_sync_reliable() &&

@@ -107,11 +107,6 @@ bool simulated_file::is_file_system_sync_useful(std::size_t folder_count) {
   return folder_count >= 64 || (folder_count >= 4 && storage_.random().chance(0.5));
 }
 
-std::uint64_t simulated_file::unwritten_bytes() {
-  // Now and then, another program has written much.
-  return storage_.random().chance(0.02) ? file_size_max : 0;
-}
-
 result<void> simulated_file::check_earlier_writes() {
   return failures_.run_sync([this] { return storage_.write_back(path_, *node_); });
 }

@@ -40,8 +40,6 @@ class simulated_file final : public rt::file, public rt::cache_hints, public rt:
   /// A power cut may keep any unsynced write already, so this changes nothing unless it fails.
   void start_writeback(std::uint64_t position, std::uint64_t size) override;
   void evict(std::uint64_t position, std::uint64_t size) override;
-  [[nodiscard]] bool is_file_system_sync_reliable() override { return true; }
-  [[nodiscard]] std::uint64_t unwritten_bytes() override;
   /// Always from 64 folders on, and by chance from 4 on, so that scenarios take both paths.
   [[nodiscard]] bool is_file_system_sync_useful(std::size_t folder_count) override;
   /// The file's folder stands for its file system.
