@@ -3,11 +3,11 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "rt/cache_hints.hpp"
 #include "rt/direct_writes.hpp"
+#include "rt/failure_latch.hpp"
 #include "rt/file.hpp"
 #include "rt/file_system_sync.hpp"
 #include "rt_asio/unique_fd.hpp"
@@ -40,8 +40,6 @@ class posix_file final : public rt::file,
   bool is_in_memory() override;
   void bypass_cache() override;
   result<void> write_durably(std::uint64_t position, bytes_view bytes) override;
-  bool is_file_system_sync_reliable() override;
-  std::uint64_t unwritten_bytes() override;
   bool is_file_system_sync_useful(std::size_t folder_count) override;
   bool shares_file_system(const std::string& path) override;
   result<void> sync_file_system() override;
@@ -50,13 +48,18 @@ class posix_file final : public rt::file,
   /// For sendfile, as long as this object lives.
   [[nodiscard]] int descriptor() const { return fd_.get(); }
   [[nodiscard]] const std::string& path() const { return path_; }
+  [[nodiscard]] rt::failure_latch& failures() { return failures_; }
 
  private:
   /// What this file's file system does with a read that must not wait.
   enum class nowait : unsigned char { supported, in_memory, unsupported };
 
   [[nodiscard]] nowait learn_nowait();
+  /// Whether `sync_file_system` makes everything durable here, and reports every error.
+  [[nodiscard]] bool is_file_system_sync_reliable();
   [[nodiscard]] result<void> sync_by(int (*call)(int), std::function<std::uint64_t()> progress = {});
+  /// Whether the error number means that the system lacks or forbids a call, as a seccomp filter may.
+  [[nodiscard]] static bool is_refusal(int number);
   /// Goes back to the page cache, for a disk that refuses direct writes. False if the file wasn't direct.
   [[nodiscard]] bool end_direct_writes();
 
@@ -64,9 +67,7 @@ class posix_file final : public rt::file,
   std::string path_;
   std::shared_ptr<file_call_tracker> tracker_;
   std::atomic<nowait> nowait_{nowait::supported};
-  /// Linux reports a failed writeback to only one sync of a descriptor. So syncs take turns, and the error is kept.
-  std::mutex sync_mutex_;
-  int sync_errno_ = 0;
+  rt::failure_latch failures_;
 };
 
 }  // namespace moldau::rt_asio

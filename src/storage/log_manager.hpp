@@ -80,6 +80,8 @@ struct manager_options {
   bool acks_synced = false;
   /// The directories are copies from before the broker's last run, so their replicated logs count as incomplete.
   bool is_stale_copy = false;
+  /// By directory: the disk's error in a replay of its journal before `load`. Such a directory counts as failed.
+  std::map<std::string, error> replay_failures = {};
   /// Whether a directory gets new logs only if there is no other; null: none. Called on the manager's core.
   std::function<bool(const directory_id& directory)> is_cordoned;
   /// Whether the broker can go on without that directory while it has another; null: never.
@@ -181,6 +183,8 @@ class log_manager {
   /// Fails a directory that can be spared, and ends all waits for it.
   void mark_hung(std::size_t index, const error& why);
   [[nodiscard]] bool is_hung(std::size_t index) const;
+  /// When the oldest round began that acknowledgements wait for in this directory, on any core.
+  [[nodiscard]] std::optional<rt::time_point> oldest_sync_start(std::size_t index) const;
   [[nodiscard]] bool is_stalled(std::size_t index) const;
   /// Starts `work`, and returns its result, or `kafka_storage_error` as soon as one of the directories is hung.
   [[nodiscard]] rt::task<result<void>> unless_hung(std::size_t directory, disk_task work,
