@@ -11,7 +11,7 @@ set(MOLDAU_FOLDER_PARTS
     "src/client|testing/fake_broker|tests/client=client"
     "src/streams|src/streams_testing|tests/streams=streams"
     "src/(connect|data)|connectors|tests/connect=connect"
-    "src/(schema|registry)|tests/registry=registry"
+    "src/(schema|records|registry)|tests/registry=registry"
     "src/console|tests/console=console"
     "src/cli|tests/cli=cli"
     "tools|bench=tools"

@@ -3,6 +3,7 @@
 
 #include "data/json.hpp"
 #include "schema/formats/avro_connect.hpp"
+#include "schema/formats/exact_values.hpp"
 #include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/variants.hpp"
@@ -76,14 +77,17 @@ class avro_schema final : public parsed_schema {
 
 }  // namespace
 
+const avro::type& avro_root_of(const parsed_schema& avro) {
+  return dynamic_cast<const avro_schema&>(avro).types().root();
+}
+
 result<std::string> resolved_avro_text(const parsed_schema& avro, bool normalize) {
   return dynamic_cast<const avro_schema&>(avro).types().print_resolved(normalize);
 }
 
 result<void> from_avro_json(const parsed_schema& avro, std::string_view json, std::string& to) {
   MOLDAU_TRY_ASSIGN(const value parsed, data::parse_json(json));
-  const avro::type& root = dynamic_cast<const avro_schema&>(avro).types().root();
-  return avro::encode(root, parsed, {.from = avro::notation::avro_json}, to);
+  return avro::encode(avro_root_of(avro), parsed, {.from = avro::notation::avro_json}, to);
 }
 
 parse_result parse_avro(std::string_view text, std::span<const dependency> dependencies) {

@@ -3,6 +3,7 @@
 
 #include "data/json.hpp"
 #include "schema/definitions.hpp"
+#include "schema/formats/exact_values.hpp"
 #include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/json_document.hpp"
@@ -63,17 +64,23 @@ class json_schema final : public parsed_schema {
     return invalid_data("the value of a union would be read as another of its branches");
   }
 
- private:
   const result<json::connect_plan>& plan() {
     if (!plan_) plan_ = json::make_connect_plan(*document_);
     return *plan_;
   }
 
+ private:
   std::unique_ptr<json::document> document_;
   std::optional<result<json::connect_plan>> plan_;
 };
 
 }  // namespace
+
+result<connect::schema> json_schema_shape(parsed_schema& json) {
+  const auto& plan = dynamic_cast<json_schema&>(json).plan();
+  if (!plan) return std::unexpected(plan.error());
+  return plan->shape;
+}
 
 parse_result parse_json_schema(std::string_view text, std::span<const dependency> dependencies) {
   MOLDAU_TRY_ASSIGN(auto parsed, json::document::parse(text, dependencies));

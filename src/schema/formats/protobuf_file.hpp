@@ -125,7 +125,9 @@ struct connect_plan {
   std::vector<connect_plan> children = {};
 };
 
-[[nodiscard]] result<connect_plan> make_connect_plan(const pb::Descriptor& type, const connect_options& options);
+/// exact_values.hpp explains `is_exact`.
+[[nodiscard]] result<connect_plan> make_connect_plan(const pb::Descriptor& type, const connect_options& options,
+                                                     bool is_exact);
 [[nodiscard]] result<connect::value> to_connect(const connect_plan& plan, const pb::Message& from,
                                                 const connect_options& options);
 [[nodiscard]] result<void> from_connect(const connect::value& from, const connect_options& options, pb::Message& to);

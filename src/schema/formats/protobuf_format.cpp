@@ -10,6 +10,7 @@
 #include "data/base64.hpp"
 #include "data/json_nesting.hpp"
 #include "moldau/schema/framing.hpp"
+#include "schema/formats/exact_values.hpp"
 #include "schema/formats/examples.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/protobuf_file.hpp"
@@ -96,18 +97,25 @@ class protobuf_schema final : public parsed_schema {
   }
 
   result<connect::typed_value> to_connect(bytes_view payload, const connect_options& options) override {
+    return to_value(payload, options, false);
+  }
+
+  result<connect::typed_value> to_value(bytes_view payload, const connect_options& options, bool is_exact) {
     const bytes_view record = payload;
     MOLDAU_TRY_ASSIGN(const pb::Descriptor* const its_type, take_message_type(payload));
     MOLDAU_TRY_ASSIGN(const auto message, decode(*its_type, payload));
     MOLDAU_TRY(check_writers_count(*message, record));
-    auto found = plans_.find(message->GetDescriptor());
-    if (found == plans_.end()) {
-      found = plans_.emplace(message->GetDescriptor(), protobuf::make_connect_plan(*message->GetDescriptor(), options))
-                  .first;
-    }
-    if (!found->second) return std::unexpected(found->second.error());
-    MOLDAU_TRY_ASSIGN(connect::value converted, protobuf::to_connect(*found->second, *message, options));
-    return connect::typed_value{.schema = found->second->shape, .value = std::move(converted)};
+    const auto& plan = plan_of(*its_type, options, is_exact);
+    if (!plan) return std::unexpected(plan.error());
+    MOLDAU_TRY_ASSIGN(connect::value converted, protobuf::to_connect(*plan, *message, options));
+    return connect::typed_value{.schema = plan->shape, .value = std::move(converted)};
+  }
+
+  result<connect::schema> exact_shape() {
+    MOLDAU_TRY_ASSIGN(const pb::Descriptor* const first, find_message(""));
+    const auto& plan = plan_of(*first, {}, true);
+    if (!plan) return std::unexpected(plan.error());
+    return plan->shape;
   }
 
   result<void> from_connect(const connect::schema& shape, const connect::value& from, const connect_options& options,
@@ -123,6 +131,13 @@ class protobuf_schema final : public parsed_schema {
   }
 
  private:
+  const result<protobuf::connect_plan>& plan_of(const pb::Descriptor& type, const connect_options& options,
+                                                bool is_exact) {
+    const auto [found, is_new] = plans_.try_emplace({&type, is_exact});
+    if (is_new) found->second = protobuf::make_connect_plan(type, options, is_exact);
+    return found->second;
+  }
+
   static std::string type_url(const pb::Descriptor& of) {
     return fmt::format("{}/{}", protobuf::type_url_prefix, of.full_name());
   }
@@ -202,10 +217,18 @@ class protobuf_schema final : public parsed_schema {
   std::unique_ptr<pb::util::TypeResolver> resolver_;
   pb::DynamicMessageFactory factory_;
   protobuf::long_texts long_texts_;
-  std::map<const pb::Descriptor*, result<protobuf::connect_plan>> plans_;
+  std::map<std::pair<const pb::Descriptor*, bool>, result<protobuf::connect_plan>> plans_;
 };
 
 }  // namespace
+
+result<connect::typed_value> exact_protobuf_value(parsed_schema& protobuf, bytes_view payload) {
+  return dynamic_cast<protobuf_schema&>(protobuf).to_value(payload, {}, true);
+}
+
+result<connect::schema> exact_protobuf_shape(parsed_schema& protobuf) {
+  return dynamic_cast<protobuf_schema&>(protobuf).exact_shape();
+}
 
 const protobuf_source& source_of(const parsed_schema& protobuf) {
   return dynamic_cast<const protobuf_schema&>(protobuf).file().source();

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "data/json.hpp"
+#include "data/logical_types.hpp"
+#include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/protobuf_file.hpp"
@@ -95,7 +97,7 @@ schema_type scalar_type(const pb::FieldDescriptor& field) {
 
 class message_planner {
  public:
-  explicit message_planner(const connect_options& options) : options_(options) {}
+  message_planner(const connect_options& options, bool is_exact) : options_(options), is_exact_(is_exact) {}
 
   /// Fills in `to.children`, and returns the parts of its shape.
   result<schema_parts> plan_message(const pb::Descriptor& type, connect_plan& to) {
@@ -104,6 +106,11 @@ class message_planner {
     if (budget_.is_exhausted()) return too_complex_for_connect();
     const value_kind logical = logical_kind(type);
     if (logical == value_kind::date) return connect::schema::date().parts();
+    if (is_exact_ && logical == value_kind::time) {
+      return schema_parts{.type = schema_type::int64, .name = "io.debezium.time.NanoTime"};
+    }
+    // Nanoseconds in an int64 would reach only from 1677 to 2262.
+    if (is_exact_ && logical == value_kind::timestamp) return schema_parts{.name = "io.debezium.time.ZonedTimestamp"};
     if (logical == value_kind::time) return connect::schema::time().parts();
     if (logical == value_kind::timestamp) return connect::schema::timestamp().parts();
     if (logical == value_kind::decimal) {
@@ -111,6 +118,7 @@ class message_planner {
     }
     if (is_wrapper(type) && (options_.wraps_optional || to.field == nullptr)) {
       MOLDAU_TRY_ASSIGN(to.children.emplace_back(), plan_single(*type.field(0)));
+      if (to.children.back().shape.name() == connect::decimal_name) return to.children.back().shape.parts();
       return schema_parts{.type = to.children.back().shape.type()};
     }
     schema_parts out{.type = schema_type::structure};
@@ -171,6 +179,9 @@ class message_planner {
   result<connect_plan> plan_single(const pb::FieldDescriptor& field, const pb::FieldDescriptor* map = nullptr) {
     connect_plan out{.field = &field};
     schema_parts parts{.type = scalar_type(field)};
+    if (is_exact_ && field.cpp_type() == pb::FieldDescriptor::CPPTYPE_UINT64) {
+      parts = connect::schema::decimal(0).parameter(precision_parameter, "20").parts();
+    }
     if (field.message_type() != nullptr) {
       MOLDAU_TRY_ASSIGN(parts, plan_message(*field.message_type(), out));
     }
@@ -183,6 +194,7 @@ class message_planner {
   }
 
   const connect_options& options_;
+  bool is_exact_;
   text_budget texts_;
   walk_budget budget_{connect_types_max};
 };
@@ -260,6 +272,7 @@ class message_reader {
         return value(std::int64_t{get(&api::GetUInt32, &api::GetRepeatedUInt32)});
       case CPPTYPE_UINT64: {
         const std::uint64_t number = get(&api::GetUInt64, &api::GetRepeatedUInt64);
+        if (plan.shape.type() == schema_type::bytes) return connect::parse_decimal(std::to_string(number));
         if (number > INT64_MAX) return invalid_data("an unsigned number is too large for Connect's int64");
         return value(static_cast<std::int64_t>(number));
       }
@@ -313,6 +326,12 @@ class message_reader {
         __builtin_add_overflow(ms, nanos / 1'000'000, &ms)) {
       return invalid_data("a time is out of range");
     }
+    const data::exact_time exact{.seconds = seconds, .nanoseconds = nanos};
+    if (plan.shape.type() == schema_type::string) return value(data::time_text(data::logical_kind::instant, exact));
+    if (kind == value_kind::time && plan.shape.type() == schema_type::int64) {
+      const auto count = exact.count(9);
+      return count ? result<value>(*count) : invalid_data("a time is out of range");
+    }
     if (nanos % 1'000'000 != 0 && !options_.truncates_times) {
       return invalid_data("a time is finer than Connect's milliseconds; allow.time.truncation=true cuts the rest off");
     }
@@ -345,9 +364,9 @@ std::string oneof_field_name(const pb::OneofDescriptor& group) {
   return group.name() + "_" + std::to_string(group.index());
 }
 
-result<connect_plan> make_connect_plan(const pb::Descriptor& type, const connect_options& options) {
+result<connect_plan> make_connect_plan(const pb::Descriptor& type, const connect_options& options, bool is_exact) {
   connect_plan out;
-  MOLDAU_TRY_ASSIGN(const schema_parts parts, message_planner(options).plan_message(type, out));
+  MOLDAU_TRY_ASSIGN(const schema_parts parts, message_planner(options, is_exact).plan_message(type, out));
   MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));
   return out;
 }

@@ -3,8 +3,10 @@
 #include <tuple>
 #include <utility>
 
+#include "data/logical_types.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/avro_connect.hpp"
+#include "schema/formats/exact_values.hpp"
 #include "schema/formats/formats.hpp"
 #include "schema/formats/text_budget.hpp"
 
@@ -152,9 +154,25 @@ void describe_type(const type& of, schema_parts& into) {
     into.parameters.emplace_back(std::string(enum_parameter) + "." + each, each);
 }
 
+/// Names the times for which Connect has no type of its own.
+void describe_exact_time(const type& of, schema_parts& into) {
+  constexpr std::pair<std::string_view, std::string_view> names[] = {{"time-micros", "MicroTime"},
+                                                                     {"timestamp-micros", "MicroTimestamp"},
+                                                                     {"timestamp-nanos", "NanoTimestamp"},
+                                                                     {"local-timestamp-millis", "Timestamp"},
+                                                                     {"local-timestamp-micros", "MicroTimestamp"},
+                                                                     {"local-timestamp-nanos", "NanoTimestamp"}};
+  if (of.kind != kind::int64 || !into.name.empty()) return;
+  for (const auto& [logical, name] : names) {
+    if (logical != of.properties["logicalType"].text()) continue;
+    into.name = "io.debezium.time." + std::string(name);
+    if (logical.starts_with("timestamp")) into.parameters.emplace_back(data::utc_parameter, "true");
+  }
+}
+
 class connect_planner {
  public:
-  explicit connect_planner(const connect_options& options) : options_(options) {}
+  connect_planner(const connect_options& options, bool is_exact) : options_(options), is_exact_(is_exact) {}
 
   /// `field_default` is the default of the field that has this type, if any.
   result<connect_plan> plan(const type& of, bool is_optional, const value* field_default = nullptr) {
@@ -165,6 +183,7 @@ class connect_planner {
     connect_plan out{.avro = &of};
     schema_parts parts{.type = scalar_type(of), .is_optional = is_optional || of.kind == kind::null};
     describe_type(of, parts);
+    if (is_exact_) describe_exact_time(of, parts);
     MOLDAU_TRY(of.kind == kind::union_of ? add_branches(out, parts) : add_members(out, parts));
     MOLDAU_TRY_ASSIGN(out.shape, checked_shape(parts));
     out.kind = kind_of_values(out.shape);
@@ -238,6 +257,7 @@ class connect_planner {
   }
 
   const connect_options& options_;
+  bool is_exact_;
   /// Equal uses of a type share one schema. Defaults hold their schemas, so comparing copies takes exponential time.
   std::map<std::tuple<const type*, bool, const value*>, connect::schema> shapes_;
   walk_budget budget_{connect_types_max};
@@ -248,7 +268,7 @@ class connect_planner {
 }  // namespace
 
 result<connect_plan> make_connect_plan(const type& root, const connect_options& options) {
-  return connect_planner(options).plan(root, false);
+  return connect_planner(options, false).plan(root, false);
 }
 
 result<value> decode_for_connect(const connect_plan& plan, bytes_view payload, const connect_options& options) {
@@ -278,3 +298,11 @@ value from_anything(const value& record) {
 }
 
 }  // namespace moldau::schema::avro
+
+namespace moldau::schema {
+
+result<avro::connect_plan> make_exact_avro_plan(const avro::type& root) {
+  return avro::connect_planner({}, true).plan(root, false);
+}
+
+}  // namespace moldau::schema
