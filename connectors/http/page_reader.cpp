@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "data/calendar.hpp"
+#include "data/field_path.hpp"
 #include "data/json.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
@@ -24,22 +25,6 @@ std::string in_lower_case(std::string_view text) {
   std::string out(text);
   for (char& one : out) one = static_cast<char>(std::tolower(static_cast<unsigned char>(one)));
   return out;
-}
-
-/// Follows a JSON pointer (RFC 6901). Null if there is nothing.
-const value* find_at(const value& document, std::string_view pointer) {
-  const value* at = &document;
-  while (at != nullptr && !pointer.empty()) {
-    const std::string_view step = pointer.substr(1, pointer.find('/', 1) - 1);
-    pointer.remove_prefix(step.size() + 1);
-    if (at->kind() == value_kind::array) {
-      const std::size_t index = connect::detail::parse<std::size_t>(step).value_or(at->items().size());
-      at = index < at->items().size() ? &at->items()[index] : nullptr;
-    } else {
-      at = at->find(replace_all(replace_all(std::string(step), "~1", "/"), "~0", "~"));
-    }
-  }
-  return at;
 }
 
 /// The text of a string or a number, with all its digits; empty for anything else.
@@ -203,12 +188,12 @@ result<void> read_items(std::span<const value> list, const source_options& optio
   for (const value& one : list) {
     page_item item{.content = one, .content_hash = stable_hash(data::to_json(one)), .id = {}, .offset = {}};
     if (!options.id_pointer.empty()) {
-      item.id = scalar_text(find_at(one, options.id_pointer));
+      item.id = scalar_text(data::find_by_pointer(one, options.id_pointer));
       if (item.id.empty())
         return connect::fatal("A record has no id at " + options.id_pointer + " (http.record.id.json.pointer)");
     }
     if (options.mode == paging::chaining) {
-      item.offset = scalar_text(find_at(one, options.offset_pointer));
+      item.offset = scalar_text(data::find_by_pointer(one, options.offset_pointer));
       if (item.offset.empty()) {
         return connect::fatal("A record has no offset at " + options.offset_pointer + " (http.offset.json.pointer)");
       }
@@ -224,7 +209,7 @@ result<void> read_items(std::span<const value> list, const source_options& optio
 
 result<void> read_list(endpoint& api, const http_response& response, const value& document,
                        const source_options& options, page& to) {
-  const value* const list = find_at(document, options.data_pointer);
+  const value* const list = data::find_by_pointer(document, options.data_pointer);
   const auto other_list = [&] { return find_list(document).value_or("?"); };
   if (const std::string name(error_field(document, options.data_pointer)); !name.empty()) {
     if (list == nullptr || list->is_null()) {
@@ -259,7 +244,7 @@ result<void> read_list(endpoint& api, const http_response& response, const value
 result<void> read_next(const http_response& response, const value& document, const source_options& options, page& to) {
   std::string next;
   if (!options.next_pointer.empty()) {
-    const value* const found = find_at(document, options.next_pointer);
+    const value* const found = data::find_by_pointer(document, options.next_pointer);
     next = scalar_text(found);
     if (found != nullptr && (found->kind() == value_kind::map || found->kind() == value_kind::array)) {
       return connect::fatal("The response has no text or number at " + options.next_pointer +

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/http/http_client.hpp"
+#include "data/field_path.hpp"
 #include "data/json.hpp"
 
 namespace moldau::connectors::http {
@@ -17,13 +18,6 @@ bool is_placeholder(std::string_view name) {
          name.starts_with("key.") || name.starts_with("value.") || name.starts_with("header.");
 }
 
-/// A name with dots is a path, unless a field has that very name.
-const value& field_at(const value& object, std::string_view path) {
-  const std::size_t dot = path.find('.');
-  if (dot == std::string_view::npos || object.find(path) != nullptr) return object[path];
-  return field_at(object[path.substr(0, dot)], path.substr(dot + 1));
-}
-
 value placeholder_value(std::string_view name, const connect::record& from) {
   if (name == "topic") return from.topic;
   if (name == "partition") return from.original_partition;
@@ -31,7 +25,10 @@ value placeholder_value(std::string_view name, const connect::record& from) {
   if (name == "timestamp") return from.timestamp_ms ? value(*from.timestamp_ms) : value();
   if (name == "key") return from.key;
   const std::string_view rest = name.substr(name.find('.') + 1);
-  if (!name.starts_with("header.")) return field_at(name.starts_with("key.") ? from.key : from.value, rest);
+  if (!name.starts_with("header.")) {
+    const value* const field = data::find_field(name.starts_with("key.") ? from.key : from.value, rest);
+    return field != nullptr ? *field : value();
+  }
   const auto last =
       std::find_if(from.headers.rbegin(), from.headers.rend(), [&](const auto& one) { return one.name == rest; });
   return last == from.headers.rend() ? value() : last->value;

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "common/assert.hpp"
+#include "data/field_path.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
@@ -170,9 +171,9 @@ bson_view bson_view::operator[](std::string_view field) const {
 }
 
 bson_view bson_view::find_path(std::string_view path) const {
-  if (const bson_view exact = (*this)[path]; exact || !path.contains('.')) return exact;
-  const bson_view parent = (*this)[take_until(path, '.')];
-  return parent.is_document() ? parent.find_path(path) : bson_view();
+  return data::follow_field_path(*this, path, [](const bson_view& parent, std::string_view name) {
+    return parent.is_document() ? parent[name] : bson_view();
+  });
 }
 
 bson_value bson_value::of_text(std::string_view text) {

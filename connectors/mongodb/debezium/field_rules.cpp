@@ -1,5 +1,7 @@
 #include "mongodb/debezium/field_rules.hpp"
 
+#include "data/field_path.hpp"
+
 namespace moldau::connectors::mongodb {
 namespace {
 
@@ -17,12 +19,13 @@ path_match match_path(std::string_view path, const std::string& replacement, std
   for (std::string_view rest = name; !rest.empty();) {
     const std::string_view part = take_until(rest, separator);
     const auto start = static_cast<std::size_t>(part.data() - name.data());
-    if (part != path.substr(0, path.find('.'))) {
+    std::string_view inner = path;
+    if (part != data::take_field_name(inner)) {
       const bool is_index = start > 0 && part.find_first_not_of("0123456789") == std::string_view::npos;
       if (!is_index) return {};
       continue;
     }
-    static_cast<void>(take_until(path, '.'));
+    path = inner;
     if (!path.empty()) continue;
     if (replacement.empty()) return {.is_hit = true};
     return {.is_hit = true, .new_name = std::string(name).replace(start, part.size(), replacement)};
