@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "connect/converters/registry_converter.hpp"
+#include "connect/plain_trace.hpp"
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/errors.hpp"
 #include "connect/tasks/status.hpp"
@@ -133,7 +134,9 @@ class source_preview {
 
 result<std::size_t> preview_source(environment& env, std::size_t records_max,
                                    const std::function<void(const std::string&)>& show) {
-  return source_preview(env, records_max, show).run();
+  auto shown = source_preview(env, records_max, show).run();
+  if (!shown) shown.error().message = plain_trace(shown.error().message);
+  return shown;
 }
 
 }  // namespace moldau::connect

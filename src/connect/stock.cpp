@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "connect/converters/auto_converter.hpp"
 #include "connect/converters/checked_settings.hpp"
 #include "connect/converters/json_converter.hpp"
 #include "connect/converters/registry_converter.hpp"
@@ -145,6 +146,7 @@ std::vector<plugin> stock_plugins() {
       stock_plugin<registry_converter_of<format::protobuf>>("io.confluent.connect.protobuf.ProtobufConverter"));
   out.push_back(stock_plugin<binary_data_converter>("io.debezium.converters.BinaryDataConverter"));
   out.back().aliases = {"io.debezium.converters.ByteBufferConverter"};
+  out.push_back(stock_plugin<auto_converter>(std::string(auto_converter::class_name)));
   add_transforms(out);
   return out;
 }

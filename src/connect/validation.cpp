@@ -197,11 +197,13 @@ std::vector<listed_key> common_keys(plugins& known, const plugin& type) {
             .default_value = "",
             .doc = "The topic for bad records, which is created if missing; empty: none."},
            "Dead Letter Queue Topic Name", width::medium);
-    to.add({.name = "errors.deadletterqueue.topic.replication.factor",
-            .type = config_type::int16,
-            .default_value = "3",
-            .doc = "Replicas of the dead-letter topic when it is created; a single broker needs 1."},
-           "Dead Letter Queue Topic Replication Factor", width::medium);
+    to.add(
+        {.name = "errors.deadletterqueue.topic.replication.factor",
+         .type = config_type::int16,
+         .default_value = "3",
+         .doc =
+             "Replicas of the dead-letter topic when it is created. If this isn't set, a smaller cluster gets fewer."},
+        "Dead Letter Queue Topic Replication Factor", width::medium);
     to.add({.name = "errors.deadletterqueue.context.headers.enable",
             .type = config_type::boolean,
             .default_value = "false",

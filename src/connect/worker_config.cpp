@@ -25,7 +25,8 @@ void add_common(config_definition& to) {
                   .type = config_type::class_name,
                   .default_value = "org.apache.kafka.connect.json.JsonConverter",
                   .importance = importance::high,
-                  .doc = "The converter of connectors that name none; its settings follow this prefix"});
+                  .doc = "The converter of connectors that name none; its settings follow this prefix. If it isn't "
+                         "set, sinks detect the form"});
   }
   to.push_back({.name = "header.converter",
                 .type = config_type::class_name,
@@ -224,6 +225,7 @@ result<worker_config> worker_config::make(properties given, bool is_distributed)
     }
   }
   out.is_distributed_ = is_distributed;
+  out.given_ = given;
   out.values_ = settings(keys, std::move(given));
   if (!is_distributed && out.has_exactly_once_sources()) {
     mistakes += fmt::format("{}exactly.once.source.support can't be honoured: it needs a distributed worker",

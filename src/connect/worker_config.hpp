@@ -38,6 +38,8 @@ class worker_config {
   [[nodiscard]] bool flag(std::string_view name) const { return values_.flag(name); }
   [[nodiscard]] std::vector<std::string> list(std::string_view name) const { return values_.list(name); }
   [[nodiscard]] const properties& all() const { return values_.all(); }
+  /// Whether the user has set it; `all` has the defaults too.
+  [[nodiscard]] bool is_given(std::string_view name) const { return given_.contains(name); }
 
   /// A line for each property that has no effect.
   [[nodiscard]] const std::vector<std::string>& warnings() const { return warnings_; }
@@ -62,6 +64,7 @@ class worker_config {
   [[nodiscard]] client::properties client_properties(std::string_view role, const properties& connector) const;
 
   settings values_;
+  properties given_;
   std::shared_ptr<client::io_thread> thread_;
   base::logger log_;
   std::vector<std::string> warnings_;

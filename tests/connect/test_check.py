@@ -46,7 +46,8 @@ class Check(unittest.TestCase):
     def test_a_failure_of_the_task_or_a_converter_fails_the_check(self):
         self.assertIn("set csv.skip.lines=1", self.check(self.csv_source(b"Title\nid,name\n1,Ada\n"), code=1).err)
         as_bytes = {"value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter"}
-        self.assertIn("VALUE_CONVERTER", self.check(self.csv_source(b"id,name\n1,Ada\n") | as_bytes, code=1).err)
+        self.assertIn("The value converter refused the record from",
+                      self.check(self.csv_source(b"id,name\n1,Ada\n") | as_bytes, code=1).err)
 
     def test_a_connector_may_use_only_the_workers_token_urls(self):
         key = "sasl.oauthbearer.token.endpoint.url"

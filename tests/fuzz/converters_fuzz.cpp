@@ -7,9 +7,9 @@
 #include "connect/converters/json_converter.hpp"
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
-#include "connect/data/numbers.hpp"
 #include "connect/stores/offsets.hpp"
 #include "data/json.hpp"
+#include "data/numbers.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   using namespace moldau;           // NOLINT(google-build-using-namespace)
@@ -28,7 +28,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   const typed_value header = guess(text);
   if (header.value.kind() == value_kind::string) MOLDAU_ASSERT(plain_text(header.value) == text);
   for (const schema_type type : {schema_type::int8, schema_type::int64, schema_type::float32}) {
-    if (const auto number = parse_number(text, type)) MOLDAU_ASSERT(convert_number(*number, type));
+    if (const auto number = data::parse_number(text, type)) MOLDAU_ASSERT(data::convert_number(*number, type));
   }
 
   // The first line is a date format, and the rest a date.

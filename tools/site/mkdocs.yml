@@ -99,6 +99,7 @@ nav:
       - guide/connect/runtime.md
       - guide/connect/exactly-once.md
       - guide/connect/transforms.md
+      - guide/connect/formats.md
       - guide/connect/registry-converters.md
       - guide/connect/files.md
       - guide/connect/sql.md

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "connect/converters/lending_converter.hpp"
-#include "connect/data/quick_json.hpp"
+#include "data/envelope.hpp"
 #include "data/quick_json_reader.hpp"
 
 namespace moldau::connect {
@@ -30,12 +30,8 @@ class json_converter final : public lending_converter {
   [[nodiscard]] result<void> append_decimal(std::string& to, const schema& type, const value& in) const;
   [[nodiscard]] result<void> append_schema(std::string& to, const schema& type) const;
   [[nodiscard]] result<std::string_view> schema_text(const schema& type);
-  [[nodiscard]] result<schema> schema_of(const value& json);
-  [[nodiscard]] result<schema> read_schema(const value& json) const;
-  [[nodiscard]] result<value> read(const schema& type, const value& json) const;
-  [[nodiscard]] result<value> read_map(const schema& type, const value& json) const;
-  void remember_beginning(std::string_view text, const schema& type);
 
+  bool is_key_ = false;
   bool has_schemas_ = true;
   bool has_numeric_decimals_ = false;
   bool replaces_null_ = true;
@@ -43,12 +39,8 @@ class json_converter final : public lending_converter {
   /// `schema.content`: what every message looks like.
   schema fixed_;
   std::unordered_map<abi::schema*, std::pair<schema, std::string>> texts_;
-  std::unordered_map<std::string, schema> schemas_;
   std::string buffer_;
-  /// Of the last message, up to its payload: the next one mostly begins in the same way.
-  std::string last_beginning_;
-  schema last_type_;
-  quick_json quick_;
+  data::envelope_reader envelopes_{data::envelope_reader::options()};
   data::quick_json_reader schemaless_{{.keeps_notation = true}};
 };
 

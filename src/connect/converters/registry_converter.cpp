@@ -36,35 +36,6 @@ std::unexpected<error> as_converter_error(error why) {
   return why.code == errc::network_exception ? std::unexpected(std::move(why)) : bad_data(std::move(why.message));
 }
 
-void add_registry_keys(config_definition& to) {
-  const auto add = [&](std::string name, config_type type, std::string doc, std::optional<std::string> fallback = {}) {
-    to.push_back({.name = std::move(name),
-                  .type = type,
-                  .default_value = std::move(fallback),
-                  .doc = std::move(doc),
-                  .group = std::string(registry_group)});
-  };
-  add("schema.registry.url", config_type::list, "Addresses of the schema registry, tried in turn.");
-  to.back().is_required = true;
-  to.back().importance = importance::high;
-  for (const std::string prefix : {"", "schema.registry."}) {
-    add(prefix + "basic.auth.credentials.source", config_type::string, "URL or USER_INFO.");
-    add(prefix + "basic.auth.user.info", config_type::password, "name:password for basic authentication.");
-  }
-  add("bearer.auth.credentials.source", config_type::string, "STATIC_TOKEN.");
-  add("bearer.auth.token", config_type::password, "A bearer token.");
-  add("http.read.timeout.ms", config_type::int32, "The longest wait for a response.", "15000");
-  add("max.retries", config_type::int32,
-      "Retries before the task reports that it waits. It then retries without a limit.", "0");
-  add("retries.wait.ms", config_type::int32, "The wait between those first retries.", "1000");
-  for (const std::string_view name : security::tls::property_names()) {
-    if (!name.starts_with("ssl.")) continue;
-    const bool is_secret = name.ends_with("password") || name.ends_with(".key") || name.ends_with("key.pem");
-    add(fmt::format("schema.registry.{}", name), is_secret ? config_type::password : config_type::string,
-        fmt::format("As a client's {}, for https.", name));
-  }
-}
-
 void add_flag(config_definition& to, std::string name, bool fallback, std::string doc) {
   to.push_back({.name = std::move(name),
                 .type = config_type::boolean,
@@ -162,9 +133,47 @@ result<std::string> record_subject(std::string_view topic, bool has_topic, const
 
 }  // namespace
 
-config_definition registry_converter::definition_of(schemas::format type) {
+config_definition registry_connection_keys() {
   config_definition out;
-  add_registry_keys(out);
+  const auto add = [&](std::string name, config_type type, std::string doc, std::optional<std::string> fallback = {}) {
+    out.push_back({.name = std::move(name),
+                   .type = type,
+                   .default_value = std::move(fallback),
+                   .doc = std::move(doc),
+                   .group = std::string(registry_group)});
+  };
+  add("schema.registry.url", config_type::list, "Addresses of the schema registry, tried in turn.");
+  out.back().is_required = true;
+  out.back().importance = importance::high;
+  for (const std::string prefix : {"", "schema.registry."}) {
+    add(prefix + "basic.auth.credentials.source", config_type::string, "URL or USER_INFO.");
+    add(prefix + "basic.auth.user.info", config_type::password, "name:password for basic authentication.");
+  }
+  add("bearer.auth.credentials.source", config_type::string, "STATIC_TOKEN.");
+  add("bearer.auth.token", config_type::password, "A bearer token.");
+  add("http.read.timeout.ms", config_type::int32, "The longest wait for a response.", "15000");
+  add("max.retries", config_type::int32,
+      "Retries before the task reports that it waits. It then retries without a limit.", "0");
+  add("retries.wait.ms", config_type::int32, "The wait between those first retries.", "1000");
+  for (const std::string_view name : security::tls::property_names()) {
+    if (!name.starts_with("ssl.")) continue;
+    const bool is_secret = name.ends_with("password") || name.ends_with(".key") || name.ends_with("key.pem");
+    add(fmt::format("schema.registry.{}", name), is_secret ? config_type::password : config_type::string,
+        fmt::format("As a client's {}, for https.", name));
+  }
+  return out;
+}
+
+result<schemas::registry_client> make_registry_client(const settings& with) {
+  properties chosen;
+  for (const config_key& key : registry_connection_keys()) {
+    if (with.has(key.name)) chosen[key.name] = with.text(key.name);
+  }
+  return schemas::registry_client::make(chosen);
+}
+
+config_definition registry_converter::definition_of(schemas::format type) {
+  config_definition out = registry_connection_keys();
   add_subject_keys(out);
   add_format_keys(out, type);
   return out;
@@ -173,16 +182,14 @@ config_definition registry_converter::definition_of(schemas::format type) {
 result<void> registry_converter::configure(const settings& with, bool is_key) {
   const config_definition keys = definition_of(type_);
   MOLDAU_TRY(check_settings(keys, with));
-  properties of_client;
   for (const auto& [name, text] : with.all()) {
     const auto key = std::ranges::find(keys, name, &config_key::name);
     if (key == keys.end() && name != "plugin.version" && name != "converter.type") {
       return fail(errc::invalid_argument,
                   fmt::format("the {} converter doesn't support {}", schemas::name(type_), name));
     }
-    if (key != keys.end() && key->group == registry_group) of_client[name] = text;
   }
-  MOLDAU_TRY_ASSIGN(schemas::registry_client client, schemas::registry_client::make(of_client));
+  MOLDAU_TRY_ASSIGN(schemas::registry_client client, make_registry_client(with));
   schemas_.emplace(std::move(client));
   options_ = read_connect_options(with);
   is_key_ = is_key;
@@ -240,11 +247,12 @@ result<registry_converter::write_target> registry_converter::find_target(std::st
     const id_source source = wants_latest      ? id_source::latest_version
                              : auto_registers_ ? id_source::registration
                                                : id_source::lookup;
-    MOLDAU_TRY_ASSIGN(const bool continues, continues_alternative(*schemas_, chosen, alternative, source, normalizes_));
+    MOLDAU_TRY_ASSIGN(const bool continues,
+                      continues_alternative(schemas_->cache(), chosen, alternative, source, normalizes_));
     if (continues) chosen = std::move(alternative);
   }
 
-  const schemas::registry_client& registry = schemas_->registry();
+  const schemas::registry_client& registry = schemas_->cache().registry();
   write_target out;
   if (wants_latest) {
     MOLDAU_TRY_ASSIGN(const auto latest, registry.version_of(chosen.subject));
@@ -267,9 +275,14 @@ result<registry_converter::write_target> registry_converter::find_target(std::st
 }
 
 result<registry_converter::write_target> registry_converter::registered_target(std::int32_t id) {
-  MOLDAU_TRY_ASSIGN(auto parsed, schemas_->by_id(id));
-  if (parsed->type() == type_) return write_target{.id = id, .parsed = std::move(parsed)};
-  return bad_data(fmt::format("schema id {} is {}, but the converter is for {}", id, schemas::name(parsed->type()),
+  MOLDAU_TRY_ASSIGN(auto parsed, schemas_->cache().by_id(id));
+  MOLDAU_TRY(check_format(id, *parsed));
+  return write_target{.id = id, .parsed = std::move(parsed)};
+}
+
+result<void> registry_converter::check_format(std::int32_t id, const schemas::parsed_schema& of) const {
+  if (of.type() == type_) return {};
+  return bad_data(fmt::format("schema id {} is {}, but the converter is for {}", id, schemas::name(of.type()),
                               schemas::name(type_)));
 }
 
@@ -279,26 +292,14 @@ result<std::string> registry_converter::subject_for(std::string_view topic, cons
   return record_subject(topic, subject_has_topic_, own);
 }
 
-result<typed_value> registry_converter::from_bytes(std::string_view, std::optional<bytes_view> in) {
+result<typed_value> registry_converter::from_record(std::string_view, const record_view& record) {
+  const std::optional<bytes_view> in = is_key_ ? record.key : record.value;
   if (!in) return typed_value{};
-  auto decoded = decode(*in);
+  MOLDAU_TRY_ASSIGN(const auto found, schemas_->resolve(*in, schemas::find_id_header(record.headers, is_key_)));
+  MOLDAU_TRY(check_format(found.writer->id(), found.writer->parsed()));
+  auto decoded = found.writer->parsed().to_connect(found.payload, options_);
   if (!decoded) return as_converter_error(std::move(decoded).error());
   return decoded;
-}
-
-result<typed_value> registry_converter::from_record(std::string_view topic, const record_view& record) {
-  const std::optional<bytes_view> in = is_key_ ? record.key : record.value;
-  const header_view* const header = schemas::find_id_header(record.headers, is_key_);
-  if (!in || header == nullptr) return from_bytes(topic, in);
-  const auto prefixed = schemas_->with_id_prefix(*header, *in);
-  if (!prefixed) return as_converter_error(prefixed.error());
-  return from_bytes(topic, as_bytes(*prefixed));
-}
-
-result<typed_value> registry_converter::decode(bytes_view in) {
-  MOLDAU_TRY_ASSIGN(const auto record, schemas::detail::read_schema_id(in));
-  MOLDAU_TRY_ASSIGN(const write_target writer, registered_target(record.schema_id));
-  return writer.parsed->to_connect(record.payload, options_);
 }
 
 }  // namespace moldau::connect

@@ -8,16 +8,21 @@
 #include <string_view>
 #include <utility>
 
-#include "moldau/connect/transform.hpp"
-#include "schema/formats/schema_cache.hpp"
+#include "connect/converters/record_converter.hpp"
+#include "records/schema_resolver.hpp"
 
 namespace moldau::connect {
+
+/// The properties with which a converter reaches its registry.
+[[nodiscard]] config_definition registry_connection_keys();
+/// Ignores other properties than those.
+[[nodiscard]] result<moldau::schema::registry_client> make_registry_client(const settings& with);
 
 /// Confluent's AvroConverter, ProtobufConverter and JsonSchemaConverter, for any registry with its REST API.
 ///
 /// Errors: `bad_data` for a record's own faults. `errc::network_exception` while the registry is unavailable, which the
 /// task retries whatever its `errors.*` say.
-class registry_converter : public converter {
+class registry_converter : public record_converter {
  public:
   explicit registry_converter(moldau::schema::format type) : type_(type) {}
 
@@ -25,10 +30,7 @@ class registry_converter : public converter {
 
   result<void> configure(const settings& with, bool is_key) override;
   result<std::optional<shared_bytes>> to_bytes(std::string_view topic, const schema& type, const value& in) override;
-  result<typed_value> from_bytes(std::string_view topic, std::optional<bytes_view> in) override;
-
-  /// As `from_bytes`, but a schema id in the record's headers comes first.
-  result<typed_value> from_record(std::string_view topic, const record_view& record);
+  result<typed_value> from_record(std::string_view topic, const record_view& record) override;
 
   /// For a preview: schemas that it would register get the id 0, and the registry stays as it is.
   void set_dry_run() { is_dry_run_ = true; }
@@ -45,7 +47,7 @@ class registry_converter : public converter {
   };
 
   result<void> encode(std::string_view topic, const schema& type, const value& in);
-  result<typed_value> decode(bytes_view in);
+  [[nodiscard]] result<void> check_format(std::int32_t id, const moldau::schema::parsed_schema& of) const;
   result<write_target> find_target(std::string_view topic, const schema& type);
   result<write_target> registered_target(std::int32_t id);
   [[nodiscard]] result<std::string> subject_for(std::string_view topic, const schema& type) const;
@@ -60,7 +62,7 @@ class registry_converter : public converter {
   bool normalizes_ = false;
   bool is_dry_run_ = false;
   std::int32_t fixed_id_ = -1;
-  std::optional<moldau::schema::schema_cache> schemas_;
+  std::optional<records::schema_resolver> schemas_;
   std::map<const abi::schema*, cached_target> targets_;
   /// By subject and text, for sources that make an equal schema for each record.
   std::map<std::pair<std::string, std::string>, write_target> targets_by_text_;

@@ -6,8 +6,8 @@
 
 #include "connect/converters/checked_settings.hpp"
 #include "connect/data/guess.hpp"
-#include "connect/data/numbers.hpp"
 #include "data/java_text.hpp"
+#include "data/numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -66,7 +66,7 @@ typed_value read_header(std::string_view text) {
   const value_kind kind = guessed.value.kind();
   if ((kind >= value_kind::int8 && kind <= value_kind::float64) || kind == value_kind::decimal) {
     for (const schema_type type : {schema_type::float32, schema_type::float64}) {
-      if (const auto number = parse_number(text, type); number && keeps_text(*number))
+      if (const auto number = data::parse_number(text, type); number && keeps_text(*number))
         return {schema::of(type), *number};
     }
     if (const auto number = parse_decimal(text); number && keeps_text(*number)) {

@@ -6,11 +6,11 @@
 #include <optional>
 
 #include "connect/data/date_format.hpp"
-#include "connect/data/numbers.hpp"
 #include "data/base64.hpp"
 #include "data/calendar.hpp"
 #include "data/java_text.hpp"
 #include "data/json.hpp"
+#include "data/numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {
@@ -65,7 +65,7 @@ std::string shortest_digits(const value& number) {
 
 /// Nothing if the type would change the number.
 std::optional<value> convert_exactly(const value& number, schema_type to) {
-  const auto converted = parse_number(shortest_digits(number), to);
+  const auto converted = data::parse_number(shortest_digits(number), to);
   if (!converted || shortest_digits(*converted) != shortest_digits(number)) return std::nullopt;
   return *converted;
 }
@@ -82,11 +82,11 @@ typed_value smallest(std::int64_t number) {
 
 /// The narrowest type that keeps a decimal's digits.
 typed_value narrowest(const value& decimal) {
-  if (has_fraction(decimal)) {
+  if (data::has_fraction(decimal)) {
     for (const schema_type type : {schema_type::float32, schema_type::float64}) {
       if (auto number = convert_exactly(decimal, type)) return {schema::of(type), *std::move(number)};
     }
-  } else if (const auto whole = convert_number(decimal, schema_type::int64)) {
+  } else if (const auto whole = data::convert_number(decimal, schema_type::int64)) {
     return smallest(whole->integer());
   }
   return {schema::decimal(decimal.scale()), decimal};

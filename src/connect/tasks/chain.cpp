@@ -2,13 +2,30 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "connect/converters/auto_converter.hpp"
 #include "connect/transforms/surprises.hpp"
 #include "moldau/connect/drop.hpp"
 
 namespace moldau::connect {
+namespace {
+
+bool skips_bad_records(const environment& in) {
+  return detail::trim(settings({}, in.config).text("errors.tolerance")) == "all";
+}
+
+/// Detection replaces the default JsonConverter only where that would fail the task, so no running sink changes.
+bool detects_by_default(const environment& in, const std::string& role) {
+  if (in.connector->kind != abi::plugin_kind::sink || role == "header.converter" || skips_bad_records(in)) return false;
+  if (in.config.contains(role) || in.worker->is_given(role)) return false;
+  return std::ranges::none_of(json_converter::definition(),
+                              [&](const config_key& key) { return in.worker->is_given(role + "." + key.name); });
+}
+
+}  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
   properties out;
@@ -94,11 +111,20 @@ result<named_converter> make_converter(const environment& in, const std::string&
   // connector: a lone `value.converter.schemas.enable` there has no effect, as in Kafka.
   const bool is_own = in.config.contains(role);
   const properties& from = is_own ? in.config : in.worker->all();
-  const auto type = in.known->find(abi::plugin_kind::converter, settings({}, from).text(role));
+  const bool detects = detects_by_default(in, role);
+  const std::string_view name = detects ? auto_converter::class_name : from.at(role);
+  const auto type = in.known->find(abi::plugin_kind::converter, name);
   if (!type) return fail(errc::invalid_argument, fmt::format("{}: {}", role, type.error().message));
   named_converter out{(*type)->class_name, (*type)->make_converter()};
-  const settings with((*type)->definition(), with_prefix(from, role + "."));
+  properties given = with_prefix(from, role + ".");
+  // This is the default of JsonConverter, whose place it takes.
+  if (detects) given["replace.null.with.default"] = "true";
+  const settings with((*type)->definition(), std::move(given));
   MOLDAU_TRY(out.by->configure(with, role.starts_with("key")));
+  if (auto* const detecting = dynamic_cast<auto_converter*>(out.by.get())) {
+    if (skips_bad_records(in)) detecting->allow_mixed_forms();
+    detecting->set_log([&in](const std::string& line) { in.say(severity::info, line); });
+  }
   out.lender = dynamic_cast<lending_converter*>(out.by.get());
   return out;
 }

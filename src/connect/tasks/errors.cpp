@@ -6,9 +6,11 @@
 #include <limits>
 #include <vector>
 
+#include "connect/plain_trace.hpp"
 #include "connect/tasks/topic_rules.hpp"
 #include "data/backoff.hpp"
 #include "data/java_text.hpp"
+#include "data/json.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -37,6 +39,47 @@ std::unexpected<error> dead_letter_refused(std::string_view topic, std::int64_t 
       offset, topic, why.message));
 }
 
+result<void> ensure_dead_letter_topic(const environment& env, task_status& status, const std::string& name) {
+  constexpr std::string_view factor = "errors.deadletterqueue.topic.replication.factor";
+  const settings with({}, env.config);
+  client::new_topic wanted{
+      .name = name,
+      .partitions = 1,
+      .replication_factor = static_cast<std::int16_t>(with.has(factor) ? with.integer(factor) : 3)};
+  auto made = ensure_topic(env, status, wanted);
+  while (!made && made.error().code == errc::invalid_replication_factor && !with.has(factor) &&
+         wanted.replication_factor > 1) {
+    --wanted.replication_factor;
+    made = ensure_topic(env, status, wanted);
+    if (!made) continue;
+    env.say(
+        severity::info,
+        fmt::format("the dead-letter topic {} has the replication factor {}, because the cluster has no more brokers",
+                    name, wanted.replication_factor));
+  }
+  return made;
+}
+
+std::string record_origin(const handled_record& of) {
+  if (of.original != nullptr) {
+    return fmt::format("the record at offset {} of partition {} of topic {}", of.original->offset.value(), of.partition,
+                       of.topic);
+  }
+  if (of.made == nullptr || value::borrowed(of.made->source_offset).is_null()) return "a record of the source";
+  return fmt::format("the record from {} at {}", data::to_json(value::borrowed(of.made->source_partition)),
+                     data::to_json(value::borrowed(of.made->source_offset)));
+}
+
+std::string explain_bad_record(stage where, std::string_view class_name, const handled_record& of, const error& why) {
+  std::string step = where == stage::task_put ? "The sink" : "The producer";
+  if (where == stage::transformation)
+    step = fmt::format("The transform {}", class_name.substr(class_name.rfind('.') + 1));
+  if (where == stage::key_converter) step = "The key converter";
+  if (where == stage::value_converter) step = "The value converter";
+  if (where == stage::header_converter) step = "The header converter";
+  return fmt::format("{}{} {} refused {}", why.message, why.message.ends_with('.') ? "" : ".", step, record_origin(of));
+}
+
 }  // namespace
 
 std::string_view java_exception(const error& why) {
@@ -63,12 +106,7 @@ result<void> error_handler::start() {
   has_context_ = with.flag("errors.deadletterqueue.context.headers.enable");
   if (dead_letter_topic_.empty()) return {};
 
-  const std::int64_t replicas = with.has("errors.deadletterqueue.topic.replication.factor")
-                                    ? with.integer("errors.deadletterqueue.topic.replication.factor")
-                                    : 3;
-  const client::new_topic wanted{
-      .name = dead_letter_topic_, .partitions = 1, .replication_factor = static_cast<std::int16_t>(replicas)};
-  if (const auto there = ensure_topic(env_, status_, wanted); !there) {
+  if (const auto there = ensure_dead_letter_topic(env_, status_, dead_letter_topic_); !there) {
     return fatal(fmt::format("the dead-letter topic {} can't be made: {}", dead_letter_topic_, there.error().message));
   }
   MOLDAU_TRY_ASSIGN(auto options, env_.worker->producer_options(env_.id, env_.config, "connector-dlq-producer-"));
@@ -116,8 +154,9 @@ result<void> error_handler::give_up(stage where, std::string_view class_name, co
   if (logs_) log_mistake(where, class_name, of, why);
   if (producer_ && of.original != nullptr) MOLDAU_TRY(send_dead_letter(where, class_name, of, why));
   if (!tolerates_all_) {
-    return fatal(
-        fmt::format("Tolerance exceeded in error handler ({} in {}): {}", stage_name(where), class_name, why.message));
+    return fatal(with_kafka_wording(
+        explain_bad_record(where, class_name, of, why),
+        fmt::format("Tolerance exceeded in error handler ({} in {})", stage_name(where), class_name)));
   }
   counts.skipped.fetch_add(1, std::memory_order_relaxed);
   return {};

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "connect/converters/record_converter.hpp"
 
 namespace moldau::connect {
 
@@ -29,7 +30,7 @@ void read_ahead::convert(converter& by) {
   for (prepared_batch& batch : batches_) {
     batch.values.reserve(batch.raw.size());
     for (const record_view& raw : batch.raw) {
-      result<typed_value> converted = by.from_bytes(batch.raw.topic(), raw.value);
+      result<typed_value> converted = convert_part(by, batch.raw.topic(), raw, raw.value);
       if (!converted) return;
       batch.values.push_back(*std::move(converted));
     }

@@ -24,7 +24,7 @@ class read_ahead {
   [[nodiscard]] bool empty() const { return batches_.empty(); }
   /// Returns the held batches, and holds `next` instead.
   [[nodiscard]] std::vector<prepared_batch> exchange(std::vector<client::record_batch> next);
-  /// Starts converting. `by` must have no side effects, and nobody else may use it before `wait` or `exchange`.
+  /// Starts converting. `by` may get a record twice, and nobody else may use it before `wait` or `exchange`.
   void start(converter& by);
   void wait();
   /// Leaves freeing values of an earlier poll to the next conversion's thread, whose allocator they came from.

@@ -6,9 +6,10 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "connect/converters/auto_converter.hpp"
 #include "connect/converters/json_converter.hpp"
-#include "connect/converters/registry_converter.hpp"
 #include "connect/former_member.hpp"
+#include "connect/plain_trace.hpp"
 #include "connect/tasks/record_lookup.hpp"
 #include "connect/tasks/topic_rules.hpp"
 
@@ -25,13 +26,6 @@ constexpr std::string_view sink_task_class = "org.apache.kafka.connect.sink.Sink
 constexpr std::size_t records_at_once = 4000;
 /// Converting a smaller poll takes hardly longer than starting a thread.
 constexpr std::size_t read_ahead_records_min = 250;
-
-/// `part` is the record's key or value. The interface of converters has no headers, which may name its schema.
-result<typed_value> convert_part(converter& by, std::string_view topic, const record_view& raw,
-                                 std::optional<bytes_view> part) {
-  auto* const with_registry = raw.headers.empty() ? nullptr : dynamic_cast<registry_converter*>(&by);
-  return with_registry != nullptr ? with_registry->from_record(topic, raw) : by.from_bytes(topic, part);
-}
 /// A smaller poll suggests that no records are waiting, so there would be nothing to do during its write.
 constexpr std::size_t deferred_records_min = 250;
 
@@ -119,7 +113,8 @@ result<void> sink_runner::open() {
   MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
-  may_read_ahead_ = dynamic_cast<json_converter*>(value_.by.get()) != nullptr;
+  may_read_ahead_ = dynamic_cast<json_converter*>(value_.by.get()) != nullptr ||
+                    dynamic_cast<auto_converter*>(value_.by.get()) != nullptr;
   MOLDAU_TRY_ASSIGN(auto options, env_.worker->consumer_options(env_.id, env_.config));
   // Nobody else has that name, unless somebody chose another for all tasks.
   if (options.group_id && options.client.client_id == "connector-consumer-" + env_.id.text()) {
@@ -384,7 +379,7 @@ result<void> sink_runner::call_put(std::span<const abi::record> records) {
   if (taken) confirm_deferred();
   if (taken || taken.error().retriable()) return taken;
   deferred_offsets_.clear();
-  return fatal(fmt::format("Exiting WorkerSinkTask due to unrecoverable exception: {}", taken.error().message));
+  return fatal(with_kafka_wording(taken.error().message, "Exiting WorkerSinkTask due to unrecoverable exception"));
 }
 
 void sink_runner::confirm_deferred() {

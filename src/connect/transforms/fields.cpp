@@ -5,7 +5,8 @@
 #include <algorithm>
 #include <tuple>
 
-#include "connect/data/numbers.hpp"
+#include "data/field_path.hpp"
+#include "data/numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {
@@ -36,28 +37,6 @@ config_key list_key(std::string name, std::string doc, bool is_required = false)
           .importance = is_required ? importance::high : importance::medium,
           .doc = std::move(doc),
           .check = is_required ? check_not_empty : nullptr};
-}
-
-/// Splits "a.`b.c`" at its dots (KIP-821). A backtick ends a quoted name only before a dot or the end, and a backslash
-/// before such a backtick makes it part of the name.
-result<std::vector<std::string>> split_path(std::string_view text) {
-  std::vector<std::string> names(1);
-  bool is_quoted = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    std::string& name = names.back();
-    const bool is_edge = text[i] == '`' && (is_quoted ? i + 1 == text.size() || text[i + 1] == '.' : name.empty());
-    if (is_edge && is_quoted && name.ends_with('\\')) {
-      name.back() = '`';
-    } else if (is_edge) {
-      is_quoted = !is_quoted;
-    } else if (text[i] == '.' && !is_quoted) {
-      names.emplace_back();
-    } else {
-      name.push_back(text[i]);
-    }
-  }
-  if (is_quoted) return fail(errc::invalid_argument, fmt::format("Incomplete backtick pair in path: [{}]", text));
-  return names;
 }
 
 }  // namespace
@@ -212,7 +191,7 @@ result<void> extract_field::configure(const settings& with) {
   const bool is_path = detail::equals_without_case(with.text("field.syntax.version"), "V2");
   path_ = {std::string(with.text("field"))};
   if (is_path) {
-    MOLDAU_TRY_ASSIGN(path_, split_path(with.text("field")));
+    MOLDAU_TRY_ASSIGN(path_, data::split_field_path(with.text("field")));
   }
   replaces_null_ = with.flag("replace.null.with.default");
   return {};
@@ -348,7 +327,7 @@ result<value> mask_field::masked(const value& what) const {
     case value_kind::float32:
     case value_kind::float64: {
       MOLDAU_TRY_ASSIGN(const value number, parse_decimal(digits));
-      return convert_number(number, static_cast<schema_type>(what.kind()));
+      return data::convert_number(number, static_cast<schema_type>(what.kind()));
     }
     case value_kind::decimal: {
       // Converters need the scale of the field's schema.

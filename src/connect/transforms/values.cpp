@@ -10,9 +10,9 @@
 
 #include "connect/data/date_format.hpp"
 #include "connect/data/guess.hpp"
-#include "connect/data/numbers.hpp"
-#include "connect/data/quick_json.hpp"
 #include "data/calendar.hpp"
+#include "data/numbers.hpp"
+#include "data/quick_typed_json.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::connect {
@@ -44,9 +44,9 @@ result<value> cast_value(const value& from, schema_type to) {
   const bool is_text = kind == value_kind::string;
   if (to == schema_type::boolean) {
     if (is_text) return value(detail::equals_without_case(from.text(), "true"));
-    return value(!is_below_one(from));
+    return value(!data::is_below_one(from));
   }
-  return is_text ? parse_number(from.text(), to) : convert_number(from, to);
+  return is_text ? data::parse_number(from.text(), to) : data::convert_number(from, to);
 }
 
 /// A number as it was written. Unlike a double, a long double holds every int64.
@@ -65,7 +65,7 @@ std::string_view cast_surprise(const value& from, const value& to) {
   const bool is_decimal = from.kind() == value_kind::decimal;
   const bool has_lost_fraction =
       !is_floating(to) &&
-      (is_decimal ? has_fraction(from) : is_floating(from) && from.number() != std::trunc(from.number()));
+      (is_decimal ? data::has_fraction(from) : is_floating(from) && from.number() != std::trunc(from.number()));
   if (to.kind() == value_kind::boolean) {
     if (to.boolean()) return {};
     if (has_lost_fraction) return "a number between -1 and 1 became false";
@@ -136,8 +136,14 @@ result<void> cast::configure(const settings& with) {
   return {};
 }
 result<value> cast::cast_field(std::string_view name, const value& from, schema_type to) {
-  MOLDAU_TRY_ASSIGN(value out, cast_value(from, to));
-  warn_once(name, cast_surprise(from, out));
+  result<value> out = cast_value(from, to);
+  if (out) {
+    warn_once(name, cast_surprise(from, *out));
+  } else if (!name.empty()) {
+    out.error().message += fmt::format(", in the field '{}'", name);
+    if (from == value(""))
+      out.error().message += ". To read a CSV file's empty cells as null, add csv.null=empty to its source";
+  }
   return out;
 }
 result<typed_value> cast::change(typed_value part, record&) {
@@ -147,7 +153,7 @@ result<typed_value> cast::change(typed_value part, record&) {
     if (!part.schema) return typed_value{{}, std::move(changed)};
     const auto make_schema = [&] {
       // A logical type's name would no longer be true.
-      const bool is_logical = kind_of(part.schema) != static_cast<value_kind>(part.schema.type());
+      const bool is_logical = data::kind_of(part.schema) != static_cast<value_kind>(part.schema.type());
       return cast_schema(part.schema, *whole_, is_logical ? schema_parts() : basics_of(part.schema));
     };
     MOLDAU_TRY_ASSIGN(schema type, schemas_.get(part.schema, make_schema));
@@ -259,8 +265,10 @@ result<value> timestamp_converter::from_ms(std::int64_t ms) const {
 }
 result<value> timestamp_converter::converted(const value& from) {
   if (from.is_null()) return from;
-  MOLDAU_TRY_ASSIGN(const std::int64_t ms, to_ms(from));
-  return from_ms(ms);
+  const result<std::int64_t> ms = to_ms(from);
+  result<value> out = ms ? from_ms(*ms) : std::unexpected(ms.error());
+  if (!out && !field_.empty()) out.error().message += fmt::format(", in the field '{}'", field_);
+  return out;
 }
 schema timestamp_converter::target_schema(bool is_optional) const {
   const schema plain = target_ == "string"      ? schema::string()

@@ -1,0 +1,51 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "connect/converters/json_converter.hpp"
+#include "connect/converters/record_converter.hpp"
+#include "records/reader.hpp"
+
+namespace moldau::connect {
+
+/// Detects the form of each topic's keys or values, and refuses a later record of another form. Any record that
+/// JsonConverter reads as an envelope gives the same result here. Errors: as those of `registry_converter`.
+class auto_converter final : public record_converter {
+ public:
+  static constexpr std::string_view class_name = "moldau.connect.AutoConverter";
+
+  [[nodiscard]] static config_definition definition();
+
+  result<void> configure(const settings& with, bool is_key) override;
+  result<typed_value> from_record(std::string_view topic, const record_view& record) override;
+  /// Writes an envelope, unless the topic's form is plain JSON, text or bytes.
+  result<std::optional<shared_bytes>> to_bytes(std::string_view topic, const schema& type, const value& in) override;
+
+  /// For a task that skips bad records: one odd record at its start would otherwise make it skip all the others.
+  void allow_mixed_forms() { allows_mixed_forms_ = true; }
+  /// `log` gets a line for each topic's form, on the thread that converts.
+  void set_log(std::function<void(std::string)> log) { log_ = std::move(log); }
+
+ private:
+  [[nodiscard]] result<records::decoded> detect(std::string_view topic, const record_view& record, bytes_view bytes);
+  [[nodiscard]] std::unexpected<error> undetected(const records::decoded& got, bytes_view bytes) const;
+  /// The sentence that tells how to set one of this converter's properties.
+  [[nodiscard]] std::string advice(std::string_view setting) const;
+  [[nodiscard]] std::string_view role() const { return is_key_ ? "key" : "value"; }
+
+  bool is_key_ = false;
+  bool has_registry_ = false;
+  bool allows_mixed_forms_ = false;
+  records::form configured_form_ = records::form::detect;
+  std::optional<records::reader> reader_;
+  json_converter envelopes_;
+  std::map<std::string, records::form, std::less<>> forms_;
+  std::function<void(std::string)> log_;
+};
+
+}  // namespace moldau::connect
