@@ -51,6 +51,15 @@ template <typename K, typename V, serde_for<K> KeySerde = serde<K>, serde_for<V>
     out.is_key = is_key;
     return std::unexpected(std::move(out));
   };
+  // Data without a schema id can begin with bytes that look like one.
+  constexpr bool keys_need_prefix = requires { requires KeySerde::needs_schema_id_prefix; };
+  constexpr bool values_need_prefix = requires { requires ValueSerde::needs_schema_id_prefix; };
+  for (const header_view& header : record.headers) {
+    const bool is_key = keys_need_prefix && record.key && header.key == "__key_schema_id";
+    if (is_key || (values_need_prefix && record.value && header.key == "__value_schema_id")) {
+      return wrong({errc::malformed, "its schema id is in a header, and this serde needs it before the data"}, is_key);
+    }
+  }
   auto key = deserialize<K>(record.key, keys);
   if (!key) return wrong(std::move(key).error(), true);
   auto value = deserialize<V>(record.value, values);

@@ -24,6 +24,8 @@ namespace moldau::schema {
 class generic_avro_serde {
  public:
   using value_type = connect::value;
+  /// Makes `client::read` refuse a record whose schema id is in a header.
+  static constexpr bool needs_schema_id_prefix = true;
 
   /// `schema` is written, and data of other schemas is resolved to it by Avro's rules. With an empty text the serde
   /// only reads, and gives data as its writer's schema has it.
@@ -53,6 +55,8 @@ template <typename T>
 class avro_serde {
  public:
   using value_type = T;
+  /// Makes `client::read` refuse a record whose schema id is in a header.
+  static constexpr bool needs_schema_id_prefix = true;
 
   [[nodiscard]] static result<avro_serde> make(registry_client registry, definition schema,
                                                serde_options options = {}) {
