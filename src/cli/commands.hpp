@@ -66,6 +66,10 @@ struct consume_arguments {
   bool exit_at_end = false;
   std::optional<std::string> format;
   bool json = false;
+  bool rows = false;
+  /// Each is a time, or an age such as "10m".
+  std::optional<std::string> since;
+  std::optional<std::string> until;
   /// `record_type`s by name, or "registry".
   std::string key_type = "string";
   std::string value_type = "string";

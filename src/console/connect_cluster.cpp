@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "connect/plain_trace.hpp"
 #include "connect/url_secrets.hpp"
 #include "console/views.hpp"
 #include "data/percent_encoding.hpp"
@@ -91,13 +92,13 @@ json setting_view(const json& definition) {
 json state_view(const json& part) {
   return {{"state", or_null(text_member(part, "state"))},
           {"worker", or_null(text_member(part, "worker_id"))},
-          {"trace", or_null(text_member(part, "trace"))}};
+          {"trace", or_null(connect::plain_trace(text_member(part, "trace")))}};
 }
 
 /// Adds a problem if the connector or task has failed, or has no worker. Returns whether it has failed.
 bool check_state(const json& part, std::string_view subject, sentences& problems) {
   const std::string state = text_member(part, "state");
-  const std::string trace = text_member(part, "trace");
+  const std::string trace = connect::plain_trace(text_member(part, "trace"));
   const std::string reason = trace.substr(0, std::min(trace.find('\n'), problem_length_max));
   if (state == "FAILED") {
     problems.push_back(fmt::format("{} has failed{}{}", subject, reason.empty() ? "." : ": ", reason));

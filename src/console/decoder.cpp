@@ -9,9 +9,12 @@
 #include "console/number_formats.hpp"
 #include "console/secrets.hpp"
 #include "data/base64.hpp"
+#include "data/change_event.hpp"
 #include "moldau/connect/utf8.hpp"
-#include "moldau/schema/framing.hpp"
-#include "schema/formats/schema_cache.hpp"
+#include "records/reader.hpp"
+#include "records/row_text.hpp"
+#include "records/schema_resolver.hpp"
+#include "records/simple_forms.hpp"
 
 namespace moldau::console {
 namespace {
@@ -21,9 +24,23 @@ constexpr std::size_t json_check_bytes_max = 1024 * 1024;
 /// Binary keys can look like a schema id each, so only this many failures are remembered.
 constexpr std::size_t failed_ids_max = 10'000;
 
-/// Big-endian numbers are valid UTF-8 more often than not.
-bool looks_binary(std::string_view text) {
-  return std::ranges::any_of(text.substr(0, 256), [](unsigned char one) { return one < '\t'; });
+void set_row(const connect::typed_value& content, shown_field& out) {
+  const connect::value row = records::readable_row(content);
+  out.row = records::row_text(row);
+  out.is_row_json = row.kind() != connect::value_kind::string;
+}
+
+bool has_decimal_field(const connect::value& one) {
+  return one.kind() == connect::value_kind::decimal || std::ranges::any_of(one.items(), has_decimal_field);
+}
+
+/// A format's own JSON is enough, unless it is a change event, or has times as numbers or decimals in base64.
+void set_registered_row(const records::registered_data& from, shown_field& out) {
+  const auto content = from.writer->read(from.payload);
+  if (!content) return;
+  const std::string row = data::to_json(records::readable_row(*content));
+  const bool has_decimals = from.writer->form() == records::form::json_schema && has_decimal_field(content->value);
+  if (has_decimals || row != data::to_json(content->value)) set_row(*content, out);
 }
 
 bool is_json_document(std::string_view text) {
@@ -57,6 +74,11 @@ json field_json(const std::optional<shown_field>& field) {
   out["text"] = field->text;
   out["size_bytes"] = field->size_bytes;
   out["truncated"] = field->is_truncated;
+  if (field->row) {
+    out["row"] = {{"format", field->is_row_json ? "json" : "text"},
+                  {"text", *field->row},
+                  {"truncated", field->is_row_truncated}};
+  }
   if (field->schema_id) out["schema_id"] = *field->schema_id;
   if (!field->message.empty()) out["message"] = field->message;
   if (field->is_guessed) out["guessed"] = true;
@@ -71,7 +93,9 @@ json field_json(const std::optional<shown_field>& field) {
 
 std::size_t shown_record::size_bytes() const {
   const auto size_of = [](const std::optional<shown_field>& field) {
-    return sizeof field + (field ? field->text.size() + field->base64.size() + field->error.size() : 0);
+    if (!field) return sizeof field;
+    return sizeof field + field->text.size() + field->base64.size() + field->error.size() +
+           (field->row ? field->row->size() : 0);
   };
   std::size_t out = size_of(key) + size_of(value);
   for (const auto& [name, field] : headers) out += name.size() + size_of(field);
@@ -91,7 +115,10 @@ json record_json(const shown_record& record) {
 }
 
 record_decoder::record_decoder(settings chosen, const std::optional<schema::registry_client>& registry)
-    : settings_(std::move(chosen)), schemas_(registry ? std::make_unique<schema::schema_cache>(*registry) : nullptr) {}
+    : settings_(std::move(chosen)),
+      schemas_(registry ? std::make_unique<records::schema_resolver>(*registry) : nullptr),
+      json_reader_(
+          std::make_unique<records::reader>(records::reader_options{.fractions = data::json_fractions::float64})) {}
 
 record_decoder::~record_decoder() = default;
 
@@ -99,12 +126,12 @@ std::optional<shown_record> record_decoder::decode(partition_id partition, const
   shown_record out{.partition = partition, .offset = record.offset.value(), .timestamp_ms = record.timestamp_ms};
   bool matches = settings_.filter.empty();
   const auto decode_part = [&](std::optional<bytes_view> bytes, std::string_view format, bool is_key) {
-    if ((format != "auto" && format != "schema") || schema::find_id_header(record.headers, is_key) == nullptr) {
+    const header_view* const id_header = schema::find_id_header(record.headers, is_key);
+    if ((format != "auto" && format != "schema") || id_header == nullptr)
       return decode_field(bytes, format, true, matches);
-    }
     // An edit or an export would encode decoded text with a prefix, which contradicts the header.
     auto shown = decode_field(bytes, "auto", false, matches);
-    if (shown) shown->error = "A header names the schema. Decode it with `moldau consume --value-type registry`.";
+    if (shown) decode_by_header(*bytes, *id_header, *shown, matches);
     return shown;
   };
   out.key = decode_part(record.key, settings_.key_format, true);
@@ -155,11 +182,14 @@ std::optional<shown_field> record_decoder::decode_field(std::optional<bytes_view
       out.error = digits.error().message;
     }
   }
+  if (is_decoded) finish_row(out, matches);
+  if (!is_decoded && is_auto && may_have_schema) decode_json_row(*bytes, out, matches);
   if (is_decoded && settings_.is_for_export) out.base64 = data::to_base64(*bytes);
   const std::string decoded = std::exchange(out.text, {});
   const std::string_view text = is_decoded ? std::string_view(decoded) : as_text(*bytes);
   matches = matches || contains_without_case(text, settings_.filter);
-  if (!is_decoded && ((format != "text" && !is_auto) || (is_auto && looks_binary(text)) || !connect::is_utf8(text))) {
+  if (!is_decoded &&
+      ((format != "text" && !is_auto) || (is_auto && !records::looks_like_text(text)) || !connect::is_utf8(text))) {
     matches = matches || contains_without_case(hex_of(text), settings_.filter);
     out.format = "hex";
     out.text = hex_of(text.substr(0, settings_.text_bytes_max / 2));
@@ -172,41 +202,79 @@ std::optional<shown_field> record_decoder::decode_field(std::optional<bytes_view
 }
 
 bool record_decoder::decode_with_schema(bytes_view bytes, shown_field& out) {
-  if (schemas_ == nullptr || bytes.empty() || bytes[0] != std::byte{0}) return false;
-  const auto framed = schema::detail::read_schema_id(bytes);
-  if (!framed || framed->schema_id <= 0) return false;
-  const std::int32_t id = framed->schema_id;
-  out.schema_id = id;
-  if (const auto failed = failed_ids_.find(id); failed != failed_ids_.end()) {
-    out.error = failed->second;
-    return false;
-  }
-  if (failed_ids_.size() == failed_ids_max) failed_ids_.clear();
-  const auto parsed = schemas_->by_id(id);
-  if (!parsed) {
-    out.error = failed_ids_[id] = parsed.error().message;
-    // Other ids are still looked up: a registry may fail for one alone, and this may be only some bytes that look like
-    // one.
-    if (registry_failure(parsed.error()).error().code == errc::network_exception) {
-      warning_ = "Records weren't decoded, because the schema registry failed: " + out.error;
-    }
-    return false;
-  }
-  auto text = (*parsed)->to_json(framed->payload);
+  if (schemas_ == nullptr) return false;
+  out.schema_id = records::apparent_schema_id(bytes);
+  if (!out.schema_id) return false;
+  const auto found = resolve(bytes, nullptr);
+  auto text = found ? found->writer->parsed().to_json(found->payload) : std::unexpected(found.error());
   if (!text) {
     out.error = text.error().message;
     return false;
   }
-  const schema::format type = (*parsed)->type();
-  out.format = type == schema::format::avro ? "avro" : type == schema::format::protobuf ? "protobuf" : "json_schema";
+  schema::parsed_schema& parsed = found->writer->parsed();
+  out.format = name_of(found->writer->form());
   out.text = *std::move(text);
-  out.message = (*parsed)->message_name(framed->payload);
+  out.message = parsed.message_name(found->payload);
+  if (out.text.size() <= json_check_bytes_max) set_registered_row(*found, out);
   if (settings_.checks_encoding) {
     // JSON doesn't show unknown Protobuf fields, a sender's white space, or the bits of a NaN.
     std::string again;
-    out.is_inexact = !(*parsed)->from_json(out.text, out.message, again) || again != as_text(framed->payload);
+    out.is_inexact = !parsed.from_json(out.text, out.message, again) || again != as_text(found->payload);
   }
   return true;
+}
+
+void record_decoder::decode_by_header(bytes_view bytes, const header_view& id_header, shown_field& out, bool& matches) {
+  const auto found = resolve(bytes, &id_header);
+  auto text = found ? found->writer->parsed().to_json(found->payload) : std::unexpected(found.error());
+  if (!text) {
+    out.error = "A header names the schema, but the data can't be decoded: " + text.error().message;
+    return;
+  }
+  out.row = *std::move(text);
+  out.is_row_json = true;
+  if (out.row->size() <= json_check_bytes_max) set_registered_row(*found, out);
+  finish_row(out, matches);
+}
+
+void record_decoder::decode_json_row(bytes_view bytes, shown_field& out, bool& matches) {
+  const std::string_view text = as_text(bytes);
+  // Python writes "ü" as an escape, which a search for that letter must find.
+  const bool may_hide_match = !matches && text.contains('\\');
+  if (text.size() > json_check_bytes_max ||
+      !(may_hide_match || text.contains(R"("payload")") || text.contains(R"("op")")))
+    return;
+  const auto got = json_reader_->read({.value = bytes});
+  if (!got || (got->form != records::form::envelope && got->form != records::form::json)) return;
+  set_row(got->content, out);
+  finish_row(out, matches);
+  if (got->form == records::form::json && !data::is_change_event(got->content.value)) out.row.reset();
+}
+
+void record_decoder::finish_row(shown_field& out, bool& matches) const {
+  if (!out.row) return;
+  matches = matches || contains_without_case(*out.row, settings_.filter);
+  out.is_row_truncated = out.row->size() > settings_.text_bytes_max;
+  out.row = std::string(front_of(*out.row, settings_.text_bytes_max));
+  if (settings_.is_for_export) out.row.reset();
+}
+
+result<records::registered_data> record_decoder::resolve(bytes_view bytes, const header_view* id_header) {
+  if (schemas_ == nullptr) return fail(errc::invalid_config, "the console was started without --schema-registry");
+  // A GUID takes 17 bytes with its marker, and an id 5.
+  const std::string_view id = id_header != nullptr ? as_text(id_header->value.value_or(bytes_view())).substr(0, 17)
+                                                   : as_text(bytes).substr(0, 5);
+  if (const auto failed = failed_ids_.find(id); failed != failed_ids_.end()) return std::unexpected(failed->second);
+  auto found = schemas_->resolve(bytes, id_header);
+  if (found) return found;
+  if (failed_ids_.size() == failed_ids_max) failed_ids_.clear();
+  // Other ids are still looked up: a registry may fail for one alone, and this may be only some bytes that look like
+  // one.
+  failed_ids_.emplace(id, found.error());
+  if (registry_failure(found.error()).error().code == errc::network_exception) {
+    warning_ = "Records weren't decoded, because the schema registry failed: " + found.error().message;
+  }
+  return found;
 }
 
 }  // namespace moldau::console

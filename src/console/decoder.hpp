@@ -13,9 +13,11 @@
 #include "moldau/core/record.hpp"
 #include "moldau/schema/registry_client.hpp"
 
-namespace moldau::schema {
-class schema_cache;
-}
+namespace moldau::records {
+class reader;
+class schema_resolver;
+struct registered_data;
+}  // namespace moldau::records
 
 namespace moldau::console {
 
@@ -26,6 +28,10 @@ struct shown_field {
   std::string text = {};
   std::size_t size_bytes = 0;
   bool is_truncated = false;
+  /// The row, if it reads better than `text`, which edits and exports use.
+  std::optional<std::string> row = {};
+  bool is_row_json = false;
+  bool is_row_truncated = false;
   std::optional<std::int32_t> schema_id = {};
   /// A Protobuf message other than its schema's first.
   std::string message = {};
@@ -82,11 +88,18 @@ class record_decoder {
                                                         bool may_have_schema, bool& matches);
   /// Sets `format`, `schema_id` and `text` of `out`, or `error`. Returns whether it has decoded the bytes.
   bool decode_with_schema(bytes_view bytes, shown_field& out);
+  /// These set the row of `out`, and `matches` if it contains the filter.
+  void decode_by_header(bytes_view bytes, const header_view& id_header, shown_field& out, bool& matches);
+  void decode_json_row(bytes_view bytes, shown_field& out, bool& matches);
+  /// Searches the row, and then cuts it off.
+  void finish_row(shown_field& out, bool& matches) const;
+  [[nodiscard]] result<records::registered_data> resolve(bytes_view bytes, const header_view* id_header);
 
   settings settings_;
-  std::unique_ptr<schema::schema_cache> schemas_;
-  /// Why a schema id can't be used.
-  std::map<std::int32_t, std::string> failed_ids_;
+  std::unique_ptr<records::schema_resolver> schemas_;
+  std::unique_ptr<records::reader> json_reader_;
+  /// Why a schema id can't be used, by the bytes that name it.
+  std::map<std::string, error, std::less<>> failed_ids_;
   std::string warning_;
 };
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "moldau/connect/config.hpp"
+#include "records/simple_forms.hpp"
 
 namespace moldau::console {
 namespace {
@@ -23,14 +24,10 @@ std::optional<std::int64_t> bits_of_number(std::string_view format, std::string_
 }  // namespace
 
 result<std::string> decode_number(std::string_view format, bytes_view bytes) {
-  if (const std::size_t size = number_size_bytes(format); bytes.size() != size) {
-    return fail(errc::invalid_argument, fmt::format("The type {} has {} bytes, not {}.", format, size, bytes.size()));
-  }
-  std::uint64_t bits = 0;
-  for (const std::byte one : bytes) bits = (bits << 8U) | std::to_integer<std::uint64_t>(one);
-  if (format == "int32") return std::to_string(static_cast<std::int32_t>(bits));
-  if (format == "int64") return std::to_string(static_cast<std::int64_t>(bits));
-  return fmt::format("{}", std::bit_cast<double>(bits));
+  MOLDAU_TRY_ASSIGN(const records::form as, records::parse_form(format));
+  const auto got = records::read_simple_form(as, bytes);
+  if (!got) return fail(errc::invalid_argument, got.error().message);
+  return as == records::form::float64 ? fmt::format("{}", got->value.number()) : std::to_string(got->value.integer());
 }
 
 result<std::string> encode_number(std::string_view format, std::string_view text) {

@@ -1,6 +1,8 @@
 """What a reader does about a cluster, a topic or a broker that isn't there."""
 
+import json
 import os
+import pty
 import shutil
 import signal
 import subprocess
@@ -46,6 +48,44 @@ class Consume(WithFolder):
                 done = tool.run("--timeout", 3000, "consume", "read", "-e", *group, bootstrap=self.broker.bootstrap)
                 self.assertEqual(done.code, 1, done.err)
                 self.assertIn(f"can't connect to {address}", done.err)
+
+    def test_rows_replace_envelopes_on_a_terminal_and_on_request(self):
+        fields = [{"field": "day", "type": "int32", "name": "io.debezium.time.Date"}, {"field": "name", "type": "string"},
+                  {"field": "price", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal",
+                   "parameters": {"scale": "2"}}]
+        values = [{"schema": {"type": "struct", "fields": fields}, "payload": {"day": 1, "name": "Müller", "price": "BOI="}},
+                  {"op": "d", "source": {"connector": "mysql"}, "before": {"id": 7}, "after": None}, {"a": 1}]
+        lines = [json.dumps(one) for one in values]
+        rows = ["a", "b", '{"day":"1970-01-02","name":"Müller","price":12.50}', '{"__deleted":true,"id":7}', '{"a": 1}']
+        self.ok("produce", "read", stdin="\n".join(lines))
+        self.assertEqual(self.ok("consume", "read", "-e").out.splitlines()[2:], lines)
+        self.assertEqual(self.ok("consume", "read", "-e", "--rows").out.splitlines(), rows)
+        as_json = self.ok("consume", "read", "-e", "--rows", "--json").out.splitlines()
+        self.assertEqual([json.loads(one)["value"] for one in as_json], ["a", "b", *map(json.loads, rows[2:])])
+        for words, expected in (((), rows), (("-f", "%s\n"), ["a", "b", *lines])):
+            screen, side = pty.openpty()
+            self.addCleanup(os.close, side)
+            subprocess.run([os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", "read", "-e", *words],
+                           stdout=side, check=True, timeout=60)
+            os.write(side, b"end\n")
+            with open(screen, encoding="utf-8") as shown:
+                self.assertEqual([one.rstrip("\n") for one in iter(shown.readline, "end\n")], expected)
+
+    def test_since_and_until_select_by_time_also_out_of_order(self):
+        now_ms = int(time.time() * 1000)
+        lines = [json.dumps({"value": str(age), "timestamp": now_ms - age * 60_000}) for age in (90, 50, 70, 1, 30)]
+        self.ok("topic", "create", "timed", "-p", 1)
+        self.ok("produce", "timed", "--json", stdin="\n".join(lines))
+        self.assertEqual(self.ok("consume", "timed", "--since", "1h", "--until", "20m").out, "50\n30\n")
+        edge = now_ms - 50 * 60_000
+        self.assertEqual(self.ok("consume", "timed", "--since", edge, "-e").out, "50\n1\n30\n")
+        self.assertEqual(self.ok("consume", "timed", "--until", edge).out, "90\n70\n")
+        self.assertEqual(self.ok("consume", "timed", "--since", "9999w", "-c", 1).out, "90\n")
+        for words, message in ((("--since", "10m", "--until", "1h"), "must be earlier"), (("--since", "10"), "needs a unit"),
+                               (("--until", "1h", "-g", "readers"), "excludes")):
+            done = tool.run("consume", "timed", *words, bootstrap=self.broker.bootstrap)
+            self.assertEqual(done.code, 2)
+            self.assertIn(message, done.err)
 
     def test_ends_where_nobody_answers(self):
         self.broker.stop()

@@ -158,6 +158,7 @@ class Guide(WithBroker):
         follow("Keep the latest value of each key")
         records = [json.loads(line) for line in self.ok("consume", "prices", "-e", "--json").lines]
         self.assertEqual({record["key"]: record["value"] for record in records}, {"tea": "4", "cake": None})
+        follow("Read a period, or rows")
         follow("Send large messages")
         self.assertEqual(self.ok("consume", "orders", "-e", "-f", r"%S\n").lines, ["5000000"])
         follow("Show, reset and change defaults")

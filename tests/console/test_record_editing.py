@@ -37,6 +37,18 @@ class RecordEditingTest(BrowserTest):
         self.dialog().get_by_role("button", name="Send", exact=True).click()
         expect(self.dialog()).to_contain_text(message)
 
+    def test_an_envelope_shows_its_row_and_keeps_its_stored_form(self) -> None:
+        schema = {"type": "struct", "fields": [{"field": "day", "type": "int32", "name": "io.debezium.time.Date"}]}
+        self.cluster.produce("enveloped", [json.dumps({"schema": schema, "payload": {"day": 1}})])
+        self.open("topic", name="enveloped")
+        cell = self.rows("Records").locator("td.value")
+        expect(cell).to_have_text('{"day":"1970-01-02"}')
+        cell.click()
+        shown = self.page.locator("dialog pre:visible")
+        expect(shown).to_have_text(['{ "day": "1970-01-02" }'])
+        self.page.get_by_text("As it is stored").click()
+        expect(shown.last).to_contain_text("io.debezium.time.Date")
+
     def test_the_decoders_are_remembered_for_each_topic(self) -> None:
         record = json.dumps({"key": as_json((-2).to_bytes(8, "big", signed=True)),
                              "value": as_json(b"\x40\x04" + bytes(6))})

@@ -83,6 +83,9 @@ result<std::string> schema_encoder::encode(std::string_view) const {
 result<schema_decoder> schema_decoder::open(const context&) {
   return no_registry();
 }
+result<std::optional<std::string>> schema_decoder::decode_row(const record_view&, bool, bool) {
+  return no_registry();
+}
 result<std::string> schema_decoder::decode(bytes_view, const header_view*) {
   return no_registry();
 }

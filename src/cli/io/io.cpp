@@ -142,9 +142,13 @@ bool is_terminal() {
   return ::isatty(STDERR_FILENO) == 1;
 }
 
+bool is_output_terminal() {
+  return ::isatty(STDOUT_FILENO) == 1;
+}
+
 bool is_output_seen() {
   struct stat about{};
-  return ::isatty(STDOUT_FILENO) == 1 || (::fstat(STDOUT_FILENO, &about) == 0 && S_ISFIFO(about.st_mode));
+  return is_output_terminal() || (::fstat(STDOUT_FILENO, &about) == 0 && S_ISFIFO(about.st_mode));
 }
 
 /// Both signals are blocked everywhere, and one thread waits for them: so the handler may do anything.

@@ -45,6 +45,7 @@ void tell(std::string_view text);
 [[nodiscard]] std::int64_t wall_ms();
 /// Whether somebody sits in front of standard error.
 [[nodiscard]] bool is_terminal();
+[[nodiscard]] bool is_output_terminal();
 /// Whether standard output may come up on a terminal too: it is one, or a pipe to who knows where.
 [[nodiscard]] bool is_output_seen();
 

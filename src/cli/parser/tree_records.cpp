@@ -71,6 +71,14 @@ void tree::add_consume() {
       "Where to start: beginning (default), end, an offset, -n for the last n records of each partition, or @time "
       "(ISO 8601, UTC by default, or milliseconds). "
       "With --group: beginning or end (default), used only if the group has no committed offset");
+  consume_app
+      .add_option("--since", consume_.since,
+                  "Only records from this time on: an age such as 90s, 10m, 1h or 7d, or a time as for --offset")
+      ->excludes(group)
+      ->excludes("--offset");
+  consume_app
+      .add_option("--until", consume_.until, "Only records before this time, written as for --since. Implies --exit")
+      ->excludes(group);
   consume_app.add_option("-c,--count", consume_.count, "Stop after this many records")->check(count());
   consume_app.add_flag("-e,--exit", consume_.exit_at_end, "Stop at the end of all partitions");
   CLI::Option* const format = consume_app.add_option(
@@ -79,6 +87,9 @@ void tree::add_consume() {
       "in four bytes, %% a percent sign; \\n, \\t, \\xHH as in C");
   consume_app.add_flag("--json", consume_.json, "A JSON object a line; bytes that aren't UTF-8 are {\"base64\": ...}")
       ->excludes(format);
+  consume_app.add_flag("--rows", consume_.rows,
+                       "Decode envelopes, change events and a registry's formats, and print their rows. This is the "
+                       "default on a terminal without --format and --json");
   const auto types = CLI::IsMember({"string", "int32", "int64", "double", "hex", "windowed", "session", "registry"});
   consume_app
       .add_option("--key-type", consume_.key_type, "How keys are written; windowed and session are those of Streams")

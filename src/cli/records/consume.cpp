@@ -16,6 +16,7 @@
 #include "cli/io/io_clock.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/records/consume_last.hpp"
+#include "cli/records/consume_times.hpp"
 #include "cli/records/consume_watch.hpp"
 #include "cli/records/record_text.hpp"
 #include "cli/records/share_consume.hpp"
@@ -70,8 +71,8 @@ bool is_passing(const error& why) {
 class printer {
  public:
   /// Progress is shown where it can't run into the records.
-  printer(const consume_arguments& told, record_text& text)
-      : told_(told), text_(text), work_("consuming", !io::is_output_seen()) {}
+  printer(const consume_arguments& told, record_text& text, consumed_times times)
+      : told_(told), text_(text), times_(times), work_("consuming", !io::is_output_seen()) {}
 
   /// Prints a batch; false once there are as many as were asked for.
   result<bool> print(const client::record_batch& batch) {
@@ -80,6 +81,8 @@ class printer {
     // Past what holds no record for a reader too, such as a transaction's marker: the group would lag behind for ever.
     next = batch.position();
     for (const record_view& record : batch) {
+      // Timestamps can be out of order, so a later record doesn't end the reading.
+      if (!times_.contains(record.timestamp_ms)) continue;
       if (told_.count && printed_ >= *told_.count) {
         next = {.offset = record.offset, .metadata = {}};
         break;
@@ -140,6 +143,7 @@ class printer {
  private:
   const consume_arguments& told_;
   record_text& text_;
+  consumed_times times_;
   io::progress work_;
   std::uint64_t printed_ = 0;
   /// Behind what was printed since the last commit.
@@ -403,7 +407,7 @@ result<void> read_on(client::consumer& consumer, const consume_arguments& told, 
     if (!told.group && told.partitions.empty()) MOLDAU_TRY(added.take_up(consumer, told.topics));
     ended.insert(got.ends.begin(), got.ends.end());
     MOLDAU_TRY(leaders.check(consumer));
-    if (!told.exit_at_end || (ended.empty() && !got.empty())) continue;
+    if ((!told.exit_at_end && !told.until) || (ended.empty() && !got.empty())) continue;
     MOLDAU_TRY_ASSIGN(assigned, consumer.assignment().get());
     if (assigned.empty()) continue;
     std::erase_if(assigned, [&](const topic_partition& p) { return ended.contains(p); });
@@ -427,7 +431,9 @@ int consume(const context& in, const consume_arguments& told) {
   record_text text(told, as_json);
   if (auto opened = text.open(); !opened) return report(opened.error());
   if (told.share) return consume_shared(in, told, text);
-  printer out(told, text);
+  const auto times = consumed_times::parse(told, io::wall_ms());
+  if (!times) return report_usage(times.error().message);
+  printer out(told, text, *times);
 
   auto properties = in.client_properties();
   if (!properties) return report(properties.error());
@@ -439,7 +445,8 @@ int consume(const context& in, const consume_arguments& told) {
   properties->try_emplace("fetch.max.bytes", bytes_within(in.timeout_ms));
   if (told.committed_only) properties->try_emplace("isolation.level", "read_committed");
   if (told.group) (*properties)["group.id"] = *told.group;
-  const std::string from = told.from.value_or(told.group ? "end" : "beginning");
+  const std::string from =
+      told.since ? "@" + show_timestamp(times->first_ms) : told.from.value_or(told.group ? "end" : "beginning");
   if (told.group) {
     if (from != "beginning" && from != "earliest" && from != "end" && from != "latest") {
       return report_usage(

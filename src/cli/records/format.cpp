@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <iterator>
 
 #include "cli/text/escapes.hpp"
@@ -45,6 +46,10 @@ std::int64_t size_of(const std::optional<bytes_view>& bytes) {
 }
 
 }  // namespace
+
+bool record_format::has_key() const {
+  return std::ranges::find(parts_, 'k', &part::letter) != parts_.end();
+}
 
 void record_format::append(std::string& to, std::string_view topic, partition_id partition,
                            const record_view& record) const {

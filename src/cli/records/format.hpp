@@ -25,6 +25,8 @@ class record_format {
     value_type_ = value;
   }
 
+  [[nodiscard]] bool has_key() const;
+
   void append(std::string& to, std::string_view topic, partition_id partition, const record_view& record) const;
 
  private:

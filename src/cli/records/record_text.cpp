@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
+#include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
 #include "schema/formats/id_headers.hpp"
@@ -36,8 +39,14 @@ result<void> record_text::open() {
 }
 
 result<void> record_text::open_schemas(const context& in) {
-  if (!decodes_keys_ && !decodes_values_) return {};
-  MOLDAU_TRY_ASSIGN(schemas_, schema_decoder::open(in));
+  if (decodes_keys_ || decodes_values_ || told_.rows) {
+    MOLDAU_TRY_ASSIGN(schemas_, schema_decoder::open(in));
+    shows_rows_ = told_.rows;
+  } else if (!json_ && !told_.format && io::is_output_terminal()) {
+    // The first program has no decoder, and prints the bytes.
+    if (auto opened = schema_decoder::open(in)) schemas_ = *std::move(opened);
+    shows_rows_ = schemas_.has_value();
+  }
   return {};
 }
 
@@ -62,9 +71,26 @@ result<void> record_text::append(std::string& to, std::string_view topic, partit
 result<std::optional<std::string>> record_text::decoded(const record_view& record, bool is_key, std::string_view topic,
                                                         partition_id partition) {
   const std::optional<bytes_view> bytes = is_key ? record.key : record.value;
-  if (!bytes || !(is_key ? decodes_keys_ : decodes_values_)) return std::nullopt;
-  auto text = schemas_->decode(*bytes, schema::find_id_header(record.headers, is_key));
-  if (text || text.error().code != errc::invalid_record) return text;
+  if (!bytes) return std::nullopt;
+  const bool has_schema = is_key ? decodes_keys_ : decodes_values_;
+  result<std::optional<std::string>> text;
+  if (shows_rows_) {
+    const bool is_printed = !is_key || json_ || format_.has_key();
+    if (is_printed && (is_key ? key_type_ : value_type_) == record_type::string)
+      text = schemas_->decode_row(record, is_key, json_);
+  } else if (has_schema) {
+    text = schemas_->decode(*bytes, schema::find_id_header(record.headers, is_key));
+  }
+  if (text) return text;
+  if (!has_schema && !told_.rows) {
+    // The user didn't ask for decoding, so this is no failure.
+    if (!std::exchange(has_noted_undecoded_, true)) {
+      io::note(fmt::format("some values are printed as they are stored: {}. See --schema-registry and --value-type",
+                           text.error().message));
+    }
+    return std::nullopt;
+  }
+  if (text.error().code != errc::invalid_record) return text;
   has_undecoded_ = true;
   io::note(fmt::format("offset {} of partition {} of '{}' can't be decoded: {}", record.offset.value(),
                        partition.value(), topic, text.error().message));

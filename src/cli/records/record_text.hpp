@@ -34,7 +34,9 @@ class record_text {
   const bool decodes_keys_ = told_.key_type == "registry";
   const bool decodes_values_ = told_.value_type == "registry";
   std::optional<schema_decoder> schemas_;
+  bool shows_rows_ = false;
   bool has_undecoded_ = false;
+  bool has_noted_undecoded_ = false;
   bool json_;
   record_format format_;
   record_type key_type_ = record_type::string;

@@ -2,13 +2,31 @@
 
 #include <utility>
 
+#include "cli/records/record_types.hpp"
 #include "cli/services/schema.hpp"
 #include "cli/text/table.hpp"
+#include "data/change_event.hpp"
 #include "moldau/connect/config.hpp"
 #include "moldau/schema/framing.hpp"
+#include "records/reader.hpp"
+#include "records/row_text.hpp"
+#include "records/schema_resolver.hpp"
 #include "schema/formats/schema_cache.hpp"
 
 namespace moldau::cli {
+namespace {
+
+records::reader make_row_reader(bool is_key, std::optional<schema::registry_client> registry) {
+  return records::reader(
+      {.is_key = is_key, .registry = std::move(registry), .fractions = data::json_fractions::float64});
+}
+
+std::unexpected<error> decoding_failure(const error& why) {
+  return why.code == errc::network_exception ? registry_failure(why)
+                                             : fail(errc::invalid_record, printable(why.message));
+}
+
+}  // namespace
 
 result<schema_encoder> schema_encoder::open(const context& in, const std::string& source, const std::string& subject,
                                             std::string message) {
@@ -44,27 +62,48 @@ result<std::string> schema_encoder::encode(std::string_view json_text) const {
   return out;
 }
 
+struct schema_decoder::state {
+  explicit state(const schema::registry_client& registry)
+      : schemas(registry), keys(make_row_reader(true, registry)), values(make_row_reader(false, registry)) {}
+
+  records::schema_resolver schemas;
+  records::reader keys;
+  records::reader values;
+};
+
 result<schema_decoder> schema_decoder::open(const context& in) {
-  MOLDAU_TRY_ASSIGN(schema::registry_client registry, open_registry(in));
+  MOLDAU_TRY_ASSIGN(const schema::registry_client registry, open_registry(in));
   schema_decoder out;
-  out.schemas_ = std::make_shared<schema::schema_cache>(std::move(registry));
+  out.state_ = std::make_shared<state>(registry);
   return out;
 }
 
 result<std::string> schema_decoder::decode(bytes_view bytes, const header_view* id_header) {
-  auto decoded = [&]() -> result<std::string> {
-    std::string prefixed;
-    if (id_header != nullptr) {
-      MOLDAU_TRY_ASSIGN(prefixed, schemas_->with_id_prefix(*id_header, bytes));
-      bytes = as_bytes(prefixed);
-    }
-    MOLDAU_TRY_ASSIGN(const auto record, schema::detail::read_schema_id(bytes));
-    MOLDAU_TRY_ASSIGN(const auto parsed, schemas_->by_id(record.schema_id));
-    return parsed->to_json(record.payload);
-  }();
-  if (decoded) return decoded;
-  if (decoded.error().code == errc::network_exception) return registry_failure(decoded.error());
-  return fail(errc::invalid_record, printable(decoded.error().message));
+  const auto found = state_->schemas.resolve(bytes, id_header);
+  if (!found) return decoding_failure(found.error());
+  auto text = found->writer->parsed().to_json(found->payload);
+  if (!text) return decoding_failure(text.error());
+  return text;
+}
+
+result<std::optional<std::string>> schema_decoder::decode_row(const record_view& record, bool is_key, bool as_json) {
+  using records::form;
+  records::reader& reader = is_key ? state_->keys : state_->values;
+  const auto got = reader.read(record);
+  if (!got && got.error().code == errc::network_exception) reader = make_row_reader(is_key, std::nullopt);
+  if (!got) return decoding_failure(got.error());
+  if (got->form == form::bytes) {
+    if (!got->note.empty()) return fail(errc::invalid_record, printable(got->note));
+    if (as_json) return std::nullopt;
+    std::string hex;
+    append_as(hex, record_type::hex, got->content.value.bytes());
+    return hex;
+  }
+  if (got->form == form::text || (got->form == form::json && !as_json && !data::is_change_event(got->content.value))) {
+    return std::nullopt;
+  }
+  const connect::value row = records::readable_row(got->content);
+  return as_json ? data::to_json(row) : records::row_text(row);
 }
 
 }  // namespace moldau::cli

@@ -11,7 +11,6 @@
 
 namespace moldau::schema {
 class parsed_schema;
-class schema_cache;
 }  // namespace moldau::schema
 
 /// Keys and values in a schema registry's formats, as JSON.
@@ -42,8 +41,14 @@ class schema_decoder {
   /// The JSON of a key or value. Errors: `invalid_record` for the record's own faults; otherwise the registry's.
   [[nodiscard]] result<std::string> decode(bytes_view bytes, const header_view* id_header = nullptr);
 
+  /// The row of a key or value in any form that can be detected. Nothing if its bytes are readable as they are. With
+  /// `as_json`, the row is one line of JSON. Errors: as for `decode`; the registry isn't asked again after it has
+  /// failed.
+  [[nodiscard]] result<std::optional<std::string>> decode_row(const record_view& record, bool is_key, bool as_json);
+
  private:
-  std::shared_ptr<schema::schema_cache> schemas_;
+  struct state;
+  std::shared_ptr<state> state_;
 };
 
 }  // namespace moldau::cli

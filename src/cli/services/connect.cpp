@@ -10,6 +10,7 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "config/property_parser.hpp"
+#include "connect/plain_trace.hpp"
 #include "data/percent_encoding.hpp"
 
 namespace moldau::cli {
@@ -49,7 +50,7 @@ std::string text_of(const json& of, const char* name) {
 
 /// A state with the first line of what went wrong.
 std::vector<std::string> status_row(std::string name, std::string part, const json& of) {
-  const std::string trace = text_of(of, "trace");
+  const std::string trace = connect::plain_trace(text_of(of, "trace"));
   return {std::move(name), std::move(part), text_of(of, "state"), text_of(of, "worker_id"),
           trace.substr(0, trace.find('\n'))};
 }

@@ -35,6 +35,15 @@ function FieldText({ field }) {
       </div>`}`;
 }
 
+/** @param {Field} field */
+function fieldContent(field) {
+  const whole = h(FieldText, { field });
+  if (!field.row) return whole;
+  return html`
+    ${h(FieldText, { field: { ...field, ...field.row } })}
+    <details><summary>As it is stored</summary>${whole}</details>`;
+}
+
 /**
  * @param {string} title
  * @param {Field | null} field
@@ -52,7 +61,7 @@ function fieldSection(title, field, downloadUrl) {
           <a class="download" href=${downloadUrl} download="" aria-label="Download the ${title.toLowerCase()}">Download</a>`}
       </div>
       ${field?.guessed && html`<p class="muted">${GUESS_NOTE}</p>`}
-      ${field ? h(FieldText, { field }) : html`<span class="muted">null</span>`}
+      ${field ? fieldContent(field) : html`<span class="muted">null</span>`}
     </section>`;
 }
 

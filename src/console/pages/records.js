@@ -15,15 +15,16 @@ const PREVIEW_LENGTH = 240;
 
 /** @param {Field | null} field */
 export function preview(field) {
-  if (!field || field.size_bytes === 0) return html`<span class="muted">${field ? "empty" : "null"}</span>`;
-  const cut = field.truncated || field.text.length > PREVIEW_LENGTH;
+  if (!field || (field.size_bytes === 0 && !field.row)) return html`<span class="muted">${field ? "empty" : "null"}</span>`;
+  const { text, truncated } = field.row ?? field;
+  const cut = truncated || text.length > PREVIEW_LENGTH;
   // Only text is shown as it is stored. The style sheet prints the label, so that it isn't copied with the text.
-  const isText = field.format === "text" || field.format === "json";
-  const label = `${FORMAT_NAMES[field.format]}${field.guessed ? "?" : ""}`;
+  const isText = !field.row && (field.format === "text" || field.format === "json");
+  const label = `${field.row && field.schema_id == null ? "Row" : FORMAT_NAMES[field.format]}${field.guessed ? "?" : ""}`;
   return [
     field.error && badge("bad", "Not decoded"),
     !isText && !field.error && html`<span class="tag" data-format=${label} title=${field.guessed ? GUESS_NOTE : null}></span>`,
-    html`<code>${visible(field.text.slice(0, PREVIEW_LENGTH))}${cut && "…"}</code>`,
+    html`<code>${visible(text.slice(0, PREVIEW_LENGTH))}${cut && "…"}</code>`,
   ];
 }
 

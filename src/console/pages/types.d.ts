@@ -184,6 +184,7 @@ export interface Field {
   text: string;
   size_bytes: number;
   truncated: boolean;
+  row?: { format: "text" | "json"; text: string; truncated: boolean };
   schema_id?: number;
   message?: string;
   guessed?: boolean;

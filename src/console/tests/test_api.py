@@ -411,6 +411,25 @@ class OneNode(unittest.TestCase):
         self.assertEqual((value["format"], value.get("schema_id")), ("hex", None))
         self.assertIn("A header names the schema", value["error"])
 
+    def test_rows_are_shown_and_searched(self) -> None:
+        def found(text: str) -> list[Any]:
+            return [one["value"] for one in self.console.post("records", topic="rows", filter=text)["records"]]
+
+        envelope = json.dumps({"schema": {"type": "int32", "name": "io.debezium.time.Date"}, "payload": 1})
+        self.tool("topic", "create", "rows", "-p", 1)
+        self.tool("produce", "rows", stdin=envelope + "\n" + json.dumps({"name": "Müller"}))
+        self.assertEqual([(one["text"], one["row"]["text"]) for one in found("1970-01-02")], [(envelope, "1970-01-02")])
+        self.assertEqual([one["text"] for one in found("Müller")], [json.dumps({"name": "Müller"})])
+
+        (self.folder / "day.avsc").write_text('{"type": "int", "logicalType": "date"}')
+        self.tool("produce", "rows", "--schema-registry", self.registry, "--value-schema", self.folder / "day.avsc", stdin="2")
+        prefix = found("1970-01-03")[0]["schema_id"].to_bytes(5, "big")
+        line = {"value": "\6", "headers": [["__value_schema_id", {"base64": base64.b64encode(prefix).decode()}]]}
+        self.tool("produce", "rows", "--json", stdin=json.dumps(line))
+        self.assertEqual([(one["text"], one.get("error")) for one in found("1970-01-04")], [("06", None)])
+        self.assertEqual(self.tool("consume", "rows", "-e", "-o", 2, "--rows", "--schema-registry", self.registry),
+                         "1970-01-03\n1970-01-04\n")
+
     def test_a_guess_is_marked_and_a_registrys_error_concerns_one_id(self) -> None:
         class Registry(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:

@@ -1,0 +1,31 @@
+#include "records/row_text.hpp"
+
+#include <vector>
+
+#include "data/change_event.hpp"
+#include "data/json.hpp"
+#include "data/logical_types.hpp"
+
+namespace moldau::records {
+
+using connect::value;
+
+value readable_row(const connect::typed_value& content) {
+  const auto change = data::read_row(content);
+  if (!change || !data::is_change_event(content.value)) return data::to_readable(content.schema, content.value);
+  if (change->operation == data::row_operation::truncate) return value::map({{"__truncated", true}});
+  value row = data::to_readable(change->row.schema, change->row.value);
+  if (change->operation != data::row_operation::remove) return row;
+  // The marker comes first, so that a list that cuts the row off still shows it.
+  std::vector<value::entry> entries = {{"__deleted", true}};
+  for (std::size_t i = 0; i < row.map_size(); ++i) {
+    if (row.map_key(i).text() != "__deleted") entries.emplace_back(row.map_key(i), row.map_value(i));
+  }
+  return value::map(entries);
+}
+
+std::string row_text(const value& row) {
+  return row.kind() == connect::value_kind::string ? std::string(row.text()) : data::to_json(row);
+}
+
+}  // namespace moldau::records
