@@ -422,7 +422,8 @@ class OneNode(unittest.TestCase):
         self.assertEqual([one["text"] for one in found("Müller")], [json.dumps({"name": "Müller"})])
 
         (self.folder / "day.avsc").write_text('{"type": "int", "logicalType": "date"}')
-        self.tool("produce", "rows", "--schema-registry", self.registry, "--value-schema", self.folder / "day.avsc", stdin="2")
+        self.tool("produce", "rows", "--schema-registry", self.registry, "--value-schema",
+                  self.folder / "day.avsc", stdin="2")
         prefix = found("1970-01-03")[0]["schema_id"].to_bytes(5, "big")
         line = {"value": "\6", "headers": [["__value_schema_id", {"base64": base64.b64encode(prefix).decode()}]]}
         self.tool("produce", "rows", "--json", stdin=json.dumps(line))
