@@ -1,4 +1,4 @@
-#include "connect/data/numbers.hpp"
+#include "data/numbers.hpp"
 
 #include <fmt/format.h>
 
@@ -11,7 +11,13 @@
 #include "data/java_text.hpp"
 #include "moldau/connect/decimal.hpp"
 
-namespace moldau::connect {
+namespace moldau::data {
+
+using connect::bad_data;
+using connect::schema_type;
+using connect::value;
+using connect::value_kind;
+
 namespace {
 
 std::unexpected<error> out_of_range(std::string_view number, schema_type to) {
@@ -26,8 +32,8 @@ bool is_float(const value& number) {
 
 std::optional<std::int64_t> whole_part(const value& number) {
   if (number.kind() == value_kind::decimal) {
-    const std::string text = decimal_text(number);
-    return detail::parse<std::int64_t>(std::string_view(text).substr(0, text.find('.')));
+    const std::string text = connect::decimal_text(number);
+    return connect::detail::parse<std::int64_t>(std::string_view(text).substr(0, text.find('.')));
   }
   if (!is_float(number)) return number.integer();
   if (number.number() >= -0x1p63 && number.number() < 0x1p63) return static_cast<std::int64_t>(number.number());
@@ -43,7 +49,7 @@ std::optional<value> narrow_integer(std::int64_t number, schema_type to) {
 }
 
 result<value> parse_float(std::string_view text, schema_type to) {
-  std::string bare(detail::trim(text));
+  std::string bare(connect::detail::trim(text));
   const std::string_view body = std::string_view(bare).substr(bare.starts_with('-') || bare.starts_with('+') ? 1 : 0);
   const bool is_special = body == "NaN" || body == "Infinity";
   const bool begins_as_number = body.find_first_of("0123456789.") == 0;
@@ -66,23 +72,23 @@ result<value> convert_number(const value& number, schema_type to) {
   if (to != schema_type::float32 && to != schema_type::float64) {
     const auto whole = whole_part(number);
     if (auto narrowed = whole ? narrow_integer(*whole, to) : std::nullopt) return *std::move(narrowed);
-    return out_of_range(data::java_text(number), to);
+    return out_of_range(java_text(number), to);
   }
-  if (number.kind() == value_kind::decimal) return parse_float(data::java_decimal(number), to);
+  if (number.kind() == value_kind::decimal) return parse_float(java_decimal(number), to);
   if (to == schema_type::float64) return value(number.number());
   const auto narrowed = is_float(number) ? static_cast<float>(number.number()) : static_cast<float>(number.integer());
-  if (std::isinf(narrowed) && !std::isinf(number.number())) return out_of_range(data::java_text(number), to);
+  if (std::isinf(narrowed) && !std::isinf(number.number())) return out_of_range(java_text(number), to);
   return value(narrowed);
 }
 
 result<value> parse_number(std::string_view text, schema_type to) {
   if (to == schema_type::float32 || to == schema_type::float64) return parse_float(text, to);
-  const std::string_view signed_digits = detail::trim(text);
+  const std::string_view signed_digits = connect::detail::trim(text);
   const std::string_view digits = signed_digits.substr(signed_digits.find_first_of("+-") == 0 ? 1 : 0);
   if (digits.empty() || digits.find_first_not_of("0123456789") != std::string_view::npos) {
     return bad_data(fmt::format("'{}' isn't a whole number", text.substr(0, 100)));
   }
-  const auto whole = detail::parse<std::int64_t>(signed_digits);
+  const auto whole = connect::detail::parse<std::int64_t>(signed_digits);
   if (auto narrowed = whole ? narrow_integer(*whole, to) : std::nullopt) return *std::move(narrowed);
   return out_of_range(text, to);
 }
@@ -92,8 +98,8 @@ bool is_below_one(const value& number) {
 }
 
 bool has_fraction(const value& decimal) {
-  const std::string text = decimal_text(decimal);
+  const std::string text = connect::decimal_text(decimal);
   return text.find_first_not_of(".0", text.find('.')) != std::string::npos;
 }
 
-}  // namespace moldau::connect
+}  // namespace moldau::data

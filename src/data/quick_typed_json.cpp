@@ -1,4 +1,4 @@
-#include "connect/data/quick_json.hpp"
+#include "data/quick_typed_json.hpp"
 
 #include <charconv>
 #include <cstdint>
@@ -7,21 +7,25 @@
 
 #include "data/base64.hpp"
 
-namespace moldau::connect {
+namespace moldau::data {
+
+using connect::schema;
+using connect::value;
+using connect::value_kind;
 
 value_kind kind_of(const schema& type) {
   const std::string_view name = type.name();
   if (name.starts_with("org.apache.kafka.connect.data.")) {
-    if (name == decimal_name) return value_kind::decimal;
-    if (name == date_name) return value_kind::date;
-    if (name == time_name) return value_kind::time;
-    if (name == timestamp_name) return value_kind::timestamp;
+    if (name == connect::decimal_name) return value_kind::decimal;
+    if (name == connect::date_name) return value_kind::date;
+    if (name == connect::time_name) return value_kind::time;
+    if (name == connect::timestamp_name) return value_kind::timestamp;
   }
   return static_cast<value_kind>(type.type());
 }
 
-std::optional<value> quick_json::read(const schema& type, std::string_view text) {
-  in_ = data::json_cursor(text);
+std::optional<value> quick_typed_json::read(const schema& type, std::string_view text) {
+  in_ = json_cursor(text);
   fields_.clear();
   if (!read_into_fields(type) || !in_.rest().empty()) return std::nullopt;
   value out = std::move(fields_.back());
@@ -29,7 +33,7 @@ std::optional<value> quick_json::read(const schema& type, std::string_view text)
   return out;
 }
 
-bool quick_json::read_into_fields(const schema& type) {
+bool quick_typed_json::read_into_fields(const schema& type) {
   if (in_.rest().starts_with('n')) return read_null(type);
   const value_kind kind = kind_of(type);
   switch (kind) {
@@ -58,15 +62,15 @@ bool quick_json::read_into_fields(const schema& type) {
   }
 }
 
-bool quick_json::read_null(const schema& type) {
+bool quick_typed_json::read_null(const schema& type) {
   // A default may take its place.
   if (!type.is_optional() || type.raw()->has_default != 0) return false;
   fields_.emplace_back();
   return in_.take_text("null");
 }
 
-bool quick_json::read_number(value_kind kind) {
-  data::json_number token;
+bool quick_typed_json::read_number(value_kind kind) {
+  json_number token;
   if (!in_.take_number(token) || !token.is_whole()) return false;
   std::int64_t number = 0;
   if (token.is_short_integer()) {
@@ -102,8 +106,8 @@ bool quick_json::read_number(value_kind kind) {
   return true;
 }
 
-bool quick_json::read_fraction(value_kind kind) {
-  data::json_number token;
+bool quick_typed_json::read_fraction(value_kind kind) {
+  json_number token;
   if (!in_.take_number(token)) return false;
   if (kind == value_kind::float64 && token.is_short_float() && token.digits != 0) {
     fields_.emplace_back(token.short_float());
@@ -120,27 +124,27 @@ bool quick_json::read_fraction(value_kind kind) {
   return kind == value_kind::float32 ? read_as(0.0F) : read_as(0.0);
 }
 
-bool quick_json::read_text(value_kind kind, const schema& type) {
-  data::json_string token;
+bool quick_typed_json::read_text(value_kind kind, const schema& type) {
+  json_string token;
   if (!in_.take_string(token) || token.has_escapes) return false;
   const std::string_view text = token.content;
   if (kind == value_kind::string) {
     fields_.emplace_back(text);
     return true;
   }
-  const auto bytes = data::from_base64(text);
+  const auto bytes = from_base64(text);
   if (!bytes || (kind == value_kind::decimal && bytes->empty())) return false;
   fields_.push_back(kind == value_kind::bytes ? value::bytes(as_bytes(*bytes))
                                               : value::decimal(as_bytes(*bytes), type.scale()));
   return true;
 }
 
-bool quick_json::read_structure(const schema& type) {
+bool quick_typed_json::read_structure(const schema& type) {
   const std::size_t first = fields_.size();
   if (!in_.take_adjacent('{')) return false;
   for (std::size_t i = 0; i < type.field_count(); ++i) {
     if (i > 0 && !in_.take_adjacent(',')) return false;
-    data::json_string name;
+    json_string name;
     if (!in_.take_string(name) || name.has_escapes || name.content != type.field_name(i)) return false;
     if (!in_.take_adjacent(':') || !read_into_fields(type.field_type(i))) return false;
   }
@@ -151,4 +155,4 @@ bool quick_json::read_structure(const schema& type) {
   return true;
 }
 
-}  // namespace moldau::connect
+}  // namespace moldau::data
