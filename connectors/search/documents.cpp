@@ -2,7 +2,10 @@
 
 #include <algorithm>
 
+#include "common/calendar_types.hpp"
+#include "data/field_path.hpp"
 #include "data/json.hpp"
+#include "data/written_numbers.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::search {
@@ -19,10 +22,10 @@ bool has_topic(const std::vector<std::string>& topics, std::string_view topic) {
 }
 
 /// Only text and whole numbers: others have more than one way to be written.
-result<std::string> id_for(const record& one, const search_options& options) {
+result<std::string> id_for(const record& one, const search_options& options, id_topic named) {
   if (options.ignores_keys || has_topic(options.topics_without_keys, one.topic)) {
-    return one.topic + "+" + std::to_string(one.partition.value_or(one.original_partition)) + "+" +
-           std::to_string(one.offset);
+    return (named == id_topic::routed ? one.topic : one.original_topic) + "+" +
+           std::to_string(one.partition.value_or(one.original_partition)) + "+" + std::to_string(one.offset);
   }
   switch (one.key.kind()) {
     case value_kind::string:
@@ -62,18 +65,39 @@ result<std::string> version_of(const record& one, const search_options& options)
   return bad_data("The header " + options.version_header + " has no whole number of 0 or more");
 }
 
-/// `@timestamp` in front of a document's fields.
-result<void> add_time(std::string& document, const record& one, const search_options& options) {
-  if (one.value.find("@timestamp") != nullptr) return {};
-  std::string time = std::to_string(one.timestamp_ms.value_or(0));
-  for (const std::string& name : options.timestamp_fields) {
-    const value& field = one.value[name];
-    if (field.is_null()) continue;
-    time.clear();
-    MOLDAU_TRY(data::append_json(time, field, {.has_dates_in_ms = true}));
-    break;
+/// A field of the type `date` would take any number for milliseconds.
+value with_dates(const schema& type, const value& one, const value& mapping) {
+  if (mapping.is_null()) return one;
+  if (one.items().empty()) {
+    const bool takes_text = mapping["type"].text().starts_with("date") && !mapping["format"].text().contains("micros");
+    return takes_text ? to_text_or_ms(type, one) : one;
   }
-  document.insert(1, "\"@timestamp\":" + time + (document == "{}" ? "" : ","));
+  std::vector<value> items(one.items().begin(), one.items().end());
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    const schema part = one.type() ? one.type().field_type(i) : type ? type.items() : type;
+    if (items[i].items().empty() && !is_calendar_type(part)) continue;
+    items[i] = with_dates(part, items[i], one.type() ? mapping["properties"][one.type().field_name(i)] : mapping);
+  }
+  return one.type() ? value::structure(one.type(), items) : value::array(items);
+}
+
+/// Sets `@timestamp`, which a data stream needs.
+result<void> add_time(std::string& document, const record& one, const search_options& options) {
+  const auto& names = options.timestamp_fields;
+  const auto name = std::ranges::find_if(names, [&](const std::string& each) { return !one.value[each].is_null(); });
+  if (one.value.find("@timestamp") != nullptr && name == names.end()) return {};
+  const value time = name == names.end()
+                         ? value(one.timestamp_ms.value_or(0))
+                         : to_text_or_ms(data::find_field_type(one.value.type(), *name), one.value[*name]);
+  std::string member = "\"@timestamp\":";
+  MOLDAU_TRY(data::append_json(member, time, {.has_dates_in_ms = true}));
+  if (one.value.find("@timestamp") == nullptr) {
+    document.insert(1, member + (document == "{}" ? "" : ","));
+    return {};
+  }
+  // The parser keeps the last of two members with one name.
+  MOLDAU_TRY_ASSIGN(const value replaced, data::parse_record_json(document.insert(document.size() - 1, "," + member)));
+  document = data::to_json(replaced);
   return {};
 }
 
@@ -85,7 +109,7 @@ void append_mapping(std::string& to, const schema& type) {
     to += "\"}";
   };
   if (name == decimal_name) return simple("double");
-  if (name == date_name || name == time_name || name == timestamp_name) return simple("date");
+  if (name == time_name || is_calendar_type(type)) return simple("date");
   switch (type.type()) {
     case schema_type::boolean:
       return simple("boolean");
@@ -127,13 +151,6 @@ void append_mapping(std::string& to, const schema& type) {
 
 }  // namespace
 
-std::optional<std::int64_t> version_for_time(std::optional<std::int64_t> timestamp_ms) {
-  // In the year 2255. It keeps versions below 2^53, which every JSON reader takes exactly.
-  constexpr std::int64_t last_ms = 9'000'000'000'000;
-  if (!timestamp_ms || *timestamp_ms < 0 || *timestamp_ms >= last_ms) return std::nullopt;
-  return (last_ms - *timestamp_ms) * versions_per_ms;
-}
-
 offset_use use_of_offsets(std::string_view topic, const search_options& options) {
   if (options.has_generated_ids && !options.upserts) return offset_use::none;
   if (options.ignores_keys || has_topic(options.topics_without_keys, topic)) return offset_use::ids;
@@ -155,7 +172,7 @@ std::string index_for(std::string_view topic, const search_options& options) {
   return out == ".." ? "dotdot" : out;
 }
 
-result<bulk_item> item_for(const record& one, const search_options& options) {
+result<bulk_item> item_for(const record& one, const search_options& options, const index_layout& layout) {
   bulk_item out{.from = &one, .index = index_for(one.topic, options), .id = {}, .lines = {}};
   const bool is_delete = one.value.is_null();
   const bool is_stream = !options.data_stream.empty();
@@ -164,7 +181,7 @@ result<bulk_item> item_for(const record& one, const search_options& options) {
   to = "{\"" + std::string(operation) + "\":{\"_index\":";
   data::append_json_string(to, out.index);
   if (!options.has_generated_ids || is_delete || options.upserts) {
-    MOLDAU_TRY_ASSIGN(out.id, id_for(one, options));
+    MOLDAU_TRY_ASSIGN(out.id, id_for(one, options, layout.ids));
     to += ",\"_id\":";
     data::append_json_string(to, out.id);
     const bool has_key = !options.ignores_keys && !has_topic(options.topics_without_keys, one.topic);
@@ -177,11 +194,6 @@ result<bulk_item> item_for(const record& one, const search_options& options) {
       to += ",\"version\":" + version + ",\"version_type\":\"" + comparison + "\"";
       out.has_version = true;
     }
-    if (options.has_versions && !has_key && !is_stream && !options.upserts) {
-      out.time_version = version_for_time(one.timestamp_ms);
-    }
-    if (out.time_version)
-      to += ",\"version\":" + std::to_string(*out.time_version) + R"(,"version_type":"external_gte")";
   }
   if (options.upserts && !is_delete) to += ",\"retry_on_conflict\":5";
   to += "}}\n";
@@ -191,9 +203,8 @@ result<bulk_item> item_for(const record& one, const search_options& options) {
     return bad_data("The value is no structure or map, and so no document");
   }
   std::string document;
-  MOLDAU_TRY(data::append_json(
-      document, one.value,
-      {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps, .writes_defaults = true}));
+  MOLDAU_TRY(data::append_json(document, with_dates(one.value_schema, one.value, layout.mapping),
+                               {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps}));
   if (!document.starts_with('{'))
     return bad_data("The value is a map that isn't written as an object, and so no document");
   if (is_stream) MOLDAU_TRY(add_time(document, one, options));

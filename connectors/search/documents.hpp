@@ -1,7 +1,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,15 +17,7 @@ struct bulk_item {
   std::string lines;
   bool has_version = false;
   bool has_offset_in_id = false;
-  /// Set for an id that is made of the offset: see `version_for_time`.
-  std::optional<std::int64_t> time_version = {};
 };
-
-/// The distance between the versions of two milliseconds. Each edit of a document in the index adds 1.
-inline constexpr std::int64_t versions_per_ms = 1000;
-/// The version of a document whose id is made of its offset. It falls as the record's timestamp rises. So a repeated
-/// record may replace its own document, but a later record at a reused offset may not.
-[[nodiscard]] std::optional<std::int64_t> version_for_time(std::optional<std::int64_t> timestamp_ms);
 
 enum class offset_use : std::uint8_t { none, ids, versions };
 /// How the documents of a topic depend on their records' offsets.
@@ -35,8 +26,19 @@ enum class offset_use : std::uint8_t { none, ids, versions };
 /// Where a topic's records go: lower case, without a leading '-' or '_', at most 255 bytes.
 [[nodiscard]] std::string index_for(std::string_view topic, const search_options& options);
 
+/// The name in an id that is made of the offset. Only the original one keeps topics apart that a transform merges.
+enum class id_topic : std::uint8_t { routed, original };
+
+/// How an index takes the records of one topic.
+struct index_layout {
+  id_topic ids = id_topic::routed;
+  /// Null if it is unknown.
+  connect::value mapping = {};
+};
+
 /// Errors: `bad_data`, when the record can't be a document.
-[[nodiscard]] result<bulk_item> item_for(const connect::record& one, const search_options& options);
+[[nodiscard]] result<bulk_item> item_for(const connect::record& one, const search_options& options,
+                                         const index_layout& layout = {});
 
 /// The mapping of an index for records with this schema, as JSON; empty if the schema is no structure.
 [[nodiscard]] std::string mapping_for(const connect::schema& type);

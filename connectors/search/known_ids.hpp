@@ -14,10 +14,11 @@ namespace moldau::connectors::search {
 /// Sends a method, a path and a JSON body.
 using request_function = std::function<result<http_response>(const char*, const std::string&, const std::string&)>;
 
-/// For an index whose ids are made of offsets: stores the topic's id in the `_meta` of its mapping.
-/// Errors: `errc::invalid_record` if the cluster refuses that; fatal if the index has another topic's id.
-[[nodiscard]] result<void> claim_index(const request_function& ask, const std::string& index, const std::string& topic,
-                                       const std::string& topic_id);
+/// For an index whose ids are made of offsets: stores the id of the record's topic in the `_meta` of its mapping, and
+/// returns the name for its ids. Errors: `errc::invalid_record` if the cluster refuses that; fatal if the index has
+/// documents and another topic's id.
+[[nodiscard]] result<id_topic> claim_index(const request_function& ask, const std::string& index,
+                                           const connect::record& one, const std::string& topic_id);
 
 /// A document that a data stream has refused because it has its id.
 struct stream_conflict {

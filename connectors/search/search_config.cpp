@@ -121,8 +121,7 @@ config_definition search_definition() {
        .default_value = "offset",
        .doc =
            "offset: of two records with one key the later one in the topic wins, whatever the order of writing; none: "
-           "the last one written. Choose none for re-created topics. With key.ignore, none skips the check for reused "
-           "offsets",
+           "the last one written. Choose none for topics that are made anew",
        .group = how,
        .choices = {"offset", "none"}},
       text("external.version.header", "", "A header that has the version, instead of the offset", how),
@@ -183,6 +182,9 @@ std::vector<std::string> ignored_search_keys(const settings& with) {
   for (const harmless_key& one : harmless_keys) {
     if (!is(with, one.name, one.default_value)) out.push_back(std::string(one.name) + " is ignored: " + one.reason);
   }
+  if (is(with, "behavior.on.null.values", "DELETE") && with.flag("key.ignore")) {
+    out.emplace_back("Tombstones delete nothing, because key.ignore=true gives each record a document of its own");
+  }
   return out;
 }
 
@@ -206,9 +208,6 @@ std::vector<config_mistake> check_search(const settings& with) {
   if (has_type && is(with, "write.method", "UPSERT")) {
     out.push_back({"write.method", "Data streams only take new documents: INSERT"});
   }
-  if (is(with, "behavior.on.null.values", "DELETE") && with.flag("key.ignore")) {
-    out.push_back({"behavior.on.null.values", "Deleting needs the records' keys: key.ignore=false"});
-  }
   const bool is_external = !is(with, "external.resource.usage", "DISABLED");
   if (is_external != !with.list("topic.to.external.resource.mapping").empty()) {
     out.push_back({"topic.to.external.resource.mapping", "Goes together with external.resource.usage"});
@@ -222,9 +221,10 @@ std::vector<config_mistake> check_search(const settings& with) {
   const auto answer = client.send("GET", "/");
   if (!answer) {
     out.push_back({"connection.url", "Could not connect: " + answer.error().message});
-  } else if (answer->status == 401 || answer->status == 403) {
+  } else if (answer->status == 401) {
     out.push_back({"connection.username", "The cluster refuses this user or password"});
-  } else if (answer->status >= 400) {
+  } else if (answer->status >= 400 && answer->status != 403 && answer->status != 404) {
+    // The sink needs no right to monitor the cluster, and serverless services lack this path.
     out.push_back({"connection.url", "The cluster answers with status " + std::to_string(answer->status)});
   }
   return out;

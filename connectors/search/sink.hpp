@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -47,13 +48,16 @@ class search_sink_task : public connect::sink_task {
  private:
   using place = std::tuple<std::string, std::int32_t, std::int64_t>;
 
-  result<void> prepare_index(const connect::record& first, const std::string& index);
+  /// Prepares the index at its first valid record.
+  result<index_layout> layout_for(const connect::record& one);
+  /// Returns the mapping, if the record has a schema.
+  result<connect::value> prepare_index(const connect::record& first, const std::string& index);
   /// Warns if two topics' names become one index's.
   void check_index_name(const std::string& topic);
   /// For documents whose ids are made of offsets.
-  result<void> check_topic_id(const connect::record& one, const std::string& index);
-  /// Fails if an item would replace another record's document. Removes the tombstones that would delete one.
-  result<void> check_offset_ids(std::vector<bulk_item>& items);
+  result<id_topic> check_topic_id(const connect::record& one, const std::string& index);
+  /// Logs a partition's first record whose offset already had a document, and warns if the topic seems restored.
+  void log_replacement(const bulk_item& item, const std::string& index);
   result<void> send(std::vector<bulk_item> items);
   /// Gives those that must be sent again.
   result<std::vector<bulk_item>> send_once(std::vector<bulk_item> items, std::string& why);
@@ -82,13 +86,11 @@ class search_sink_task : public connect::sink_task {
   search_options options_;
   connect::sink_context* context_ = nullptr;
   std::unique_ptr<http_client> client_;
-  std::set<std::string> prepared_;
   std::set<std::string> checked_topics_;
   name_collisions index_names_;
-  /// The pairs of index and topic that `check_topic_id` has passed.
-  std::set<std::pair<std::string, std::string>> claimed_;
-  /// The indexes that `check_offset_ids` has warned of.
-  std::set<std::string> unreadable_;
+  /// By the routed and the original topic.
+  std::map<std::pair<std::string, std::string>, index_layout> layouts_;
+  std::set<std::pair<std::string, std::int32_t>> replacing_;
   skipped_records skipped_;
   /// Records of this `put` that were refused for an unknown reason while the cluster took other writes. A second
   /// refusal is their own fault.

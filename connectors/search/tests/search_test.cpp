@@ -89,6 +89,8 @@ TEST(SearchDocuments, GeneratedValuesGiveLinesOfJsonOrAreRefused) {
         EXPECT_TRUE(data::parse_json(lines.substr(0, end))) << lines;
         if (one.value.is_null()) continue;
         EXPECT_TRUE(data::parse_json(lines.substr(end)).value_or(value()).kind() == value_kind::map) << lines;
+        // A configured field replaces the record's own time.
+        if (!options.timestamp_fields.empty() && one.value.find("@timestamp") != nullptr) continue;
         std::string json;
         ASSERT_TRUE(data::append_json(json, one.value, {.has_dates_in_ms = true}));
         EXPECT_TRUE(lines.contains(json.substr(1))) << lines;
@@ -103,9 +105,7 @@ TEST(SearchDocuments, IdsVersionsAndTextFollowTheRecord) {
   EXPECT_EQ(lines_of(document(7, "k\"1", body), {}),
             "{\"index\":{\"_index\":\"orders\",\"_id\":\"k\\\"1\",\"version\":7,\"version_type\":\"external_gte\"}}\n"
             "{\"a\\\"b\":\"x\\ny\",\"n\":1.50,\"d\":86400000}\n");
-  EXPECT_TRUE(lines_of(document(7, value(), body), {{"key.ignore", "true"}})
-                  .contains(R"("_id":"Orders+0+7","version":8999999999995000,"version_type":"external_gte"})"));
-  EXPECT_EQ(lines_of(document(7, value(), body), {{"key.ignore", "true"}, {"document.versions", "none"}}).substr(0, 50),
+  EXPECT_EQ(lines_of(document(7, value(), body), {{"key.ignore", "true"}}).substr(0, 50),
             "{\"index\":{\"_index\":\"orders\",\"_id\":\"Orders+0+7\"}}\n{");
   EXPECT_EQ(lines_of(document(7, std::int32_t{5}, value::map({{"a", 1}})), {{"write.method", "upsert"}}),
             "{\"update\":{\"_index\":\"orders\",\"_id\":\"5\",\"retry_on_conflict\":5}}\n"
@@ -349,42 +349,41 @@ TEST_F(SearchSink, ASkippedRecordHoldsItsOffsetUntilTheNewerOneArrives) {
   EXPECT_TRUE(put(1, "a", "old").contains("Set document.versions=none"));
 }
 
-TEST_F(SearchSink, OffsetIdsWaitForAnUnavailableShardAndWarnOnceOfARefusedRead) {
-  std::atomic<int> reads = 0;
-  std::atomic<int> writes = 0;
-  const scripted_server server([&](const scripted_server::request& asked) -> std::pair<int, std::string> {
-    if (asked.line.contains("_bulk")) ++writes;
-    if (!asked.line.contains("_mget")) return {200, bulk_answer({201})};
-    if (++reads == 1) return {200, R"({"docs":[{"error":{"type":"no_shard_available_action_exception"}}]})"};
-    return {403, R"({"error":{"type":"security_exception"}})"};
-  });
-  start(server.url(), {{"key.ignore", "true"}});
-  const std::vector<record> records = {document(0, value(), value::map({{"n", 1}}))};
-  const auto delayed = task_.put(records);
-  ASSERT_FALSE(delayed);
-  EXPECT_TRUE(delayed.error().retriable());
-  EXPECT_EQ(writes, 0);
-  for (int run = 0; run < 2; ++run) EXPECT_TRUE(task_.put(records));
-  EXPECT_EQ(writes, 2);
-  ASSERT_EQ(worker_.lines.size(), 1U);
-  EXPECT_TRUE(worker_.lines[0].contains("security_exception")) << worker_.lines[0];
+TEST(SearchDocuments, DebeziumsDatesFollowTheExistingMapping) {
+  const schema day = schema::int32().named("io.debezium.time.Date");
+  const value row = value::structure(schema::structure().field("a", day).field("b", day), {1, 1});
+  const value mapping = data::parse_json(R"({"properties":{"a":{"type":"integer"},"b":{"type":"date"}}})").value();
+  const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
+  EXPECT_TRUE(lines.contains(R"({"a":1,"b":"1970-01-02"})")) << lines;
 }
 
-TEST_F(SearchSink, TopicsThatAreRoutedToOneNameDoNotShareAnOffsetId) {
-  std::atomic<int> writes = 0;
-  const scripted_server server([&](const scripted_server::request& asked) -> std::pair<int, std::string> {
-    if (asked.line.contains("_bulk")) ++writes;
-    if (!asked.line.contains("_mget")) return {200, bulk_answer({201})};
-    return {200, writes == 0 ? R"({"docs":[{"found":false}]})" : R"({"docs":[{"found":true,"_source":{"n":1}}]})"};
+TEST(SearchDocuments, TheConfiguredFieldBecomesTheTimestamp) {
+  const properties given = {{"data.stream.type", "LOGS"}, {"data.stream.timestamp.field", "at"}};
+  const std::string lines = lines_of(document(7, "k", value::map({{"@timestamp", 1}, {"at", 2}})), given);
+  EXPECT_TRUE(lines.ends_with("\n{\"@timestamp\":2,\"at\":2}\n")) << lines;
+}
+
+TEST_F(SearchSink, ADataStreamKnowsItsDocumentAfterAPipelineHasSetTheTime) {
+  const scripted_server server([](const scripted_server::request& asked) -> std::pair<int, std::string> {
+    if (!asked.line.contains("_mget")) return {200, bulk_answer({409})};
+    return {200, R"({"docs":[{"_source":{"@timestamp":"2024-01-01T00:00:00Z","n":1,"added":2}}]})"};
+  });
+  start(server.url(), {{"data.stream.type", "LOGS"}, {"key.ignore", "true"}});
+  for (const int n : {1, 2}) {
+    EXPECT_TRUE(task_.put(std::vector{document(0, value(), value::map({{"n", n}, {"removed", 3}}))}));
+    EXPECT_EQ(std::ssize(worker_.reported), n - 1);
+  }
+}
+
+TEST_F(SearchSink, MergedTopicsGetTheirOwnIdsAndAWarningWithoutANoteInTheIndex) {
+  const scripted_server server([](const scripted_server::request& asked) {
+    return std::pair(200, bulk_answer({201, asked.body.contains("Returns+0+0") ? 201 : 403}));
   });
   start(server.url(), {{"key.ignore", "true"}});
-  std::vector<record> records = {document(0, value(), value::map({{"n", 1}})),
-                                 document(0, value(), value::map({{"n", 2}}))};
+  std::vector<record> records(2, document(0, value(), value::map({{"n", 1}})));
   records[1].original_topic = "Returns";
-  const auto done = task_.put(records);
-  ASSERT_FALSE(done);
-  EXPECT_TRUE(done.error().message.starts_with("Returns-0 offset 0 can't be written")) << done.error().message;
-  EXPECT_EQ(writes, 1);
+  EXPECT_TRUE(task_.put(records));
+  EXPECT_TRUE(worker_.lines.at(0).contains("Orders and Returns share the index"));
 }
 
 TEST_F(SearchSink, IgnoredDocumentsStillReachADeadLetterTopic) {
