@@ -1,8 +1,10 @@
 #include "commit_record.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "common/topic_lookup.hpp"
 #include "data/json.hpp"
 #include "moldau/connect/connector.hpp"
 #include "object_listing.hpp"
@@ -73,6 +75,22 @@ result<stored_commit> load_commit(object_store& store, const std::string& key) {
                           " is damaged or from a newer version. If you delete it, the last objects may be repeated");
   }
   return stored_commit{*std::move(record), std::move(stored->etag)};
+}
+
+result<std::int64_t> find_free_generation(object_store& store, std::string_view own_prefix, const std::string& name,
+                                          std::string_view topic_id) {
+  const std::string folder(own_prefix.substr(0, own_prefix.rfind('/', own_prefix.size() - 2) + 1));
+  const std::string suffix = "/" + name;
+  std::int64_t out = 0;
+  for (object_listing listing;;) {
+    MOLDAU_TRY_ASSIGN(const object_page page, listing.next_page(store, folder, 1000));
+    for (const listed_object& one : page.objects) {
+      if (!one.key.ends_with(suffix)) continue;
+      MOLDAU_TRY_ASSIGN(const stored_commit other, load_commit(store, one.key));
+      out = std::max(out, other.record.generation + (are_different_topics(other.record.topic_id, topic_id) ? 1 : 0));
+    }
+    if (page.next_token.empty()) return out;
+  }
 }
 
 result<std::int64_t> size_of_object(object_store& store, const std::string& key) {

@@ -48,6 +48,11 @@ struct stored_commit {
 
 [[nodiscard]] result<stored_commit> load_commit(object_store& store, const std::string& key);
 
+/// The lowest generation whose names no other topic has used, according to the commit records of all connectors beside
+/// `own_prefix`. `name` is a partition's key below that prefix.
+[[nodiscard]] result<std::int64_t> find_free_generation(object_store& store, std::string_view own_prefix,
+                                                        const std::string& name, std::string_view topic_id);
+
 /// Completes the upload unless that is done. Returns false if both it and its object are gone.
 [[nodiscard]] result<bool> publish_upload(object_store& store, const finished_upload& one);
 

@@ -72,6 +72,14 @@ result<void> partition_writer::recover(const connect::record& arrived) {
   MOLDAU_TRY_ASSIGN(stored_, load_commit(*with_.pool.store, with_.options.commit_key(topic_, partition_)));
   MOLDAU_TRY_ASSIGN(const bool is_published, publish());
   rewrite_until_ = -1;
+  const commit_record& last = stored_.record;
+  const bool is_other_topic =
+      are_different_topics(last.topic_id, topic_lookup(with_.context).topic_id(topic_, partition_));
+  // A copy of the topic may have another id, so `verify` decides if it can compare the last record.
+  const bool can_verify = is_published && start <= last.last_offset;
+  if (is_other_topic ? !can_verify : last.uploads.empty() && last.topic_id.empty()) {
+    MOLDAU_TRY(start_generation(last.generation + (is_other_topic ? 1 : 0)));
+  }
   MOLDAU_TRY_ASSIGN(const bool must_verify, choose_start(is_published, start));
   abort_abandoned_uploads(arrived);
   phase_ = must_verify ? phase::verifying : phase::writing;
@@ -79,6 +87,27 @@ result<void> partition_writer::recover(const connect::record& arrived) {
   is_first_batch_ = true;
   if (start != arrived_offset) seek(start);
   return {};
+}
+
+result<void> partition_writer::start_generation(std::int64_t lowest) {
+  const std::string& prefix = with_.options.commits_prefix;
+  const auto found = find_free_generation(*with_.pool.store, prefix,
+                                          with_.options.commit_key(topic_, partition_).substr(prefix.size()),
+                                          topic_lookup(with_.context).topic_id(topic_, partition_));
+  if (!found && found.error().retriable()) return std::unexpected(found.error());
+  if (!found) {
+    log(connect::severity::warning,
+        "can't read other connectors' commit records, so their objects of an earlier topic with this name could be "
+        "overwritten: " +
+            found.error().message);
+  }
+  stored_.record = {.generation = std::max(lowest, found.value_or(0))};
+  return {};
+}
+
+std::string partition_writer::topic_prefix(const connect::record& one) const {
+  const sink_options& options = with_.options;
+  return options.prefix + (options.has_folders ? escape_folder(one.topic) + options.folder_delimiter : "");
 }
 
 result<bool> partition_writer::choose_start(bool is_published, std::int64_t& start) {
@@ -105,7 +134,7 @@ result<bool> partition_writer::choose_start(bool is_published, std::int64_t& sta
 }
 
 result<bool> partition_writer::verify(const connect::record& one) {
-  commit_record& last = stored_.record;
+  const commit_record& last = stored_.record;
   const std::int64_t group_offset = *unwritten_from_;
   // A later record comes first if compaction or retention has removed the last one.
   const topic_lookup topics(with_.context);
@@ -114,9 +143,14 @@ result<bool> partition_writer::verify(const connect::record& one) {
     MOLDAU_TRY_ASSIGN(is_other_topic,
                       topics.has_replaced_record(topic_, partition_, last.last_offset, last.last_timestamp_ms));
   }
-  phase_ = phase::writing;
-  if ((one.original_offset > last.last_offset && !is_other_topic) ||
-      (one.original_offset == last.last_offset && one.timestamp_ms.value_or(-1) == last.last_timestamp_ms)) {
+  const bool is_last = one.original_offset == last.last_offset;
+  const bool is_same_topic = is_last ? one.timestamp_ms.value_or(-1) == last.last_timestamp_ms
+                                     : one.original_offset > last.last_offset && !is_other_topic;
+  // Only the last record shows where a transform now routes it.
+  const std::string prefix = is_last ? topic_prefix(one) : with_.options.prefix;
+  const auto is_in_target = [&](const finished_upload& each) { return each.upload.key.starts_with(prefix); };
+  if (is_same_topic && std::ranges::any_of(last.uploads, is_in_target)) {
+    phase_ = phase::writing;
     log(connect::severity::info, "the offsets " + std::to_string(group_offset) + " to " +
                                      std::to_string(last.last_offset) +
                                      " are in the bucket already. To write them again, reset the connector's offsets");
@@ -124,10 +158,12 @@ result<bool> partition_writer::verify(const connect::record& one) {
     unwritten_from_.reset();
     return one.original_offset > last.last_offset;
   }
-  log(connect::severity::warning, "the bucket's records up to offset " + std::to_string(last.last_offset) +
-                                      " are from another topic of this name; writing from offset " +
-                                      std::to_string(group_offset) + " under new names");
-  last = {.generation = last.generation + 1};
+  log(connect::severity::warning,
+      "the bucket's records up to offset " + std::to_string(last.last_offset) +
+          (is_same_topic ? " are in another folder" : " are from another topic of this name") +
+          "; writing from offset " + std::to_string(group_offset) + (is_same_topic ? "" : " under new names"));
+  MOLDAU_TRY(start_generation(last.generation + (is_same_topic ? 0 : 1)));
+  phase_ = phase::writing;
   next_offset_ = group_offset;
   if (one.original_offset != group_offset) seek(group_offset);
   return !awaits_seek_;
@@ -135,8 +171,7 @@ result<bool> partition_writer::verify(const connect::record& one) {
 
 void partition_writer::abort_abandoned_uploads(const connect::record& arrived) {
   const sink_options& options = with_.options;
-  const std::string prefix =
-      options.prefix + (options.has_folders ? escape_folder(arrived.topic) + options.folder_delimiter : "");
+  const std::string prefix = topic_prefix(arrived);
   const auto is_ours = [&](std::string_view key) {
     if (!key.starts_with(prefix)) return false;
     key.remove_prefix(prefix.size());

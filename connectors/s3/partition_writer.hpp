@@ -105,6 +105,10 @@ class partition_writer {
   /// Moves `start` to the offset to read next. Returns true if that record is only read to verify it.
   result<bool> choose_start(bool is_published, std::int64_t& start);
   result<bool> verify(const connect::record& one);
+  /// Forgets the last batch, and chooses names that no other topic of this name has used.
+  result<void> start_generation(std::int64_t lowest);
+  /// The start of the keys that the record's topic gets.
+  [[nodiscard]] std::string topic_prefix(const connect::record& one) const;
   /// Other connectors may write the same names, so this looks only at this one's folders for the topic of `arrived`.
   void abort_abandoned_uploads(const connect::record& arrived);
   void seek(std::int64_t offset);

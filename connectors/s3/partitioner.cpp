@@ -1,6 +1,8 @@
 #include "partitioner.hpp"
 
+#include "common/calendar_types.hpp"
 #include "data/calendar.hpp"
+#include "data/field_path.hpp"
 #include "data/java_text.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -13,16 +15,14 @@ namespace {
 constexpr std::int64_t path_time_min_ms = -62'135'596'800'000;
 constexpr std::int64_t path_time_max_ms = 253'402'300'799'999;
 
-/// Follows dots into nested structures and maps. Returns null if a field is missing.
-const connect::value* nested_field(const connect::value& in, std::string_view name) {
-  if (const connect::value* const whole = in.find(name)) return whole;
-  const std::size_t dot = name.find('.');
-  const connect::value* const outer = dot == std::string_view::npos ? nullptr : in.find(name.substr(0, dot));
-  return outer == nullptr || outer->is_null() ? outer : nested_field(*outer, name.substr(dot + 1));
-}
-
-std::optional<std::int64_t> time_in(const connect::value& field) {
+std::optional<std::int64_t> time_in(const connect::schema& type, const connect::value& field) {
   using enum connect::value_kind;
+  if (is_calendar_type(type) && !field.is_null()) {
+    auto time = data::read_time(data::logical_type_of(type), field);
+    if (!time) return std::nullopt;
+    time->nanoseconds -= time->nanoseconds % 1'000'000;
+    return time->count(3);
+  }
   if (field.kind() == int32 || field.kind() == int64 || field.kind() == timestamp) return field.integer();
   if (field.kind() == date) return field.integer() * data::ms_per_day;
   if (const auto number = connect::detail::parse<std::int64_t>(field.text())) return number;
@@ -117,8 +117,8 @@ result<std::int64_t> partitioner::time_of(const connect::record& one, std::int64
   if (clock_ == clock::wall) return now_ms;
   std::optional<std::int64_t> time_ms = one.timestamp_ms;
   if (clock_ == clock::field) {
-    const connect::value* const field = nested_field(one.value, time_field_);
-    time_ms = field == nullptr ? std::nullopt : time_in(*field);
+    const connect::value* const field = data::find_field(one.value, time_field_);
+    time_ms = field == nullptr ? std::nullopt : time_in(data::find_field_type(one.value_schema, time_field_), *field);
     if (!time_ms) {
       return connect::bad_data("The field " + time_field_ +
                                " (timestamp.field) is missing, or is neither milliseconds nor an ISO 8601 time");
@@ -151,7 +151,7 @@ result<void> partitioner::append_folder(std::string& to, const connect::record& 
     to.append("partition=").append(std::to_string(one.original_partition));
   } else if (kind_ == kind::field) {
     for (const std::string& name : fields_) {
-      MOLDAU_TRY_ASSIGN(const std::string text, folder_text(nested_field(one.value, name), name));
+      MOLDAU_TRY_ASSIGN(const std::string text, folder_text(data::find_field(one.value, name), name));
       if (&name != fields_.data()) to += delimiter_;
       to.append(name).append("=").append(text);
     }

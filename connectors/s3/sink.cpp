@@ -12,7 +12,8 @@ result<void> reset_commits(object_store& store, const sink_options& options,
     MOLDAU_TRY_ASSIGN(const stored_commit stored, load_commit(store, key));
     for (const finished_upload& upload : stored.record.uploads) MOLDAU_TRY(publish_upload(store, upload));
     if (stored.etag.empty() && !is_new_topic) continue;
-    const commit_record reset{.generation = stored.record.generation + (is_new_topic ? 1 : 0)};
+    const commit_record reset{.generation = stored.record.generation + (is_new_topic ? 1 : 0),
+                              .topic_id = is_new_topic ? "" : stored.record.topic_id};
     const auto replaced = store.replace(key, reset.to_json(), stored.etag);
     if (replaced) continue;
     const error& why = replaced.error();

@@ -5,6 +5,7 @@
 
 #include "avro_writer.hpp"
 #include "common/s3/connection_config.hpp"
+#include "inferred_format.hpp"
 #include "parquet_loader.hpp"
 #include "text_formats.hpp"
 
@@ -39,7 +40,7 @@ void read_parquet(const connect::settings& with, const std::string& key, record_
   const std::string codec = lower_case(trimmed(with, "parquet.codec"));
   auto format = (*library)->make_format(codec);
   if (!format) return out.push_back({"parquet.codec", format.error().message});
-  to.format = *std::move(format);
+  to.format = with_inferred_schemas(*std::move(format));
   to.extension += (codec == "none"     ? ""
                    : codec == "gzip"   ? ".gz"
                    : codec == "brotli" ? ".br"

@@ -193,6 +193,35 @@ TEST_F(S3Sink, ARecreatedTopicOverwritesNothingWhetherOrNotTheWorkerNoticesIt) {
   EXPECT_THAT(bucket_.data(), Contains(Pair("topics/t/partition=0/t+0+r001+0000000000.json", "200\n201\n")));
 }
 
+TEST_F(S3Sink, ANewTopicOverwritesNothingAfterAResetOrUnderAnotherConnector) {
+  std::int64_t next = 0;
+  for (const char* const connector : {"test", "test", "second", "test", "second"}) {
+    const auto before = bucket_.data();
+    logs_.clear();
+    add_numbers(next, next + 2);
+    for (connect::record& one : logs_[0]) one.timestamp_ms = next++;
+    topic_id_ = std::to_string(next);
+    reset_offsets(false);
+    EXPECT_EQ(run({{"name", connector}}), 2);
+    EXPECT_EQ(bucket_.data().size(), before.size() + 1);
+    EXPECT_THAT(bucket_.data(), ::testing::IsSupersetOf(before));
+  }
+  const auto all = bucket_.data();
+  run({{"name", "third"}});
+  EXPECT_EQ(bucket_.data(), all) << "the same topic keeps its names";
+}
+
+TEST_F(S3Sink, ACommitRecordProvesNothingForAnotherFolder) {
+  add_numbers(0, 2);
+  run({{"s3.commits.dir", "state"}});
+  run({{"s3.commits.dir", "state"}, {"topics.dir", "new"}});
+  for (connect::record& one : logs_[0]) one.topic = "u";
+  run({{"s3.commits.dir", "state"}, {"topics.dir", "new"}});
+  EXPECT_THAT(bucket_.data(),
+              ElementsAre(Key("new/t/partition=0/t+0+0000000000.json"), Key("new/u/partition=0/t+0+0000000000.json"),
+                          Key("topics/t/partition=0/t+0+0000000000.json")));
+}
+
 TEST_F(S3Sink, WithoutTheLastWrittenRecordTheTopicIdDecides) {
   topic_id_ = "first";
   add_numbers(0, 4);

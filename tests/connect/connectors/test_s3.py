@@ -231,6 +231,21 @@ class S3(ExampleTest):
         self.until_there("the order is back", lambda: self.consumed("orders-restored"))
         self.assertEqual([line], self.consumed("orders-restored"))
 
+    def test_plain_json_becomes_parquet_with_columns_from_all_records(self) -> None:
+        rows = [{"n": 12, "id": 1, "mixed": "7", "tags": [], "at": {}, "none": None},
+                {"n": 11.5, "id": 2**53 + 1, "mixed": 7, "tags": ["ä"], "at": {"x": True}, "late": "a"},
+                {"n": 1}, {"n": 2}]
+        self.produce("orders", rows)
+        self.start(self.sink | {"format.class": PARQUET, "flush.size": 2})
+        self.until_there("both objects are written", lambda: self.object_count() == 2)
+        for number, body in enumerate(self.minio.objects(BUCKET, "topics/orders/").values()):
+            (self.folder / f"{number}.parquet").write_bytes(body)
+        self.assertEqual([[12, 1, '"7"', [], {"x": None}, None, None], [11.5, 2**53 + 1, "7", ["ä"], {"x": True}, None, "a"]],
+                         duckdb(f"FROM '{self.folder}/0.parquet'"))
+        # DuckDB takes a column's type from the first file.
+        files = [f"{self.folder}/{number}.parquet" for number in (1, 0)]
+        self.assertEqual([[26.5]], duckdb(f"SELECT sum(n) FROM read_parquet({files})"))
+
     def test_duckdb_and_the_source_read_the_sinks_parquet_and_the_source_reads_duckdbs(self) -> None:
         def field(name: str, kind: str, logical: str = "", **more: Any) -> dict[str, Any]:
             named = {"name": f"org.apache.kafka.connect.data.{logical}", "version": 1} if logical else {}

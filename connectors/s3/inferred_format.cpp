@@ -1,0 +1,153 @@
+#include "inferred_format.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "data/json.hpp"
+#include "moldau/connect/connector.hpp"
+
+namespace moldau::connectors::s3 {
+namespace {
+
+/// A nested object with more names than this has data in them, and becomes JSON text.
+constexpr std::size_t inferred_fields_max = 1000;
+constexpr int inferred_depth_max = 50;
+constexpr std::int64_t exact_double_max = std::int64_t{1} << 53;
+
+/// The type that holds all values of a field.
+class inferred_type {
+ public:
+  void add(const connect::value& one) {
+    using enum connect::value_kind;
+    if (one.is_null() || is_mixed_) return;
+    has_fraction_ = has_fraction_ || one.kind() == float64;
+    has_large_integer_ = has_large_integer_ || one.integer() > exact_double_max || one.integer() < -exact_double_max;
+    // Whole numbers become doubles, so that the column keeps its type when a later object has a fraction.
+    const connect::value_kind kind = one.kind() == int64 ? float64 : one.kind();
+    is_mixed_ = (kind_ != null && kind_ != kind) || kind == decimal || (has_fraction_ && has_large_integer_);
+    kind_ = kind;
+    if (kind == array) child("", 0);
+    for (const connect::value& item : one.items()) children_[0].add(item);
+    for (std::size_t i = 0; i < one.map_size() && !is_mixed_; ++i) {
+      child(one.map_key(i).text(), i).add(one.map_value(i));
+      is_mixed_ = children_.size() > inferred_fields_max;
+    }
+  }
+  [[nodiscard]] bool is_json_text() const {
+    return is_mixed_ || (kind_ == connect::value_kind::map && children_.empty());
+  }
+
+  /// Call it after the last `add`, and before `convert`.
+  const connect::schema& make_schema() {
+    using enum connect::value_kind;
+    connect::schema_parts parts{.type = connect::schema_type::string, .is_optional = true};
+    if (is_json_text()) return type_ = connect::schema(parts);
+    if (kind_ == boolean) parts.type = connect::schema_type::boolean;
+    if (kind_ == float64) parts.type = has_large_integer_ ? connect::schema_type::int64 : connect::schema_type::float64;
+    if (kind_ == array) {
+      parts.type = connect::schema_type::array;
+      parts.items = children_[0].make_schema();
+    } else if (kind_ == map) {
+      parts.type = connect::schema_type::structure;
+      for (inferred_type& one : children_) parts.fields.emplace_back(one.name_, one.make_schema());
+    }
+    return type_ = connect::schema(parts);
+  }
+
+  [[nodiscard]] connect::value convert(const connect::value& one) const {
+    using enum connect::value_kind;
+    if (one.is_null()) return one;
+    if (is_json_text()) return data::to_json(one);
+    if (kind_ == float64 && !has_large_integer_) return one.number();
+    if (kind_ != array && kind_ != map) return one;
+    std::vector<connect::value> parts;
+    for (const connect::value& item : one.items()) parts.push_back(children_[0].convert(item));
+    if (kind_ == array) return connect::value::array(parts);
+    for (const inferred_type& each : children_) parts.push_back(each.convert(one[each.name_]));
+    return connect::value::structure(type_, parts);
+  }
+
+ private:
+  inferred_type& child(std::string_view name, std::size_t likely_index) {
+    if (likely_index < children_.size() && children_[likely_index].name_ == name) return children_[likely_index];
+    const auto found = std::ranges::find(children_, name, &inferred_type::name_);
+    if (found != children_.end()) return *found;
+    children_.emplace_back().name_ = name;
+    return children_.back();
+  }
+
+  std::string name_;
+  connect::value_kind kind_ = connect::value_kind::null;
+  bool is_mixed_ = false;
+  bool has_fraction_ = false;
+  bool has_large_integer_ = false;
+  std::vector<inferred_type> children_;
+  connect::schema type_;
+};
+
+class inferring_encoder final : public object_encoder {
+ public:
+  explicit inferring_encoder(std::shared_ptr<object_format> typed) : typed_(std::move(typed)) {}
+
+  result<void> add(const connect::value& /*one*/, std::string_view prepared, std::string& /*out*/) override {
+    MOLDAU_TRY_ASSIGN(const connect::value row, data::parse_json(prepared));
+    row_type_.add(row);
+    if (row_type_.is_json_text()) {
+      return connect::fatal("The records have more than " + std::to_string(inferred_fields_max) +
+                            " different fields, which is too many for columns without a schema. Use JsonFormat");
+    }
+    held_bytes_ += sizeof(std::string) + rows_.emplace_back(prepared).capacity();
+    return {};
+  }
+  result<void> flush(std::string& /*out*/) override { return {}; }
+  result<void> finish(std::string& out) override {
+    const connect::schema& type = row_type_.make_schema();
+    MOLDAU_TRY_ASSIGN(const auto encoder, typed_->open(type));
+    for (std::string prepared; !rows_.empty(); rows_.pop_front()) {
+      MOLDAU_TRY_ASSIGN(const connect::value parsed, data::parse_json(rows_.front()));
+      const connect::value row = row_type_.convert(parsed);
+      MOLDAU_TRY(typed_->prepare(type, row, prepared));
+      MOLDAU_TRY(encoder->add(row, prepared, out));
+    }
+    return encoder->finish(out);
+  }
+  [[nodiscard]] std::size_t held_bytes() const override { return held_bytes_; }
+
+ private:
+  std::shared_ptr<object_format> typed_;
+  inferred_type row_type_;
+  /// As JSON, which is smaller than values.
+  std::deque<std::string> rows_;
+  std::size_t held_bytes_ = 0;
+};
+
+class inferring_format final : public object_format {
+ public:
+  explicit inferring_format(std::unique_ptr<object_format> typed) : typed_(std::move(typed)) {}
+
+  result<void> prepare(const connect::schema& type, const connect::value& one, std::string& prepared) override {
+    if (type) return typed_->prepare(type, one, prepared);
+    prepared.clear();
+    MOLDAU_TRY(data::append_json(prepared, one, {.depth_max = inferred_depth_max}));
+    if (prepared.starts_with("{\"")) return {};
+    return connect::bad_data("The value has no schema and is no JSON object with fields, so it has no columns");
+  }
+  result<std::unique_ptr<object_encoder>> open(const connect::schema& type) override {
+    if (type) return typed_->open(type);
+    return std::make_unique<inferring_encoder>(typed_);
+  }
+
+ private:
+  std::shared_ptr<object_format> typed_;
+};
+
+}  // namespace
+
+std::unique_ptr<object_format> with_inferred_schemas(std::unique_ptr<object_format> typed) {
+  return std::make_unique<inferring_format>(std::move(typed));
+}
+
+}  // namespace moldau::connectors::s3
