@@ -179,6 +179,8 @@ class database {
   }
   /// The column's type for values of a schema; empty: it can't hold them.
   [[nodiscard]] virtual std::string type_for(const connect::schema& values, bool is_in_key) const = 0;
+  /// The column's type for a whole number without a schema, which a fraction may follow.
+  [[nodiscard]] virtual std::string any_number_type() const { return type_for(connect::schema::decimal(30), false); }
   /// Whether the columns that `type_for` gives dates and times have types of their own.
   [[nodiscard]] virtual bool has_time_types() const { return true; }
   /// The type of the keys of `offset_table`: text that compares byte by byte.

@@ -6,6 +6,8 @@ namespace {
 
 using namespace connect;  // NOLINT(google-build-using-namespace)
 
+constexpr int table_name_length = 255;
+
 /// The WHERE that finds a partition; its parameters begin with the number `first`.
 std::string partition_condition(const database& in, std::size_t first) {
   return " WHERE connector = " + in.parameter(first) + " AND topic = " + in.parameter(first + 1) +
@@ -20,9 +22,9 @@ value last_record_text(const written_position& of) {
                                                                                       : plain + " " + of.topic_id;
 }
 
-/// From the columns `next_offset` and `last_record`.
+/// From the columns `next_offset`, `last_record` and `target_table`.
 written_position position_in(const row& one) {
-  written_position out{.next = one[0].integer()};
+  written_position out{.next = one[0].integer(), .table = std::string(as_text(one[2].bytes()))};
   if (const std::string prefix = std::to_string(out.next) + " "; one[1].text().starts_with(prefix)) {
     const std::string_view rest = one[1].text().substr(prefix.size());
     const std::size_t space = rest.find(' ');
@@ -34,24 +36,40 @@ written_position position_in(const row& one) {
 
 }  // namespace
 
+void written_position::add_table(const std::string& name) {
+  if (table == name) return;
+  const bool is_first = (table.empty() || table == lost_table) && std::ssize(name) <= table_name_length;
+  table = is_first && name != lost_table ? std::string_view(name) : several_tables;
+}
+
 result<void> offset_table::prepare(database& in) {
-  MOLDAU_TRY_ASSIGN(auto columns, in.columns(name_));
-  has_last_record_ = find_column(columns, "last_record") != nullptr;
-  if (has_last_record_) return {};
-  const result<void> made =
-      in.run(columns.empty() ? "CREATE TABLE " + in.quoted(name_) + " (connector " + in.exact_text_type(255) +
-                                   " NOT NULL, topic " + in.exact_text_type(249) +
-                                   " NOT NULL, topic_partition INTEGER NOT NULL, next_offset BIGINT NOT NULL, "
-                                   "last_record VARCHAR(48), PRIMARY KEY (connector, topic, topic_partition))"
-                             : "ALTER TABLE " + in.quoted(name_) + " ADD last_record VARCHAR(48)");
+  const std::string last_record = "last_record VARCHAR(48)";
+  const std::string target_table = "target_table " + in.exact_text_type(table_name_length);
+  const auto read_columns = [&]() -> result<bool> {
+    MOLDAU_TRY_ASSIGN(const auto columns, in.columns(name_));
+    has_last_record_ = find_column(columns, "last_record") != nullptr;
+    has_target_table_ = find_column(columns, "target_table") != nullptr;
+    return !columns.empty();
+  };
+  MOLDAU_TRY_ASSIGN(bool exists, read_columns());
+  if (has_last_record_ && has_target_table_) return {};
+  result<void> made;
+  if (!exists) {
+    made =
+        in.run("CREATE TABLE " + in.quoted(name_) + " (connector " + in.exact_text_type(255) + " NOT NULL, topic " +
+               in.exact_text_type(249) + " NOT NULL, topic_partition INTEGER NOT NULL, next_offset BIGINT NOT NULL, " +
+               last_record + ", " + target_table + ", PRIMARY KEY (connector, topic, topic_partition))");
+  }
+  if (exists && !has_last_record_) made = in.run("ALTER TABLE " + in.quoted(name_) + " ADD " + last_record);
+  if (exists && !has_target_table_) made = in.run("ALTER TABLE " + in.quoted(name_) + " ADD " + target_table);
   // Another task may have been quicker.
-  MOLDAU_TRY_ASSIGN(columns, in.columns(name_));
-  has_last_record_ = find_column(columns, "last_record") != nullptr;
-  return columns.empty() ? made : result<void>();
+  MOLDAU_TRY_ASSIGN(exists, read_columns());
+  return exists ? result<void>() : made;
 }
 
 std::string offset_table::selected_columns() const {
-  return has_last_record_ ? "SELECT next_offset, last_record" : "SELECT next_offset, ''";
+  return std::string("SELECT next_offset, ") + (has_last_record_ ? "last_record, " : "'', ") +
+         (has_target_table_ ? "target_table" : "''");
 }
 
 result<written_position> offset_table::load(database& in, const partition_name& of) const {
@@ -70,7 +88,7 @@ result<std::map<partition_name, written_position>> offset_table::load_all(databa
   while (true) {
     MOLDAU_TRY_ASSIGN(const row one, found->next());
     if (one.empty()) return out;
-    out[{std::string(as_text(one[2].bytes())), static_cast<std::int32_t>(one[3].integer())}] = position_in(one);
+    out[{std::string(as_text(one[3].bytes())), static_cast<std::int32_t>(one[4].integer())}] = position_in(one);
   }
 }
 
@@ -81,6 +99,10 @@ result<bool> offset_table::advance(database& in, const partition_name& of, std::
   if (has_last_record_) {
     names.emplace_back("last_record");
     values.push_back(last_record_text(to));
+  }
+  if (has_target_table_) {
+    names.emplace_back("target_table");
+    values.emplace_back(to.table);
   }
   const std::size_t changed = names.size();
   values.insert(values.end(), {value(connector_), value(of.first), value(of.second)});
@@ -97,6 +119,7 @@ result<bool> offset_table::advance(database& in, const partition_name& of, std::
       const std::int64_t count,
       in.run_each("UPDATE " + in.quoted(name_) + " SET next_offset = " + in.parameter(1) +
                       (has_last_record_ ? ", last_record = " + in.parameter(2) : "") +
+                      (has_target_table_ ? ", target_table = " + in.parameter(changed) : "") +
                       partition_condition(in, changed + 1) + " AND next_offset = " + in.parameter(changed + 4),
                   {&values, 1}));
   return count == 1;
@@ -107,6 +130,14 @@ result<void> offset_table::set(database& in, const partition_name& of, std::int6
   MOLDAU_TRY(in.run_each("DELETE FROM " + in.quoted(name_) + partition_condition(in, 1), {&which, 1}));
   if (to < 0) return {};
   MOLDAU_TRY(advance(in, of, -1, {.next = to}));
+  return {};
+}
+
+result<void> offset_table::mark_lost(database& in, const partition_name& of) const {
+  const row values = {value(written_position::lost_table), value(connector_), value(of.first), value(of.second)};
+  MOLDAU_TRY(
+      in.run_each("UPDATE " + in.quoted(name_) + " SET target_table = " + in.parameter(1) + partition_condition(in, 2),
+                  {&values, 1}));
   return {};
 }
 

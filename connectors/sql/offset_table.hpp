@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "database.hpp"
@@ -21,6 +22,15 @@ struct written_position {
   std::optional<std::int64_t> last_timestamp_ms = {};
   /// The start of the topic's id, for when that record is gone; empty if it is unknown.
   std::string topic_id = {};
+  /// The table that has the partition's rows, as `sink_options::table_for` names it, or one of the two marks below.
+  /// Empty if it is unknown, as for the positions of earlier releases.
+  std::string table = {};
+
+  static constexpr std::string_view several_tables = "*";
+  /// The table was found dropped or empty, so this position proves nothing.
+  static constexpr std::string_view lost_table = "-";
+
+  void add_table(const std::string& name);
 };
 
 /// Up to where a connector has written each partition, kept in the target database. A transaction that writes rows
@@ -34,7 +44,7 @@ class offset_table {
 
   offset_table(std::string connector, table_name name) : connector_(std::move(connector)), name_(std::move(name)) {}
 
-  /// Creates the table if it is missing. Adds the column `last_record` to one of an earlier version, if the user may.
+  /// Creates the table if it is missing. Adds the newer columns to one of an earlier version, if the user may.
   result<void> prepare(database& in);
   [[nodiscard]] result<written_position> load(database& in, const partition_name& of) const;
   [[nodiscard]] result<std::map<partition_name, written_position>> load_all(database& in) const;
@@ -43,6 +53,9 @@ class offset_table {
                                      const written_position& to) const;
   /// -1 forgets it.
   result<void> set(database& in, const partition_name& of, std::int64_t to) const;
+  /// Sets the position's table to `lost_table`.
+  result<void> mark_lost(database& in, const partition_name& of) const;
+  [[nodiscard]] bool stores_tables() const { return has_target_table_; }
 
  private:
   [[nodiscard]] std::string selected_columns() const;
@@ -51,6 +64,7 @@ class offset_table {
   table_name name_;
   /// The column holds "NEXT_OFFSET TIMESTAMP TOPIC_ID", so a value that an earlier version left stale is recognised.
   bool has_last_record_ = false;
+  bool has_target_table_ = false;
 };
 
 }  // namespace moldau::connectors::sql

@@ -36,6 +36,10 @@ schema type_of(const value& one) {
   }
 }
 
+bool is_plain_number(const value& one) {
+  return (one.kind() >= value_kind::int8 && one.kind() <= value_kind::float64) || one.kind() == value_kind::decimal;
+}
+
 bool is_structure(const value& one) {
   return one.kind() == value_kind::structure;
 }
@@ -140,6 +144,7 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
     if (std::ranges::find(fields_, name, &layout_field::name) != fields_.end()) return;
     if (!options.value_fields.empty() && !has(options.value_fields, name)) return;
     fields_.push_back({std::string(name), type, false, from, index});
+    fields_.back().is_inferred = !one.value_schema && (from == origin::map_entry || from == origin::value);
   };
   if (is_structure(one.value)) {
     const schema& type = one.value.type();
@@ -153,8 +158,26 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
     }
   } else if (one.value.kind() == value_kind::string) {
     add(options.text_column, one.value_schema ? one.value_schema : schema::string(), origin::value, 0);
+  } else if (is_plain_number(one.value)) {
+    // A count or a sum means nothing without its key.
+    const value key = options.keys == key_mode::record_key ? value() : one.key;
+    for (std::size_t i = 0; is_structure(key) && i < key.items().size(); ++i) {
+      add(key.type().field_name(i), key.type().field_type(i), origin::key_field, i);
+    }
+    const auto nullable = [](const schema& type) { return type ? type.optional() : type; };
+    for (std::size_t i = 0; i < key.map_size(); ++i) {
+      if (key.map_key(i).kind() != value_kind::string) return bad_data("The key is a map without text keys");
+      add(key.map_key(i).text(), nullable(type_of(key.map_value(i))), origin::key_field, i);
+    }
+    if (!key.is_null() && !is_structure(key) && key.kind() != value_kind::map) {
+      add("record_key", nullable(one.key_schema ? one.key_schema : type_of(key)), origin::key, 0);
+    }
+    if (std::ranges::count(fields_, options.text_column, &layout_field::name) > 0) {
+      return bad_data("The key has a field " + options.text_column + ". Set string.output.value.column.name");
+    }
+    add(options.text_column, one.value_schema ? one.value_schema : type_of(one.value), origin::value, 0);
   } else {
-    return bad_data("The value is no structure with columns, nor a text");
+    return bad_data("The value is no structure with columns, nor a text or a number");
   }
   return {};
 }

@@ -23,6 +23,8 @@ struct layout_field {
   bool is_timestamp = false;
   /// The record holds `unavailable.value.placeholder` here, so the column keeps its value.
   bool is_unavailable = false;
+  /// The type is that of one value without a schema.
+  bool is_inferred = false;
 };
 
 /// Which columns the records of a topic have, worked out once for a schema.

@@ -5,6 +5,7 @@
 
 #include "common/assert.hpp"
 #include "common/topic_lookup.hpp"
+#include "target_check.hpp"
 
 namespace moldau::connectors::sql {
 
@@ -187,6 +188,7 @@ void sql_sink_task::adopt_position(const partition_name& which, const written_po
   }
   into.last_timestamp_ms = stored.last_timestamp_ms;
   into.stored_topic_id = stored.topic_id;
+  into.stored_table = stored.table;
   if (next > into.known_next) {
     // Another task has read on from the old position, so that one needs no check.
     if (std::exchange(into.restart_offset, std::nullopt)) --into.known_next;
@@ -214,6 +216,11 @@ result<void> sql_sink_task::reload_positions(const positions& ends) {
 }
 
 result<std::vector<topic_offset>> sql_sink_task::pre_commit(std::vector<topic_offset> handed_over) {
+  // The group keeps its offset until the stored position is verified, because the task may have to go back to it.
+  std::erase_if(handed_over, [&](const topic_offset& one) {
+    const auto found = partitions_.find({one.topic, one.partition});
+    return found != partitions_.end() && found->second.restart_offset && one.offset < found->second.known_next;
+  });
   const auto now = std::chrono::steady_clock::now();
   if (!offsets_ || partitions_.empty() || now < next_position_check_ || context_->is_stopping()) return handed_over;
   // Only `put` prepares a connection, and reports its errors.
@@ -280,7 +287,7 @@ result<void> sql_sink_task::check_restart(const record& first, const owned_parti
   return refuse_replay_after_restore(first.original_topic + "-" + std::to_string(first.original_partition), offset);
 }
 
-/// Checks the first record after `align`. False: the topic is a new one, and the consumer starts over.
+/// Checks the first record after `align`. False: the topic or the table is a new one, and the consumer starts over.
 result<bool> sql_sink_task::verify_topic(const record& first, owned_partition& of) {
   const std::int64_t restart_offset = *of.restart_offset;
   const bool is_last_written = first.original_offset == of.known_next - 1;
@@ -301,19 +308,46 @@ result<bool> sql_sink_task::verify_topic(const record& first, owned_partition& o
         place_of(first) +
             " isn't the record that was written from there, so the topic was replaced: continuing from offset " +
             std::to_string(restart_offset));
-    if (offsets_) MOLDAU_TRY(offsets_->set(*database_, partition_of(first), restart_offset));
-    of = {.next = restart_offset, .known_next = restart_offset};
-    context_->seek({.topic = first.original_topic, .partition = first.original_partition, .offset = restart_offset});
+    MOLDAU_TRY(start_over(first, of, restart_offset));
     return false;
   }
+  MOLDAU_TRY_ASSIGN(const bool is_same_target, verify_target(first, of));
+  if (!is_same_target) return false;
   of.restart_offset.reset();
-  context_->log(severity::info, place_of(first) + ": skipping the records before offset " +
-                                    std::to_string(of.known_next) + ", which the database holds");
   if (is_last_written) {
     of.written_from = first.original_offset;
     of.written_until = of.known_next;
   }
   return true;
+}
+
+result<bool> sql_sink_task::verify_target(const record& first, owned_partition& of) {
+  const std::int64_t group_offset = std::max<std::int64_t>(
+      topic_lookup(*context_).group_offset(first.original_topic, first.original_partition).value_or(0), 0);
+  if (!offsets_ || group_offset >= of.known_next) return true;
+  using verdict = target_check::verdict;
+  const target_check check{*database_, *offsets_, options_};
+  MOLDAU_TRY_ASSIGN(const verdict found, check.verify(first, group_offset == 0));
+  const std::string records = "the records of " + first.original_topic + "-" +
+                              std::to_string(first.original_partition) + " before offset " +
+                              std::to_string(of.known_next);
+  if (found != verdict::lacks_records) {
+    context_->log(
+        found == verdict::unknown || group_offset == 0 ? severity::warning : severity::info,
+        "Skipping " + records + ", which were written earlier. To write them again, reset the connector's offsets");
+    return true;
+  }
+  context_->log(severity::warning, "The table " + options_.table_for(first.topic) + " lacks " + records +
+                                       ": continuing from the group's offset " + std::to_string(group_offset));
+  MOLDAU_TRY(start_over(first, of, group_offset));
+  return false;
+}
+
+result<void> sql_sink_task::start_over(const record& first, owned_partition& of, std::int64_t offset) {
+  if (offsets_) MOLDAU_TRY(offsets_->set(*database_, partition_of(first), offset));
+  of = {.next = offset, .known_next = offset};
+  context_->seek({.topic = first.original_topic, .partition = first.original_partition, .offset = offset});
+  return {};
 }
 
 std::string sql_sink_task::topic_id_of(const record& one) const {
@@ -360,6 +394,11 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
   check_table_name(one.topic);
   std::string name = options_.table_for(one.topic);
   target_table& table = tables_.try_emplace(name, database_->table_from(name)).first->second;
+  MOLDAU_TRY_ASSIGN(const bool exists, table.exists(*database_, options_));
+  if (!exists && offsets_ && options_.creates && !layout.is_delete()) {
+    const target_check check{*database_, *offsets_, options_};
+    MOLDAU_TRY(check.mark_if_lost(name, name, false));
+  }
   result<row_statement> statement = table.statement_for(*database_, layout, options_);
   for (const std::string& line : table.take_warnings()) warn_once(line);
   if (table.take_is_created() && partitions_[partition_of(one)].known_next > 0) {
@@ -427,10 +466,12 @@ result<bool> sql_sink_task::collect_rows(std::span<const record> records, conver
     if (before != nullptr && one.topic != before->topic) how = {};
     before = &one;
     if (is_rewound || (one.original_offset >= of->written_from && one.original_offset < of->written_until)) continue;
+    const bool may_change_table = end == nullptr || !how.plan;
     if (end == nullptr) {
-      end = &ends[partition_of(one)];
+      end = &ends.try_emplace(partition_of(one), written_position{.table = of->stored_table}).first->second;
       end->topic_id = topic_id_of(one);
     }
+    if (may_change_table) end->add_table(options_.table_for(one.topic));
     end->next = one.original_offset + 1;
     end->last_timestamp_ms = one.timestamp_ms;
     auto made = make_row(one, when, how);
@@ -528,6 +569,9 @@ result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const posi
   }
   for (const auto& [place, end] : ends) {
     owned_partition& of = partitions_[place];
+    // Until the group has an offset, a restart can't be told from a wish to start over.
+    if (of.known_next <= 0) context_->request_commit();
+    of.stored_table = end.table;
     of.next = end.next;
     of.known_next = end.next;
     // Lower offsets from now on belong to a new topic of that name.

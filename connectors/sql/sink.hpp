@@ -54,6 +54,7 @@ class sql_sink_task final : public connect::sink_task {
     /// Of the record before `known_next`.
     std::optional<std::int64_t> last_timestamp_ms;
     std::string stored_topic_id;
+    std::string stored_table;
     /// The consumer group's offset, until the consumer has been moved to the database's.
     std::optional<std::int64_t> unaligned_offset;
     /// Set while the last written record is being read again: where to start if it turns out to be another one.
@@ -100,6 +101,8 @@ class sql_sink_task final : public connect::sink_task {
   /// Errors: fatal if the records from `of.restart_offset` on could undo those that a restore has lost.
   result<void> check_restart(const connect::record& first, const owned_partition& of) const;
   result<bool> verify_topic(const connect::record& first, owned_partition& of);
+  result<bool> verify_target(const connect::record& first, owned_partition& of);
+  result<void> start_over(const connect::record& first, owned_partition& of, std::int64_t offset);
   result<bool> collect_rows(std::span<const connect::record> records, conversion when,
                             std::set<partition_name>& rewound, std::vector<pending_row>& rows, positions& ends);
   /// The plan of the previous record.

@@ -75,8 +75,8 @@ config_definition sink_definition() {
        .group = mapping_group},
       {.name = "replace.null.with.default",
        .type = config_type::boolean,
-       .default_value = "true",
-       .doc = "Writes a field's default instead of null",
+       .doc = "Writes a field's default instead of null. Unless it is set, it follows the connector's "
+              "value.converter.replace.null.with.default, and is otherwise true",
        .group = mapping_group},
       {.name = "unavailable.value.placeholder",
        .default_value = "__debezium_unavailable_value",
@@ -101,7 +101,7 @@ config_definition sink_definition() {
        .choices = {"microseconds", "nanoseconds"}},
       {.name = "string.output.value.column.name",
        .default_value = "record_value",
-       .doc = "The column for values that are plain text",
+       .doc = "The column for values that are plain text or a number",
        .group = mapping_group},
       {.name = "date.timezone",
        .default_value = "DB_TIMEZONE",
@@ -185,6 +185,8 @@ std::vector<config_mistake> check_sink(const settings& with) {
 }
 
 sink_options sink_options::from(const settings& with) {
+  const char* const null_key =
+      with.has("replace.null.with.default") ? "replace.null.with.default" : "value.converter.replace.null.with.default";
   sink_options out{.key_fields = with.list("pk.fields"),
                    .value_fields = with.list("fields.whitelist"),
                    .timestamp_fields = with.list("timestamp.fields.list"),
@@ -193,7 +195,7 @@ sink_options sink_options::from(const settings& with) {
                    .creates = with.flag("auto.create"),
                    .evolves = with.flag("auto.evolve"),
                    .drops_not_null = with.flag("auto.drop.not.null"),
-                   .replaces_null = with.flag("replace.null.with.default"),
+                   .replaces_null = !with.has(null_key) || with.flag(null_key),
                    .table_format = std::string(with.text("table.name.format")),
                    .normalizes_tables = with.flag("table.name.normalize"),
                    .text_column = std::string(with.text("string.output.value.column.name")),

@@ -477,6 +477,8 @@ class sqlite_database final : public database {
     if (values.name() == decimal_name) return "DECIMAL(38," + std::to_string(values.scale()) + ")";
     return names.of(values);
   }
+  /// Such a column keeps a fraction as it is.
+  [[nodiscard]] std::string any_number_type() const override { return "INTEGER"; }
   result<std::vector<std::vector<std::string>>> unique_keys(const table_name& of) override {
     std::vector<std::vector<std::string>> out(1);
     MOLDAU_TRY_ASSIGN(const auto all, columns(of));

@@ -140,12 +140,19 @@ result<void> target_table::locate(database& to, const sink_options& options) {
   return {};
 }
 
+result<bool> target_table::exists(database& to, const sink_options& options) {
+  if (!columns_ || columns_->empty()) MOLDAU_TRY(locate(to, options));
+  return !columns_->empty();
+}
+
 result<std::string> target_table::column_text(const database& to, const layout_field& field,
                                               const sink_options& options) const {
-  const std::string type =
-      field.type ? to.type_for(column_schema_for(field.type, to.has_time_types()), field.is_key) : "";
+  std::string type = field.type ? to.type_for(column_schema_for(field.type, to.has_time_types()), field.is_key) : "";
   if (type.empty()) {
     return bad_data("The field " + field.name + " has a type for which " + name_.full() + " can't have a column");
+  }
+  if (field.is_inferred && field.type.type() == schema_type::int64 && field.type.name().empty()) {
+    type = to.any_number_type();
   }
   const bool may_be_null =
       !field.is_key && (options.drops_not_null || field.type.is_optional() || field.type.default_value());
@@ -275,8 +282,8 @@ result<std::vector<inexact_column>> target_table::inexact_keys(database& to, con
 
 result<row_statement> target_table::statement_for(database& to, const record_layout& layout,
                                                   const sink_options& options) {
-  if (!columns_ || columns_->empty()) MOLDAU_TRY(locate(to, options));
-  if (columns_->empty()) {
+  MOLDAU_TRY_ASSIGN(const bool is_there, exists(to, options));
+  if (!is_there) {
     if (!options.creates) return fatal("There is no table " + name_.full() + ": create it, or set auto.create=true");
     // A table that doesn't exist yet has no row to delete.
     if (layout.is_delete()) return row_statement();

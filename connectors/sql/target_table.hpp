@@ -33,6 +33,7 @@ class target_table {
   explicit target_table(table_name name) : name_(std::move(name)) {}
 
   [[nodiscard]] const table_name& name() const { return name_; }
+  result<bool> exists(database& to, const sink_options& options);
   /// The statement that writes, or deletes, records of this layout. Creates the table and adds columns first, if the
   /// settings allow it; else errors say what is missing. Call outside of a transaction.
   result<row_statement> statement_for(database& to, const record_layout& layout, const sink_options& options);

@@ -163,7 +163,8 @@ std::string SqlTest::text_of(const connect::value& one) {
     case connect::value_kind::float64: {
       const bool is_decimal = one.kind() == connect::value_kind::decimal;
       std::string out = is_decimal ? connect::decimal_text(one) : std::to_string(one.number());
-      while (out.ends_with('0')) out.pop_back();
+      while (out.contains('.') && out.ends_with('0')) out.pop_back();
+      if (is_decimal && out.ends_with('.')) out.pop_back();
       return out;
     }
     case connect::value_kind::bytes:

@@ -409,8 +409,80 @@ TEST_P(SqlSinkCases, WarnsOfATableThatItCreatesAgain) {
   consume(topic_from(10, 1));
   EXPECT_EQ(lines_with("lacks the earlier records"), 0);
   run("DROP TABLE t");
+  worker_.store(topic_lookup::query("group_offset", "t", 0), 1);
   consume(topic_from(10, 2));
   EXPECT_EQ(lines_with("lacks the earlier records"), 1);
+}
+
+TEST_P(SqlSinkCases, ADroppedOrEmptiedTableIsFilledAgainIfTheGroupStartsOver) {
+  consume(topic_from(10, 3));
+  for (const bool is_released : {false, true}) {
+    for (const char* const statement : {"DROP TABLE t", "DELETE FROM t", "UPDATE t SET v = 'kept'"}) {
+      if (is_released) run("ALTER TABLE moldau_connect_offsets DROP COLUMN target_table");
+      run(statement);
+      consume(topic_from(10, 3));
+      EXPECT_EQ(rows("SELECT id FROM t ORDER BY id"), "10;11;12") << statement;
+    }
+  }
+}
+
+TEST_P(SqlSinkCases, ADrainedTableGetsNoRecordTwiceAfterACrash) {
+  consume(topic_from(10, 3));
+  worker_.store(topic_lookup::query("group_offset", "t", 0), 1);
+  run("DELETE FROM t");
+  consume(topic_from(10, 4));
+  EXPECT_EQ(rows("SELECT id FROM t"), "13");
+}
+
+TEST_P(SqlSinkCases, APositionFollowsARenamedTableButProvesNothingForAnother) {
+  consume(topic_from(10, 2));
+  run("CREATE TABLE u (id INTEGER, v TEXT)");
+  run("INSERT INTO u VALUES (1, 'other')");
+  properties_["table.name.format"] = "u";
+  consume(topic_from(10, 2));
+  run("ALTER TABLE u RENAME TO w");
+  properties_["table.name.format"] = "w";
+  consume(topic_from(10, 2));
+  EXPECT_EQ(rows("SELECT id FROM w ORDER BY id"), "1;10;11");
+}
+
+TEST_P(SqlSinkCases, ALostTableAmongSeveralOfAPartitionFailsTheTaskAndKeepsTheGroupsOffset) {
+  std::vector<record> topic = topic_from(10, 2);
+  topic.back().topic = "u";
+  consume(topic);
+  consume(topic);
+  run("DROP TABLE u");
+  EXPECT_THROW(consume(topic), std::runtime_error);
+  EXPECT_TRUE(sink_->pre_commit({{"t", 0, 1}}).value().empty());
+  EXPECT_EQ(rows("SELECT id FROM t"), "10");
+}
+
+TEST_P(SqlSinkCases, AFractionMayFollowAWholeNumberWithoutASchema) {
+  start_sink({{"auto.create", "true"}});
+  for (const value& one : {value(std::int64_t{12}), value(11.5), value(std::int64_t{9'007'199'254'740'993})}) {
+    write("t", {value::map({{"n", one}})});
+  }
+  EXPECT_EQ(rows("SELECT count(*) FROM t WHERE n = 12 OR n = 11.5 OR n = 9007199254740993"), "3") << refusals();
+}
+
+TEST_P(SqlSinkCases, ASumIsWrittenWithItsKey) {
+  const auto write_sums = [&](const char* topic, const value& key) {
+    for (const value& sum : {value(std::int64_t{12}), value(23.5)}) {
+      record one = next_record(topic, sum);
+      one.key = key;
+      write({one});
+    }
+  };
+  const value window = value::map({{"shop", "a"}, {"start_ms", std::int64_t{60'000}}});
+  start_sink({{"auto.create", "true"}});
+  write_sums("plain", "a");
+  write_sums("history", window);
+  start_sink({{"auto.create", "true"}, {"insert.mode", "upsert"}, {"pk.mode", "record_key"}});
+  write_sums("latest", window);
+  EXPECT_EQ(rows("SELECT record_key FROM plain WHERE record_value IN (12, 23.5)"), "a;a") << refusals();
+  EXPECT_EQ(rows("SELECT shop, start_ms FROM history WHERE record_value = 12"), "a|60000");
+  EXPECT_EQ(rows("SELECT shop, start_ms FROM latest WHERE record_value = 23.5"), "a|60000");
+  EXPECT_EQ(rows("SELECT count(*) FROM latest"), "1");
 }
 
 TEST_P(SqlSinkCases, UpdateNeverInsertsARow) {
