@@ -8,6 +8,7 @@
 #include "data/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "row_binary.hpp"
+#include "times.hpp"
 
 namespace moldau::connectors::clickhouse {
 namespace {
@@ -71,6 +72,9 @@ row_writer::row_writer(std::vector<column> columns, options with)
     : columns_(std::move(columns)), options_(std::move(with)), fields_(columns_.size()), derived_(columns_.size()) {
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     index_.emplace(columns_[i].name, i);
+    const column_type& type = columns_[i].type;
+    holds_times_.push_back(type.contains(type_kind::date) || type.contains(type_kind::date_time) ||
+                           type.contains(type_kind::time));
     has_defaults_ = has_defaults_ || (columns_[i].has_default && is_written(columns_[i]));
     // From here on the kind alone says whether a column is written.
     if (!is_written(columns_[i])) columns_[i].type.kind = type_kind::unsupported;
@@ -132,6 +136,10 @@ result<void> row_writer::match_fields(const value& row, std::set<std::string>& u
     }
     if (guess < columns_.size()) {
       fields_[guess] = &field;
+      if (previous_type_ && holds_times_[guess]) {
+        derived_[guess] = with_iso_times(columns_[guess].type, previous_type_.field_type(position - 1), field);
+        fields_[guess] = &derived_[guess];
+      }
       has_match = true;
     } else if (match_nested(name, field, unknown)) {
       has_match = true;

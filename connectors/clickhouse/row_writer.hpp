@@ -60,6 +60,8 @@ class row_writer {
 
   std::vector<column> columns_;
   options options_;
+  /// For each column.
+  std::vector<bool> holds_times_;
   bool has_defaults_ = false;
   std::map<std::string, std::size_t, std::less<>> index_;
   /// The column of each field position in the previous record: most records have their fields in the same order.

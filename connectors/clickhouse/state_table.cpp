@@ -98,6 +98,28 @@ result<batch_state> state_table::advance(const stream_id& stream, const batch_st
   return latest;
 }
 
+result<void> state_table::forget_if_empty(const stream_id& stream, const batch_state& known) {
+  // The steps are read first, so that a stream that another task has advanced meanwhile keeps its state.
+  MOLDAU_TRY_ASSIGN(
+      const auto streams,
+      server_.query("SELECT topic, toString(kafka_partition), toString(epoch), toString(step) FROM " + name_.sql() +
+                    " WHERE connector = " + quote_text(options_.connector) + " AND target = " + target_of(stream) +
+                    " ORDER BY epoch DESC, step DESC LIMIT 1 BY topic, kafka_partition"
+                    " SETTINGS select_sequential_consistency = 1"));
+  MOLDAU_TRY_ASSIGN(const batch_state latest, load(stream));
+  if (latest.step != known.step) return {};
+  const auto rows =
+      server_.query("SELECT '' FROM " + stream.table.sql() + " LIMIT 1 SETTINGS select_sequential_consistency = 1");
+  if (!rows && rows.error().retriable()) return std::unexpected(rows.error());
+  // The user may lack the right to read the table.
+  if (!rows || !rows->empty()) return {};
+  for (const server::row& one : streams) {
+    MOLDAU_TRY(store({one.at(0), std::stoi(one.at(1)), stream.table},
+                     {.epoch = std::stoll(one.at(2)), .step = std::stoll(one.at(3)) + 1}));
+  }
+  return {};
+}
+
 result<void> state_table::reset(const std::string& topic, std::int32_t partition) {
   if (const auto table = read_table(server_, name_); !table) {
     return table.error().code == errc::not_found ? result<void>() : std::unexpected(table.error());
