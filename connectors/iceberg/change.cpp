@@ -1,5 +1,6 @@
 #include "change.hpp"
 
+#include "data/field_path.hpp"
 #include "members.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -51,6 +52,10 @@ bool is_captured_row(const value& row) {
   return type && (type.name().ends_with(".Value") || type.name().ends_with(".Key") || type.index_of(document_id));
 }
 
+bool has_change_fields(const value& row) {
+  return is_change_envelope(row) || row[deleted_marker].kind() == value_kind::string || row.find("__op") != nullptr;
+}
+
 bool is_rewritten_delete(const value& row) {
   return is_same_name("true", row[deleted_marker].text(), true);
 }
@@ -69,19 +74,13 @@ bool looks_like_filler(const value& row, std::string_view name) {
   return one.number() == 0 && std::ranges::all_of(one.bytes(), [](std::byte each) { return each == std::byte{0}; });
 }
 
-const value* find_member(const value& in, std::string_view path) {
-  if (const value* const found = in.find(path)) return found;
-  const std::size_t dot = path.find('.');
-  return dot == std::string_view::npos ? nullptr : find_member(in[path.substr(0, dot)], path.substr(dot + 1));
-}
-
 result<change> read_change(const connect::record& one, const sink_options& options) {
   change out{.is_delete = one.value.is_null(), .row = &one.value, .row_type = &one.value_schema};
   if (!options.upserts || out.is_delete) return out;
   if (is_change_envelope(one.value)) return read_envelope(one.value);
   MOLDAU_TRY_ASSIGN(out.is_delete, read_deleted_marker(one.value[deleted_marker]));
   if (options.cdc_field.empty() || out.is_delete) return out;
-  const value* const operation = find_member(one.value, options.cdc_field);
+  const value* const operation = data::find_field(one.value, options.cdc_field);
   if (operation == nullptr) return bad_data("The record has no field " + options.cdc_field + " with its operation");
   MOLDAU_TRY_ASSIGN(out.is_delete, is_delete_operation(operation->text()));
   return out;

@@ -27,14 +27,14 @@ struct change {
 /// Whether its schema shows that it is a row or a key from change data capture, or a document from MongoDB.
 [[nodiscard]] bool is_captured_row(const value& row);
 
+/// Whether it is Debezium's envelope, or has a field that `ExtractNewRecordState` adds.
+[[nodiscard]] bool has_change_fields(const value& row);
+
 /// Whether it is a delete as `ExtractNewRecordState` rewrites it: the old row, with `__deleted` as text.
 [[nodiscard]] bool is_rewritten_delete(const value& row);
 
 /// Whether a field of an old row has a value that Debezium makes up for a column outside the replica identity: its
 /// default, or else its type's zero.
 [[nodiscard]] bool looks_like_filler(const value& row, std::string_view name);
-
-/// The field at a path such as "source.table"; null if there is none.
-[[nodiscard]] const value* find_member(const value& in, std::string_view path);
 
 }  // namespace moldau::connectors::iceberg

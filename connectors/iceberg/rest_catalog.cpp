@@ -1,5 +1,6 @@
 #include "rest_catalog.hpp"
 
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -34,8 +35,10 @@ class rest_catalog final : public catalog {
 
   result<value> load_table(const std::string& name, snapshot_scope scope) override {
     MOLDAU_TRY(configure());
-    return call("load the table " + name, "GET",
-                table_path(name) + (scope == snapshot_scope::refs ? "?snapshots=refs" : ""));
+    auto loaded = call("load the table " + name, "GET",
+                       table_path(name) + (scope == snapshot_scope::refs ? "?snapshots=refs" : ""));
+    if (loaded) table_tokens_[name] = (*loaded)["config"]["token"].text();
+    return loaded;
   }
 
   result<void> create_table(const std::string& name, const value& request) override {
@@ -59,7 +62,7 @@ class rest_catalog final : public catalog {
 
   result<void> update_table(const std::string& name, const value& request) override {
     MOLDAU_TRY(configure());
-    MOLDAU_TRY(call("commit to the table " + name, "POST", table_path(name), request));
+    MOLDAU_TRY(call("commit to the table " + name, "POST", table_path(name), request, table_tokens_[name]));
     return {};
   }
 
@@ -92,12 +95,13 @@ class rest_catalog final : public catalog {
     if (!root_.empty()) return {};
     const connect::settings with({}, given_);
     const std::string warehouse(connect::detail::trim(with.text("warehouse")));
-    const auto config = call("send its configuration", "GET",
-                             "/v1/config" + (warehouse.empty() ? "" : "?warehouse=" + url_part(warehouse)));
+    const std::string path = "/v1/config" + (warehouse.empty() ? "" : "?warehouse=" + url_part(warehouse));
+    const auto config = call("send its configuration", "GET", path);
     if (!config) return config.error().retriable() ? std::unexpected(config.error()) : fatal(config.error().message);
     add_properties(merged_, (*config)["defaults"]);
     for (const auto& [name, text] : given_) merged_[name] = text;
     add_properties(merged_, (*config)["overrides"]);
+    session_.follow_uri(merged_["uri"], path);
     // Catalogs send these two encoded, or not.
     const auto encoded = [](const std::string& text) {
       return text.contains('%') ? url_path(form_decoded(text)) : url_path(text);
@@ -110,13 +114,13 @@ class rest_catalog final : public catalog {
     return {};
   }
 
-  result<value> call(const std::string& action, const char* method, const std::string& path,
-                     const value& request = {}) {
+  result<value> call(const std::string& action, const char* method, const std::string& path, const value& request = {},
+                     const std::string& table_token = {}) {
     std::string body;
     if (!request.is_null()) {
       MOLDAU_TRY_ASSIGN(body, json_text(request));
     }
-    MOLDAU_TRY_ASSIGN(const http_response response, session_.send(method, path, body));
+    MOLDAU_TRY_ASSIGN(const http_response response, session_.send(method, path, body, table_token));
     if (!response.is_success()) return std::unexpected(session_.explain(action, response));
     // The responses to updates are large, and aren't used.
     return request.is_null() ? parse_response(response) : value();
@@ -166,6 +170,8 @@ class rest_catalog final : public catalog {
   connect::properties given_;
   rest_session session_;
   connect::properties merged_;
+  /// The tokens that the catalog has sent with its tables.
+  std::map<std::string, std::string> table_tokens_;
   /// "/v1" and the catalog's prefix; empty until its configuration has been read.
   std::string root_;
   std::string separator_ = "%1F";

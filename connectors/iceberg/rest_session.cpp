@@ -37,14 +37,14 @@ rest_session::rest_session(connect::settings with, http_options http)
     : with_(std::move(with)),
       uri_(without_last_slashes(with_.text("uri"))),
       options_(std::move(http)),
-      http_(with_url(options_, uri_)),
+      http_(std::in_place, with_url(options_, uri_)),
       token_(connect::detail::trim(with_.text("token"))) {}
 
 std::string rest_session::without_secrets(std::string text) const {
   constexpr std::string_view mask = "[hidden]";
   const std::string_view credential = connect::detail::trim(with_.text("credential"));
   const std::string client_secret(credential.substr(credential.find(':') + 1));
-  std::vector<std::string> secrets = {token_, client_secret, url_part(client_secret)};
+  std::vector<std::string> secrets = {token_, table_token_, client_secret, url_part(client_secret)};
   for (const auto& [name, header] : with_.all()) {
     if (!name.starts_with(header_prefix)) continue;
     // The last word is the secret of "Bearer TOKEN".
@@ -120,7 +120,19 @@ result<void> rest_session::fetch_token() {
   return {};
 }
 
-result<http_response> rest_session::send(const char* method, const std::string& path, std::string_view body) {
+void rest_session::follow_uri(std::string_view uri, const std::string& probe_path) {
+  const std::string other = without_last_slashes(uri);
+  const bool is_safe = other.starts_with("https://") || (other.starts_with("http://") && uri_.starts_with("http://"));
+  if (other == uri_ || !is_safe) return;
+  http_.emplace(with_url(options_, other));
+  if (const auto response = send("GET", probe_path); !response || !response->is_success()) {
+    http_.emplace(with_url(options_, uri_));
+  }
+}
+
+result<http_response> rest_session::send(const char* method, const std::string& path, std::string_view body,
+                                         const std::string& table_token) {
+  table_token_ = table_token;
   const bool has_credential = !connect::detail::trim(with_.text("credential")).empty();
   bool renews =
       has_credential && (token_.empty() || (renewal_time_ && std::chrono::steady_clock::now() >= *renewal_time_));
@@ -128,11 +140,13 @@ result<http_response> rest_session::send(const char* method, const std::string& 
     if (renews) MOLDAU_TRY(fetch_token());
     http_request request{.method = method, .target = path, .headers = {{"Accept", "application/json"}}, .body = {body}};
     if (!body.empty()) request.headers.emplace_back("Content-Type", "application/json");
-    if (!token_.empty()) request.headers.emplace_back("Authorization", "Bearer " + token_);
+    const std::string& token = table_token.empty() ? token_ : table_token;
+    if (!token.empty()) request.headers.emplace_back("Authorization", "Bearer " + token);
     for (const auto& [name, text] : with_.all()) {
       if (name.starts_with(header_prefix)) request.headers.emplace_back(name.substr(header_prefix.size()), text);
     }
-    auto response = http_.send(request);
+    auto response = http_->send(request);
+    if (response && is_login_refused(*response) && !table_token.empty()) return send(method, path, body);
     if (!response || !is_login_refused(*response) || !has_credential || renews) return response;
     renews = true;
   }

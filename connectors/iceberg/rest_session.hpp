@@ -16,8 +16,13 @@ class rest_session {
   /// `with` has the properties after "iceberg.catalog."; `http` has everything but the URL.
   rest_session(connect::settings with, http_options http);
 
-  /// Any status is a response. `path` is below the catalog's URI, and is encoded.
-  [[nodiscard]] result<http_response> send(const char* method, const std::string& path, std::string_view body = {});
+  /// Any status is a response. `path` is below the catalog's URI, and is encoded. A `table_token` is tried before
+  /// the session's own.
+  [[nodiscard]] result<http_response> send(const char* method, const std::string& path, std::string_view body = {},
+                                           const std::string& table_token = {});
+  /// Moves to the URI that the catalog's configuration names, if `probe_path` works there and no encryption is lost.
+  /// A catalog in a container may name an address that only its neighbours reach.
+  void follow_uri(std::string_view uri, const std::string& probe_path);
   /// The error that a status means, with the server's message.
   [[nodiscard]] error explain(const std::string& action, const http_response& response) const;
 
@@ -29,8 +34,10 @@ class rest_session {
   connect::settings with_;
   std::string uri_;
   http_options options_;
-  http_client http_;
+  std::optional<http_client> http_;
   std::string token_;
+  /// Of the last request.
+  std::string table_token_;
   std::optional<std::chrono::steady_clock::time_point> renewal_time_;
 };
 

@@ -6,6 +6,7 @@
 #include "change.hpp"
 #include "common/s3/config_keys.hpp"
 #include "common/topic_lookup.hpp"
+#include "data/field_path.hpp"
 #include "data/java_text.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -61,7 +62,7 @@ result<std::span<const std::string>> table_router::tables_of(const connect::reco
     if (options_.routes_by_topic) return tables_for(one.topic);
     return options_.tables;
   }
-  const value* const route = find_member(is_tombstone ? one.key : one.value, options_.route_field);
+  const value* const route = data::find_field(is_tombstone ? one.key : one.value, options_.route_field);
   const auto what = options_.upserts ? read_change(one, options_) : change();
   const bool is_delete_event = !is_tombstone && what && what->is_delete;
   const bool is_repeated_delete = options_.upserts && follows_its_delete(one, is_delete_event);
@@ -88,6 +89,11 @@ result<std::span<const std::string>> table_router::tables_for(std::string_view r
     if (!is_table_name(route))
       return bad_data("The route '" + std::string(route.substr(0, 100)) + "' isn't NAMESPACE.TABLE");
     last_tables_.push_back(s3::lower_case(std::string(route)));
+    if (const auto other = table_names_.add(std::string(route), last_tables_.back())) {
+      context_.log(connect::severity::warning,
+                   "The routes " + *other + " and " + std::string(route) + " both become the table " +
+                       last_tables_.back() + ", so their rows mix, and upserts with equal keys replace each other");
+    }
   }
   for (const std::string& name : options_.tables) {
     const auto matches = options_.of_table(name).route.value_or(data::java_pattern()).matches(route);

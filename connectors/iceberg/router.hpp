@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/name_collisions.hpp"
 #include "config.hpp"
 #include "progress.hpp"
 
@@ -56,6 +57,7 @@ class table_router {
   /// Neighbouring records mostly have the same route.
   std::optional<std::string> last_route_;
   std::vector<std::string> last_tables_;
+  name_collisions table_names_;
   bool has_warned_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "row_encoder.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include "change.hpp"
@@ -40,6 +41,18 @@ bool holds_items(const value& one) {
   return false;
 }
 
+bool has_time_column(const field& of) {
+  return (of.kind >= type_kind::time && of.kind <= type_kind::timestamptz) ||
+         std::ranges::any_of(of.children, has_time_column);
+}
+
+/// Microseconds from 1971 to 1977, taken for milliseconds, fall into the years 3001 to 9998, and those of 1968
+/// before the year 1000. The years 1 and 9999 often stand for "always" and "never".
+bool is_implausible_ms(std::int64_t ms) {
+  return (ms > 32'535'216'000'000 && ms < 253'370'764'800'000) ||
+         (ms < -30'610'224'000'000 && ms > -62'104'060'800'000);
+}
+
 bool has_columns_in_order(const members& given, const std::vector<field>& columns) {
   const std::size_t size = given.size();
   if (size != columns.size()) return false;
@@ -52,17 +65,18 @@ bool has_columns_in_order(const members& given, const std::vector<field>& column
 }  // namespace
 
 row_encoder::row_encoder(const field& root, const schema_rules& rules, std::span<const std::int32_t> watched_ids)
-    : root_(root), rules_(rules) {
+    : root_(root), rules_(rules), has_time_column_(has_time_column(root)) {
   for (const std::int32_t id : watched_ids) {
     const field* const column = find_by_id(root, id);
     watched_.push_back({.id = id, .kind = column == nullptr ? type_kind::int32 : column->kind});
   }
 }
 
-result<void> row_encoder::encode(const schema& type, const value& row, std::string& out) {
+result<void> row_encoder::encode(const schema& type, const value& row, std::string& out, bool is_from_envelope) {
   out.clear();
   slots_.clear();
   is_captured_ = is_captured_row(row);
+  lacks_units_ = has_time_column_ && !row.type() && (is_from_envelope || has_change_fields(row));
   for (watched_column& one : watched_) one.position.reset();
   return encode_structure(root_, type, row, out);
 }
@@ -84,6 +98,13 @@ result<void> row_encoder::encode_column(const field& column, const schema& type,
   if (column.kind == type_kind::structure) return encode_structure(column, type, one, out);
   if (column.is_nested()) return encode_collection(column, type, one, out);
   if (is_captured_ && is_number_without_unit(column, type, one)) return refuse_value(column, one, type);
+  if (column.kind >= type_kind::time && column.kind <= type_kind::timestamptz &&
+      ((lacks_units_ && !column.name.ends_with("_ms")) || is_implausible_ms(one.integer())) &&
+      is_number_without_unit(column, type, one)) {
+    return bad_data("The number for the column " + column.name +
+                    " may not be in milliseconds. Send the records with their schemas, or convert the field with "
+                    "TimestampConverter");
+  }
   for (watched_column& each : watched_) {
     if (each.id == column.id) each.position = out.size();
   }

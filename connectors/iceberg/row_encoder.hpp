@@ -22,7 +22,8 @@ class row_encoder {
   row_encoder(const field& root, const schema_rules& rules, std::span<const std::int32_t> watched_ids = {});
 
   /// Replaces `out`. Errors: `bad_data`.
-  [[nodiscard]] result<void> encode(const schema& type, const value& row, std::string& out);
+  [[nodiscard]] result<void> encode(const schema& type, const value& row, std::string& out,
+                                    bool is_from_envelope = false);
   /// The value of `watched_ids[index]` in `row`, the output of the last `encode`; nothing for null.
   [[nodiscard]] std::optional<scalar> watched(std::size_t index, const std::string& row) const;
 
@@ -48,6 +49,9 @@ class row_encoder {
   std::string scratch_;
   /// The row is from change data capture, whose schemas name every date and time.
   bool is_captured_ = false;
+  /// The same without a schema, so nothing tells milliseconds from microseconds.
+  bool lacks_units_ = false;
+  bool has_time_column_ = false;
 };
 
 }  // namespace moldau::connectors::iceberg

@@ -141,7 +141,7 @@ result<void> table_batch::buffer(const connect::record& one, const change& what)
     return remove(key_);
   }
   if (keys_) MOLDAU_TRY(refuse_placeholders(what));
-  MOLDAU_TRY(encoder_.encode(*what.row_type, *what.row, row_));
+  MOLDAU_TRY(encoder_.encode(*what.row_type, *what.row, row_, what.is_envelope));
   MOLDAU_TRY(encode_partition());
   if (!keys_) {
     rows_.append(partition_, row_);

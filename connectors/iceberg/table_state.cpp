@@ -4,9 +4,19 @@
 #include <map>
 
 #include "catalog.hpp"
+#include "data/json.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {
+
+void add_aliases(field& parent, const value& mapping) {
+  for (const value& one : mapping.items()) {
+    const auto child = std::ranges::find(parent.children, json_int(one["field-id"]), &field::id);
+    if (child == parent.children.end()) continue;
+    for (const value& name : one["names"].items()) child->aliases.emplace_back(name.text());
+    add_aliases(*child, one["fields"]);
+  }
+}
 
 result<void> read_layout(const value& metadata, table_state& to) {
   value columns;
@@ -15,6 +25,8 @@ result<void> read_layout(const value& metadata, table_state& to) {
     if (one["schema-id"] == metadata["current-schema-id"]) columns = one;
   }
   MOLDAU_TRY_ASSIGN(to.columns, parse_schema(columns));
+  const std::string_view mapping = metadata["properties"]["schema.name-mapping.default"].text();
+  add_aliases(to.columns.root, data::parse_json(mapping).value_or(value()));
   value spec;
   for (const value& one : metadata["partition-specs"].items()) {
     to.spec_ids.insert(one["spec-id"].integer());

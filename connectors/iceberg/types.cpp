@@ -113,6 +113,9 @@ const field* find_child(const field& parent, std::string_view name, bool ignores
     if (child.name == name) return &child;
     if (ignores_case && similar == nullptr && is_same_name(child.name, name, true)) similar = &child;
   }
+  for (const field& child : parent.children) {
+    if (similar == nullptr && std::ranges::count(child.aliases, name) > 0) similar = &child;
+  }
   return similar;
 }
 

@@ -52,6 +52,8 @@ struct field {
   /// A structure's fields; a list's element; a map's key and value.
   std::vector<field> children = {};
   std::string doc = {};
+  /// Further names, from the table's name mapping.
+  std::vector<std::string> aliases = {};
 
   [[nodiscard]] bool is_nested() const { return kind >= type_kind::structure; }
   [[nodiscard]] bool is_floating() const { return kind == type_kind::float32 || kind == type_kind::float64; }

@@ -302,6 +302,32 @@ TEST_F(IcebergSink, ANumberThatReplacesACapturedDateIsRefused) {
   EXPECT_THAT(refusals(), ElementsAre(HasSubstr("day of type date can't hold this int32")));
 }
 
+TEST_F(IcebergSink, ACapturedTimeWithoutASchemaIsNotTakenForMilliseconds) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  ASSERT_TRUE(put(value::map({{"id", 1}, {"at", value::timestamp(1)}})));
+  send(R"({"source":{},"op":"c","after":{"id":2,"at":86400000000}})");
+  send(R"({"id":3,"at":86400000000,"__deleted":"false"})");
+  send(R"({"id":4,"at":157766400000000})");
+  send(R"({"id":5,"at":2})");
+  EXPECT_THAT(refusals(), testing::AllOf(testing::SizeIs(3), testing::Each(HasSubstr("may not be in milliseconds"))));
+  EXPECT_THAT(committed(), ElementsAre("id=1 at=1000", "id=5 at=2000"));
+}
+
+TEST_F(IcebergSink, FieldsFindTheirColumnsThroughTheNameMapping) {
+  start({{"iceberg.tables.evolve-schema-enabled", "true"}});
+  send(R"({"id":1})");
+  commit();
+  lake->tables["db.t"].properties["schema.name-mapping.default"] = R"([{"field-id":1,"names":["id","legacy_id"]}])";
+  send(R"({"legacy_id":2})");
+  EXPECT_THAT(committed(), ElementsAre("id=1", "id=2"));
+}
+
+TEST_F(IcebergSink, WarnsOfRoutesThatDifferOnlyInCase) {
+  start({{"iceberg.tables", ""}, {"iceberg.tables.dynamic-enabled", "true"}, {"iceberg.tables.route-field", "to"}});
+  for (const std::string route : {"db.a", "db.A", "db.a"}) send(R"({"to":")" + route + R"("})");
+  EXPECT_THAT(running->worker.lines, ElementsAre(HasSubstr("db.a and db.A both become the table db.a")));
+}
+
 TEST_F(IcebergSink, NanosecondsAreRoundedDownOnlyOnRequest) {
   const schema row = schema::structure()
                          .field("n", schema::int64().named("io.debezium.time.NanoTimestamp"))

@@ -216,6 +216,23 @@ TEST(IcebergManifests, ADamagedListIsNeverReadAsAShorterOne) {
   for (std::size_t cut = 1; cut < 30; ++cut) EXPECT_FALSE(decode_manifest_list(list.substr(0, list.size() - cut)));
 }
 
+TEST(IcebergCatalog, FollowsAWorkingUriOverrideAndCommitsWithTheTablesToken) {
+  using test_support::scripted_server;
+  const scripted_server second([](const scripted_server::request& one) -> scripted_server::response {
+    if (one.target().starts_with("/wrong")) return {404};
+    if (one.line.starts_with("GET")) return {200, R"({"config":{"token":"table"}})"};
+    return {one.has("Authorization: Bearer table") ? 200 : 403, "{}"};
+  });
+  for (const std::string path : {"", "/wrong"}) {
+    const scripted_server first([&](const scripted_server::request&) -> scripted_server::response {
+      return {200, R"({"overrides":{"uri":")" + second.url() + path + R"("}})"};
+    });
+    const auto tables = make_rest_catalog({{"uri", first.url()}, {"token", "own"}}, {});
+    EXPECT_EQ(tables->load_table("a.t", snapshot_scope::all).value()["config"].is_null(), !path.empty());
+    EXPECT_TRUE(tables->update_table("a.t", value::map({{"updates", 1}})));
+  }
+}
+
 TEST(IcebergCatalog, SecretsThatTheServerEchoesAreMasked) {
   using test_support::scripted_server;
   const scripted_server server([](const scripted_server::request& one) -> scripted_server::response {
