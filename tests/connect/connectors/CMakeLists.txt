@@ -14,5 +14,8 @@ moldau_test(connectors.search KIND interop UNITTEST test_search LOCKS maven TIME
 moldau_test(connectors.s3 KIND interop UNITTEST test_s3 NEEDS parquet ${common})
 # It downloads Iceberg's Java library, MinIO and DuckDB.
 moldau_test(connectors.iceberg KIND interop UNITTEST test_iceberg NEEDS parquet PACKAGES test_databases test_java ${common})
+# It uses the servers of the four tests above.
+moldau_test(connectors.sink_contract KIND interop UNITTEST test_sink_contract NEEDS parquet
+            PACKAGES test_databases test_java ${common})
 # It also downloads MongoDB.
 moldau_test(connectors.copies KIND interop UNITTEST test_copies NEEDS parquet PACKAGES test_databases test_java ${common})
