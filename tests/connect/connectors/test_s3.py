@@ -240,7 +240,8 @@ class S3(ExampleTest):
         self.until_there("both objects are written", lambda: self.object_count() == 2)
         for number, body in enumerate(self.minio.objects(BUCKET, "topics/orders/").values()):
             (self.folder / f"{number}.parquet").write_bytes(body)
-        self.assertEqual([[12, 1, '"7"', [], {"x": None}, None, None], [11.5, 2**53 + 1, "7", ["ä"], {"x": True}, None, "a"]],
+        self.assertEqual([[12, 1, '"7"', [], {"x": None}, None, None],
+                          [11.5, 2**53 + 1, "7", ["ä"], {"x": True}, None, "a"]],
                          duckdb(f"FROM '{self.folder}/0.parquet'"))
         # DuckDB takes a column's type from the first file.
         files = [f"{self.folder}/{number}.parquet" for number in (1, 0)]
