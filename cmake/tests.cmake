@@ -7,7 +7,7 @@ set(MOLDAU_TEST_KINDS unit tools golden fuzz cli faults interop sim demo install
 set(MOLDAU_FOLDER_PARTS
     "src/(base|bytes|rt|rt_asio|http|wire|config|security|peer)|testing/(sim|certificates)|tests/common=common"
     "src/(storage|coord|offline|broker|rest)|tests/(broker|interop|sim)|apps/moldau-sim=broker"
-    "src/(raft|metadata|balance|replica|object_store|tiering|backup|mirror)|tests/cluster=cluster"
+    "src/(raft|metadata|balance|replica|object_store|tiering|copy|backup|mirror)|tests/cluster=cluster"
     "src/client|testing/fake_broker|tests/client=client"
     "src/streams|src/streams_testing|tests/streams=streams"
     "src/(connect|data)|connectors|tests/connect=connect"

@@ -7,10 +7,12 @@
 #include <vector>
 
 #include "backup/catalog.hpp"
-#include "backup/timing.hpp"
+#include "copy/timing.hpp"
 #include "object_store/store.hpp"
 
 namespace moldau::backup {
+
+using copy::timing;
 
 /// The backups under one URL: `backups/ID.json` and `records/ID/TOPIC/PARTITION/OFFSET.log`, and `unfinished/ID.json`
 /// while one is being made. For one thread at a time. Transient failures of the store are retried for five minutes.

@@ -6,12 +6,14 @@
 
 #include "backup/batches.hpp"
 #include "backup/rights_probe.hpp"
-#include "backup/timing.hpp"
 #include "backup/topic_survey.hpp"
+#include "copy/timing.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/topic_partition.hpp"
 
 namespace moldau::backup {
+
+using copy::timing;
 
 /// Reads and writes whole batches, unchanged. Calls block, follow the leader, and retry within `api_timeout_ms`.
 class batch_client {

@@ -1,7 +1,5 @@
 #include "backup/catalog.hpp"
 
-#include <algorithm>
-#include <array>
 #include <utility>
 
 #include "config/text.hpp"
@@ -35,14 +33,6 @@ saved_partition& catalog::partition(const topic_partition& of) {
 
 const saved_partition& catalog::partition(const topic_partition& of) const {
   return topics.at(of.topic).partitions.at(static_cast<std::size_t>(of.partition.value()));
-}
-
-bool is_inherited_by_copies(std::string_view setting) {
-  // These decide which records a topic takes and keeps.
-  constexpr std::array<std::string_view, 7> names{"cleanup.policy",        "retention.ms",      "retention.bytes",
-                                                  "delete.retention.ms",   "max.message.bytes", "min.compaction.lag.ms",
-                                                  "message.timestamp.type"};
-  return std::ranges::count(names, setting) > 0;
 }
 
 std::vector<topic_partition> partitions_of(const std::map<std::string, saved_topic>& topics) {

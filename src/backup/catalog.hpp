@@ -122,9 +122,6 @@ inline constexpr std::string_view acls_left_out = "the ACLs (--no-acls)";
   return left_out.starts_with("the records ");
 }
 
-/// Whether a copy gets this setting also where its source only inherits it.
-[[nodiscard]] bool is_inherited_by_copies(std::string_view setting);
-
 [[nodiscard]] std::vector<topic_partition> partitions_of(const std::map<std::string, saved_topic>& topics);
 
 }  // namespace moldau::backup

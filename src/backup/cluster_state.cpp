@@ -8,9 +8,10 @@
 
 #include "backup/group_listing.hpp"
 #include "backup/position_topics.hpp"
-#include "backup/restore_schemas.hpp"
 #include "config/mirror_marker.hpp"
 #include "config/topic_origin.hpp"
+#include "copy/planner.hpp"
+#include "copy/reader.hpp"
 
 namespace moldau::backup {
 namespace {
@@ -32,9 +33,13 @@ class state_reader {
         short_wait_{.polls_max = std::max<std::int64_t>(transaction_wait_ms / short_poll_ms, 1),
                     .poll_ms = short_poll_ms} {}
 
-  result<cluster_state> run(const topic_choice& chosen) {
+  result<cluster_state> run(const copy::name_filter& chosen) {
     MOLDAU_TRY_ASSIGN(const auto listed, list_all_topics(chosen));
+    std::set<std::string> names;
+    for (const client::listed_topic& one : listed) names.insert(one.name);
+    out_.notes = chosen.report_unmatched(names, "topic");
     MOLDAU_TRY(describe_topics(listed, chosen));
+    note_left_out_schemas(names);
     MOLDAU_TRY_ASSIGN(const auto groups, list_all_groups(with_, listed, survey_, out_.notes));
     for (const client::listed_group& one : groups) MOLDAU_TRY(read_offsets(one));
     MOLDAU_TRY(add_assigned_topics(groups));
@@ -52,7 +57,7 @@ class state_reader {
   }
 
   /// A broker that is cut off from the controllers still responds, without the newer topics.
-  result<std::vector<client::listed_topic>> list_all_topics(const topic_choice& chosen) {
+  result<std::vector<client::listed_topic>> list_all_topics(const copy::name_filter& chosen) {
     MOLDAU_TRY(with_.run_each(1, [&](worker& by, std::size_t) -> result<void> {
       MOLDAU_TRY_ASSIGN(survey_, by.cluster.survey_topics());
       return {};
@@ -62,7 +67,7 @@ class state_reader {
     return listed;
   }
 
-  result<void> describe_topics(const std::vector<client::listed_topic>& listed, const topic_choice& chosen) {
+  result<void> describe_topics(const std::vector<client::listed_topic>& listed, const copy::name_filter& chosen) {
     std::vector<std::string> names;
     for (const client::listed_topic& one : listed) {
       MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(one.name));
@@ -89,7 +94,7 @@ class state_reader {
         if (one.name == config::origin_property)
           topic.ancestors = config::topic_origin::parse(*one.value).value_or(config::topic_origin()).ancestors;
         if (one.source == client::config_source::topic) topic.settings[one.name] = *one.value;
-        if (is_inherited_by_copies(one.name)) {
+        if (copy::is_inherited_by_copies(one.name)) {
           topic.retention[one.name] = *one.value;
         } else if (one.source != client::config_source::topic && one.name != config::origin_property) {
           out_.topic_defaults[one.name] = *one.value;
@@ -97,6 +102,15 @@ class state_reader {
       }
     }
     return subtract_moving_replicas();
+  }
+
+  void note_left_out_schemas(const std::set<std::string>& listed) {
+    const topic_partition schemas{std::string(copy::registry_topic), partition_id(0)};
+    if (!listed.contains(schemas.topic) || out_.topics.contains(schemas.topic)) return;
+    const auto ends = with_.wait_for_all(
+        with_.admin.list_offsets({{schemas, client::offset_spec::latest()}}).within(controller_timeout));
+    if (!ends || ends->at(schemas)->offset > offset(0))
+      out_.left_out.emplace_back("the schemas (_schemas wasn't chosen)");
   }
 
   /// While a partition moves, its list of replicas has both the old and the new ones.
@@ -112,20 +126,11 @@ class state_reader {
     return {};
   }
 
-  result<std::map<topic_partition, client::committed_offset>> fetch_offsets(const std::string& id, bool is_share) {
-    if (!is_share) return with_.time.wait(with_.admin.group_offsets(id));
-    MOLDAU_TRY_ASSIGN(const auto starts, with_.wait_for_all(with_.admin.share_group_offsets(id)));
-    std::map<topic_partition, client::committed_offset> out;
-    for (const auto& [at, position] : starts) out[at] = {.offset = position->start.value_or(no_offset)};
-    return out;
-  }
-
   result<void> read_offsets(const client::listed_group& of) {
     const bool is_share = of.protocol_type == "share";
-    const auto offsets = fetch_offsets(of.id, is_share);
-    if (!offsets && offsets.error().code == errc::group_id_not_found) return {};
-    MOLDAU_TRY(offsets);
-    for (const auto& [at, position] : *offsets) {
+    if (copy::has_members(of)) running_groups_.insert(of.id);
+    MOLDAU_TRY_ASSIGN(const auto found, copy::run_inline(copy::read_offsets(with_.session(), of.id, is_share, true)));
+    for (const auto& [at, position] : found.offsets) {
       const auto topic = out_.topics.find(at.topic);
       if (topic == out_.topics.end()) continue;
       saved_group& group = out_.groups[of.id];
@@ -169,7 +174,7 @@ class state_reader {
   }
 
   /// The offsets and positions may stand for records in partitions that were created since the first listing.
-  result<void> add_new_partitions(const topic_choice& chosen) {
+  result<void> add_new_partitions(const copy::name_filter& chosen) {
     MOLDAU_TRY_ASSIGN(auto listed, list_all_topics(chosen));
     for (const client::listed_topic& one : listed) {
       const auto known = out_.topics.find(one.name);
@@ -192,7 +197,7 @@ class state_reader {
     MOLDAU_TRY(hold_back_positions(unstable));
     // Last, because the other topics' records name schemas.
     std::vector<topic_partition> schemas = partitions_of(out_.topics);
-    std::erase_if(schemas, [](const topic_partition& at) { return at.topic != registry_topic; });
+    std::erase_if(schemas, [](const topic_partition& at) { return at.topic != copy::registry_topic; });
     MOLDAU_TRY(await_transactions(schemas, {.polls_max = 1}));
     if (unstable.empty()) return {};
     out_.left_out.push_back("the records behind an open transaction: " + describe_cuts(unstable));
@@ -251,19 +256,16 @@ class state_reader {
     return join_some(cuts);
   }
 
-  /// The restored log has other leader epochs, so a consumer can no longer notice there that the log was truncated
-  /// below its offset. Such an offset is moved back here.
   result<void> fit_offsets(const std::string& name, saved_group& group) {
     std::map<topic_partition, leader_epoch> older;
     for (const auto& [at, position] : group.offsets) {
       if (position.leader_epoch != no_leader_epoch && position.leader_epoch < out_.epochs.at(at))
         older[at] = position.leader_epoch;
     }
-    MOLDAU_TRY_ASSIGN(const auto ends, with_.wait_for_all(with_.admin.epoch_ends(std::move(older))));
-    for (const auto& [at, end] : ends) {
-      offset& position = group.offsets.at(at).offset;
-      if (end->end_offset >= offset(0)) position = std::min(position, end->end_offset);
-    }
+    if (running_groups_.contains(name)) older.clear();
+    MOLDAU_TRY_ASSIGN(const auto rewound, copy::run_inline(copy::rewind_truncated_offsets(
+                                              with_.session(), name, std::move(older), group.offsets)));
+    out_.notes.insert(out_.notes.end(), rewound.begin(), rewound.end());
     for (auto& [at, position] : group.offsets) {
       position.leader_epoch = no_leader_epoch;
       if (position.offset > high_watermarks_.at(at)) {
@@ -272,7 +274,12 @@ class state_reader {
         position.offset = range_of(at).start;
       }
       // A `read_uncommitted` consumer can be inside an open transaction.
-      position.offset = std::min(position.offset, range_of(at).end);
+      if (position.offset > range_of(at).end) {
+        position.offset = range_of(at).end;
+        out_.notes.push_back(
+            fmt::format("the group '{}' has read more of {} than the backup has, so it is saved at offset {}", name,
+                        name_of(at), position.offset.value()));
+      }
     }
     return {};
   }
@@ -282,6 +289,7 @@ class state_reader {
   /// A broker that is silent in it also fails the listing of the groups.
   topic_survey survey_;
   cluster_state out_;
+  std::set<std::string> running_groups_;
   std::map<topic_partition, offset> high_watermarks_;
   /// Of the compacted partitions, from before the last listing of the topics.
   std::map<topic_partition, offset> early_ends_;
@@ -289,7 +297,7 @@ class state_reader {
 
 }  // namespace
 
-result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen,
+result<cluster_state> read_cluster_state(const surroundings& with, const copy::name_filter& chosen,
                                          std::int64_t transaction_wait_ms) {
   return state_reader(with, transaction_wait_ms).run(chosen);
 }

@@ -4,8 +4,8 @@
 #include <set>
 #include <string>
 
-#include "backup/topic_choice.hpp"
 #include "backup/workers.hpp"
+#include "copy/scope.hpp"
 
 namespace moldau::backup {
 
@@ -30,7 +30,7 @@ struct cluster_state {
 /// Reads the groups' offsets and the ends of the positions' topics first, so that neither is ahead of the records.
 /// Errors: `unknown_topic_or_partition` if a topic is deleted meanwhile, or the brokers disagree about one; a partition
 /// or a coordinator is offline; `timed_out` if a hanging transaction hides records that positions may stand for.
-[[nodiscard]] result<cluster_state> read_cluster_state(const surroundings& with, const topic_choice& chosen,
+[[nodiscard]] result<cluster_state> read_cluster_state(const surroundings& with, const copy::name_filter& chosen,
                                                        std::int64_t transaction_wait_ms);
 
 }  // namespace moldau::backup

@@ -28,7 +28,7 @@ constexpr std::int64_t metadata_delay_ms = 1500;
 
 class backup_run {
  public:
-  backup_run(const surroundings& with, const create_options& options, topic_choice chosen)
+  backup_run(const surroundings& with, const create_options& options, copy::name_filter chosen)
       : with_(with), options_(options), chosen_(std::move(chosen)) {}
 
   result<catalog> run() {
@@ -289,7 +289,7 @@ class backup_run {
 
   const surroundings& with_;
   const create_options& options_;
-  const topic_choice chosen_;
+  const copy::name_filter chosen_;
   earlier_copies earlier_;
   catalog out_;
   cluster_state state_;
@@ -307,7 +307,8 @@ class backup_run {
 }  // namespace
 
 result<catalog> create_backup(const surroundings& with, const create_options& options) {
-  MOLDAU_TRY_ASSIGN(topic_choice chosen, topic_choice::make(options.topics, options.excluded));
+  MOLDAU_TRY_ASSIGN(copy::name_filter chosen,
+                    copy::name_filter::make({.topics = options.topics, .excluded = options.excluded}));
   return backup_run(with, options, std::move(chosen)).run();
 }
 

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <ranges>
 #include <set>
 #include <utility>
 
@@ -17,11 +16,10 @@
 #include "backup/restore_schemas.hpp"
 #include "backup/restore_settings.hpp"
 #include "backup/restore_trimming.hpp"
-#include "backup/topic_access.hpp"
-#include "backup/topic_choice.hpp"
 #include "config/definition.hpp"
 #include "config/mirror_marker.hpp"
-#include "config/topic_rules.hpp"
+#include "copy/acl_matching.hpp"
+#include "copy/scope.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::backup {
@@ -45,21 +43,21 @@ class restore_run {
     MOLDAU_TRY(choose());
     MOLDAU_TRY(rename_topic());
     MOLDAU_TRY(choose_settings());
+    describe_source();
     MOLDAU_TRY(check_brokers_take_restores(with_));
     MOLDAU_TRY(check_rights());
     MOLDAU_TRY(check_existing_topics());
     MOLDAU_TRY(find_pending_offsets());
-    MOLDAU_TRY(check_group_members(with_, backup_, older_, pending_));
-    MOLDAU_TRY(create_topics(true));
-    for (const auto& [name, topic] : existing_) MOLDAU_TRY(check_topic_settings(with_, backup_, name));
+    MOLDAU_TRY(check_group_members(with_, planner_, backup_, older_, pending_));
+    MOLDAU_TRY(create_topics(with_, planner_, existing_, true));
     note_other_schemas(with_, backup_, left_out_schemas_);
     plan_older_records();
     // The ACLs come first, so that no record is ever open to more clients than it was.
-    MOLDAU_TRY(restores_acls() ? restore_all_acls() : restore_chosen_denials());
+    MOLDAU_TRY(restore_access());
     MOLDAU_TRY(check_rights_under_new_acls());
-    MOLDAU_TRY(create_topics(false));
+    MOLDAU_TRY(create_topics(with_, planner_, existing_, false));
+    MOLDAU_TRY(restore_topic_settings(with_, planner_, backup_, existing_, older_));
     for (const auto& [name, topic] : backup_.topics) {
-      MOLDAU_TRY(restore_topic_settings(with_, backup_, name, older_));
       older_.history_of(name).backups.insert(backup_.id);
       MOLDAU_TRY(record_origin(name));
     }
@@ -68,10 +66,10 @@ class restore_run {
                       [&](const topic_partition& one) { return std::pair(is_tiered(one.topic), one); });
     MOLDAU_TRY(with_.run_each(partitions_.size(), [&](worker& by, std::size_t i) { return copy(by, partitions_[i]); }));
     // A failure of one doesn't keep the others from being restored. Quotas are last, because they slow the restore.
-    const std::array steps{trim_compacted_topics(), restore_group_settings(with_, backup_, !options_.topics.empty()),
-                           finish_groups(),         restore_topic_rules(with_, backup_),
-                           note_differences(),      restore_quotas(with_, backup_)};
-    for (const std::string& part : backup_.left_out) with_.note("not in this backup: " + part);
+    const std::array steps{trim_compacted_topics(), restore_settings(with_, planner_, copy::part::group_settings),
+                           finish_groups(),         restore_settings(with_, planner_, copy::part::rules),
+                           note_differences(),      restore_settings(with_, planner_, copy::part::quotas)};
+    for (const std::string& part : planner_.source.unread) with_.note("not in this backup: " + part);
     std::optional<error> failure;
     for (const result<void>& step : steps) {
       if (step) continue;
@@ -83,7 +81,8 @@ class restore_run {
 
  private:
   result<void> choose() {
-    MOLDAU_TRY_ASSIGN(const topic_choice chosen, topic_choice::make(options_.topics, options_.excluded));
+    MOLDAU_TRY_ASSIGN(const copy::name_filter chosen,
+                      copy::name_filter::make({.topics = options_.topics, .excluded = options_.excluded}));
     MOLDAU_TRY_ASSIGN(backup_, with_.store.read_catalog(options_.id));
     for (const std::string& name : options_.topics) {
       if (backup_.topics.contains(name)) continue;
@@ -106,16 +105,17 @@ class restore_run {
         continue;
       }
       excluded_.insert(name);
-      if (name == registry_topic) left_out_schemas_ = std::move(topic);
+      if (name == copy::registry_topic) left_out_schemas_ = std::move(topic);
       for (auto& [id, group] : backup_.groups) group.remove_topic(name);
     }
+    with_.note_all(chosen.report_unmatched(excluded_, "topic of the backup"));
     std::erase_if(backup_.groups, [](const auto& one) { return one.second.topics.empty(); });
     if (!options_.has_acls) backup_.acls.clear();
     if (!options_.topics.empty()) {
       for (const client::acl_binding& one : std::exchange(backup_.acls, {})) {
         for (const std::string& name : options_.topics) {
-          if (covers_topic(one, name))
-            chosen_acls_[options_.new_name.empty() ? name : options_.new_name].push_back(one);
+          if (copy::covers_topic(one, name))
+            backup_.acls.push_back(copy::narrow_to_topic(one, options_.new_name.empty() ? name : options_.new_name));
         }
       }
       backup_.quotas.clear();
@@ -195,21 +195,24 @@ class restore_run {
     return refuse_user("nothing was changed, because this user isn't allowed", missing);
   }
 
-  result<void> restore_all_acls() {
-    MOLDAU_TRY_ASSIGN(const auto origins, read_origins(with_, other_topics_));
-    std::set<std::string> leftovers;
-    for (const auto& [name, text] : origins) {
-      if (!restore_history::parse(text).backups.empty()) leftovers.insert(name);
+  result<void> restore_access() {
+    if (!restores_acls() && backup_.acls.empty()) return {};
+    copy::ledger before;
+    if (restores_acls()) {
+      MOLDAU_TRY_ASSIGN(const auto origins, read_origins(with_, other_topics_));
+      for (const auto& [name, text] : origins) {
+        if (!restore_history::parse(text).backups.empty()) before.leftovers.insert(name);
+      }
     }
-    MOLDAU_TRY(restore_acls(with_, backup_, older_, leftovers));
+    before.copies = before.leftovers;
+    for (const auto& [name, topic] : existing_) {
+      if (restores_acls() || finished_.contains(name)) before.copies.insert(name);
+    }
+    MOLDAU_TRY(restore_acls(with_, planner_, backup_, older_, cluster_topics_, std::move(before)));
+    if (!restores_acls()) return {};
     std::set<std::string> ids = older_.acl_backups();
     replace_older_ids(ids);
     for (const auto& [name, topic] : backup_.topics) older_.history_of(name).acl_backups = ids;
-    return {};
-  }
-
-  result<void> restore_chosen_denials() {
-    MOLDAU_TRY_ASSIGN(backup_.acls, restore_denials(with_, chosen_acls_));
     return {};
   }
 
@@ -239,8 +242,11 @@ class restore_run {
 
   [[nodiscard]] bool is_tiered(const std::string& topic) const { return backup_.topics.at(topic).is_tiered(); }
 
-  [[nodiscard]] std::int16_t replication_factor_of(const saved_topic& topic) const {
-    return options_.replication_factor > 0 ? options_.replication_factor : topic.replication_factor;
+  void describe_source() {
+    planner_ = {describe_backup(backup_), options_.topics.empty() ? copy::mode::load : copy::mode::merge};
+    if (options_.replication_factor <= 0) return;
+    for (auto& [name, topic] : planner_.source.topics)
+      topic.replicas = static_cast<std::size_t>(options_.replication_factor);
   }
 
   result<void> check_existing_topics() {
@@ -249,9 +255,11 @@ class restore_run {
     MOLDAU_TRY_ASSIGN(const auto listed, with_.time.wait(with_.admin.list_topics()));
     std::vector<topic_partition> present;
     for (const client::listed_topic& one : listed) {
+      const bool is_internal = one.is_internal || one.name == config::mirror_state_topic;
+      const copy::topic_facts facts{.id = one.id, .partitions = one.partitions, .replicas = one.replication_factor};
+      if (!is_internal) cluster_topics_[one.name] = facts;
       const auto wanted = backup_.topics.find(one.name);
       if (wanted == backup_.topics.end()) {
-        const bool is_internal = one.is_internal || one.name == config::mirror_state_topic;
         if (!is_internal && !excluded_.contains(one.name)) other_topics_.push_back(one.name);
         continue;
       }
@@ -260,7 +268,7 @@ class restore_run {
                     fmt::format("'{}' exists with {} partitions, and the backup has {}: delete the topic first",
                                 one.name, one.partitions, wanted->second.partitions.size()));
       }
-      existing_[one.name] = one;
+      existing_[one.name] = facts;
       for (std::int32_t i = 0; std::cmp_less(i, one.partitions); ++i) present.push_back({one.name, partition_id(i)});
     }
     MOLDAU_TRY_ASSIGN(const auto starts, list_offsets(with_, present, client::offset_spec::earliest()));
@@ -330,7 +338,7 @@ class restore_run {
   result<void> finish_groups() {
     std::set<std::string> failed;
     for (const auto& [name, topic] : backup_.topics) failed.insert(name);
-    auto done = restore_offsets(with_, backup_, older_, pending_, failed);
+    auto done = restore_offsets(with_, planner_, backup_, older_, pending_, failed);
     for (const auto& [name, topic] : backup_.topics) {
       if (failed.contains(name)) continue;
       std::set<std::string>& ids = older_.history_of(name).backups;
@@ -341,14 +349,8 @@ class restore_run {
     return done;
   }
 
-  /// A restore deletes no topics, offsets, quotas or settings of groups, and moves no replicas.
+  /// A restore deletes no topics or offsets.
   result<void> note_differences() {
-    for (const client::listed_topic& one : std::views::values(existing_)) {
-      const std::int16_t wanted = replication_factor_of(backup_.topics.at(one.name));
-      if (std::cmp_not_equal(one.replication_factor, wanted))
-        with_.note(fmt::format("'{}' keeps its replication factor {} in place of {}", one.name, one.replication_factor,
-                               wanted));
-    }
     if (const std::vector<std::string> ids = older_.list_unreadable(); !ids.empty()) {
       with_.note(
           fmt::format("the backup {} was restored here earlier, and is now missing or damaged. So its offsets, "
@@ -361,33 +363,6 @@ class restore_run {
     if (backup_.selection.empty()) {
       for (const std::string& name : other_topics_)
         with_.note(fmt::format("the topic '{}' stays, although the backup lacks it", name));
-    }
-    return note_extra_settings(with_, backup_);
-  }
-
-  result<void> create_topics(bool validate_only) {
-    for (const auto& [name, topic] : backup_.topics) {
-      if (const auto present = existing_.find(name); present != existing_.end()) {
-        if (present->second.partitions == topic.partitions.size()) continue;
-        const client::new_partitions grown{.total = static_cast<std::int32_t>(topic.partitions.size())};
-        MOLDAU_TRY(with_.wait_for_all(with_.admin.create_partitions({{name, grown}}, validate_only)));
-        continue;
-      }
-      const client::new_topic wanted{.name = name,
-                                     .partitions = static_cast<std::int32_t>(topic.partitions.size()),
-                                     .replication_factor = replication_factor_of(topic),
-                                     .configs = topic.settings};
-      const auto done = with_.wait_for_all(with_.admin.create_topics({wanted}, validate_only));
-      if (done) continue;
-      const errc code = done.error().code;
-      const std::string_view advice = code == errc::invalid_replication_factor ? " --replication-factor sets another."
-                                      : config::is_rule_violation(code, done.error().message)
-                                          ? " --replication-factor and --config change the topic, and "
-                                            "moldau.topic.rules.exempt.pattern exempts it."
-                                      : code == errc::invalid_config
-                                          ? " --config replaces a setting, as in --config remote.storage.enable=false."
-                                          : "";
-      return fail(code, fmt::format("'{}' can't be created: {}{}", name, done.error().message, advice));
     }
     return {};
   }
@@ -497,14 +472,15 @@ class restore_run {
   catalog backup_;
   std::vector<topic_partition> partitions_;
   older_backups older_{backup_};
-  std::map<std::string, client::listed_topic> existing_;
+  restore_planner planner_;
+  /// The cluster's topics before the restore, without settings: all, and those that the backup has.
+  copy::topic_table cluster_topics_;
+  copy::topic_table existing_;
   std::map<topic_partition, offset> ends_;
   /// The backup's topics that weren't chosen, and the cluster's topics that the backup lacks.
   std::set<std::string> excluded_;
   std::vector<std::string> other_topics_;
   std::optional<saved_topic> left_out_schemas_;
-  /// Empty unless topics were named.
-  acls_by_topic chosen_acls_;
   /// The starts of the partitions that have offsets below the backup's start.
   std::map<topic_partition, offset> older_starts_;
   /// The topics whose retention --config sets.

@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "copy/applier.hpp"
+#include "copy/reader.hpp"
+
 namespace moldau::backup {
 namespace {
 
@@ -15,112 +18,39 @@ client::committed_offset plan_offset(const catalog& backup, const saved_group& g
   return out;
 }
 
-result<std::map<topic_partition, offset>> read_present_offsets(const surroundings& with, const std::string& name,
-                                                               bool is_share_group) {
-  std::map<topic_partition, offset> out;
-  if (is_share_group) {
-    const auto present = with.wait_for_all(with.admin.share_group_offsets(name));
-    if (!present && present.error().code == errc::group_id_not_found) return out;
-    MOLDAU_TRY(present);
-    for (const auto& [at, one] : *present) {
-      if (one->start) out[at] = *one->start;
-    }
-    return out;
-  }
-  const auto present = with.time.wait(with.admin.group_offsets(name));
-  if (!present && present.error().code == errc::group_id_not_found) return out;
-  MOLDAU_TRY(present);
-  for (const auto& [at, one] : *present) out[at] = one.offset;
-  return out;
+result<copy::offset_map> read_present_offsets(const surroundings& with, const std::string& name, bool is_share_group) {
+  MOLDAU_TRY_ASSIGN(auto group, copy::run_inline(copy::read_offsets(with.session(), name, is_share_group)));
+  return std::move(group.offsets);
 }
 
-/// Whether the earlier restore of an older backup has given the group this offset.
-result<bool> is_restored_offset(const surroundings& with, older_backups& older, const std::string& name,
-                                const topic_partition& at, offset present) {
-  MOLDAU_TRY_ASSIGN(const auto all, older.get_restored(with.store, at.topic));
-  return std::ranges::any_of(all, [&](const catalog* one) {
-    const auto group = one->groups.find(name);
-    return group != one->groups.end() && group->second.topics.contains(at.topic) && one->has_partition(at) &&
-           plan_offset(*one, group->second, at).offset == present;
-  });
-}
-
-struct offset_changes {
-  std::map<topic_partition, client::committed_offset> wanted;
-  /// The offsets that are the backup's already.
-  std::map<topic_partition, client::committed_offset> unchanged;
-  /// Counts the offsets that the group has moved itself.
-  std::size_t kept = 0;
-  std::vector<std::string> moved_back;
-  std::vector<std::string> moved_forward;
-};
-
-result<offset_changes> plan_offset_changes(const surroundings& with, const catalog& backup, older_backups& older,
-                                           const std::string& name, const pending_offsets& pending) {
+result<copy::plan> plan_group(const surroundings& with, const restore_planner& planner, const catalog& backup,
+                              older_backups& older, const std::string& name, const pending_offsets& pending) {
   const saved_group& group = backup.groups.at(name);
-  offset_changes out{.wanted = plan_offsets(backup, group)};
-  MOLDAU_TRY_ASSIGN(const auto present, read_present_offsets(with, name, group.is_share_group));
-  for (const auto& [at, own] : present) {
-    const auto found = out.wanted.find(at);
-    if (found == out.wanted.end()) continue;
-    if (own == found->second.offset) {
-      out.unchanged.insert(out.wanted.extract(found));
-      continue;
+  copy::description cluster{.parts = {copy::part::offsets}};
+  copy::offset_map& present = cluster.groups[name].offsets;
+  MOLDAU_TRY_ASSIGN(present, read_present_offsets(with, name, group.is_share_group));
+  copy::ledger before;
+  for (const auto& [at, wanted] : plan_offsets(backup, group)) {
+    cluster.ranges[at] = {backup.partition(at).start, backup.partition(at).end};
+    if (pending.contains(name, at)) before.pending_offsets[name].insert(at);
+    if (!present.contains(at) || present.at(at).offset == wanted.offset) continue;
+    MOLDAU_TRY_ASSIGN(const auto restored, older.get_restored(with.store, at.topic));
+    for (const catalog* one : restored) {
+      const auto earlier = one->groups.find(name);
+      if (earlier != one->groups.end() && earlier->second.topics.contains(at.topic) && one->has_partition(at))
+        before.offsets[name][at].push_back(plan_offset(*one, earlier->second, at).offset);
     }
-    if (own > found->second.offset && pending.contains(name, at)) {
-      out.moved_back.push_back(name_of(at));
-      continue;
-    }
-    MOLDAU_TRY_ASSIGN(const bool is_restored, is_restored_offset(with, older, name, at, own));
-    if (!is_restored && own >= backup.partition(at).start && own <= backup.partition(at).end) {
-      ++out.kept;
-      out.wanted.erase(found);
-      continue;
-    }
-    if (!is_restored && own < backup.partition(at).start) found->second = {.offset = backup.partition(at).start};
-    if (own < found->second.offset)
-      out.moved_forward.push_back(
-          fmt::format("{} from {} to {}", name_of(at), own.value(), found->second.offset.value()));
   }
-  return out;
+  return planner.plan(cluster, before);
 }
 
-result<void> restore_group(const surroundings& with, const catalog& backup, older_backups& older,
-                           const std::string& name, const pending_offsets& pending) {
-  const saved_group& group = backup.groups.at(name);
-  MOLDAU_TRY_ASSIGN(offset_changes changes, plan_offset_changes(with, backup, older, name, pending));
-  auto& wanted = changes.wanted;
-  if (changes.kept > 0) {
-    with.note(fmt::format("the group '{}' keeps its own offsets in {} partition(s), which differ from the backup's",
-                          name, changes.kept));
-  }
-  if (!group.is_share_group && !changes.unchanged.empty()) {
-    // They would expire by the earlier restore's time. A group with members refuses this, and doesn't need it.
-    const auto renewed = with.wait_for_all(with.admin.alter_group_offsets(name, std::move(changes.unchanged)));
-    if (!renewed && renewed.error().retriable()) return std::unexpected(renewed.error());
-  }
-  std::vector<std::string> at_start;
-  std::map<topic_partition, offset> starts;
-  for (const auto& [at, position] : wanted) {
-    starts[at] = position.offset;
-    const auto saved = group.offsets.find(at);
-    if (saved == group.offsets.end() ? position.offset < backup.partition(at).end
-                                     : saved->second.offset < position.offset)
-      at_start.push_back(name_of(at));
-  }
-  if (wanted.empty()) return {};
-  MOLDAU_TRY(with.wait_for_all(group.is_share_group ? with.admin.alter_share_group_offsets(name, std::move(starts))
-                                                    : with.admin.alter_group_offsets(name, std::move(wanted))));
-  if (!changes.moved_back.empty()) {
-    with.note(fmt::format("the group '{}' is moved back in {}, where it may have skipped restored records", name,
-                          join_some(changes.moved_back)));
-  }
-  if (!changes.moved_forward.empty())
-    with.note(fmt::format("the group '{}' is moved forward in {}", name, join_some(changes.moved_forward)));
-  if (!at_start.empty()) {
-    with.note(fmt::format("the group '{}' begins at the start of {}, where it had no offset or a deleted one", name,
-                          join_some(at_start)));
-  }
+result<void> restore_group(const surroundings& with, const std::string& name, const copy::plan& plan) {
+  const copy::offset_changes& changes = plan.offsets.at(name);
+  // A group with members refuses the renewals, and doesn't need them.
+  auto renewed = copy::run_inline(copy::apply_offsets(with.session(), name, {.commits = changes.renewals}));
+  if (!renewed && renewed.error().retriable()) return renewed;
+  MOLDAU_TRY(copy::run_inline(copy::apply_offsets(with.session(), name, changes)));
+  with.note_all(plan.reports);
   return {};
 }
 
@@ -180,15 +110,15 @@ result<void> note_extra_offsets(const surroundings& with, const catalog& backup)
   return {};
 }
 
-result<void> check_group_members(const surroundings& with, const catalog& backup, older_backups& older,
-                                 const pending_offsets& pending) {
+result<void> check_group_members(const surroundings& with, const restore_planner& planner, const catalog& backup,
+                                 older_backups& older, const pending_offsets& pending) {
   if (backup.groups.empty()) return {};
   MOLDAU_TRY_ASSIGN(const auto listed, with.time.wait(with.admin.list_groups()));
   std::vector<std::string> running;
   for (const client::listed_group& one : listed) {
     if (!backup.groups.contains(one.id) || one.state == "Empty" || one.state == "Dead") continue;
-    MOLDAU_TRY_ASSIGN(const offset_changes changes, plan_offset_changes(with, backup, older, one.id, pending));
-    if (!changes.wanted.empty()) running.push_back(fmt::format("'{}'", one.id));
+    MOLDAU_TRY_ASSIGN(const copy::plan plan, plan_group(with, planner, backup, older, one.id, pending));
+    if (plan.has_changes()) running.push_back(fmt::format("'{}'", one.id));
   }
   if (running.empty()) return {};
   return fail(errc::non_empty_group,
@@ -197,13 +127,14 @@ result<void> check_group_members(const surroundings& with, const catalog& backup
                           join_some(running)));
 }
 
-result<void> restore_offsets(const surroundings& with, const catalog& backup, older_backups& older,
-                             const pending_offsets& pending, std::set<std::string>& unfinished) {
+result<void> restore_offsets(const surroundings& with, const restore_planner& planner, const catalog& backup,
+                             older_backups& older, const pending_offsets& pending, std::set<std::string>& unfinished) {
   errc code = errc::none;
   std::vector<std::string> failures;
   std::set<std::string> left;
   for (const auto& [name, group] : backup.groups) {
-    const auto done = restore_group(with, backup, older, name, pending);
+    const auto plan = plan_group(with, planner, backup, older, name, pending);
+    const result<void> done = plan ? restore_group(with, name, *plan) : std::unexpected(plan.error());
     if (done) continue;
     left.insert(group.topics.begin(), group.topics.end());
     code = done.error().code;

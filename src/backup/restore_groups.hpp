@@ -5,6 +5,7 @@
 #include <string>
 
 #include "backup/older_backups.hpp"
+#include "backup/restore_planner.hpp"
 #include "backup/workers.hpp"
 
 namespace moldau::backup {
@@ -33,13 +34,15 @@ struct pending_offsets {
 [[nodiscard]] result<void> note_extra_offsets(const surroundings& with, const catalog& backup);
 
 /// Fails if a group that needs offsets has members, which would skip the restored records.
-[[nodiscard]] result<void> check_group_members(const surroundings& with, const catalog& backup, older_backups& older,
+[[nodiscard]] result<void> check_group_members(const surroundings& with, const restore_planner& planner,
+                                               const catalog& backup, older_backups& older,
                                                const pending_offsets& pending);
 
 /// Sets the offsets of all groups. An offset stays if the group has moved it since an earlier restore, unless it is
 /// pending and ahead. Tries all groups, and then fails if any has members. It leaves in `unfinished` only the topics of
 /// the groups that it couldn't set.
-[[nodiscard]] result<void> restore_offsets(const surroundings& with, const catalog& backup, older_backups& older,
-                                           const pending_offsets& pending, std::set<std::string>& unfinished);
+[[nodiscard]] result<void> restore_offsets(const surroundings& with, const restore_planner& planner,
+                                           const catalog& backup, older_backups& older, const pending_offsets& pending,
+                                           std::set<std::string>& unfinished);
 
 }  // namespace moldau::backup

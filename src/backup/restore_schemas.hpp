@@ -1,13 +1,10 @@
 #pragma once
 
 #include <optional>
-#include <string_view>
 
 #include "backup/workers.hpp"
 
 namespace moldau::backup {
-
-inline constexpr std::string_view registry_topic = "_schemas";
 
 /// For a restore that leaves the registry's topic out. It warns if schema ids in the restored records could name other
 /// schemas in this cluster, or none. `left_out` is that topic, if the backup has it.

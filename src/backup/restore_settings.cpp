@@ -8,72 +8,59 @@
 #include <utility>
 #include <vector>
 
-#include "config/mirror_marker.hpp"
+#include "config/topic_rules.hpp"
+#include "copy/applier.hpp"
+#include "copy/reader.hpp"
 
 namespace moldau::backup {
 namespace {
 
-result<std::vector<client::config_entry>> describe_topic_settings(const surroundings& with, const std::string& topic) {
-  const client::config_resource resource{.name = topic};
-  MOLDAU_TRY_ASSIGN(const auto described, with.wait_for_all(with.admin.describe_configs({resource})));
-  return described.at(resource);
+std::string_view advise_on_refused_topic(const error& why) {
+  if (why.code == errc::invalid_replication_factor) return " --replication-factor sets another.";
+  if (config::is_rule_violation(why.code, why.message))
+    return " --replication-factor and --config change the topic, and moldau.topic.rules.exempt.pattern exempts it.";
+  if (why.code != errc::invalid_config) return "";
+  return " --config replaces a setting, as in --config remote.storage.enable=false.";
 }
 
-result<void> alter_topic_settings(const surroundings& with, const std::string& topic,
-                                  std::vector<client::config_change> changes) {
-  const client::config_resource resource{.name = topic};
-  MOLDAU_TRY(with.wait_for_all(with.admin.alter_configs({{resource, std::move(changes)}})));
-  return {};
-}
-
-std::map<std::string, std::string> settings_to_restore(const saved_topic& of) {
-  std::map<std::string, std::string> out = of.retention;
-  out.insert(of.settings.begin(), of.settings.end());
-  return out;
-}
-
-std::vector<client::config_change> plan_setting_changes(const std::map<std::string, std::string>& wanted,
-                                                        const std::vector<client::config_entry>& present) {
-  std::vector<client::config_change> out;
-  for (const auto& [name, value] : wanted) {
-    const auto found = std::ranges::find(present, name, &client::config_entry::name);
-    if (found == present.end() || found->value != value) out.push_back({.name = name, .value = value});
+/// The controller responds before all brokers know a new topic.
+result<copy::topic_table> read_created_topics(const surroundings& with, const copy::topic_table& topics) {
+  constexpr int attempts_max = 150;
+  constexpr std::int64_t pause_ms = 200;
+  for (int attempt = 1;; ++attempt) {
+    MOLDAU_TRY_ASSIGN(auto out, copy::run_inline(copy::read_topic_settings(with.session(), topics)));
+    const auto failed = std::ranges::find_if(out, [](const auto& one) { return one.second.failure.has_value(); });
+    if (failed == out.end()) return out;
+    const error& why = *failed->second.failure;
+    if (why.code != errc::unknown_topic_or_partition || attempt == attempts_max) return std::unexpected(why);
+    with.time.sleep_ms(pause_ms);
   }
-  return out;
 }
 
-result<bool> is_setting_of_older_backup(const surroundings& with, older_backups& older, const std::string& topic,
-                                        const client::config_entry& setting) {
-  MOLDAU_TRY_ASSIGN(const auto all, older.get_restored(with.store, topic));
-  return std::ranges::any_of(all, [&](const catalog* one) {
-    if (!one->topics.contains(topic)) return false;
-    const auto& settings = one->topics.at(topic).settings;
-    return settings.contains(setting.name) && settings.at(setting.name) == setting.value;
-  });
-}
-
-result<void> remove_or_name_setting(const surroundings& with, older_backups& older, const std::string& topic,
-                                    const client::config_entry& setting) {
-  MOLDAU_TRY_ASSIGN(const bool was_restored, is_setting_of_older_backup(with, older, topic, setting));
-  std::string refusal;
-  if (was_restored) {
-    const auto done = alter_topic_settings(with, topic, {{setting.name, client::config_change::operation::remove}});
-    if (done || done.error().retriable()) return done;
-    refusal = ": " + done.error().message;
-  }
-  with.note(fmt::format("'{}' keeps {}={}, which the backup lacks{}", topic, setting.name, setting.value.value_or("?"),
-                        refusal));
+/// A refused removal is only named.
+result<void> change_topic_settings(const surroundings& with, const std::string& topic, const copy::topic_facts& present,
+                                   const std::vector<client::config_change>& changes) {
+  std::vector<client::config_change> values;
+  std::vector<client::config_change> removals;
+  for (const client::config_change& one : changes)
+    (one.what == client::config_change::operation::remove ? removals : values).push_back(one);
+  MOLDAU_TRY(copy::run_inline(copy::apply_settings(with.session(), {.name = topic}, values)));
+  MOLDAU_TRY_ASSIGN(const auto refused,
+                    copy::run_inline(copy::apply_accepted_settings(with.session(), {.name = topic}, removals)));
+  for (const auto& [name, why] : refused)
+    with.note(
+        fmt::format("'{}' keeps {}={}, which the backup lacks: {}", topic, name, present.setting(name), why.message));
   return {};
 }
 
 void note_expired_records(const surroundings& with, const std::string& name, const saved_topic& topic,
-                          std::map<std::string, std::string> settings) {
-  const std::int64_t retention_ms = std::strtoll(settings["retention.ms"].c_str(), nullptr, 10);
+                          const copy::topic_facts& wanted) {
+  const std::int64_t retention_ms = std::strtoll(wanted.setting("retention.ms").c_str(), nullptr, 10);
   const auto has_expired = [&](const saved_partition& one) {
     return !one.pieces.empty() && one.pieces.front().max_timestamp_ms >= 0 &&
            with.time.wall_ms() - one.pieces.front().max_timestamp_ms > retention_ms;
   };
-  if (settings["cleanup.policy"].contains("delete") && retention_ms >= 0 &&
+  if (wanted.setting("cleanup.policy").contains("delete") && retention_ms >= 0 &&
       std::ranges::any_of(topic.partitions, has_expired)) {
     with.note(
         fmt::format("'{}' has records older than its retention.ms, which the brokers will delete. To keep them, "
@@ -84,45 +71,53 @@ void note_expired_records(const surroundings& with, const std::string& name, con
 
 }  // namespace
 
-result<void> check_topic_settings(const surroundings& with, const catalog& backup, const std::string& topic) {
-  const auto validate = [&]() -> result<void> {
-    MOLDAU_TRY_ASSIGN(const auto present, describe_topic_settings(with, topic));
-    auto changes = plan_setting_changes(settings_to_restore(backup.topics.at(topic)), present);
-    const client::config_resource resource{.name = topic};
-    if (!changes.empty())
-      MOLDAU_TRY(with.wait_for_all(with.admin.alter_configs({{resource, std::move(changes)}}, true)));
-    return {};
-  };
-  const auto done = validate();
-  // The backup's ACLs may still give that right.
-  if (done || done.error().code == errc::topic_authorization_failed) return {};
-  return fail(done.error().code,
-              fmt::format("nothing was changed, because '{}' can't get its settings: {}", topic, done.error().message));
+result<void> create_topics(const surroundings& with, const restore_planner& planner, copy::topic_table existing,
+                           bool validate_only) {
+  const copy::session at = with.session();
+  copy::description cluster{.parts = {copy::part::topics}};
+  MOLDAU_TRY_ASSIGN(cluster.topics, copy::run_inline(copy::read_topic_settings(at, std::move(existing))));
+  MOLDAU_TRY_ASSIGN(copy::plan plan, planner.plan(cluster));
+  for (auto& [name, changes] : plan.topics) {
+    std::vector<client::config_change> later;
+    if (!changes.is_new) later.swap(changes.settings);
+    auto done = copy::run_inline(copy::apply_topic(at, name, changes, validate_only));
+    if (!done && changes.is_new) {
+      return fail(done.error().code, fmt::format("'{}' can't be created: {}{}", name, done.error().message,
+                                                 advise_on_refused_topic(done.error())));
+    }
+    MOLDAU_TRY(done);
+    if (validate_only) done = copy::run_inline(copy::apply_settings(at, {.name = name}, later, true));
+    // The backup's ACLs may still give that right.
+    if (done || done.error().code == errc::topic_authorization_failed) continue;
+    return fail(done.error().code, fmt::format("nothing was changed, because '{}' can't get its settings: {}", name,
+                                               done.error().message));
+  }
+  return {};
 }
 
-result<void> restore_topic_settings(const surroundings& with, const catalog& backup, const std::string& topic,
-                                    older_backups& older) {
-  const saved_topic& saved = backup.topics.at(topic);
-  // A broker knows a topic once it serves its offsets.
-  MOLDAU_TRY(list_offsets(with, {{topic, partition_id(0)}}, client::offset_spec::earliest()));
-  MOLDAU_TRY_ASSIGN(const auto present, describe_topic_settings(with, topic));
-  std::map<std::string, std::string> wanted = settings_to_restore(saved);
-  std::vector<client::config_change> changes = plan_setting_changes(wanted, present);
-  for (const client::config_entry& one : present) {
-    const auto value = wanted.find(one.name);
-    if (value == wanted.end() || one.value == value->second) continue;
-    if (one.source == client::config_source::topic)
-      with.note(fmt::format("'{}' gets the backup's {}={} in place of {}", topic, one.name, value->second,
-                            one.value.value_or("?")));
+result<void> restore_topic_settings(const surroundings& with, const restore_planner& planner, const catalog& backup,
+                                    const copy::topic_table& existing, older_backups& older) {
+  copy::topic_table created;
+  for (const auto& [name, topic] : planner.source.topics)
+    created[name] = {.partitions = topic.partitions,
+                     .replicas = (existing.contains(name) ? existing.at(name) : topic).replicas};
+  copy::description cluster{.parts = {copy::part::topics}};
+  MOLDAU_TRY_ASSIGN(cluster.topics, read_created_topics(with, created));
+  copy::ledger before;
+  for (const auto& [name, topic] : existing) {
+    MOLDAU_TRY_ASSIGN(const auto restored, older.get_restored(with.store, name));
+    for (const catalog* one : restored) {
+      const auto earlier = one->topics.find(name);
+      if (earlier != one->topics.end())
+        before.topic_settings[name].insert(earlier->second.settings.begin(), earlier->second.settings.end());
+    }
   }
-  if (!changes.empty()) MOLDAU_TRY(alter_topic_settings(with, topic, std::move(changes)));
-  for (const client::config_entry& one : present) {
-    const bool is_clusters_own = one.name.ends_with(".throttled.replicas") || one.name == config::mirror_property ||
-                                 one.name == config::origin_property;
-    if (one.source == client::config_source::topic && !is_clusters_own && !wanted.contains(one.name))
-      MOLDAU_TRY(remove_or_name_setting(with, older, topic, one));
-  }
-  note_expired_records(with, topic, saved, std::move(wanted));
+  MOLDAU_TRY_ASSIGN(const copy::plan plan, planner.plan(cluster, before));
+  for (const auto& [name, changes] : plan.topics)
+    MOLDAU_TRY(change_topic_settings(with, name, cluster.topics.at(name), changes.settings));
+  with.note_all(plan.reports);
+  for (const auto& [name, topic] : backup.topics)
+    note_expired_records(with, name, topic, planner.source.topics.at(name));
   return {};
 }
 
@@ -165,8 +160,9 @@ result<std::map<std::string, std::string>> read_origins(const surroundings& with
 
 result<bool> write_origin(const surroundings& with, const std::string& topic, const config::topic_origin& origin,
                           const restore_history& history) {
-  const auto done = alter_topic_settings(
-      with, topic, {{.name = std::string(config::origin_property), .value = origin.to_text() + history.to_text()}});
+  const auto done = copy::run_inline(copy::apply_settings(
+      with.session(), {.name = topic},
+      {{.name = std::string(config::origin_property), .value = origin.to_text() + history.to_text()}}));
   if (!done && done.error().code == errc::invalid_config) return false;
   MOLDAU_TRY(done);
   return true;

@@ -5,19 +5,22 @@
 #include <vector>
 
 #include "backup/older_backups.hpp"
+#include "backup/restore_planner.hpp"
 #include "backup/workers.hpp"
 #include "config/topic_origin.hpp"
 
 namespace moldau::backup {
 
-/// Fails if the brokers would refuse the backup's settings for an existing topic.
-[[nodiscard]] result<void> check_topic_settings(const surroundings& with, const catalog& backup,
-                                                const std::string& topic);
+/// Creates the missing topics and partitions. With `validate_only`, it changes nothing, and also checks the settings of
+/// the `existing` topics.
+[[nodiscard]] result<void> create_topics(const surroundings& with, const restore_planner& planner,
+                                         copy::topic_table existing, bool validate_only);
 
-/// Gives an existing topic the backup's settings, whatever this cluster's defaults. It removes those that only an
+/// Gives the created topics the backup's settings, whatever this cluster's defaults. It removes those that only an
 /// earlier restore has brought, and names any others that the backup lacks.
-[[nodiscard]] result<void> restore_topic_settings(const surroundings& with, const catalog& backup,
-                                                  const std::string& topic, older_backups& older);
+[[nodiscard]] result<void> restore_topic_settings(const surroundings& with, const restore_planner& planner,
+                                                  const catalog& backup, const copy::topic_table& existing,
+                                                  older_backups& older);
 
 /// Names the settings that the backup's topics inherit with another value than at their source.
 [[nodiscard]] result<void> note_other_defaults(const surroundings& with, const catalog& backup);

@@ -8,10 +8,15 @@
 
 #include "backup/archive.hpp"
 #include "backup/batch_client.hpp"
-#include "backup/timing.hpp"
+#include "copy/messages.hpp"
+#include "copy/session.hpp"
+#include "copy/timing.hpp"
 #include "moldau/client/admin.hpp"
 
 namespace moldau::backup {
+
+using copy::join_some;
+using copy::name_of;
 
 /// One thread's connections.
 struct worker {
@@ -30,15 +35,15 @@ struct surroundings {
   std::function<void(const std::string&)> note;
   std::function<void(std::uint64_t bytes)> count_copied;
 
+  /// For the reader and the applier, with `copy::run_inline`.
+  [[nodiscard]] copy::session session() const { return {admin, time}; }
+  void note_all(const std::vector<std::string>& lines) const {
+    for (const std::string& line : lines) note(line);
+  }
   /// Waits for a call with several outcomes. If any has failed, the error names them and has the first one's code.
   template <typename Outcomes>
   [[nodiscard]] result<Outcomes> wait_for_all(async<Outcomes> call) const;
 };
-
-/// "a, b and 3 more", for messages.
-[[nodiscard]] std::string join_some(const std::vector<std::string>& items, std::string_view separator = ", ");
-/// "orders-3"
-[[nodiscard]] std::string name_of(const topic_partition& of);
 
 /// The first or the last offsets of partitions.
 [[nodiscard]] result<client::outcomes<topic_partition, client::listed_offset>> list_offsets(

@@ -11,14 +11,12 @@
 
 namespace moldau::mirror {
 
-using acl_set = std::set<client::acl_binding>;
+/// Records that these ACLs are the destination's from now on, whichever topics a later mirror follows.
+void hand_over_acls(const std::set<client::acl_binding>& acls, const std::string& source_cluster,
+                    const stored_state& state, state_changes& into);
 
-/// Creates the source's ACLs at the destination, and deletes those that it created earlier and the source no longer
-/// has, as far as `acl_scope` allows. The destination's own ACLs stay. Does nothing if the source has no authorizer.
-///
-/// While the destination refuses an ACL that denies, access is only narrowed. ACLs that it refuses because they could
-/// never match are no failure if leaving them out lets nobody in; `note` gets a line for each, in every call.
-/// Access to a copy whose source topic is gone never widens, and `note` gets a line for each ACL that differs for it.
+/// Reads both clusters' ACLs, plans and applies the changes, and keeps the ledger in the state topic. It does nothing
+/// if the source has no authorizer. `note` gets the plan's reports in every call.
 class acl_copier {
  public:
   acl_copier(site& source, site& destination, state_log& log, note_sink note)
@@ -28,15 +26,8 @@ class acl_copier {
   [[nodiscard]] rt::task<result<void>> copy(link_record link, const topic_table& sources, client::persistence how);
 
  private:
-  rt::task<result<acl_set>> read_source(const scope& copied, client::persistence how);
   rt::task<result<acl_set>> read_reverse_copies();
-  rt::task<result<void>> note_contested(acl_set contested, const acl_set& wanted);
-  /// Changes the plan so that nobody gains access to a copy whose source topic is gone, and creates the denials that
-  /// this needs.
-  rt::task<result<void>> protect_leftover_copies(const topic_table& sources, acl_set& copied, acl_set& present,
-                                                 std::vector<client::acl_binding>& missing, acl_set& revoked);
-  rt::task<result<void>> apply(acl_set copied, acl_set present, const acl_set& wanted,
-                               std::vector<client::acl_binding> missing, acl_set revoked);
+  rt::task<result<copy::plan>> plan(scope filters, copy::description from, copy::description to, copy::ledger before);
   rt::task<result<void>> store_copied(const acl_set& copied);
 
   site& source_;

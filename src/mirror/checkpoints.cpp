@@ -190,10 +190,7 @@ rt::task<result<void>> checkpoints::make() {
     const rt::duration interval = co_await read_renewal_interval(destination_);
     renewal_due_ = source_.world().now() + interval;
   }
-  for (const std::string& group : written.kept) {
-    if (!link_.kept_groups.contains(group))
-      options_.note(fmt::format("the group '{}' is in use at the destination, and keeps its own offsets", group));
-  }
+  for (const std::string& line : written.reports) hooks_.note_once(line);
   link_.kept_groups = std::move(written.kept);
   if (options_.copied.has_groups) co_await copy_group_settings(groups);
   written.failures.insert(written.failures.end(), groups.failures.begin(), groups.failures.end());

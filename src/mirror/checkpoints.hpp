@@ -26,7 +26,7 @@ class checkpoints {
   };
 
   /// All references must outlive it.
-  checkpoints(site& source, site& destination, const service_options& options, topic_filter chosen_groups,
+  checkpoints(site& source, site& destination, const service_options& options, name_filter chosen_groups,
               state_log& log, copier& copies, link_record& link, hooks chosen)
       : source_(source),
         destination_(destination),
@@ -65,7 +65,7 @@ class checkpoints {
   site& source_;
   site& destination_;
   const service_options& options_;
-  topic_filter chosen_groups_;
+  name_filter chosen_groups_;
   state_log& log_;
   copier& copier_;
   link_record& link_;

@@ -6,12 +6,13 @@
 #include <utility>
 
 #include "backup/current_settings.hpp"
+#include "copy/applier.hpp"
+#include "copy/reader.hpp"
 
 namespace moldau::mirror {
 namespace {
 
-using setting_values = std::map<std::string, std::string>;
-using settings_by_group = std::map<std::string, setting_values>;
+using settings_by_group = std::map<std::string, copy::setting_values>;
 
 result<void> note_refused_settings(const std::string& subject, const error& why, const note_sink& note) {
   if (client::may_retry(why.code)) return std::unexpected(why);
@@ -36,45 +37,9 @@ rt::task<result<settings_by_group>> read_group_settings(site& at, const std::set
       MOLDAU_CO_TRY(note_refused_settings(subject, at.named(entries.error()), note));
       continue;
     }
-    setting_values& own = out[name];
-    for (const client::config_entry& one : *entries) {
-      if (one.source == client::config_source::group && one.value) own[one.name] = *one.value;
-    }
+    out[name] = copy::own_group_settings(*entries);
   }
   co_return out;
-}
-
-rt::task<result<void>> alter_group_settings(site& at, std::string group, std::vector<client::config_change> changes) {
-  std::map<client::config_resource, std::vector<client::config_change>> request;
-  request[{client::resource_type::group, std::move(group)}] = std::move(changes);
-  MOLDAU_CO_TRY(co_await at.wait_for_all(at.admin().alter_configs(std::move(request))));
-  co_return result<void>();
-}
-
-struct group_settings_plan {
-  std::vector<client::config_change> changes = {};
-  /// The names that follow the source, with those that are to be removed.
-  std::set<std::string> copied = {};
-};
-
-group_settings_plan plan_group_settings(const setting_values& wanted, const setting_values& present,
-                                        const copied_settings& record, const std::set<std::string>& ignored,
-                                        bool has_offsets) {
-  group_settings_plan out;
-  for (const auto& [name, value] : wanted) {
-    const bool is_equal = present.contains(name) && present.at(name) == value;
-    const bool is_own = present.contains(name) && !is_equal && !has_offsets && !record.names.contains(name);
-    if (is_own || ignored.contains(name)) continue;
-    out.copied.insert(name);
-    if (!is_equal) out.changes.push_back({.name = name, .value = value});
-  }
-  for (const std::string& name : record.names) {
-    // After a promotion, the record still tells a rejoin which settings have been removed here.
-    if (present.contains(name) || record.is_handed_over) out.copied.insert(name);
-    if (present.contains(name) && !wanted.contains(name) && !record.is_handed_over)
-      out.changes.push_back({name, client::config_change::operation::remove});
-  }
-  return out;
 }
 
 }  // namespace
@@ -135,22 +100,25 @@ rt::task<result<void>> group_settings_copier::add_reverse_copies(const group_sna
   co_return result<void>();
 }
 
-rt::task<result<std::vector<client::config_change>>> group_settings_copier::apply(
-    std::string group, std::vector<client::config_change> changes) {
-  std::vector<client::config_change> refused;
-  if (changes.empty()) co_return refused;
-  // Some settings are valid only together, and a refused one must not keep the others out.
-  const auto all = co_await alter_group_settings(destination_, group, changes);
-  if (all) co_return refused;
-  for (const client::config_change& change : changes) {
-    std::vector<client::config_change> alone{change};
-    const auto done = co_await alter_group_settings(destination_, group, std::move(alone));
-    if (done) continue;
-    const std::string subject = fmt::format("{} of the group '{}'", change.name, group);
-    MOLDAU_CO_TRY(note_refused_settings(subject, done.error(), note_));
-    refused.push_back(change);
+rt::task<result<void>> group_settings_copier::apply(const copy::plan& plan, const copy::description& present) {
+  names_by_group copied;
+  for (const auto& [group, planned] : plan.group_settings) copied[group] = planned.claims;
+  // The record comes first: a setting without one would never be removed. The write also fences a replaced mirror.
+  MOLDAU_CO_TRY(co_await store_copied(copied));
+  for (const auto& [group, planned] : plan.group_settings) {
+    const client::config_resource resource{client::resource_type::group, group};
+    MOLDAU_CO_TRY_ASSIGN(const auto refused,
+                         co_await copy::apply_accepted_settings(destination_, resource, planned.changes));
+    for (const auto& [name, why] : refused)
+      note_(fmt::format("{} of the group '{}' can't be copied: {}", name, group, why.message));
+    // A recorded setting that the destination lacks would count as removed there, after a rejoin of the source.
+    for (const client::config_change& one : planned.changes) {
+      const bool is_absent = refused.contains(one.name) ? !present.group_settings.at(group).contains(one.name)
+                                                        : one.what == client::config_change::operation::remove;
+      if (is_absent) copied[group].erase(one.name);
+    }
   }
-  co_return refused;
+  co_return co_await store_copied(copied);
 }
 
 rt::task<result<void>> group_settings_copier::store_copied(const names_by_group& copied) {
@@ -168,41 +136,30 @@ rt::task<result<void>> group_settings_copier::store_copied(const names_by_group&
 
 rt::task<result<void>> group_settings_copier::copy(const group_snapshot& groups, const std::set<std::string>& kept) {
   promotions_ = log_.state().promotions.size();
-  auto records = log_.state().find_group_settings(source_.id());
+  copy::ledger before = log_.state().make_ledger(source_.id());
   MOLDAU_CO_TRY_ASSIGN(std::set<std::string> chosen, co_await choose_groups(groups, kept));
   const bool has_unstarted =
       std::ranges::any_of(chosen, [&](const auto& name) { return !groups.groups.contains(name); });
   // A reverse mirror records a setting before it sets it, and forgets it after the removal. So one of the two reads
   // has each that the description between them has.
-  names_by_group ignored;
+  names_by_group& ignored = before.reverse_group_settings;
   if (has_unstarted) MOLDAU_CO_TRY(co_await add_reverse_copies(groups, ignored));
   MOLDAU_CO_TRY_ASSIGN(const settings_by_group wanted, co_await read_group_settings(source_, chosen, note_));
   if (has_unstarted) MOLDAU_CO_TRY(co_await add_reverse_copies(groups, ignored));
   std::erase_if(chosen, [&](const std::string& name) {
-    return !wanted.contains(name) || (wanted.at(name).empty() && !records.contains(name));
+    return !wanted.contains(name) || (wanted.at(name).empty() && !before.group_settings.contains(name));
   });
   if (chosen.empty()) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const settings_by_group present, co_await read_group_settings(destination_, chosen, note_));
-  std::map<std::string, std::vector<client::config_change>> changes;
-  names_by_group copied;
-  for (const auto& [group, own] : present) {
-    group_settings_plan plan =
-        plan_group_settings(wanted.at(group), own, records[group], ignored[group], groups.groups.contains(group));
-    changes[group] = std::move(plan.changes);
-    copied[group] = std::move(plan.copied);
-  }
-  // The record comes first: a setting without one would never be removed. The write also fences a replaced mirror.
-  MOLDAU_CO_TRY(co_await store_copied(copied));
-  for (const auto& [group, planned] : changes) {
-    MOLDAU_CO_TRY_ASSIGN(const auto refused, co_await apply(group, planned));
-    // A recorded setting that the destination lacks would count as removed there, after a rejoin of the source.
-    for (const client::config_change& one : planned) {
-      const bool is_refused = std::ranges::count(refused, one.name, &client::config_change::name) > 0;
-      const bool is_absent = is_refused ? !present.at(group).contains(one.name) : !wanted.at(group).contains(one.name);
-      if (is_absent) copied[group].erase(one.name);
-    }
-  }
-  co_return co_await store_copied(copied);
+  copy::description from{.parts = {copy::part::group_settings}, .groups = groups.groups, .group_settings = wanted};
+  copy::description to{.parts = {copy::part::group_settings}};
+  MOLDAU_CO_TRY_ASSIGN(to.group_settings, co_await read_group_settings(destination_, chosen, note_));
+  // The topics tell whether a setting is missing because the source has lost its state.
+  const auto differs = [&](const auto& one) { return one.second != wanted.at(one.first); };
+  if (std::ranges::any_of(to.group_settings, differs))
+    MOLDAU_CO_TRY(co_await read_copies(source_, destination_, log_.state(), from, to, before));
+  MOLDAU_CO_TRY_ASSIGN(const copy::plan plan, copy::make_plan({from, to, before}));
+  for (const std::string& line : plan.reports) note_(line);
+  co_return co_await apply(plan, to);
 }
 
 void hand_over_group_settings(const stored_state& state, const std::string& source_cluster,

@@ -19,7 +19,7 @@ namespace moldau::mirror {
 class group_settings_copier {
  public:
   /// `note` gets a line for a setting that either site refuses.
-  group_settings_copier(site& source, site& destination, state_log& log, topic_filter chosen_groups, note_sink note)
+  group_settings_copier(site& source, site& destination, state_log& log, name_filter chosen_groups, note_sink note)
       : source_(source),
         destination_(destination),
         log_(log),
@@ -37,16 +37,15 @@ class group_settings_copier {
   rt::task<result<std::set<std::string>>> choose_groups(const group_snapshot& groups,
                                                         const std::set<std::string>& kept);
   rt::task<result<void>> add_reverse_copies(const group_snapshot& groups, names_by_group& to);
-  /// Returns the changes that the destination has refused.
-  rt::task<result<std::vector<client::config_change>>> apply(std::string group,
-                                                             std::vector<client::config_change> changes);
+  /// `present` are the settings before the changes.
+  rt::task<result<void>> apply(const copy::plan& plan, const copy::description& present);
   rt::task<result<void>> store_copied(const names_by_group& copied);
 
   site& source_;
   site& destination_;
   state_log& log_;
   state_log source_log_;
-  topic_filter chosen_;
+  name_filter chosen_;
   note_sink note_;
   /// The number of promoted topics that the present changes were planned with.
   std::size_t promotions_ = 0;

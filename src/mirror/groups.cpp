@@ -9,36 +9,19 @@
 
 #include "backup/workers.hpp"
 #include "client/concurrently.hpp"
+#include "copy/applier.hpp"
+#include "copy/reader.hpp"
 #include "mirror/log_calls.hpp"
 
 namespace moldau::mirror {
 namespace {
 
-using offset_map = std::map<topic_partition, client::committed_offset>;
+using copy::offset_map;
 
 /// A commit that timed out may still arrive after later ones.
 constexpr std::size_t remembered_offsets_max = 4;
 /// A day longer than the default of `offsets.retention.minutes`.
 constexpr std::int64_t group_record_retention_ms = 8LL * 24 * 60 * 60 * 1000;
-
-rt::task<result<offset_map>> fetch_group_offsets(site& at, const std::string& group, bool is_share,
-                                                 std::map<topic_partition, std::int64_t>* lags = nullptr) {
-  result<offset_map> out;
-  if (is_share) {
-    const auto starts = co_await at.wait_for_all(at.admin().share_group_offsets(group));
-    if (!starts) out = std::unexpected(starts.error());
-    for (const auto& [partition, one] : starts.value_or(partition_outcomes<client::share_offset>())) {
-      if (one->start) (*out)[partition] = {.offset = *one->start};
-      if (one->lag && lags != nullptr) (*lags)[partition] = *one->lag;
-    }
-  } else {
-    out = co_await client::fetch_committed(at.cluster(), group, std::nullopt);
-    if (!out) out = std::unexpected(at.named(out.error()));
-  }
-  if (!out && out.error().code == errc::group_id_not_found) co_return offset_map();
-  if (out) std::erase_if(*out, [](const auto& one) { return one.second.offset < offset(0); });
-  co_return out;
-}
 
 /// Waits for the group's open transactions, but only for those with offsets in these partitions.
 rt::task<result<offset_map>> fetch_stable_offsets(site& at, const std::string& group, offset_map unstable) {
@@ -50,24 +33,38 @@ rt::task<result<offset_map>> fetch_stable_offsets(site& at, const std::string& g
   co_return out;
 }
 
-/// The copy has other leader epochs, so a consumer can't notice there that the source was truncated below its offset.
-rt::task<result<void>> drop_epochs(site& at, offset_map& offsets) {
+/// The copy has other leader epochs.
+rt::task<result<void>> drop_epochs(site& at, const std::string& name, group_offsets& group,
+                                   std::vector<std::string>& reports) {
   std::map<topic_partition, leader_epoch> older;
-  for (auto& [partition, position] : offsets) {
+  for (auto& [partition, position] : group.offsets) {
     const leader_epoch epoch = std::exchange(position.leader_epoch, no_leader_epoch);
     const client::partition_view* now = at.cluster()->view().partition(partition.topic, partition.partition);
-    if (epoch == no_leader_epoch || now == nullptr || epoch >= now->leader_epoch) continue;
+    if (group.has_members || epoch == no_leader_epoch || now == nullptr || epoch >= now->leader_epoch) continue;
     // Retries would delay all other groups.
     if (now->leader == no_broker)
       co_return std::unexpected(at.named(client::partition_error(errc::leader_not_available, partition)));
     older[partition] = epoch;
   }
-  if (older.empty()) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await at.wait_for_all(at.admin().epoch_ends(std::move(older))));
-  for (const auto& [partition, end] : ends) {
-    offset& position = offsets.at(partition).offset;
-    if (end->end_offset >= offset(0)) position = std::min(position, end->end_offset);
+  MOLDAU_CO_TRY_ASSIGN(const auto lines,
+                       co_await copy::rewind_truncated_offsets(at, name, std::move(older), group.offsets));
+  reports.insert(reports.end(), lines.begin(), lines.end());
+  co_return result<void>();
+}
+
+rt::task<result<void>> read_group(site& at, const client::listed_group& listed, const std::set<std::string>& topics,
+                                  bool is_final, group_snapshot& into) {
+  auto read = co_await copy::read_offsets(at, listed.id, listed.protocol_type == "share");
+  if (!read || !read->offsets.empty()) into.started.insert(listed.id);
+  MOLDAU_CO_TRY_ASSIGN(group_offsets group, std::move(read));
+  group.has_members = copy::has_members(listed);
+  group.may_have_settings = !listed.type.empty() && listed.type != "classic" && listed.type != "Classic";
+  std::erase_if(group.offsets, [&](const auto& one) { return !topics.contains(one.first.topic); });
+  if (!group.offsets.empty() && is_final && !group.is_share_group) {
+    MOLDAU_CO_TRY_ASSIGN(group.offsets, co_await fetch_stable_offsets(at, listed.id, group.offsets));
   }
+  if (!at.is_writer()) MOLDAU_CO_TRY(co_await drop_epochs(at, listed.id, group, into.reports));
+  if (!group.offsets.empty()) into.groups[listed.id] = std::move(group);
   co_return result<void>();
 }
 
@@ -78,52 +75,6 @@ rt::task<result<void>> check_coordinators(site& at) {
   if (found == topics.end()) co_return result<void>();
   co_return client::first_failure(co_await list_offsets(at, partitions_of(found->name, found->partitions),
                                                         client::offset_spec::latest(), persistence::until_timeout));
-}
-
-bool is_written_offset(const stored_state& state, const std::string& group, const topic_partition& at, offset value) {
-  const std::vector<offset>* recent = find_written_offsets(state, group, at);
-  return recent != nullptr && std::ranges::count(*recent, value) > 0;
-}
-
-bool has_group_members(const client::listed_group& group) {
-  return !group.state.empty() && group.state != "Empty" && group.state != "Dead";
-}
-
-struct group_plan {
-  bool is_share_group = false;
-  offset_map present;
-  offset_map commits;
-  /// The commits, and offsets that are right already but not yet recorded.
-  offset_map claims;
-};
-
-/// Returns false if the group has moved an offset by itself. That topic is then left out.
-bool plan_commits(const stored_state& state, const std::string& group, const offset_map& wanted,
-                  unchanged_offsets unchanged, group_plan& plan) {
-  std::set<std::string> own_topics;
-  for (const auto& [partition, position] : wanted) {
-    const auto present = plan.present.find(partition);
-    const bool exists = present != plan.present.end();
-    const bool is_ours = exists && is_written_offset(state, group, partition, present->second.offset);
-    const bool is_equal = exists && present->second.offset == position.offset;
-    if (exists && !is_ours && !is_equal) own_topics.insert(partition.topic);
-    const bool is_renewed = unchanged == unchanged_offsets::renewed && !plan.is_share_group;
-    if (!is_equal || (is_ours && (is_renewed || present->second.metadata != position.metadata)))
-      plan.commits[partition] = position;
-    if (!is_equal || !is_ours) plan.claims[partition] = position;
-  }
-  const auto is_own = [&](const auto& one) { return own_topics.contains(one.first.topic); };
-  std::erase_if(plan.commits, is_own);
-  std::erase_if(plan.claims, is_own);
-  return own_topics.empty();
-}
-
-rt::task<result<void>> commit_plan(site& to, const std::string& group, const group_plan& plan) {
-  std::map<topic_partition, offset> starts;
-  for (const auto& [partition, position] : plan.commits) starts[partition] = position.offset;
-  MOLDAU_CO_TRY(co_await to.wait_for_all(plan.is_share_group ? to.admin().alter_share_group_offsets(group, starts)
-                                                             : to.admin().alter_group_offsets(group, plan.commits)));
-  co_return result<void>();
 }
 
 /// Changes of the state's `groups`, by `group_key`.
@@ -148,10 +99,10 @@ class offset_records {
   }
 
   /// An offset without a `safe_offset` beside it is safe itself.
-  void keep_safe_offsets(const std::string& group, const group_plan& plan) {
-    for (const auto& [partition, position] : plan.commits) {
+  void keep_safe_offsets(const std::string& group, const offset_map& commits, const offset_map& before) {
+    for (const auto& [partition, position] : commits) {
       auto& safe = edit(group_key(partition.topic, group)).safe;
-      if (const auto present = plan.present.find(partition); present != plan.present.end()) {
+      if (const auto present = before.find(partition); present != before.end()) {
         safe.try_emplace(partition.partition.value(), safe_offset{present->second.offset, present->second.metadata});
       } else {
         safe[partition.partition.value()] = {};
@@ -253,31 +204,18 @@ result<void> check_unread_offsets(const group_snapshot& groups, const std::map<t
 }
 
 rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final,
-                                             topic_filter chosen_groups) {
+                                             name_filter chosen_groups) {
   if (is_final) MOLDAU_CO_TRY(co_await check_coordinators(at));
   MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_groups()));
   if (is_final) MOLDAU_CO_TRY(co_await check_coordinators(at));
   group_snapshot out;
   co_await client::for_each_concurrently(listed, [&](const client::listed_group& group) -> rt::task<void> {
-    const bool is_share = group.protocol_type == "share";
     const result<bool> is_chosen = chosen_groups.includes(group.id);
     if (!is_chosen) out.failures.push_back(is_chosen.error().message);
     if (!is_chosen.value_or(false)) co_return;
-    std::map<topic_partition, std::int64_t> lags;
-    auto offsets = co_await fetch_group_offsets(at, group.id, is_share, &lags);
-    if (!offsets || !offsets->empty()) out.started.insert(group.id);
-    if (offsets) std::erase_if(*offsets, [&](const auto& one) { return !topics.contains(one.first.topic); });
-    if (offsets && !offsets->empty() && is_final && !is_share)
-      offsets = co_await fetch_stable_offsets(at, group.id, *offsets);
-    if (offsets) {
-      if (auto fitted = co_await drop_epochs(at, *offsets); !fitted) offsets = std::unexpected(fitted.error());
-    }
-    if (!offsets) {
-      out.failures.push_back(fmt::format("the group '{}' can't be read at {}", group.id, offsets.error().message));
-    } else if (!offsets->empty()) {
-      const bool is_classic = group.type.empty() || group.type == "classic" || group.type == "Classic";
-      out.groups[group.id] = {is_share, has_group_members(group), *std::move(offsets), !is_classic, std::move(lags)};
-    }
+    const auto done = co_await read_group(at, group, topics, is_final, out);
+    if (!done)
+      out.failures.push_back(fmt::format("the group '{}' can't be read at {}", group.id, done.error().message));
   });
   co_return out;
 }
@@ -291,20 +229,19 @@ const std::vector<offset>* find_written_offsets(const stored_state& state, const
 }
 
 rt::task<result<bool>> is_in_use(site& at, client::listed_group group) {
-  if (has_group_members(group)) co_return true;
-  MOLDAU_CO_TRY_ASSIGN(const offset_map offsets,
-                       co_await fetch_group_offsets(at, group.id, group.protocol_type == "share"));
-  co_return !offsets.empty();
+  if (copy::has_members(group)) co_return true;
+  MOLDAU_CO_TRY_ASSIGN(const group_offsets found,
+                       co_await copy::read_offsets(at, group.id, group.protocol_type == "share"));
+  co_return !found.offsets.empty();
 }
 
-rt::task<result<void>> commit_sealed_offsets(site& destination, std::string group, group_offsets offsets) {
-  const group_plan plan{.is_share_group = offsets.is_share_group, .commits = std::move(offsets.offsets)};
+rt::task<result<void>> commit_sealed_offsets(site& destination, std::string group, copy::offset_changes changes) {
   client::retry_timer timer(*destination.cluster(), destination.cluster()->options().api_timeout_ms);
-  auto done = co_await commit_plan(destination, group, plan);
+  auto done = co_await copy::apply_offsets(destination, group, changes);
   // A coordinator refuses the offsets until it has seen the seal.
   while (!done && done.error().code == errc::policy_violation) {
     if (!co_await timer.wait()) break;
-    done = co_await commit_plan(destination, group, plan);
+    done = co_await copy::apply_offsets(destination, group, changes);
   }
   co_return done;
 }
@@ -316,7 +253,8 @@ rt::task<group_snapshot> renew_offsets(site& destination, std::set<std::string> 
   co_await client::for_each_concurrently(present.groups, [&](const auto& group) -> rt::task<void> {
     // The offsets of these don't expire.
     if (group.second.is_share_group || group.second.has_members) co_return;
-    const auto done = co_await commit_sealed_offsets(destination, group.first, group.second);
+    const copy::offset_changes renewal{.commits = group.second.offsets};
+    const auto done = co_await commit_sealed_offsets(destination, group.first, renewal);
     if (!done) present.failures.push_back(fmt::format("'{}': {}", group.first, done.error().message));
   });
   if (!present.failures.empty())
@@ -327,25 +265,33 @@ rt::task<group_snapshot> renew_offsets(site& destination, std::set<std::string> 
 rt::task<result<group_outcome>> write_groups(site& destination, state_log& log, const group_snapshot& from,
                                              std::map<topic_partition, offset> ends, const result_coverage& results,
                                              unchanged_offsets unchanged) {
-  group_outcome out;
+  group_outcome out{.reports = from.reports};
   const auto note_failure = [&](const std::string& group, const error& why) {
     if (why.code == errc::unknown_member_id || why.code == errc::non_empty_group ||
         why.code == errc::illegal_generation || why.code == errc::rebalance_in_progress) {
-      out.kept.insert(group);
+      if (out.kept.insert(group).second)
+        out.reports.push_back(
+            fmt::format("the group '{}' is in use at the destination, so its offsets aren't copied", group));
     } else {
       out.failures.push_back(fmt::format("the group '{}' can't be set at {}", group, why.message));
     }
   };
-  std::map<std::string, group_plan> plans;
+  const copy::description source{.parts = {copy::part::offsets}, .groups = from.groups};
+  copy::description present{.parts = {copy::part::offsets}};
+  for (const auto& [partition, end] : ends) present.ranges[partition].end = end;
   co_await client::for_each_concurrently(from.groups, [&](const auto& group) -> rt::task<void> {
-    auto present = co_await fetch_group_offsets(destination, group.first, group.second.is_share_group);
-    if (!present) co_return note_failure(group.first, present.error());
-    offset_map wanted = group.second.offsets;
-    std::erase_if(wanted, [&](const auto& one) { return !ends.contains(one.first); });
-    for (auto& [partition, position] : wanted) position.offset = std::min(position.offset, ends.at(partition));
-    group_plan& plan = plans[group.first] = {group.second.is_share_group, *std::move(present)};
-    if (!plan_commits(log.state(), group.first, wanted, unchanged, plan)) out.kept.insert(group.first);
+    auto found = co_await copy::read_offsets(destination, group.first, group.second.is_share_group);
+    if (!found) co_return note_failure(group.first, found.error());
+    present.groups[group.first] = *std::move(found);
   });
+  // The written offsets are recorded by topic, whichever its source.
+  MOLDAU_CO_TRY_ASSIGN(copy::plan planned, copy::make_plan({source, present, log.state().make_ledger("")}));
+  out.reports.insert(out.reports.end(), planned.reports.begin(), planned.reports.end());
+  for (auto& [group, plan] : planned.offsets) {
+    if (plan.keeps_own) out.kept.insert(group);
+    if (!plan.keeps_own && !plan.commits.empty()) out.outdated.insert(group);
+    if (unchanged == unchanged_offsets::renewed) plan.commits.merge(plan.renewals);
+  }
   // The record comes first: an offset without one would count as the group's own after a crash.
   const std::int64_t now_ms = destination.world().wall_ms();
   MOLDAU_CO_TRY(co_await log.write([&](const stored_state& state, state_changes& changes) -> result<void> {
@@ -361,19 +307,20 @@ rt::task<result<group_outcome>> write_groups(site& destination, state_log& log, 
         if (results.is_complete && ends.contains({topic, partition_id(index)})) records.drop_safe_offset(key, index);
       }
     }
-    for (const auto& [group, plan] : plans) {
-      records.remember(group, plan.claims, plan.present);
-      if (!results.is_complete) records.keep_safe_offsets(group, plan);
+    for (const auto& [group, plan] : planned.offsets) {
+      records.remember(group, plan.claims, present.groups.at(group).offsets);
+      if (!results.is_complete) records.keep_safe_offsets(group, plan.commits, present.groups.at(group).offsets);
     }
     for (const auto& [group, earlier] : results.covered) records.advance_safe_offsets(group, earlier.offsets);
     records.add_to(changes);
     return {};
   }));
-  co_await client::for_each_concurrently(plans, [&](const auto& plan) -> rt::task<void> {
+  co_await client::for_each_concurrently(planned.offsets, [&](const auto& plan) -> rt::task<void> {
     if (plan.second.commits.empty()) co_return;
-    const auto done = co_await commit_plan(destination, plan.first, plan.second);
+    const auto done = co_await copy::apply_offsets(destination, plan.first, plan.second);
     if (!done) note_failure(plan.first, done.error());
   });
+  std::erase_if(out.outdated, [&](const std::string& group) { return !out.kept.contains(group); });
   co_return out;
 }
 

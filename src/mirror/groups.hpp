@@ -11,15 +11,7 @@
 
 namespace moldau::mirror {
 
-struct group_offsets {
-  bool is_share_group = false;
-  bool has_members = false;
-  std::map<topic_partition, client::committed_offset> offsets;
-  /// Classic groups have none, and old brokers refuse the request.
-  bool may_have_settings = false;
-  /// A share group's unfinished records, where the broker tells.
-  std::map<topic_partition, std::int64_t> lags = {};
-};
+using copy::group_offsets;
 
 struct group_snapshot {
   std::map<std::string, group_offsets> groups;
@@ -27,12 +19,14 @@ struct group_snapshot {
   std::vector<std::string> failures;
   /// The groups that have offsets in any topic, or may have.
   std::set<std::string> started = {};
+  /// A line for each offset that differs from the committed one.
+  std::vector<std::string> reports = {};
 };
 
-/// The offsets of all consumer and share groups in these topics, without leader epochs. With `is_final`, it waits for
-/// offsets of these topics in open transactions, and fails if a coordinator is offline.
+/// The offsets of all consumer and share groups in these topics; a source's have no leader epochs. With `is_final`, it
+/// waits for offsets of these topics in open transactions, and fails if a coordinator is offline.
 [[nodiscard]] rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> topics, bool is_final,
-                                                           topic_filter chosen_groups = {});
+                                                           name_filter chosen_groups = {});
 
 /// Commits the destination's offsets in these sealed topics again, so that they expire no sooner than new ones. Returns
 /// them. `note` gets a line for the groups that it fails for.
@@ -41,8 +35,9 @@ struct group_snapshot {
 /// Whether the group has members or offsets.
 [[nodiscard]] rt::task<result<bool>> is_in_use(site& at, client::listed_group group);
 
-/// Commits offsets in sealed topics, without a record in the state.
-[[nodiscard]] rt::task<result<void>> commit_sealed_offsets(site& destination, std::string group, group_offsets offsets);
+/// Changes offsets in sealed topics, without a record in the state.
+[[nodiscard]] rt::task<result<void>> commit_sealed_offsets(site& destination, std::string group,
+                                                           copy::offset_changes changes);
 
 /// The mirror's record of a group's offsets in that partition, the newest last. Null if it has written none.
 [[nodiscard]] const std::vector<offset>* find_written_offsets(const stored_state& state, const std::string& group,
@@ -51,6 +46,9 @@ struct group_snapshot {
 struct group_outcome {
   /// These are in use at the destination, and were left as they are.
   std::set<std::string> kept;
+  /// Those of them that have committed nothing there. Only their members keep the source's offsets out.
+  std::set<std::string> outdated;
+  std::vector<std::string> reports;
   std::vector<std::string> failures;
 };
 

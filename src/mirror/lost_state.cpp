@@ -5,9 +5,8 @@
 #include <utility>
 
 #include "backup/current_settings.hpp"
-#include "backup/topic_access.hpp"
 #include "backup/workers.hpp"
-#include "mirror/acl_scope.hpp"
+#include "copy/acl_matching.hpp"
 #include "mirror/groups.hpp"
 
 namespace moldau::mirror {
@@ -31,8 +30,8 @@ rt::task<result<compared_acls>> compare_acls(site& source, site& destination, co
   if (!listed) co_return std::unexpected(source.named(listed.error()));
   const acl_set wanted(listed->begin(), listed->end());
   for (const client::acl_binding& one : *present) {
-    if (one.resource == client::acl_resource::topic && !covers_any(one, copies)) continue;
-    const bool is_copy = wanted.contains(one) || one.principal == backup::placeholder_principal;
+    if (one.resource == client::acl_resource::topic && !copy::covers_any(one, copies)) continue;
+    const bool is_copy = wanted.contains(one) || one.principal == copy::placeholder_principal;
     (is_copy ? out.common : out.only_at_destination).insert(one);
   }
   co_return out;
@@ -42,7 +41,7 @@ rt::task<result<compared_acls>> compare_acls(site& source, site& destination, co
 
 rt::task<result<acl_set>> recover_lost_state(site& source, site& destination, state_log& log, scope copied,
                                              note_sink note) {
-  const topic_filter all;
+  const name_filter all;
   MOLDAU_CO_TRY_ASSIGN(const topic_table topics, co_await describe_topics(destination, all));
   std::set<std::string> copies;
   for (const auto& [name, topic] : topics) {
@@ -55,7 +54,7 @@ rt::task<result<acl_set>> recover_lost_state(site& source, site& destination, st
   }
   group_snapshot groups;
   if (copied.has_groups) {
-    MOLDAU_CO_TRY_ASSIGN(const topic_filter chosen_groups, topic_filter::of_groups(copied));
+    MOLDAU_CO_TRY_ASSIGN(const name_filter chosen_groups, name_filter::of_groups(copied));
     MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(destination, copies, false, chosen_groups));
     if (!groups.failures.empty()) co_return fail(errc::timed_out, backup::join_some(groups.failures, "; "));
     std::erase_if(groups.groups, [](const auto& group) { return group.second.has_members; });

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "backup/workers.hpp"
+#include "mirror/filters.hpp"
 #include "mirror/plain_copier.hpp"
 #include "mirror/plain_start.hpp"
 #include "mirror/plain_topics.hpp"
 #include "mirror/problems.hpp"
+#include "mirror/schemas.hpp"
 
 namespace moldau::mirror {
 namespace {
@@ -21,14 +23,14 @@ constexpr std::chrono::seconds failing_refresh_interval(1);
 
 class plain_service {
  public:
-  plain_service(site& source, site& destination, service_options options, topic_filter chosen)
+  plain_service(site& source, site& destination, service_options options, name_filter chosen)
       : source_(source),
         destination_(destination),
         options_(std::move(options)),
         plain_(*options_.plain),
         chosen_(std::move(chosen)),
         copies_(source, destination, plain_.prefix, options_.replication_factor, options_.note),
-        store_(destination, plain_.group, source.id()),
+        store_(source, destination, plain_.group),
         copier_(source, plain_.fetch, options_.note) {}
 
   rt::task<result<void>> run() {
@@ -67,6 +69,14 @@ class plain_service {
       MOLDAU_CO_TRY(co_await find_newest_leaders(source_, std::move(names)));
     }
     if (sources.empty()) options_.note("no topic of the source matches yet");
+    if (!sources.empty()) co_await report_unmatched_filters(source_, options_.copied, options_.note);
+    const std::string schemas(copy::registry_topic);
+    if (source_.id() != destination_.id() && !(sources.contains(schemas) && plain_.prefix.empty())) {
+      const scope without_schemas{.excluded = {schemas}};
+      schema_check check;
+      const auto warnings = co_await check.run(source_, destination_, without_schemas);
+      for (const std::string& line : warnings) options_.note(line);
+    }
     co_return co_await add_topics(sources, true);
   }
 
@@ -221,7 +231,7 @@ class plain_service {
   site& destination_;
   service_options options_;
   const plain_options& plain_;
-  topic_filter chosen_;
+  name_filter chosen_;
   plain_copies copies_;
   resume_store store_;
   written_points written_;
@@ -236,7 +246,7 @@ class plain_service {
 }  // namespace
 
 rt::task<result<void>> run_plain_service(site& source, site& destination, service_options options) {
-  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make_preferring_names(options.copied));
+  MOLDAU_CO_TRY_ASSIGN(name_filter chosen, name_filter::make_preferring_names(options.copied));
   if (source.id() == destination.id()) {
     if (options.plain->prefix.empty()) {
       co_return fail(

@@ -7,15 +7,17 @@
 #include <set>
 #include <utility>
 
-#include "backup/restore_acls.hpp"
 #include "backup/workers.hpp"
 #include "client/concurrently.hpp"
-#include "mirror/acl_scope.hpp"
+#include "copy/acl_matching.hpp"
+#include "copy/acl_scope.hpp"
+#include "copy/messages.hpp"
 #include "mirror/acls.hpp"
 #include "mirror/group_settings.hpp"
 #include "mirror/groups.hpp"
-#include "mirror/late_schemas.hpp"
 #include "mirror/lost_state.hpp"
+#include "mirror/rehearsal_offsets.hpp"
+#include "mirror/schemas.hpp"
 #include "mirror/seal.hpp"
 #include "mirror/state_log.hpp"
 
@@ -50,25 +52,32 @@ class promotion_run {
     if (source_ != nullptr) options_.source_cluster = source_->id();
     MOLDAU_CO_TRY(co_await choose_topics());
     if (!log_.exists()) MOLDAU_CO_TRY(co_await log_.create());
+    std::vector<std::string> schema_warnings = link().schema_warnings;
     if (source_ != nullptr) {
       if (!log_.state().links.contains(source_->id())) {
         MOLDAU_CO_TRY_ASSIGN(unexplained_acls_,
                              co_await recover_lost_state(*source_, site_, log_, link().copied, options_.note));
       }
       if (is_all()) {
-        MOLDAU_CO_TRY_ASSIGN(const topic_filter mirrored, topic_filter::make(link().copied));
+        MOLDAU_CO_TRY_ASSIGN(const name_filter mirrored, name_filter::make(link().copied));
         MOLDAU_CO_TRY(co_await check_hidden_topics(*source_, mirrored, options_.note));
       }
       MOLDAU_CO_TRY(co_await seal_without_lag());
       const auto schemas = co_await check_late_schemas(*source_, site_, log_.state());
       if (!schemas) options_.note("schemas: " + schemas.error().message);
+      schema_check check;
+      schema_warnings = co_await check.run(*source_, site_, link().copied);
     } else {
       MOLDAU_CO_TRY(co_await seal_topics(chosen_));
       tails_ = co_await sealed_.read_final_tails();
     }
     MOLDAU_CO_TRY(co_await record_origins());
     groups_ = co_await renew_offsets(site_, chosen_names(), options_.note);
-    if (source_ == nullptr) kept_groups_ = link().kept_groups;
+    if (source_ == nullptr) {
+      kept_groups_ = link().kept_groups;
+      for (const std::string& name : kept_groups_)
+        options_.note(fmt::format("the group '{}' was in use at the destination, so its offsets weren't copied", name));
+    }
     for (const auto& [name, group] : groups_.groups) report_.groups += kept_groups_.contains(name) ? 0U : 1U;
     if (source_ == nullptr && options_.rewinds_groups) {
       MOLDAU_CO_TRY_ASSIGN(report_.rewound, co_await rewind_groups(site_, log_, tails_, options_.note));
@@ -82,6 +91,7 @@ class promotion_run {
     MOLDAU_CO_TRY(co_await sealed_.open());
     for (const auto& [name, topic] : recorded_) report_.topics.try_emplace(name);
     if (const auto warning = report_.link.describe_unexplained_acls()) options_.note(*warning);
+    for (const std::string& line : schema_warnings) options_.note(line);
     co_return std::move(report_);
   }
 
@@ -117,29 +127,36 @@ class promotion_run {
   rt::task<result<void>> hand_over_unshared_acls() {
     const std::string& cluster = options_.source_cluster;
     if (is_all() || !log_.state().copied_acls.contains(cluster)) co_return result<void>();
-    const topic_filter all;
+    const name_filter all;
     MOLDAU_CO_TRY_ASSIGN(topic_table copies, co_await describe_topics(site_, all));
     std::erase_if(copies, [&](const auto& topic) { return !topic.second.mirrors(cluster); });
     const std::set<std::string> promoted = chosen_names();
     std::vector<std::string> shared;
     MOLDAU_CO_TRY(co_await log_.write([&](const stored_state& state, state_changes& changes) -> result<void> {
-      const acl_scope in_charge(all, copies, state, cluster, site_.id());
+      const copy::acl_scope in_charge(all, copies, state.make_ledger(cluster), site_.id());
       acl_set unshared;
       shared.clear();
       if (!state.copied_acls.contains(cluster)) return {};
+      // The ACLs are sorted by type, so those of topics come before those of transactional ids.
+      std::set<std::string> users;
       for (const client::acl_binding& one : state.copied_acls.at(cluster)) {
-        if (in_charge.role_of(one) == acl_scope::role::handed_over) {
+        const bool covers_promoted = one.resource == client::acl_resource::topic && copy::covers_any(one, promoted);
+        if (covers_promoted) users.insert(one.principal);
+        if (in_charge.role_of(one) == copy::acl_scope::role::handed_over) {
           unshared.insert(one);
-        } else if (one.resource == client::acl_resource::topic && covers_any(one, promoted)) {
-          shared.push_back(backup::describe_acl(one));
+        } else if (covers_promoted ||
+                   (one.resource == client::acl_resource::transactional_id && users.contains(one.principal))) {
+          shared.push_back(copy::describe_acl(one));
         }
       }
       hand_over_acls(unshared, cluster, state, changes);
       return {};
     }));
     if (shared.empty()) co_return result<void>();
-    options_.note("these ACLs cover promoted topics, but follow the source while they also cover a mirrored one: " +
-                  backup::join_some(shared, "; "));
+    options_.note(
+        "these ACLs cover promoted topics or their producers, but follow the source while they also cover a mirrored "
+        "one: " +
+        backup::join_some(shared, "; "));
     co_return result<void>();
   }
 
@@ -157,8 +174,10 @@ class promotion_run {
     for (const auto& [name, topic] : topics) {
       if (topic.marker) clusters.insert(topic.marker->source_cluster);
     }
+    // A link without topics counts only if there is nothing else to promote.
+    const bool has_copies = !clusters.empty();
     for (const auto& [cluster, record] : log_.state().links) {
-      if (is_all() && !record.is_promoted) clusters.insert(cluster);
+      if (is_all() && !has_copies && !record.is_promoted) clusters.insert(cluster);
     }
     if (clusters.size() > 1) {
       return fail(errc::invalid_argument, fmt::format("the topics mirror several clusters: choose one of {} with "
@@ -170,7 +189,7 @@ class promotion_run {
   }
 
   rt::task<result<void>> choose_topics() {
-    MOLDAU_CO_TRY_ASSIGN(const topic_filter named, topic_filter::make({.topics = options_.topics}));
+    MOLDAU_CO_TRY_ASSIGN(const name_filter named, name_filter::make({.topics = options_.topics}));
     MOLDAU_CO_TRY_ASSIGN(const topic_table topics, co_await describe_topics(site_, named));
     MOLDAU_CO_TRY(co_await log_.catch_up());
     MOLDAU_CO_TRY(choose_source_cluster(topics));
@@ -321,7 +340,7 @@ class promotion_run {
   /// The ends that both sites have, or the obstacle.
   rt::task<result<std::map<topic_partition, offset>>> find_common_ends() {
     MOLDAU_CO_TRY(co_await choose_topics());
-    MOLDAU_CO_TRY_ASSIGN(wanted_, topic_filter::make(is_all() ? link().copied : scope{.topics = options_.topics}));
+    MOLDAU_CO_TRY_ASSIGN(wanted_, name_filter::make(is_all() ? link().copied : scope{.topics = options_.topics}));
     MOLDAU_CO_TRY_ASSIGN(sources_, co_await describe_topics(*source_, wanted_));
     MOLDAU_CO_TRY(check_topics());
     MOLDAU_CO_TRY(co_await confirm_source());
@@ -347,7 +366,7 @@ class promotion_run {
   }
 
   rt::task<result<void>> copy_groups(const std::map<topic_partition, offset>& ends) {
-    MOLDAU_CO_TRY_ASSIGN(const topic_filter chosen_groups, topic_filter::of_groups(link().copied));
+    MOLDAU_CO_TRY_ASSIGN(const name_filter chosen_groups, name_filter::of_groups(link().copied));
     MOLDAU_CO_TRY_ASSIGN(group_snapshot groups, co_await read_groups(*source_, chosen_names(), true, chosen_groups));
     if (!groups.failures.empty()) co_return obstacle(backup::join_some(groups.failures, "; "));
     skip_finished_jobs(groups, ends, options_.note);
@@ -357,18 +376,24 @@ class promotion_run {
     client::retry_timer timer(*site_.cluster(), site_.cluster()->options().api_timeout_ms);
     group_outcome written;
     const result_coverage results{.is_complete = is_all() || link().passed_partitions.empty()};
-    // A coordinator refuses the offsets until it has seen the seal.
+    const rt::time_point began = site_.world().now();
+    const auto awaits_members = [&] {
+      return !written.outdated.empty() && site_.world().now() - began < std::chrono::milliseconds(options_.wait_ms);
+    };
+    // A coordinator refuses the offsets until it has seen the seal, and until a group's dead members have timed out.
     do {
       MOLDAU_CO_TRY_ASSIGN(written, co_await write_groups(site_, log_, groups, ends, results));
-    } while (!written.failures.empty() && co_await timer.wait());
+    } while ((!written.failures.empty() || awaits_members()) && co_await timer.wait());
     if (!written.failures.empty()) co_return obstacle(backup::join_some(written.failures, "; "));
     kept_groups_ = written.kept;
     group_settings_copier settings(*source_, site_, log_, chosen_groups, options_.note);
     MOLDAU_CO_TRY(co_await settings.copy(groups, written.kept));
+    for (const std::string& line : written.reports) options_.note(line);
     for (const auto& [name, group] : groups.groups) {
-      if (written.kept.contains(name)) {
-        options_.note(fmt::format("the group '{}' is in use at the destination, and keeps its own offsets", name));
-      } else if (group.has_members) {
+      if (written.outdated.contains(name)) {
+        options_.note("warning: stop the members at the destination, and reset the group to the source's offsets: " +
+                      describe_offsets(name, group, chosen_names()));
+      } else if (group.has_members && !written.kept.contains(name)) {
         options_.note(fmt::format("the group '{}' still has members at the source; later commits aren't copied", name));
       }
     }
@@ -381,14 +406,14 @@ class promotion_run {
     MOLDAU_CO_TRY(co_await confirm_settings(*source_, current, persistence::until_timeout));
     for (const auto& [name, topic] : current) {
       if (topic.failure) co_return std::unexpected(*topic.failure);
-      settings_plan plan = plan_settings(topic, chosen_.at(name), log_.state().find_layout(name, source_->id()));
+      settings_plan plan = copy::plan_settings(topic, chosen_.at(name), log_.state().find_layout(name, source_->id()));
       if (!plan.changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(plan.changes)));
     }
     co_return result<void>();
   }
 
   rt::task<result<void>> copy_acls() {
-    MOLDAU_CO_TRY_ASSIGN(const topic_filter mirrored, topic_filter::make(link().copied));
+    MOLDAU_CO_TRY_ASSIGN(const name_filter mirrored, name_filter::make(link().copied));
     MOLDAU_CO_TRY_ASSIGN(topic_table sources, co_await describe_topics(*source_, mirrored));
     sources.insert(sources_.begin(), sources_.end());
     acl_copier acls(*source_, site_, log_, options_.note);
@@ -462,7 +487,7 @@ class promotion_run {
   /// The mirrored topics to promote, and those whose promotion was recorded before an interruption.
   topic_table chosen_;
   topic_table recorded_;
-  topic_filter wanted_;
+  name_filter wanted_;
   topic_table sources_;
   std::map<topic_partition, offset> source_starts_;
   std::optional<std::map<topic_partition, offset>> source_ends_;

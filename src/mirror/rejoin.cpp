@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "backup/workers.hpp"
-#include "mirror/acl_scope.hpp"
+#include "copy/acl_matching.hpp"
+#include "copy/acl_scope.hpp"
 #include "mirror/divergence.hpp"
 #include "mirror/group_settings.hpp"
 #include "mirror/groups.hpp"
@@ -39,7 +40,7 @@ std::optional<std::string> describe_starts(const topic_partition& of, offset sou
 
 class rejoin_run {
  public:
-  rejoin_run(site& source, site& destination, topic_filter chosen)
+  rejoin_run(site& source, site& destination, name_filter chosen)
       : source_(source),
         site_(destination),
         chosen_(std::move(chosen)),
@@ -49,6 +50,7 @@ class rejoin_run {
 
   rt::task<result<rejoin_plan>> run(std::function<bool(const rejoin_plan&)> confirm) {
     MOLDAU_CO_TRY(co_await describe_source());
+    MOLDAU_CO_TRY(read_first_direction());
     MOLDAU_CO_TRY_ASSIGN(copies_, co_await describe_topics(site_, chosen_));
     MOLDAU_CO_TRY(co_await log_.catch_up());
     for (const auto& [name, copy] : copies_) {
@@ -76,14 +78,14 @@ class rejoin_run {
     MOLDAU_CO_TRY_ASSIGN(plan_.group_notes,
                          co_await undo_rehearsal_offsets(site_, log_.state(), source_.id(), rehearsed_, groups));
     std::erase_if(topics, [this](const std::string& name) { return rehearsed_.contains(name); });
-    leave_own_offsets_out(groups);
+    leave_own_offsets_out(groups, at_source);
     MOLDAU_CO_TRY_ASSIGN(const auto undone,
                          co_await undo_uncopied_offsets(site_, source_log_.state(), at_source, topics, groups));
     plan_.group_notes.insert(plan_.group_notes.end(), undone.begin(), undone.end());
     MOLDAU_CO_TRY(co_await log_.write([this](const stored_state& state, state_changes& changes) -> result<void> {
       restore_lost_layouts(state, changes);
       for (const auto& [name, shared] : promotions_)
-        changes.set_layout(name, layout_of(copies_.at(name), source_.id()));
+        changes.set_layout(name, copy::layout_of(copies_.at(name), source_.id()));
       return {};
     }));
     std::vector<topic_id> discarded;
@@ -181,17 +183,52 @@ class rejoin_run {
     co_return result<void>();
   }
 
-  /// Whether the group read the destination's copy with its own offsets, before that was promoted.
+  /// Whether the first direction has left the group out, or the group read the destination's copy with its own offsets
+  /// before that was promoted.
   [[nodiscard]] bool is_own_group(const std::string& group, const std::string& topic) const {
+    const bool is_left_out =
+        first_direction_ && !(first_direction_->has_groups && copied_groups_.includes(group).value_or(false));
+    if (is_left_out && !rehearsed_.contains(topic)) return true;
     const stored_state& state = log_.state();
     if (!state.is_promoted(topic, source_.id()) || !state.promotions.at(topic).own_groups.contains(group)) return false;
     // A group that had failed over early has since moved back.
     return rehearsed_.contains(topic) || !state.groups.contains(group_key(topic, group));
   }
 
-  void leave_own_offsets_out(group_snapshot& groups) const {
-    for (auto& group : groups.groups)
-      std::erase_if(group.second.offsets, [&](const auto& one) { return is_own_group(group.first, one.first.topic); });
+  /// Names the groups that the source has too, since their offsets then differ between the sites.
+  void leave_own_offsets_out(group_snapshot& groups, const group_snapshot& at_source) {
+    for (auto& [name, group] : groups.groups) {
+      std::set<std::string> topics;
+      for (const auto& [partition, position] : group.offsets) {
+        if (is_own_group(name, partition.topic)) topics.insert(partition.topic);
+      }
+      if (!topics.empty() && at_source.groups.contains(name))
+        plan_.group_notes.push_back(fmt::format("the group {} keeps its own offsets, and doesn't get the source's",
+                                                describe_offsets(name, group, topics)));
+      std::erase_if(group.offsets, [&](const auto& one) { return topics.contains(one.first.topic); });
+    }
+  }
+
+  /// Reads the filters of the mirror that has filled the source from the destination.
+  result<void> read_first_direction() {
+    const stored_state& theirs = source_log_.state();
+    const auto link = theirs.links.find(site_.id());
+    if (link == theirs.links.end() || link->second.is_way_back) return {};
+    scope& filters = first_direction_.emplace(link->second.copied);
+    MOLDAU_TRY_ASSIGN(const name_filter last_wave, name_filter::make(filters));
+    // The link has only the last wave's filters, and the topics of earlier waves must go back too.
+    for (const auto& [name, record] : theirs.promotions) {
+      MOLDAU_TRY_ASSIGN(const bool is_included, last_wave.includes(name));
+      if (is_included || record.source_cluster != site_.id()) continue;
+      if (!filters.topics.empty() || !filters.patterns.empty()) filters.topics.push_back(name);
+      std::erase_if(filters.excluded, [&, &topic = name](const std::string& pattern) {
+        return !name_filter::make({.topics = {topic}, .excluded = {pattern}});
+      });
+      // That wave may have chosen other groups.
+      filters.groups.clear();
+    }
+    MOLDAU_TRY_ASSIGN(copied_groups_, name_filter::of_groups(filters));
+    return {};
   }
 
   /// A deletion takes the topic's offsets with it, and the mirror brings only the source's back.
@@ -218,17 +255,18 @@ class rejoin_run {
   rt::task<result<void>> find_moved_acls() {
     const stored_state& theirs = source_log_.state();
     if (!theirs.copied_acls.contains(site_.id())) co_return result<void>();
-    const topic_filter all;
+    const name_filter all;
     MOLDAU_CO_TRY_ASSIGN(topic_table followed, co_await describe_topics(source_, all));
     std::erase_if(followed, [this](const auto& topic) { return !topic.second.mirrors(site_.id()); });
-    const acl_scope forward(all, followed, theirs, site_.id(), source_.id());
+    const copy::acl_scope forward(all, followed, theirs.make_ledger(site_.id()), source_.id());
     const bool has_ended = theirs.links.contains(site_.id()) && theirs.links.at(site_.id()).is_promoted;
     std::set<std::string> topics;
     for (const auto& [name, topic] : sources_) topics.insert(name);
     for (const client::acl_binding& one : theirs.copied_acls.at(site_.id())) {
       MOLDAU_CO_TRY_ASSIGN(const bool is_named, chosen_.includes(one.name));
-      const bool is_chosen = one.resource != client::acl_resource::topic || is_named || covers_any(one, topics);
-      if (is_chosen && (has_ended || forward.role_of(one) == acl_scope::role::handed_over)) moved_acls_.insert(one);
+      const bool is_chosen = one.resource != client::acl_resource::topic || is_named || copy::covers_any(one, topics);
+      if (is_chosen && (has_ended || forward.role_of(one) == copy::acl_scope::role::handed_over))
+        moved_acls_.insert(one);
     }
     co_return result<void>();
   }
@@ -273,7 +311,8 @@ class rejoin_run {
     if (state.handed_over_acls.contains(source_.id())) {
       std::set<client::acl_binding> acls = state.handed_over_acls.at(source_.id());
       std::erase_if(acls, [&](const client::acl_binding& one) {
-        return one.resource == client::acl_resource::topic ? !covers_any(one, still_promoted) : still_promoted.empty();
+        return one.resource == client::acl_resource::topic ? !copy::covers_any(one, still_promoted)
+                                                           : still_promoted.empty();
       });
       changes.set_handed_over_acls(source_.id(), acls);
     }
@@ -292,6 +331,10 @@ class rejoin_run {
     for (const auto& [name, group] : groups.groups)
       claim_offsets(name, group.offsets, site_.world().wall_ms(), state, changes);
     link_record link = state.links.contains(source_.id()) ? state.links.at(source_.id()) : link_record();
+    if (first_direction_ && (link.is_way_back || !state.links.contains(source_.id()))) {
+      link.is_way_back = true;
+      link.copied = link.inherited = *first_direction_;
+    }
     link.is_promoted = false;
     link.passed_partitions.clear();
     for (const auto& [name, differences] : plan_.discarded)
@@ -310,7 +353,10 @@ class rejoin_run {
 
   site& source_;
   site& site_;
-  topic_filter chosen_;
+  name_filter chosen_;
+  /// Empty unless this rejoin begins a way back.
+  std::optional<scope> first_direction_;
+  name_filter copied_groups_;
   state_log source_log_;
   state_log log_;
   sealed_topics sealed_;
@@ -333,7 +379,7 @@ class rejoin_run {
 
 rt::task<result<rejoin_plan>> rejoin(site& source, site& destination, scope topics,
                                      std::function<bool(const rejoin_plan&)> confirm) {
-  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(topics));
+  MOLDAU_CO_TRY_ASSIGN(name_filter chosen, name_filter::make(topics));
   rejoin_run work(source, destination, std::move(chosen));
   co_return co_await work.run(std::move(confirm));
 }

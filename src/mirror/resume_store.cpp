@@ -6,10 +6,13 @@
 #include <charconv>
 #include <chrono>
 
+#include "copy/reader.hpp"
+
 namespace moldau::mirror {
 namespace {
 
-constexpr std::string_view resume_format = "moldau-mirror-1";
+using copy::resume_format;
+
 constexpr std::chrono::nanoseconds resume_renewal = std::chrono::hours(1);
 
 /// The rest of the word that begins with `name=`; empty without one.
@@ -32,10 +35,21 @@ std::int64_t find_resume_number(std::string_view text, std::string_view name) {
   return out;
 }
 
+/// Whether the topic is a copy, with the same offsets, of the one with the id `earlier`.
+rt::task<result<bool>> has_moved(site& at, std::string topic, topic_id present, topic_id earlier) {
+  if (!are_different_topics(present, earlier)) co_return false;
+  topic_table topics;
+  topics.try_emplace(topic);
+  MOLDAU_CO_TRY_ASSIGN(const topic_table described, co_await copy::read_topic_settings(at, std::move(topics)));
+  const auto& origin = described.at(topic).origin;
+  co_return origin&& std::ranges::count(origin->ancestors, earlier) > 0;
+}
+
 }  // namespace
 
 result<resume_point> resume_store::parse(const topic_partition& target, const client::committed_offset& stored,
-                                         const std::string& source_name, topic_id source_id) const {
+                                         const std::string& source_name, topic_id source_id,
+                                         bool has_source_moved) const {
   const auto refuse = [&](std::string_view why) {
     return fail(errc::invalid_argument, fmt::format("group '{}' at the destination has for partition {} of '{}' {}: "
                                                     "use another --group, or --restart to copy again",
@@ -48,9 +62,9 @@ result<resume_point> resume_store::parse(const topic_partition& target, const cl
   const auto [last, code] = std::from_chars(end.data(), end.data() + end.size(), target_end);
   if (!text.starts_with(resume_format) || !id || code != std::errc() || last != end.data() + end.size())
     return refuse("an offset that moldau mirror didn't write");
-  if (const std::string_view cluster = find_resume_field(text, "cluster"); cluster != source_cluster_)
+  if (const std::string_view cluster = find_resume_field(text, "cluster"); cluster != source_.id() && !has_source_moved)
     return refuse(fmt::format("the position of a copy from another cluster ({})", cluster));
-  if (are_different_topics(*id, source_id))
+  if (are_different_topics(*id, source_id) && !has_source_moved)
     return refuse(fmt::format("the position of an earlier topic: '{}' was deleted and made again", source_name));
   return resume_point{.source_next = stored.offset,
                       .target_end = offset(target_end),
@@ -73,12 +87,21 @@ rt::task<result<resume_points>> resume_store::read(const topic_table& sources, c
     // An earlier topic may have had more partitions.
     if (source == sources.end() || std::cmp_greater_equal(target.partition.value(), source->second.partitions))
       continue;
-    MOLDAU_CO_TRY_ASSIGN(out[target], parse(target, stored, source->first, source->second.id));
+    const topic_id read_topic = uuid::parse(find_resume_field(stored.metadata, "topic")).value_or(topic_id());
+    MOLDAU_CO_TRY_ASSIGN(const bool has_source_moved,
+                         co_await has_moved(source_, source->first, source->second.id, read_topic));
+    resume_point& point = out[target];
+    MOLDAU_CO_TRY_ASSIGN(point, parse(target, stored, source->first, source->second.id, has_source_moved));
+    if (has_source_moved) point.last_read.epoch = no_leader_epoch;
+    MOLDAU_CO_TRY_ASSIGN(const bool has_copy_moved,
+                         co_await has_moved(destination_, target.topic, copies.at(target.topic), point.target_id));
+    // A backup, or a mirror of release 0.6, may have lowered the position to an offset of the copy.
+    const bool is_carried_over = has_copy_moved && point.last_read.at < point.source_next;
     // A mirror may have committed just after the copy was created again.
-    if (are_different_topics(out[target].target_id, copies.at(target.topic))) {
+    if (!is_carried_over && are_different_topics(point.target_id, copies.at(target.topic))) {
       out.erase(target);
     } else {
-      out[target].target_id = copies.at(target.topic);
+      point.target_id = copies.at(target.topic);
     }
     // A known point stays, or this mirror would take another's points for its own.
     written_.try_emplace(target, stored);
@@ -105,10 +128,10 @@ rt::task<result<void>> resume_store::write(const resume_points& points) {
   for (const auto& [target, point] : points) {
     offsets[target] = {
         .offset = point.source_next,
-        .metadata = fmt::format("{} cluster={} topic={} end={} copy={} epoch={} last={} time={}", resume_format,
-                                source_cluster_, point.source_id.to_string(), point.target_end.value(),
-                                point.target_id.to_string(), point.last_read.epoch.value(), point.last_read.at.value(),
-                                point.last_read.timestamp_ms)};
+        .metadata =
+            fmt::format("{} cluster={} topic={} end={} copy={} epoch={} last={} time={}", resume_format, source_.id(),
+                        point.source_id.to_string(), point.target_end.value(), point.target_id.to_string(),
+                        point.last_read.epoch.value(), point.last_read.at.value(), point.last_read.timestamp_ms)};
     if (point.has_lost_source || point.has_lost_copy)
       offsets[target].metadata += point.has_lost_source ? " lost=source" : " lost=copy";
     // A commit that fails may take effect all the same, and must not look like another mirror's.

@@ -17,10 +17,11 @@ using resume_points = std::map<topic_partition, resume_point>;
 /// the source's, and its metadata has the rest. One call at a time.
 class resume_store {
  public:
-  resume_store(site& destination, std::string group, std::string source_cluster)
-      : destination_(destination), group_(std::move(group)), source_cluster_(std::move(source_cluster)) {}
+  resume_store(site& source, site& destination, std::string group)
+      : source_(source), destination_(destination), group_(std::move(group)) {}
 
   /// For the copies of these topics, whose names begin with `prefix`. Leaves out the points of deleted copies.
+  /// A point stays valid if either topic was moved or restored with its offsets.
   /// Errors: `invalid_argument` for a point of another cluster or topic.
   [[nodiscard]] rt::task<result<resume_points>> read(const topic_table& sources, const std::string& prefix,
                                                      const copy_ids& copies);
@@ -31,11 +32,12 @@ class resume_store {
 
  private:
   [[nodiscard]] result<resume_point> parse(const topic_partition& target, const client::committed_offset& stored,
-                                           const std::string& source_name, topic_id source_id) const;
+                                           const std::string& source_name, topic_id source_id,
+                                           bool has_source_moved) const;
 
+  site& source_;
   site& destination_;
   std::string group_;
-  std::string source_cluster_;
   std::map<topic_partition, client::committed_offset> written_;
 };
 

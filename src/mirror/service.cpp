@@ -10,16 +10,16 @@
 #include "backup/workers.hpp"
 #include "base/metrics.hpp"
 #include "http/server.hpp"
-#include "mirror/acl_scope.hpp"
 #include "mirror/acls.hpp"
 #include "mirror/checkpoints.hpp"
 #include "mirror/copier.hpp"
+#include "mirror/filters.hpp"
 #include "mirror/key_check.hpp"
-#include "mirror/late_schemas.hpp"
 #include "mirror/lost_state.hpp"
 #include "mirror/metrics.hpp"
 #include "mirror/plain_service.hpp"
 #include "mirror/problems.hpp"
+#include "mirror/schemas.hpp"
 #include "mirror/state_log.hpp"
 #include "mirror/topic_follower.hpp"
 
@@ -35,8 +35,8 @@ constexpr std::string_view topic_subject = "topic ";
 
 class mirror_service {
  public:
-  mirror_service(site& source, site& destination, service_options options, topic_filter chosen,
-                 topic_filter chosen_groups)
+  mirror_service(site& source, site& destination, service_options options, name_filter chosen,
+                 name_filter chosen_groups)
       : source_(source),
         destination_(destination),
         options_(std::move(options)),
@@ -89,6 +89,8 @@ class mirror_service {
       link_.report_interval_ms = options_.commit_interval_ms;
       if (before != state.links.end()) {
         link_.offsets_ms = before->second.offsets_ms;
+        link_.is_way_back = before->second.is_way_back;
+        link_.inherited = before->second.inherited;
         if (!before->second.is_promoted) link_.passed_partitions = before->second.passed_partitions;
       }
       link_.unexplained_acls = before != state.links.end() ? before->second.unexplained_acls : unexplained;
@@ -125,7 +127,7 @@ class mirror_service {
     const scope& now = options_.copied;
     if (now.topics == earlier.topics && now.patterns == earlier.patterns && now.excluded == earlier.excluded)
       co_return false;
-    MOLDAU_CO_TRY_ASSIGN(const topic_filter chosen_earlier, topic_filter::make(earlier));
+    MOLDAU_CO_TRY_ASSIGN(const name_filter chosen_earlier, name_filter::make(earlier));
     MOLDAU_CO_TRY_ASSIGN(const topic_table sources, co_await describe_topics(source_, follower_.chosen()));
     for (const auto& [name, topic] : sources) {
       if (log_.state().is_promoted(name, source_.id()) || topic.mirrors(destination_.id())) continue;
@@ -138,6 +140,14 @@ class mirror_service {
 
   rt::task<result<void>> follow_acls(const topic_table& sources) {
     return acls_.copy(link_, sources, options_.runs_once ? persistence::until_timeout : persistence::once);
+  }
+
+  rt::task<void> check_schemas() {
+    set_problem("schemas", co_await check_late_schemas(source_, destination_, log_.state()));
+    auto warnings = co_await schemas_.run(source_, destination_, options_.copied);
+    if (outcome_) co_return;
+    link_.schema_warnings = std::move(warnings);
+    for (const std::string& line : link_.schema_warnings) note_once()(line);
   }
 
   rt::task<void> prune_unexplained_acls() {
@@ -228,13 +238,13 @@ class mirror_service {
     partitions_of_round_.clear();
     for (const auto& [name, topic] : sources) {
       partitions_of_round_[name] = topic.partitions;
-      if (!topic.failure) source_layouts_[name] = layout_of(topic, source_.id());
+      if (!topic.failure) source_layouts_[name] = copy::layout_of(topic, source_.id());
     }
     result<void> acls;
     if (options_.copied.has_acls) acls = co_await follow_acls(sources);
     set_problem("ACLs", acls);
     co_await prune_unexplained_acls();
-    set_problem("schemas", co_await check_late_schemas(source_, destination_, log_.state()));
+    co_await check_schemas();
     const auto is_promoted = [this](const auto& topic) { return log_.state().is_promoted(topic.first, source_.id()); };
     MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(sources, acls.has_value()));
     has_only_promoted_topics_ = !sources.empty() && std::ranges::all_of(sources, is_promoted);
@@ -454,6 +464,7 @@ class mirror_service {
   copier copier_;
   topic_follower follower_;
   acl_copier acls_;
+  schema_check schemas_;
   http::server server_;
   link_record link_;
   std::set<std::string> noted_;
@@ -479,8 +490,10 @@ class mirror_service {
 
 rt::task<result<void>> run_service(site& source, site& destination, service_options options) {
   if (options.plain) co_return co_await run_plain_service(source, destination, std::move(options));
-  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen, topic_filter::make(options.copied));
-  MOLDAU_CO_TRY_ASSIGN(topic_filter chosen_groups, topic_filter::of_groups(options.copied));
+  co_await report_unmatched_filters(source, options.copied, options.note);
+  MOLDAU_CO_TRY_ASSIGN(options.copied, co_await inherit_filters(source, destination, options.copied, options.note));
+  MOLDAU_CO_TRY_ASSIGN(name_filter chosen, name_filter::make(options.copied));
+  MOLDAU_CO_TRY_ASSIGN(name_filter chosen_groups, name_filter::of_groups(options.copied));
   mirror_service service(source, destination, std::move(options), std::move(chosen), std::move(chosen_groups));
   co_return co_await service.run();
 }

@@ -7,58 +7,49 @@
 #include <string>
 #include <utility>
 
-#include "client/await_on.hpp"
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/offset_calls.hpp"
+#include "copy/messages.hpp"
+#include "copy/session.hpp"
 #include "moldau/client/admin.hpp"
 
 /// The mirror, with and without the source's offsets. All of it runs on one core of a `world`. docs/internals/mirror.md
 /// has the design.
 namespace moldau::mirror {
 
-/// Takes a line for the operator.
-using note_sink = std::function<void(const std::string&)>;
+using copy::note_sink;
 
 /// The connections to one cluster. Call `close`, and let the calls end, before it is destroyed.
-class site {
+class site : public copy::session {
  public:
   /// `role` begins its error messages. A site that `writes` gets an owner token, by which the brokers fence it.
   /// Errors: `invalid_argument`.
   [[nodiscard]] static result<std::unique_ptr<site>> make(rt::world& world, client::client_options options,
                                                           std::string role, bool writes);
 
+  site(const site&) = delete;
+  site& operator=(const site&) = delete;
+
   /// Learns the cluster's id and size. Errors: `inconsistent_cluster_id` if the id has changed since the last call.
   [[nodiscard]] rt::task<result<void>> identify();
   void close();
 
   [[nodiscard]] rt::world& world() const { return cluster_->world(); }
-  [[nodiscard]] client::admin& admin() { return admin_; }
   [[nodiscard]] const std::shared_ptr<client::cluster>& cluster() const { return cluster_; }
   [[nodiscard]] const std::string& id() const { return id_; }
   [[nodiscard]] std::size_t broker_count() const { return broker_count_; }
   [[nodiscard]] const std::string& owner() const { return owner_; }
+  [[nodiscard]] bool is_writer() const { return !owner_.empty(); }
   /// Returns false, at once, when the site is closed.
   [[nodiscard]] rt::task<bool> sleep_ms(std::int64_t ms) const { return cluster_->nap(std::chrono::milliseconds(ms)); }
-  /// "the source: ..."
-  [[nodiscard]] error named(const error& why) const { return {why.code, role_ + ": " + why.message}; }
-
-  template <typename T>
-  [[nodiscard]] rt::task<result<T>> wait(async<T> call) const {
-    auto out = co_await client::await_on(world(), std::move(call));
-    if (!out) co_return std::unexpected(named(out.error()));
-    co_return out;
-  }
-  /// Waits for a call with several outcomes, and fails with the first failure among them.
-  template <typename Outcomes>
-  [[nodiscard]] rt::task<result<Outcomes>> wait_for_all(async<Outcomes> call) const {
-    MOLDAU_CO_TRY_ASSIGN(Outcomes all, co_await wait(std::move(call)));
-    if (const auto done = client::first_failure(all); !done) co_return std::unexpected(named(done.error()));
-    co_return all;
-  }
 
  private:
   site(client::admin admin, std::shared_ptr<client::cluster> cluster, std::string role, std::string owner)
-      : admin_(std::move(admin)), cluster_(std::move(cluster)), role_(std::move(role)), owner_(std::move(owner)) {}
+      : session(admin_, cluster->world(), role),
+        admin_(std::move(admin)),
+        cluster_(std::move(cluster)),
+        role_(std::move(role)),
+        owner_(std::move(owner)) {}
 
   client::admin admin_;
   std::shared_ptr<client::cluster> cluster_;

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "backup/restore_acls.hpp"
 #include "backup/workers.hpp"
+#include "copy/messages.hpp"
 
 template <typename Tag, typename Rep>
 struct nlohmann::adl_serializer<moldau::strong_id<Tag, Rep>> {
@@ -35,9 +35,18 @@ struct nlohmann::adl_serializer<moldau::client::acl_binding> {
   }
 };
 
+// The members' names are the stored format. A missing one keeps its default.
+namespace moldau::copy {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, excluded, has_groups, has_acls, groups,
+                                                excluded_groups, excluded_principals)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(copied_settings, names, is_handed_over)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_layout, source_cluster, replicas, settings, inherited)
+
+}  // namespace moldau::copy
+
 namespace moldau::mirror {
 
-// The members' names are the stored format. A missing one keeps its default.
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(fingerprint, base, end, epoch, max_timestamp_ms, crc, has_records,
                                                 is_marker, is_whole)
 
@@ -52,20 +61,16 @@ void from_json(const nlohmann::json& from, log_tail& tail) {
   if (from.contains("last")) tail.last = from.at("last").get<fingerprint>();
 }
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, excluded, has_groups, has_acls, groups,
-                                                excluded_groups, excluded_principals)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(link_record, owner, copied, is_promoted, reported_ms, offsets_ms,
                                                 problems, kept_groups, report_interval_ms, unexplained_acls,
-                                                passed_partitions)
+                                                passed_partitions, is_way_back, inherited, schema_warnings)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(partition_progress, end, source_end, caught_up_ms, needs_key_check,
                                                 is_stopped, problem, is_unconfirmed, holds_positions, foreign_end)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_progress, id, partitions, source_replicas, source_minimum)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(promotion, source_cluster, source_topic, id, time_ms, partitions,
                                                 own_groups, knows_own_groups)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(safe_offset, position, metadata)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(copied_settings, names, is_handed_over)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(written_offsets, time_ms, by_partition, safe)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_layout, source_cluster, replicas, settings)
 
 namespace {
 
@@ -95,7 +100,7 @@ std::optional<std::string> link_record::describe_passed_partitions() const {
 std::optional<std::string> link_record::describe_unexplained_acls() const {
   if (unexplained_acls.empty()) return std::nullopt;
   std::vector<std::string> lines;
-  for (const client::acl_binding& one : unexplained_acls) lines.push_back(backup::describe_acl(one));
+  for (const client::acl_binding& one : unexplained_acls) lines.push_back(copy::describe_acl(one));
   return "the mirror's state was lost, and the source lacks these ACLs. Remove them unless they are the destination's "
          "own: " +
          backup::join_some(lines, "; ");
@@ -136,6 +141,22 @@ std::map<std::string, copied_settings> stored_state::find_group_settings(const s
   std::map<std::string, copied_settings> out;
   for (const auto& [key, record] : group_settings) {
     if (key.starts_with(prefix)) out[key.substr(prefix.size())] = record;
+  }
+  return out;
+}
+
+copy::ledger stored_state::make_ledger(const std::string& source_cluster) const {
+  copy::ledger out{.group_settings = find_group_settings(source_cluster)};
+  if (copied_acls.contains(source_cluster)) out.acls = copied_acls.at(source_cluster);
+  if (handed_over_acls.contains(source_cluster)) out.handed_over_acls = handed_over_acls.at(source_cluster);
+  for (const auto& [name, record] : promotions) {
+    if (record.source_cluster == source_cluster) out.promoted[name] = record.source_topic;
+  }
+  for (const auto& [key, record] : groups) {
+    const std::size_t slash = key.find('/');
+    auto& of_group = out.offsets[key.substr(slash + 1)];
+    for (const auto& [index, written] : record.by_partition)
+      of_group[{key.substr(0, slash), partition_id(index)}] = written;
   }
   return out;
 }

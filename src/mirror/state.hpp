@@ -8,25 +8,19 @@
 #include <string_view>
 #include <vector>
 
+#include "copy/ledger.hpp"
+#include "copy/scope.hpp"
 #include "mirror/history.hpp"
 #include "moldau/client/access.hpp"
 #include "moldau/core/result.hpp"
 
 namespace moldau::mirror {
 
-/// The things that a mirror copies. Without names and patterns, it takes all topics.
-struct scope {
-  std::vector<std::string> topics = {};
-  std::vector<std::string> patterns = {};
-  std::vector<std::string> excluded = {};
-  bool has_groups = true;
-  bool has_acls = true;
-  /// Patterns. Without any that choose, it takes all groups.
-  std::vector<std::string> groups = {};
-  std::vector<std::string> excluded_groups = {};
-  /// Patterns of principals whose grants are left out. Their denials are copied.
-  std::vector<std::string> excluded_principals = {};
-};
+using copy::acl_set;
+using copy::copied_settings;
+using copy::name_filter;
+using copy::scope;
+using copy::topic_layout;
 
 /// The mirror from one source cluster. Times are milliseconds since 1970, or -1 for never.
 struct link_record {
@@ -47,6 +41,11 @@ struct link_record {
   std::set<client::acl_binding> unexplained_acls = {};
   /// Blocked partitions, such as "orders-0", that may hold results which the copied offsets haven't waited for.
   std::set<std::string> passed_partitions = {};
+  /// A rejoin has created this link by turning another one around. Its mirrors inherit that one's filters.
+  bool is_way_back = false;
+  scope inherited = {};
+  /// About the schemas that the copy leaves out, for a promotion without the source.
+  std::vector<std::string> schema_warnings = {};
 
   /// A warning if there are such partitions.
   [[nodiscard]] std::optional<std::string> describe_passed_partitions() const;
@@ -113,21 +112,6 @@ struct written_offsets {
   std::map<std::int32_t, safe_offset> safe = {};
 };
 
-/// The settings of one group that follow the source. Any other setting is the destination's own.
-struct copied_settings {
-  std::set<std::string> names = {};
-  /// A promotion has moved the group, so the mirror removes none of them.
-  bool is_handed_over = false;
-};
-
-/// How the destination stored a topic before a rejoin. A smaller source can't tell, so the copy keeps these.
-struct topic_layout {
-  std::string source_cluster;
-  std::size_t replicas = 0;
-  /// Its own `min.insync.replicas`, and its settings for tiered storage.
-  std::map<std::string, std::string> settings = {};
-};
-
 /// The content of the state topic.
 struct stored_state {
   /// By source cluster.
@@ -151,6 +135,8 @@ struct stored_state {
   [[nodiscard]] bool is_promoted(const std::string& topic, const std::string& source_cluster) const;
   /// By group.
   [[nodiscard]] std::map<std::string, copied_settings> find_group_settings(const std::string& source_cluster) const;
+  /// Without the copies and leftovers, which only the clusters' topics tell.
+  [[nodiscard]] copy::ledger make_ledger(const std::string& source_cluster) const;
   /// Null unless a rejoin to that cluster has recorded one.
   [[nodiscard]] const topic_layout* find_layout(const std::string& topic, const std::string& source_cluster) const;
 };

@@ -70,15 +70,15 @@ std::vector<std::string> status::list_problems() const {
 }
 
 rt::task<result<status>> read_status(site& destination) {
-  const topic_filter all;
+  const name_filter all;
   MOLDAU_CO_TRY_ASSIGN(const topic_table topics, co_await describe_topics(destination, all));
   state_log log(destination);
   MOLDAU_CO_TRY(co_await log.catch_up());
   const stored_state& state = log.state();
   status out{.links = state.links};
-  std::map<std::string, topic_filter> filters;
+  std::map<std::string, name_filter> filters;
   for (const auto& [cluster, link] : state.links) {
-    MOLDAU_CO_TRY_ASSIGN(filters[cluster], topic_filter::make(link.copied));
+    MOLDAU_CO_TRY_ASSIGN(filters[cluster], name_filter::make(link.copied));
   }
   for (const auto& [name, topic] : topics) {
     const topic_progress* progress = state.find_progress(name, topic.id);

@@ -8,6 +8,7 @@
 #include "backup/workers.hpp"
 #include "client/concurrently.hpp"
 #include "config/topic_rules.hpp"
+#include "copy/applier.hpp"
 
 namespace moldau::mirror {
 
@@ -113,7 +114,7 @@ rt::task<result<void>> topic_follower::follow_topic(const std::string& name, con
 
 std::vector<client::config_change> topic_follower::plan_changes(const std::string& name, const topic_facts& source,
                                                                 const topic_facts& copy) {
-  settings_plan plan = plan_settings(source, copy, log_.state().find_layout(name, source_.id()));
+  settings_plan plan = copy::plan_settings(source, copy, log_.state().find_layout(name, source_.id()));
   if (!plan.left_out.empty())
     note_once(fmt::format("the copy of '{}' doesn't get {}", name, backup::join_some(plan.left_out)));
   return std::move(plan.changes);
@@ -159,15 +160,14 @@ rt::task<result<void>> topic_follower::create_copy(const std::string& name, cons
       replicas == source_.broker_count() && replicas < std::min<std::size_t>(destination_.broker_count(), 3);
   if (is_capped && options_.replication_factor == 0)
     note_once(fmt::format("new copies get {} replica(s), as the source has no more brokers; -r sets more", replicas));
-  client::new_topic topic{.name = name,
-                          .partitions = static_cast<std::int32_t>(source.partitions),
-                          .replication_factor = static_cast<std::int16_t>(replicas)};
-  for (const auto& change : plan_changes(name, source, {.replicas = replicas}))
-    topic.configs[change.name] = change.value;
-  topic.configs[std::string(config::mirror_property)] =
-      config::mirror_marker{.owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()}
-          .to_text();
-  const auto made = co_await destination_.wait_for_all(destination_.admin().create_topics({topic}));
+  copy::topic_changes topic{.is_new = true,
+                            .partitions = source.partitions,
+                            .replicas = replicas,
+                            .settings = plan_changes(name, source, {.replicas = replicas})};
+  const config::mirror_marker marker{
+      .owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()};
+  topic.settings.push_back({.name = std::string(config::mirror_property), .value = marker.to_text()});
+  const auto made = co_await copy::apply_topic(destination_, name, std::move(topic));
   if (!made && made.error().code != errc::topic_already_exists) co_return std::unexpected(made.error());
   has_new_topics_ = true;
   co_return result<void>();
@@ -232,6 +232,12 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
   marker.source_cluster = source_.id();
   if (!source.id.is_zero()) marker.source_topic = source.id;
   std::vector<client::config_change> changes = plan_changes(name, source, copy);
+  if (const std::size_t replicas = choose_replicas(name, source); copy.replicas < replicas) {
+    note_once(
+        fmt::format("warning: the copy of '{0}' has {1} replica(s) in place of {2}, as happens if a client has created "
+                    "the topic first. Run 'moldau cluster replicate {2} {0}' at the destination",
+                    name, copy.replicas, replicas));
+  }
   const bool grows = copy.partitions < source.partitions;
   // A refused setting or partition is a problem of the topic, but doesn't stop its records.
   result<void> out;
@@ -255,9 +261,8 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
   if (auto recorded = co_await record_origin(name, source, copy); !recorded) out = std::move(recorded);
   topic_facts copied = source;
   if (grows) {
-    std::map<std::string, client::new_partitions> totals{
-        {name, {.total = static_cast<std::int32_t>(source.partitions)}}};
-    const auto grown = co_await destination_.wait_for_all(destination_.admin().create_partitions(std::move(totals)));
+    const copy::topic_changes total{.partitions = source.partitions};
+    const auto grown = co_await copy::apply_topic(destination_, name, total);
     if (!grown) {
       out = std::unexpected(grown.error());
       copied.partitions = copy.partitions;

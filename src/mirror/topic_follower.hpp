@@ -15,7 +15,7 @@ namespace moldau::mirror {
 class topic_follower {
  public:
   struct options {
-    topic_filter chosen;
+    name_filter chosen;
     /// These must exist.
     std::vector<std::string> named;
     /// 0: as many as the source's topic has, if there are enough brokers.
@@ -36,7 +36,7 @@ class topic_follower {
         options_(std::move(chosen)),
         note_(std::move(note)) {}
 
-  [[nodiscard]] const topic_filter& chosen() const { return options_.chosen; }
+  [[nodiscard]] const name_filter& chosen() const { return options_.chosen; }
   /// One round, for the source's chosen topics. Errors: those of the log's guard, and a cluster that can't be
   /// described.
   [[nodiscard]] rt::task<result<outcome>> follow(topic_table sources, bool may_add_topics);

@@ -2,13 +2,13 @@
 
 #include <cstdint>
 
-#include "backup/timing.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_clock.hpp"
+#include "copy/timing.hpp"
 
 namespace moldau::cli {
 
-[[nodiscard]] inline backup::timing real_timing() {
+[[nodiscard]] inline copy::timing real_timing() {
   return {.wall_ms = io::wall_ms,
           .sleep_ms = [](std::int64_t ms) { io::sleep_until_ns(io::steady_ns() + (ms * 1'000'000)); }};
 }

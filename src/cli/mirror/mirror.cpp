@@ -52,7 +52,7 @@ result<mirror::service_options> make_plain_service_options(const mirror_argument
                               .refresh_interval_ms = told.refresh_ms,
                               .commit_interval_ms = told.commit_ms,
                               .runs_once = told.once};
-  MOLDAU_TRY(mirror::topic_filter::make_preferring_names(out.copied));
+  MOLDAU_TRY(copy::name_filter::make_preferring_names(out.copied));
   MOLDAU_TRY_ASSIGN(const client::offset_spec from, parse_mirror_start(told.from));
   out.plain = mirror::plain_options{.prefix = told.prefix, .group = told.group, .from = from, .restarts = told.restart};
   out.note = [](const std::string& line) { io::note(printable(line)); };

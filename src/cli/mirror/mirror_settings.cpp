@@ -117,9 +117,9 @@ result<mirror::scope> make_scope(const mirror_arguments& told, const offset_mirr
   if (out.groups.empty()) add_from_file("groups.regex", out.groups);
   add_from_file("groups.exclude", out.excluded_groups);
   add_from_file("principals.exclude", out.excluded_principals);
-  MOLDAU_TRY(mirror::topic_filter::make(out));
-  MOLDAU_TRY(mirror::topic_filter::of_groups(out));
-  MOLDAU_TRY(mirror::topic_filter::make({.excluded = out.excluded_principals}));
+  MOLDAU_TRY(copy::name_filter::make(out));
+  MOLDAU_TRY(copy::name_filter::of_groups(out));
+  MOLDAU_TRY(copy::name_filter::of_principals(out));
   return out;
 }
 

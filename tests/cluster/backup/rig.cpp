@@ -6,7 +6,7 @@
 #include <chrono>
 #include <ostream>
 
-#include "backup/restore_acls.hpp"
+#include "copy/acl_matching.hpp"
 #include "moldau/client/transaction.hpp"
 
 namespace moldau::backup {
@@ -181,7 +181,7 @@ void cluster_client::add_acls(std::vector<client::acl_binding> acls) {
 }
 
 void cluster_client::remove_acl(const client::acl_binding& acl) {
-  all(admin_.delete_acls({filter_for(acl)}));
+  all(admin_.delete_acls({copy::filter_for(acl)}));
 }
 
 bool cluster_client::serves_empty_batches(const topic_partition& of) {

@@ -458,6 +458,158 @@ TEST_F(MirrorHandover, UndoingOneWaveTurnsOnlyItsAclsAround) {
   EXPECT_THAT(west().acls(), ElementsAre(denial));
 }
 
+TEST_F(MirrorHandover, ASourceThatHasLostItsStateRevokesNothingEvenAfterItGetsNewTopics) {
+  sites.emplace(world, 1, backup::authorizer_properties);
+  const auto empty_the_source = sites->snapshot(sites->east);
+  east().create("orders", 1);
+  east().add_acls({read_acl("shop", "orders")});
+  must(mirror_once());
+  empty_the_source();
+  for (const char* name : {"orders", "young", "younger"}) {
+    EXPECT_FALSE(mirror_once());
+    EXPECT_THAT(west().acls(), ElementsAre(read_acl("shop", "orders")));
+    east().create(name, 1);
+  }
+  EXPECT_TRUE(sites->has_noted("may have lost its state"));
+  west().all(west().admin().delete_topics({"orders"}));
+  must(mirror_once());
+  EXPECT_TRUE(west().acls().empty());
+}
+
+TEST_F(MirrorHandover, AMovedProducerKeepsItsTransactionalIdWhenTheSourceIsCleanedUp) {
+  start();
+  const auto of_transactions = [](const std::string& user) {
+    return client::acl_binding{.resource = client::acl_resource::transactional_id,
+                               .name = user,
+                               .principal = "User:" + user,
+                               .operation = client::acl_operation::write};
+  };
+  const std::vector acls{read_acl("shop", "orders"), of_transactions("shop"), read_acl("bank", "payments"),
+                         of_transactions("bank")};
+  east().add_acls(acls);
+  must(mirror_once());
+  promote({"orders"});
+  for (const auto& one : acls) east().remove_acl(one);
+  must(mirror_once());
+  EXPECT_THAT(west().acls(), UnorderedElementsAre(acls[0], acls[1]));
+}
+
+TEST_F(MirrorHandover, TheWayBackInheritsTheFiltersButTheFirstDirectionDoesNot) {
+  start();
+  east().write(orders, {{"a", "1"}, {"b", "2"}});
+  for (const char* group : {"cache", "billing"}) east().commit(group, orders, 1);
+  must(mirror_once({.excluded = {"scratch"}, .excluded_groups = {"cache,later"}}));
+  EXPECT_TRUE(sites->has_noted("'later' matches no group"));
+  must(sites->promote(nullptr, sites->west));
+  west().create("scratch", 1);
+  for (const char* group : {"cache", "billing"}) west().commit(group, orders, 2);
+  EXPECT_THAT(must(sites->rejoin(sites->west, sites->east, false)).group_notes, ElementsAre(HasSubstr("'cache'")));
+  for (int run = 0; run < 2; ++run) must(sites->mirror_once(sites->west, sites->east));
+  EXPECT_EQ(must(sites->promote(&sites->west, sites->east)).topics.size(), 2U);
+  EXPECT_EQ(east().offsets_of("cache").at(orders), 1);
+  EXPECT_EQ(east().offsets_of("billing").at(orders), 2);
+
+  east().commit("later", orders, 1);
+  must(sites->rejoin(sites->east, sites->west, false));
+  must(mirror_once());
+  EXPECT_EQ(west().offsets_of("later"), east().offsets_of("later"));
+}
+
+TEST_F(MirrorHandover, TheWayBackTakesTheTopicsOfAllWaves) {
+  start();
+  for (const char* name : {"orders", "payments"}) {
+    must(mirror_once({.topics = {name}}));
+    promote();
+  }
+  west().create("own", 1);
+  west().write(orders, {{"a", "1"}});
+  must(sites->rejoin(sites->west, sites->east, false));
+  must(sites->mirror_once(sites->west, sites->east));
+  EXPECT_EQ(must(sites->promote(&sites->west, sites->east)).topics.size(), 2U);
+  EXPECT_EQ(east().read(orders), west().read(orders));
+}
+
+TEST_F(MirrorHandover, GoingBackLeavesTopicsWithThePrimarysDefaultRetention) {
+  start();
+  sites->restart_with(sites->east, 0, "log.retention.ms=5000000\n");
+  must(mirror_once());
+  east().write(orders, {{"a", "never copied"}});
+  must(sites->promote(nullptr, sites->west));
+  must(sites->rejoin(sites->west, sites->east, true));
+  must(sites->mirror_once(sites->west, sites->east));
+  must(sites->promote(&sites->west, sites->east));
+  east().all(east().admin().alter_configs(
+      {{{client::resource_type::broker, ""}, {{.name = "log.retention.ms", .value = "7000000"}}}}));
+  for (const char* name : {"orders", "payments"}) EXPECT_EQ(east().setting(name, "retention.ms"), "7000000") << name;
+}
+
+TEST_F(MirrorHandover, SchemasThatAreLeftOutAreNamedAlsoByAForcedPromotion) {
+  start();
+  east().create("_schemas", 1, {{"cleanup.policy", "compact"}});
+  must(mirror_once({.topics = {"orders"}}));
+  EXPECT_FALSE(sites->has_noted("schemas"));
+  east().write({"_schemas", partition_id(0)}, {{R"({"keytype":"SCHEMA"})", R"({"id":7,"schema":"{}"})"}});
+  must(mirror_once({.topics = {"orders"}}));
+  EXPECT_TRUE(sites->has_noted("lacks the schemas with the ids 7"));
+  sites->notes.clear();
+  must(sites->promote(nullptr, sites->west));
+  EXPECT_TRUE(sites->has_noted("lacks the schemas with the ids 7"));
+}
+
+TEST_F(MirrorHandover, AnOffsetWithAnOldEpochStaysAtTheEndAndIsOtherwiseNamed) {
+  start();
+  east().write(orders, {{"a", "1"}});
+  restart(sites->east);
+  east().write(orders, {{"b", "2"}, {"c", "3"}});
+  east().all(east().admin().alter_group_offsets("drained", {{orders, {offset(3), leader_epoch(0)}}}));
+  east().all(east().admin().alter_group_offsets("behind", {{orders, {offset(2), leader_epoch(0)}}}));
+  must(mirror_once());
+  sites->notes.clear();
+  promote();
+  EXPECT_EQ(west().offsets_of("drained").at(orders), 3);
+  EXPECT_EQ(west().offsets_of("behind").at(orders), 1);
+  EXPECT_THAT(sites->notes, ElementsAre(HasSubstr("'behind' is moved back in orders-0 to offset 1")));
+}
+
+TEST_F(MirrorHandover, APromotionWaitsForTheDeadMembersOfAGroupAtTheDestination) {
+  start();
+  east().write(orders, {{"a", "1"}});
+  must(mirror_once());
+  testing::sim::host& host = world.add_host("consumer");
+  auto member = must(client::consumer::make(
+      {.client = {.bootstrap_servers = sites->west.addresses, .world = moldau::world(host.core())},
+       .group_id = "billing",
+       .auto_commit = false}));
+  must(sites->time.wait(member.subscribe({"orders"})));
+  must(sites->time.wait(member.poll(std::chrono::seconds(10))));
+  world.net().partition(host, sites->west.brokers[0]->host());
+  east().commit("billing", orders, 1);
+  must(sites->promote(&sites->east, sites->west));
+  EXPECT_EQ(west().offsets_of("billing"), east().offsets_of("billing"));
+  static_cast<void>(sites->time.wait(member.close()));
+}
+
+TEST_F(MirrorHandover, ALinkWithoutTopicsDoesNotBlockAForcedPromotion) {
+  start();
+  must(mirror_once());
+  must(sites->run_command(nullptr, sites->west, [](site*, site& to) -> rt::task<result<void>> {
+    state_log log(to);
+    co_return co_await log.write([](const stored_state&, state_changes& changes) -> result<void> {
+      changes.set_link("another-cluster", {});
+      return {};
+    });
+  }));
+  EXPECT_EQ(must(sites->promote(nullptr, sites->west)).topics.size(), 2U);
+}
+
+TEST_F(MirrorHandover, ATopicThatIsTakenOverWithFewerReplicasIsNamed) {
+  start(3);
+  west().all(west().admin().create_topics({{.name = "orders", .partitions = 1, .replication_factor = 1}}));
+  must(mirror_once());
+  EXPECT_TRUE(sites->has_noted("'orders' has 1 replica(s) in place of 3"));
+  EXPECT_FALSE(sites->has_noted("'payments' has"));
+}
+
 TEST_F(MirrorHandover, CopiesMoreAclsThanOneRequestTakes) {
   start();
   for (int part = 0; part < 2; ++part) {

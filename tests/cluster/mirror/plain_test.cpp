@@ -78,6 +78,20 @@ TEST_F(PlainMirror, ReadsAndWritesTheReleasedResumePoints) {
   EXPECT_THAT(stored.metadata, ::testing::StartsWith(metadata(2) + " copy=" + copy_id.to_string() + " "));
 }
 
+TEST_F(PlainMirror, GoesOnAfterItsSourceAndItsCopyHaveMoved) {
+  start(1);
+  east().write(plain_orders, {{"a", "deleted"}, {"b", "deleted"}});
+  east().all(east().admin().delete_records({{plain_orders, offset(2)}}));
+  sites->restart_with(sites->east, 0, "");
+  east().write(plain_orders, {{"c", "1"}});
+  must(sites->mirror_once(sites->east, sites->east, plain_mirror({.prefix = "copy."})));
+  must(sites->mirror_once(sites->east, sites->west));
+  must(sites->promote(&sites->east, sites->west));
+  west().write(plain_orders, {{"d", "2"}});
+  must(sites->mirror_once(sites->west, sites->west, plain_mirror({.prefix = "copy."})));
+  EXPECT_EQ(read_without_offsets(sites->west, {"copy.orders", partition_id(0)}), read_without_offsets(sites->west));
+}
+
 TEST_F(PlainMirror, ACopyKeepsTheRecordsThatTheSourcesBrokersKeep) {
   start(1);
   sites->restart_with(sites->east, 0, "log.retention.hours=8760\nlog.retention.bytes=1000000\n");

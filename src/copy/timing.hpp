@@ -7,7 +7,7 @@
 
 #include "moldau/core/async.hpp"
 
-namespace moldau::backup {
+namespace moldau::copy {
 
 /// The clock and the waits of a backup or a restore, so that both can run in the simulator. Any thread may use it.
 struct timing {
@@ -27,4 +27,4 @@ struct timing {
   }
 };
 
-}  // namespace moldau::backup
+}  // namespace moldau::copy

@@ -1,0 +1,48 @@
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "copy/messages.hpp"
+#include "copy/plan.hpp"
+#include "copy/session.hpp"
+
+/// Applies a plan. Each part has its own call, because the records go between them: ACLs and topics come before the
+/// records, and offsets and quotas after them.
+namespace moldau::copy {
+
+/// Replaces the ledger's ACLs. An error stops the applier.
+using acl_recorder = std::function<rt::task<result<void>>(const acl_set&)>;
+
+/// Changes the ACLs in an order in which no step, and no failure, allows more than the old or the new ACLs do.
+/// `copied` are the ledger's ACLs. An ACL is recorded before it is created, and forgotten after it is deleted.
+///
+/// While the destination refuses a denial, access is only narrowed. An ACL that it refuses because it could never match
+/// is no failure if leaving it out lets nobody in; `note` gets a line for it.
+[[nodiscard]] rt::task<result<void>> apply_acls(const session& at, acl_changes changes, note_sink note,
+                                                acl_set copied = {}, acl_recorder record = {});
+
+/// Creates the topic, or adds its partitions and changes its settings.
+[[nodiscard]] rt::task<result<void>> apply_topic(const session& at, std::string name, topic_changes changes,
+                                                 bool validate_only = false);
+
+/// Makes all changes or none.
+[[nodiscard]] rt::task<result<void>> apply_settings(const session& at, client::config_resource of,
+                                                    std::vector<client::config_change> changes,
+                                                    bool validate_only = false);
+/// Makes as many changes as the cluster takes, and returns the refusals by setting. Errors: those that a retry may
+/// cure.
+[[nodiscard]] rt::task<result<std::map<std::string, error>>> apply_accepted_settings(
+    const session& at, client::config_resource of, std::vector<client::config_change> changes);
+
+/// Applies the deletions and the commits, but not the renewals.
+[[nodiscard]] rt::task<result<void>> apply_offsets(const session& at, std::string group, offset_changes changes);
+
+/// `note` gets a line for each quota that the cluster can't enforce.
+[[nodiscard]] rt::task<result<void>> apply_quotas(const session& at,
+                                                  std::map<client::quota_entity, client::quota_values> quotas,
+                                                  note_sink note);
+
+}  // namespace moldau::copy

@@ -1,0 +1,103 @@
+#include "mirror/schemas.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "backup/workers.hpp"
+#include "copy/planner.hpp"
+#include "copy/schema_table.hpp"
+#include "mirror/log_calls.hpp"
+
+namespace moldau::mirror {
+namespace {
+
+rt::task<result<std::set<std::int64_t>>> read_schema_ids(site& at, topic_partition schemas, offset from) {
+  std::set<std::int64_t> out;
+  const auto start = co_await find_offset(at, schemas, client::offset_spec::earliest());
+  if (!start && start.error().code == errc::unknown_topic_or_partition) co_return out;
+  MOLDAU_CO_TRY(start);
+  MOLDAU_CO_TRY_ASSIGN(const offset end, co_await find_offset(at, schemas, client::offset_spec::latest()));
+  const auto visit = [&out](const record_view& record) {
+    const auto value = nlohmann::json::parse(as_text(record.value.value_or(bytes_view())), nullptr, false);
+    if (value.contains("id") && value["id"].is_number_integer()) out.insert(value["id"].get<std::int64_t>());
+  };
+  MOLDAU_CO_TRY(co_await scan_all_records(at, schemas, std::max(from, *start), end, visit));
+  co_return out;
+}
+
+topic_partition registry_partition() {
+  return {std::string(copy::registry_topic), partition_id(0)};
+}
+
+/// 0 if the cluster doesn't list the registry's topic.
+rt::task<result<offset>> find_registry_end(site& at) {
+  MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
+  if (std::ranges::count(listed, copy::registry_topic, &client::listed_topic::name) == 0) co_return offset(0);
+  co_return co_await find_offset(at, registry_partition(), client::offset_spec::latest());
+}
+
+rt::task<result<copy::description>> describe_schemas(site& at, offset end) {
+  copy::schema_table table;
+  if (end > offset(0)) {
+    MOLDAU_CO_TRY_ASSIGN(const offset start,
+                         co_await find_offset(at, registry_partition(), client::offset_spec::earliest()));
+    const auto visit = [&table](const record_view& record) { table.apply(record); };
+    MOLDAU_CO_TRY(co_await scan_all_records(at, registry_partition(), start, end, visit));
+  }
+  co_return copy::description{.parts = {copy::part::schemas}, .schemas = table.definitions_by_id()};
+}
+
+}  // namespace
+
+rt::task<result<void>> schema_check::compare(site& source, site& destination, const scope& filters) {
+  MOLDAU_CO_TRY_ASSIGN(const name_filter chosen, name_filter::make(filters));
+  MOLDAU_CO_TRY_ASSIGN(const bool are_copied, chosen.includes(registry_partition().topic));
+  if (are_copied) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const offset source_end, co_await find_registry_end(source));
+  if (source_end == offset(0)) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const offset destination_end, co_await find_registry_end(destination));
+  if (compared_ends_ == std::pair(source_end, destination_end)) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const copy::description from, co_await describe_schemas(source, source_end));
+  MOLDAU_CO_TRY_ASSIGN(const copy::description to, co_await describe_schemas(destination, destination_end));
+  MOLDAU_CO_TRY_ASSIGN(copy::plan plan, copy::make_plan({from, to, {}, filters}));
+  warnings_ = std::move(plan.reports);
+  compared_ends_ = {source_end, destination_end};
+  co_return result<void>();
+}
+
+rt::task<std::vector<std::string>> schema_check::run(site& source, site& destination, scope filters) {
+  const auto done = co_await compare(source, destination, filters);
+  std::vector<std::string> out = warnings_;
+  if (!done && out.empty() && done.error().code != errc::closed)
+    out.push_back("warning: _schemas isn't copied, and the schemas of both clusters can't be compared: " +
+                  done.error().message);
+  co_return out;
+}
+
+rt::task<result<void>> check_late_schemas(site& source, site& destination, const stored_state& state) {
+  const topic_partition schemas = registry_partition();
+  if (!state.is_promoted(schemas.topic, source.id()) || state.promotions.at(schemas.topic).partitions.empty())
+    co_return result<void>();
+  const offset shared_end = state.promotions.at(schemas.topic).partitions.front().end;
+  MOLDAU_CO_TRY_ASSIGN(const auto late, co_await read_schema_ids(source, schemas, shared_end));
+  if (late.empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const auto present, co_await read_schema_ids(destination, schemas, offset(0)));
+  std::vector<std::string> missing;
+  for (const std::int64_t id : late) {
+    if (!present.contains(id)) missing.push_back(std::to_string(id));
+  }
+  if (missing.empty()) co_return result<void>();
+  co_return fail(
+      errc::not_found,
+      fmt::format("the source has given out the ids {} since '_schemas' was promoted, so copied records with "
+                  "them can't be read. Register them at the destination with those ids, in IMPORT mode",
+                  backup::join_some(missing)));
+}
+
+}  // namespace moldau::mirror
