@@ -62,7 +62,7 @@ rt::task<void> copier::read_missing_tails() {
   do {
     std::vector<partition_ptr> chosen = active_partitions();
     std::erase_if(chosen, [&](const partition_ptr& copy) {
-      return copy->tail || copy->is_busy || copy->retry_at > source_.world().now();
+      return !copy->is_in(partition_copy::phase::unread) || copy->retry_at > source_.world().now();
     });
     if (chosen.empty()) continue;
     std::vector<topic_partition> names;
@@ -100,15 +100,14 @@ rt::task<std::size_t> copier::append(fetch_round& round) {
     if (done == outcomes.end()) continue;
     appended_bytes += slot.field.size() - wire::restored_batches_at;
     if (!done->second) {
-      copy.tail.reset();
+      copy.lose_tail();
       copy.progress.source_end = slot.data->high_watermark;
       copy.lacks_space = done->second.error().code == errc::kafka_storage_error;
       note_failure(copy, done->second.error(), true);
       continue;
     }
     copied_bytes_ += slot.field.size() - wire::restored_batches_at;
-    copy.next = copy.tail->end = slot.last.end;
-    copy.tail->last = slot.last;
+    copy.note_appended(slot.last);
     copy.note_success(slot.data->high_watermark, round.sent_ms);
   }
   co_return appended_bytes;

@@ -134,8 +134,7 @@ rt::task<result<void>> copier::handle_out_of_range(fetch_round& round, fetch_slo
     std::map<topic_partition, offset> before{{copy.name, copy.tail->end}};
     MOLDAU_CO_TRY(co_await destination_.wait_for_all(destination_.admin().delete_records(std::move(before))));
   }
-  copy.tail = {.start = copy.tail->end, .end = copy.tail->end};
-  copy.check.reset();
+  copy.note_emptied();
   if (start > copy.next && copy.next > offset(0)) {
     missed_offsets_ += static_cast<std::uint64_t>(start.value() - copy.next.value());
     note_(fmt::format("the source has deleted the offsets {} to {} of {} before they were copied", copy.next.value(),

@@ -110,7 +110,8 @@ std::vector<fetcher::fetch_slot> fetcher::choose_partitions(broker_id broker) co
   if (view.cluster_id() != source_.id()) return out;
   const rt::time_point now = source_.world().now();
   for (const auto& [name, copy] : partitions_) {
-    if (!copy->is_active() || !copy->tail || copy->is_busy || copy->awaits_report || copy->retry_at > now) continue;
+    if (!copy->is_active() || !copy->is_in(partition_copy::phase::idle) || copy->awaits_report || copy->retry_at > now)
+      continue;
     const client::partition_view* known = view.partition(name.topic, name.partition);
     if (known == nullptr) continue;
     auto& replica = copy->read_replica;
@@ -132,7 +133,7 @@ rt::task<void> fetcher::run_lane(broker_id broker) {
     {
       fetch_round round{.broker = broker, .slots = choose_partitions(broker)};
       is_idle = round.slots.empty();
-      for (fetch_slot& slot : round.slots) slot.copy->is_busy = true;
+      for (fetch_slot& slot : round.slots) slot.copy->begin_fetch();
       result<void> fetched;
       if (!is_idle) fetched = co_await fetch(round);
       for (fetch_slot& slot : round.slots) {
@@ -147,11 +148,9 @@ rt::task<void> fetcher::run_lane(broker_id broker) {
         if (taken.error().code == errc::unknown_leader_epoch) source_.cluster()->view().drop(slot.copy->name.topic);
         source_.cluster()->view().forget(slot.copy->name.topic);
       }
+      for (fetch_slot& slot : round.slots) slot.copy->begin_append();
       appended_bytes = co_await append(round);
-      for (fetch_slot& slot : round.slots) {
-        slot.copy->is_busy = false;
-        if (std::exchange(slot.copy->is_tail_doubtful, false)) slot.copy->tail.reset();
-      }
+      for (fetch_slot& slot : round.slots) slot.copy->finish_round();
     }
     goes_on = co_await (is_idle ? source_.sleep_ms(lane_idle_ms) : pause_after(appended_bytes));
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "backup/workers.hpp"
+#include "base/assert.hpp"
 
 namespace moldau::mirror {
 namespace {
@@ -18,10 +19,50 @@ constexpr std::chrono::minutes tolerated_transaction_time(1);
 
 }  // namespace
 
+void partition_copy::change_phase(phase from, phase to) {
+  MOLDAU_ASSERT(phase_ == from);
+  MOLDAU_ASSERT(tail.has_value() == (to != phase::unread));
+  // Fetching below the copy's end would write records twice.
+  MOLDAU_ASSERT(!tail || next >= tail->end);
+  phase_ = to;
+}
+
+void partition_copy::begin_fetch() {
+  MOLDAU_ASSERT(is_active() && !awaits_report);
+  change_phase(phase::idle, phase::fetching);
+}
+
+void partition_copy::begin_append() {
+  change_phase(phase::fetching, phase::appending);
+}
+
+void partition_copy::finish_round() {
+  if (std::exchange(is_tail_doubtful_, false)) tail.reset();
+  change_phase(phase::appending, tail ? phase::idle : phase::unread);
+}
+
+void partition_copy::note_appended(const fingerprint& last) {
+  MOLDAU_ASSERT(phase_ == phase::appending && !awaits_check() && last.end > tail->end);
+  next = tail->end = last.end;
+  tail->last = last;
+}
+
+void partition_copy::lose_tail() {
+  MOLDAU_ASSERT(phase_ == phase::appending);
+  tail.reset();
+}
+
+void partition_copy::note_emptied() {
+  MOLDAU_ASSERT(phase_ == phase::fetching);
+  tail = log_tail{.start = tail->end, .end = tail->end};
+  check.reset();
+}
+
 void partition_copy::set_tail(const log_tail& found, std::int64_t now_ms) {
   tail = found;
   if (tail->last && found.end <= progress.foreign_end) tail->last->epoch = no_leader_epoch;
   next = found.end;
+  change_phase(phase::unread, phase::idle);
   withheld_from = no_offset;
   proven = {};
   check.reset();

@@ -14,6 +14,20 @@ namespace moldau::mirror {
 
 /// The state of one partition's copy, without I/O.
 struct partition_copy {
+  /// Both kinds of mirror take a partition round this cycle. A stopped or dropped one finishes its round, and stays
+  /// there.
+  enum class phase : std::uint8_t {
+    /// The copy's tail is unknown. `set_tail` leads to `idle`.
+    unread,
+    /// `begin_fetch` leads to `fetching`.
+    idle,
+    /// One lane fetches it and checks the response. `begin_append` leads to `appending`.
+    fetching,
+    /// That lane writes the batches, if there are any. `finish_round` leads to `idle`, or to `unread` if the tail is in
+    /// doubt.
+    appending,
+  };
+
   /// The source has shown the copy's last batch on this connection, in this leader epoch. A restored disk or another
   /// leader ends one of the two.
   struct proof {
@@ -67,12 +81,8 @@ struct partition_copy {
   std::uint64_t successes = 0;
   /// Partitions that got records longest ago come first in a fetch.
   std::uint64_t served_turn = 0;
-  /// The destination has shown an earlier end. The tail is read again once no fetch uses it.
-  bool is_tail_doubtful = false;
   /// The stored progress overstates the copy, and could spare it a key check after a kill. It waits for a report.
   bool awaits_report = false;
-  /// A fetch or its append is under way.
-  bool is_busy = false;
   /// The destination has refused the last append with a storage error, as when its disk is full.
   bool lacks_space = false;
   /// The mirror has let go of the topic.
@@ -81,16 +91,28 @@ struct partition_copy {
   bool is_classified = false;
   rt::time_point retry_at;
 
+  [[nodiscard]] bool is_in(phase which) const { return phase_ == which; }
   [[nodiscard]] bool is_active() const { return !is_dropped && !progress.is_stopped; }
   [[nodiscard]] bool is_failing() const { return failing_since_.has_value(); }
   [[nodiscard]] bool is_offline() const { return offline_since_.has_value(); }
   [[nodiscard]] bool awaits_check() const { return check != nullptr && !check->has_passed; }
   /// Whether it has all batches that begin below this offset.
   [[nodiscard]] bool has_reached(offset end) const {
-    return progress.end >= end || (withheld_from >= end && tail && !is_busy);
+    return progress.end >= end || (withheld_from >= end && phase_ == phase::idle);
   }
   /// Takes the destination's log as it was read.
   void set_tail(const log_tail& found, std::int64_t now_ms);
+  void begin_fetch();
+  void begin_append();
+  void finish_round();
+  /// The destination has committed the batches up to this one.
+  void note_appended(const fingerprint& last);
+  /// The append has no clear outcome.
+  void lose_tail();
+  /// The copy has deleted all its records, during a fetch.
+  void note_emptied();
+  /// The destination has shown an earlier end. The tail is read again once no fetch uses it.
+  void doubt_tail() { is_tail_doubtful_ = true; }
   /// Call for each fetch that continues the copy, before its batches are appended.
   void note_fetch(broker_id leader, bool has_gap, std::int64_t now_ms);
   /// The source ended at `source_end` when a fetch was sent at `sent_ms`, and that fetch's batches are appended.
@@ -112,8 +134,11 @@ struct partition_copy {
   [[nodiscard]] std::optional<std::string> find_lasting_failure(rt::duration time, rt::time_point now) const;
 
  private:
+  void change_phase(phase from, phase to);
   [[nodiscard]] bool may_miss_tombstones(std::int64_t now_ms) const;
 
+  phase phase_ = phase::unread;
+  bool is_tail_doubtful_ = false;
   /// An end of the source that the copy hasn't reached, with its time.
   std::optional<std::pair<offset, std::int64_t>> goal_;
   std::optional<rt::time_point> failing_since_;

@@ -96,6 +96,7 @@ result<void> plain_copier::open(client::producer_options options) {
 void plain_copier::add(std::shared_ptr<plain_partition> partition) {
   MOLDAU_ASSERT(!partitions_.contains(partition->name));
   partition->advance(partition->tracker.position());
+  partition->set_tail({.start = partition->next, .end = partition->next}, source_.world().wall_ms());
   // The client may still know an earlier topic of this name.
   source_.cluster()->view().forget(partition->name.topic);
   partitions_[partition->name] = partition;

@@ -387,7 +387,7 @@ class mirror_service {
         co_await list_offsets(destination_, names_of(copies), client::offset_spec::latest(), persistence::once);
     for (std::size_t i = 0; i < copies.size(); ++i) {
       const result<offset>& end = ends.at(copies[i]->name);
-      if (end && *end < expected[i]) copies[i]->is_tail_doubtful = true;
+      if (end && *end < expected[i]) copies[i]->doubt_tail();
     }
   }
 
