@@ -8,6 +8,7 @@
 
 #include "backup/group_listing.hpp"
 #include "backup/position_topics.hpp"
+#include "backup/restore_schemas.hpp"
 #include "config/mirror_marker.hpp"
 #include "config/topic_origin.hpp"
 #include "copy/planner.hpp"
@@ -109,8 +110,7 @@ class state_reader {
     if (!listed.contains(schemas.topic) || out_.topics.contains(schemas.topic)) return;
     const auto ends = with_.wait_for_all(
         with_.admin.list_offsets({{schemas, client::offset_spec::latest()}}).within(controller_timeout));
-    if (!ends || ends->at(schemas)->offset > offset(0))
-      out_.left_out.emplace_back("the schemas (_schemas wasn't chosen)");
+    if (!ends || ends->at(schemas)->offset > offset(0)) out_.left_out.emplace_back(schemas_left_out);
   }
 
   /// While a partition moves, its list of replicas has both the old and the new ones.

@@ -50,7 +50,7 @@ class restore_run {
     MOLDAU_TRY(find_pending_offsets());
     MOLDAU_TRY(check_group_members(with_, planner_, backup_, older_, pending_));
     MOLDAU_TRY(create_topics(with_, planner_, existing_, true));
-    note_other_schemas(with_, backup_, left_out_schemas_);
+    note_other_schemas(with_, backup_, left_out_schemas_, had_schemas_);
     plan_older_records();
     // The ACLs come first, so that no record is ever open to more clients than it was.
     MOLDAU_TRY(restore_access());
@@ -84,6 +84,7 @@ class restore_run {
     MOLDAU_TRY_ASSIGN(const copy::name_filter chosen,
                       copy::name_filter::make({.topics = options_.topics, .excluded = options_.excluded}));
     MOLDAU_TRY_ASSIGN(backup_, with_.store.read_catalog(options_.id));
+    had_schemas_ = std::ranges::count(backup_.left_out, schemas_left_out) > 0;
     for (const std::string& name : options_.topics) {
       if (backup_.topics.contains(name)) continue;
       return fail(errc::not_found,
@@ -481,6 +482,7 @@ class restore_run {
   std::set<std::string> excluded_;
   std::vector<std::string> other_topics_;
   std::optional<saved_topic> left_out_schemas_;
+  bool had_schemas_ = false;
   /// The starts of the partitions that have offsets below the backup's start.
   std::map<topic_partition, offset> older_starts_;
   /// The topics whose retention --config sets.

@@ -55,15 +55,15 @@ result<void> compare_schemas(const surroundings& with, const saved_topic& left_o
   return {};
 }
 
-result<void> note_unknown_schemas(const surroundings& with, const catalog& backup) {
+result<void> note_unknown_schemas(const surroundings& with, const catalog& backup, bool had_schemas) {
   MOLDAU_TRY_ASSIGN(const auto cluster, with.time.wait(with.admin.describe_cluster()));
   if (cluster.id == backup.cluster_id) return {};
   schema_table in_cluster;
-  const auto read = read_present_schemas(with, in_cluster);
+  const auto read = had_schemas ? result<void>() : read_present_schemas(with, in_cluster);
   // Brokers say that also if there is no such topic.
   if (!read && read.error().code == errc::topic_authorization_failed) return {};
   MOLDAU_TRY(read);
-  if (in_cluster.definitions_by_id().empty()) return {};
+  if (!had_schemas && in_cluster.definitions_by_id().empty()) return {};
   with.note(
       "warning: the backup is of another cluster, and has no schemas. If its records have schema ids, this cluster's "
       "registry may decode them with other schemas");
@@ -72,9 +72,10 @@ result<void> note_unknown_schemas(const surroundings& with, const catalog& backu
 
 }  // namespace
 
-void note_other_schemas(const surroundings& with, const catalog& backup, const std::optional<saved_topic>& left_out) {
+void note_other_schemas(const surroundings& with, const catalog& backup, const std::optional<saved_topic>& left_out,
+                        bool had_schemas) {
   if (backup.topics.contains(std::string(registry_topic)) || backup.pieces().empty()) return;
-  const auto done = left_out ? compare_schemas(with, *left_out) : note_unknown_schemas(with, backup);
+  const auto done = left_out ? compare_schemas(with, *left_out) : note_unknown_schemas(with, backup, had_schemas);
   // The topics must be restorable without the registry.
   if (!done)
     with.note("warning: schema ids in the records may name other schemas here, which can't be checked: " +

@@ -103,9 +103,10 @@ result<plan> make_plan(const plan_request& asked) {
     return asked.source.parts.contains(which) && asked.destination.parts.contains(which);
   };
   plan out;
+  // The ACLs depend on the planned offsets, and new topics on the ACLs.
+  if (is_known(part::offsets) && asked.filters.has_groups) MOLDAU_TRY(plan_group_offsets(asked, out));
   if (is_known(part::acls) && asked.filters.has_acls) MOLDAU_TRY(plan_acls(asked, out));
   if (is_known(part::topics)) MOLDAU_TRY(plan_topics(asked, out));
-  if (is_known(part::offsets) && asked.filters.has_groups) MOLDAU_TRY(plan_group_offsets(asked, out));
   if (is_known(part::group_settings) && asked.filters.has_groups) MOLDAU_TRY(plan_group_settings(asked, out));
   if (is_known(part::schemas)) MOLDAU_TRY(report_missing_schemas(asked, out));
   if (is_known(part::quotas) && asked.how == mode::load) plan_quotas(asked, out);

@@ -210,7 +210,12 @@ result<void> plan_acls(const plan_request& asked, plan& into) {
     MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(name));
     if (is_chosen) sources[name].marker = topic.marker;
   }
-  const acl_scope in_charge(std::move(chosen), sources, asked.before, asked.destination.cluster_id, asked.source.acls);
+  // A group's ACLs follow the source from its first offset in a followed topic on.
+  ledger known = asked.before;
+  for (const auto& [group, changes] : into.offsets) {
+    for (const auto& [at, position] : changes.claims) known.offsets[group].try_emplace(at);
+  }
+  const acl_scope in_charge(std::move(chosen), sources, known, asked.destination.cluster_id, asked.source.acls);
   MOLDAU_TRY(acl_planner(asked, in_charge, into).run());
   if (!into.obstacle) report_new_rights(asked, in_charge.followed_topics(), into);
   return {};

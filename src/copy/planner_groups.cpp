@@ -70,7 +70,9 @@ class offset_planner {
         out_.renewals[at] = wanted;
       }
     } else if (present == present_.end() || may_replace(at, present->second.offset, is_copied, wanted)) {
-      out_.commits[at] = out_.claims[at] = wanted;
+      out_.commits[at] = wanted;
+      // An offset that was only raised to the start stays the group's own.
+      if (wanted == fit_into(range, original)) out_.claims[at] = wanted;
     } else {
       ++own_count_;
       own_topics_.insert(at.topic);

@@ -39,7 +39,10 @@ topic_partition registry_partition() {
 rt::task<result<offset>> find_registry_end(site& at) {
   MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
   if (std::ranges::count(listed, copy::registry_topic, &client::listed_topic::name) == 0) co_return offset(0);
-  co_return co_await find_offset(at, registry_partition(), client::offset_spec::latest());
+  // Retries for an offline topic that isn't copied would hold up the others.
+  std::vector<topic_partition> one{registry_partition()};
+  const auto ends = co_await list_offsets(at, std::move(one), client::offset_spec::latest(), persistence::once);
+  co_return ends.begin()->second;
 }
 
 rt::task<result<copy::description>> describe_schemas(site& at, offset end) {
@@ -72,11 +75,14 @@ rt::task<result<void>> schema_check::compare(site& source, site& destination, co
 }
 
 rt::task<std::vector<std::string>> schema_check::run(site& source, site& destination, scope filters) {
+  if (is_refused_) co_return warnings_;
   const auto done = co_await compare(source, destination, filters);
   std::vector<std::string> out = warnings_;
   if (!done && out.empty() && done.error().code != errc::closed)
     out.push_back("warning: _schemas isn't copied, and the schemas of both clusters can't be compared: " +
                   done.error().message);
+  is_refused_ = !done && done.error().code == errc::topic_authorization_failed;
+  if (is_refused_) warnings_ = out;
   co_return out;
 }
 

@@ -24,6 +24,8 @@ class schema_check {
 
   std::pair<offset, offset> compared_ends_{no_offset, no_offset};
   std::vector<std::string> warnings_;
+  /// A broker logs each request that it denies.
+  bool is_refused_ = false;
 };
 
 }  // namespace moldau::mirror

@@ -20,7 +20,7 @@ moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients
 # It downloads MinIO.
 moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})
 
-moldau_test_program(copy_planner SOURCES copy/planner_test.cpp DEPS moldau_copy moldau_broker)
+moldau_test_program(copy_planner SOURCES copy/planner_test.cpp DEPS moldau_copy moldau_broker moldau_client_factory)
 
 # Backups and restores of simulated clusters. MOLDAU_SIM_SEEDS sets the seeds of the model test.
 if(TARGET moldau_scenarios)

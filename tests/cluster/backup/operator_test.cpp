@@ -307,6 +307,8 @@ TEST_F(OperatorSteps, ARestoreWithoutTheSchemasWarnsOfIdsThatMeanOthersHere) {
   EXPECT_THAT(notes_of_restore({}), ElementsAre(HasSubstr("other schemas than the backup under the ids 2."),
                                                 HasSubstr("lacks the schemas with the ids 3.")));
   EXPECT_THAT(notes_of_restore({.topics = {"orders"}}), ElementsAre(HasSubstr("has no schemas")));
+  target().all(target().admin().delete_topics({"_schemas"}));
+  EXPECT_THAT(notes_of_restore({.topics = {"orders"}}), ElementsAre(HasSubstr("has no schemas")));
 }
 
 TEST_F(OperatorSteps, ANewerRestoreKeepsOlderRecordsWithAChosenRetentionAndOtherwiseNamesTheirDeletion) {

@@ -136,7 +136,7 @@ class cluster_pair {
   /// A promotion of all topics, and a rejoin of the source.
   void go_back() {
     std::swap(source, destination);
-    filters = inherit_scope({}, filters);
+    EXPECT_EQ(describe_scope(inherit_scope({}, filters)), describe_scope(filters));
     std::erase_if(before.copies, [&](const std::string& name) { return before.leftovers.contains(name); });
     before = {.copies = before.copies, .acls = before.acls, .group_settings = before.group_settings};
   }
@@ -160,7 +160,11 @@ class cluster_pair {
     }
     for (const auto& [name, changes] : made.topics) apply_topic(name, changes);
     for (const auto& [name, changes] : made.offsets) {
-      for (const auto& [at, position] : changes.commits) destination.groups[name].offsets[at] = position;
+      for (const auto& [at, position] : changes.commits) {
+        destination.groups[name].offsets[at] = position;
+        // A finished restore takes the place of earlier ones.
+        if (how != mode::follow) before.offsets[name].erase(at);
+      }
       for (const auto& [at, position] : changes.claims) before.offsets[name][at].push_back(position.offset);
     }
     for (const auto& [name, settings] : made.group_settings) {
@@ -313,7 +317,6 @@ TEST(CopyPlanner, AnOffsetIsCopiedAsItIsOrTheReportsNameItsGroup) {
   for_each_plan([](const cluster_pair& earlier, const plan& made, cluster_pair later) {
     for (const auto& [name, group] : earlier.source.groups) {
       offset_map& copied = later.destination.groups[name].offsets;
-      // This holds on the way back too, which is given no filters.
       if (std::ranges::count(earlier.filters.excluded_groups, name) > 0) {
         EXPECT_TRUE(copied == earlier.destination.groups.at(name).offsets) << name;
         continue;
