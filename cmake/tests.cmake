@@ -13,7 +13,7 @@ set(MOLDAU_FOLDER_PARTS
     "src/(connect|data)|connectors|tests/connect=connect"
     "src/(schema|records|registry)|tests/registry=registry"
     "src/console|tests/console=console"
-    "src/cli|tests/cli=cli"
+    "src/(cli|sql)|tests/(cli|sql)=cli"
     "tools|bench=tools"
     "tests/packaging=packaging"
     "tests/upgrade=upgrade")
@@ -194,7 +194,7 @@ function(moldau_write_test_list)
   endforeach()
   file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/tests.jsonl CONTENT "${entries}")
   get_property(targets GLOBAL PROPERTY moldau_needed_targets)
-  list(APPEND targets wire_generated arrow_libraries)
+  list(APPEND targets wire_generated arrow_libraries duckdb_library)
   list(REMOVE_DUPLICATES targets)
   foreach(target IN LISTS targets)
     add_custom_target(ready.${target} COMMAND echo "ready: ${target}" COMMENT "Built ${target}" VERBATIM)

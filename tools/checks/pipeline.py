@@ -66,8 +66,8 @@ class Pipeline:
                                      memory_mb=COMPILER_MB * self.schedule.cores))
 
     def add_linter(self, command: list[str]) -> None:
-        """The linter reads generated sources and Arrow's headers. It fills the cores once the builds have started."""
-        targets = ["wire_generated", "arrow_libraries"]
+        """The linter reads generated sources and downloaded headers. It fills the cores once the builds have started."""
+        targets = ["wire_generated", "arrow_libraries", "duckdb_library"]
         self.add_build(OPTIMISED, targets, "build for the linters", 1, [])
         self.schedule.add(Job("C++ linters", "linters", partial(self.run_linter, command), priority=-10, background=True,
                               requires=[self.targets[OPTIMISED, target] for target in targets],

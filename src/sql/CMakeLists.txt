@@ -1,0 +1,4 @@
+# Topics as tables. This library knows DuckDB only through engine.hpp, so the program builds without the download.
+moldau_library(sql DEPS client records schema_client SYSTEM fmt::fmt ${CMAKE_DL_LIBS} TEST_DEPS client_factory
+               COLD . HOT column_buffer latest_offsets numbers partition_reader row_decoder topic_scan topic_writer)
+add_subdirectory(engine)

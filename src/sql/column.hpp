@@ -1,0 +1,78 @@
+#pragma once
+
+#include <fmt/format.h>
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "moldau/connect/transform.hpp"
+#include "sql/names.hpp"
+
+namespace moldau::sql {
+
+enum class type_kind : std::uint8_t {
+  boolean,
+  integer,
+  float32,
+  float64,
+  text,
+  json,
+  bytes,
+  date,
+  time,
+  time_ns,
+  timestamp,
+  timestamp_ns,
+  instant,
+  interval,
+  decimal,
+  list,
+  map,
+  structure,
+};
+
+inline constexpr int decimal_precision_max = 38;
+
+/// A table's column, or a part of a nested one.
+struct column {
+  std::string name = {};
+  type_kind kind = type_kind::text;
+  /// Of a decimal. The precision is always above 18, so DuckDB stores 128 bits.
+  int precision = 0;
+  int scale = 0;
+  /// A structure's fields, a list's item, or a map's key and value.
+  std::vector<column> children = {};
+  /// The name in the records. It differs from `name` where SQL would confuse two names.
+  std::string field = {};
+  /// For records whose version of the schema lacks the field.
+  connect::typed_value default_value = {};
+};
+
+/// The type in DuckDB's syntax.
+[[nodiscard]] inline std::string type_text(const column& of) {
+  static constexpr std::array names = {"BOOLEAN",   "BIGINT",       "FLOAT",       "DOUBLE",  "VARCHAR",
+                                       "JSON",      "BLOB",         "DATE",        "TIME",    "TIME_NS",
+                                       "TIMESTAMP", "TIMESTAMP_NS", "TIMESTAMPTZ", "INTERVAL"};
+  static_assert(names.size() == static_cast<std::size_t>(type_kind::decimal));
+  switch (of.kind) {
+    case type_kind::decimal:
+      return fmt::format("DECIMAL({},{})", of.precision, of.scale);
+    case type_kind::list:
+      return type_text(of.children[0]) + "[]";
+    case type_kind::map:
+      return fmt::format("MAP({}, {})", type_text(of.children[0]), type_text(of.children[1]));
+    case type_kind::structure: {
+      std::string fields;
+      for (const column& child : of.children)
+        fields += fmt::format(", {} {}", quote_name(child.name), type_text(child));
+      return fmt::format("STRUCT({})", fields.substr(2));
+    }
+    default:
+      return names.at(static_cast<std::size_t>(of.kind));
+  }
+}
+
+}  // namespace moldau::sql

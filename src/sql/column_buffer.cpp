@@ -1,0 +1,245 @@
+#include "sql/column_buffer.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+#include "base/assert.hpp"
+#include "data/calendar.hpp"
+#include "data/json.hpp"
+#include "data/logical_types.hpp"
+#include "moldau/connect/utf8.hpp"
+#include "sql/inference.hpp"
+#include "sql/numbers.hpp"
+
+namespace moldau::sql {
+namespace {
+
+using connect::value_kind;
+
+struct stored_interval {
+  std::int32_t months = 0;
+  std::int32_t days = 0;
+  std::int64_t microseconds = 0;
+};
+
+/// 0 for types without a fixed size.
+std::size_t size_bytes(type_kind kind) {
+  using enum type_kind;
+  switch (kind) {
+    case boolean:
+      return 1;
+    case float32:
+    case date:
+      return 4;
+    case integer:
+    case float64:
+    case time:
+    case time_ns:
+    case timestamp:
+    case timestamp_ns:
+    case instant:
+      return 8;
+    case interval:
+    case decimal:
+      return 16;
+    default:
+      return 0;
+  }
+}
+
+}  // namespace
+
+column_buffer::column_buffer(const column& type) : type_(&type) {
+  for (const column& child : type.children) children_.emplace_back(child);
+}
+
+bool column_buffer::push_end(std::size_t end) {
+  starts_.push_back(end);
+  ++size_;
+  return true;
+}
+
+void column_buffer::append_null() {
+  null_rows_.push_back(size_++);
+  if (type_->kind == type_kind::structure) {
+    for (column_buffer& child : children_) child.append_null();
+  } else if (const std::size_t bytes = size_bytes(type_->kind)) {
+    content_.append(bytes, '\0');
+  } else {
+    starts_.push_back(starts_.back());
+  }
+}
+
+void column_buffer::truncate(std::size_t rows) {
+  MOLDAU_ASSERT(rows <= size_);
+  size_ = rows;
+  null_rows_.erase(std::ranges::lower_bound(null_rows_, rows), null_rows_.end());
+  if (type_->kind == type_kind::structure) {
+    for (column_buffer& child : children_) child.truncate(rows);
+  } else if (const std::size_t bytes = size_bytes(type_->kind)) {
+    content_.resize(rows * bytes);
+  } else {
+    starts_.resize(rows + 1);
+    if (children_.empty()) content_.resize(starts_.back());
+    for (column_buffer& child : children_) child.truncate(starts_.back());
+  }
+}
+
+bool column_buffer::append(const records::cell& from) {
+  switch (from.kind) {
+    case records::cell_kind::missing:
+    case records::cell_kind::null:
+      append_null();
+      return true;
+    case records::cell_kind::value:
+      return from.type != nullptr ? append(*from.type, from.value) : append({}, from.value);
+    case records::cell_kind::text:
+      return type_->kind == type_kind::text ? push_string(from.text) : append({}, from.text);
+    case records::cell_kind::json_number:
+      if (type_->kind == type_kind::integer && from.number.is_short_integer())
+        return push_fixed(from.number.short_integer());
+      if (type_->kind != type_kind::json) return append_number(from.number.text);
+      break;
+    case records::cell_kind::json:
+      break;
+  }
+  // A column of JSON is parsed too, so that equal values have equal text.
+  const auto parsed = data::parse_json(from.kind == records::cell_kind::json ? from.text : from.number.text,
+                                       data::json_fractions::decimal);
+  return parsed && append({}, *parsed);
+}
+
+bool column_buffer::append(const connect::schema& schema, const connect::value& from) {
+  if (from.is_null()) {
+    append_null();
+    return true;
+  }
+  if (type_->kind == type_kind::json) return append_json(schema, from);
+  const data::logical_kind logical = data::logical_type_of(schema).kind;
+  if (time_kind_of(logical)) return append_time(schema, from);
+  if (logical == data::logical_kind::decimal) {
+    const auto number = data::read_decimal(from);
+    return number && append_number(*number);
+  }
+  switch (type_->kind) {
+    case type_kind::boolean:
+      return from.kind() == value_kind::boolean && push_fixed(from.boolean());
+    case type_kind::text:
+    case type_kind::bytes:
+      return (from.kind() == value_kind::string || from.kind() == value_kind::bytes) &&
+             append_bytes(as_text(from.bytes()));
+    case type_kind::list:
+      return from.kind() == value_kind::array && append_items(schema, from);
+    case type_kind::map:
+      return from.kind() == value_kind::map && append_entries(schema, from);
+    case type_kind::structure:
+      return has_fields(from) && append_fields(from);
+    default:
+      return append_number(from);
+  }
+}
+
+bool column_buffer::append_bytes(std::string_view from) {
+  MOLDAU_ASSERT(type_->kind == type_kind::bytes || type_->kind == type_kind::text);
+  return (type_->kind == type_kind::bytes || connect::is_utf8(from)) && push_string(from);
+}
+
+bool column_buffer::append_number(const connect::value& from) {
+  const value_kind kind = from.kind();
+  if (type_->kind == type_kind::integer && kind >= value_kind::int8 && kind <= value_kind::int64)
+    return push_fixed(from.integer());
+  if (type_->kind == type_kind::float32 && kind == value_kind::float32)
+    return push_fixed(static_cast<float>(from.number()));
+  if (type_->kind == type_kind::float64 && (kind == value_kind::float32 || kind == value_kind::float64)) {
+    return push_fixed(from.number());
+  }
+  const std::string text = number_text(from);
+  return !text.empty() && append_number(std::string_view(text));
+}
+
+bool column_buffer::append_number(std::string_view text) {
+  if (type_->kind == type_kind::float64) {
+    const auto number = to_exact_double(text);
+    return number && push_fixed(*number);
+  }
+  if (type_->kind == type_kind::decimal) {
+    const auto number = to_unscaled(text, type_->precision, type_->scale);
+    return number && push_fixed(*number);
+  }
+  if (type_->kind != type_kind::integer) return false;
+  const auto number = to_unscaled(text, decimal_precision_max, 0);
+  return number && static_cast<std::int64_t>(*number) == *number && push_fixed(static_cast<std::int64_t>(*number));
+}
+
+bool column_buffer::append_time(const connect::schema& schema, const connect::value& from) {
+  const data::logical_type logical = data::logical_type_of(schema);
+  const auto time = data::read_time(logical, from);
+  const type_kind kind = type_->kind;
+  if (!time || common_kind(kind, time_kind_of(logical.kind, *time).value()) != kind) return false;
+  // DuckDB stores the infinities as the largest number and its negative.
+  if (kind == type_kind::date) {
+    if (time->infinity != 0) return push_fixed(time->infinity * std::numeric_limits<std::int32_t>::max());
+    const std::int64_t days = data::floor_div(time->seconds, seconds_per_day);
+    return std::in_range<std::int32_t>(days) && push_fixed(static_cast<std::int32_t>(days));
+  }
+  const auto count = time->count(kind == type_kind::time_ns || kind == type_kind::timestamp_ns ? 9 : 6);
+  if (kind == type_kind::interval) return count && push_fixed(stored_interval{.microseconds = *count});
+  if (time->infinity != 0) return push_fixed(time->infinity * std::numeric_limits<std::int64_t>::max());
+  return count && push_fixed(*count);
+}
+
+bool column_buffer::append_json(const connect::schema& schema, const connect::value& from) {
+  if (data::logical_type_of(schema).kind == data::logical_kind::json) {
+    data::json_cursor cursor(from.text());
+    return !cursor.take_value(data::json_depth_max).empty() && cursor.is_at_end() && push_string(from.text());
+  }
+  return data::append_json(content_, data::to_readable(schema, from)) && push_end(content_.size());
+}
+
+bool column_buffer::append_items(const connect::schema& schema, const connect::value& from) {
+  for (const connect::value& item : from.items()) {
+    if (!children_[0].append(schema ? schema.items() : schema, item)) return false;
+  }
+  return push_end(children_[0].size());
+}
+
+bool column_buffer::append_entries(const connect::schema& schema, const connect::value& from) {
+  for (std::size_t i = 0; i < from.map_size(); ++i) {
+    if (from.map_key(i).is_null() || !children_[0].append(schema ? schema.keys() : schema, from.map_key(i)) ||
+        !children_[1].append(schema ? schema.items() : schema, from.map_value(i))) {
+      return false;
+    }
+  }
+  return push_end(children_[0].size());
+}
+
+bool column_buffer::append_fields(const connect::value& from) {
+  if (find_unknown_field(type_->children, from)) return false;
+  for (column_buffer& child : children_) {
+    const connect::typed_value field = field_of(from, child.type());
+    if (!child.append(field.schema, field.value)) return false;
+  }
+  ++size_;
+  return true;
+}
+
+connect::typed_value field_of(const connect::value& row, const column& wanted) {
+  if (row.kind() != value_kind::structure) return {{}, row[wanted.field]};
+  const auto index = row.type().index_of(wanted.field);
+  if (!index) return wanted.default_value;
+  return {row.type().field_type(*index), row.items()[*index]};
+}
+
+std::optional<std::string> find_unknown_field(std::span<const column> columns, const connect::value& row) {
+  const bool is_map = row.kind() == value_kind::map;
+  for (std::size_t i = 0; i < (is_map ? row.map_size() : row.items().size()); ++i) {
+    const std::string_view name = is_map ? row.map_key(i).text() : row.type().field_name(i);
+    if ((i < columns.size() && columns[i].field == name) || (is_map ? row.map_value(i) : row.items()[i]).is_null())
+      continue;
+    if (std::ranges::find(columns, name, &column::field) == columns.end()) return std::string(name);
+  }
+  return std::nullopt;
+}
+
+}  // namespace moldau::sql

@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "records/cell.hpp"
+#include "sql/column.hpp"
+
+namespace moldau::sql {
+
+/// One column of a batch of rows. It takes a value only if its type holds that value exactly.
+///
+/// After an `append` has returned false, the caller must `truncate` the buffer to its earlier size.
+class column_buffer {
+ public:
+  /// `type` must outlive the buffer.
+  explicit column_buffer(const column& type);
+
+  [[nodiscard]] bool append(const records::cell& from);
+  /// `schema` may be none.
+  [[nodiscard]] bool append(const connect::schema& schema, const connect::value& from);
+  /// For text and for bytes. Text must be UTF-8.
+  [[nodiscard]] bool append_bytes(std::string_view from);
+  /// Only for integers, and for instants in microseconds.
+  void append_integer(std::int64_t number) { push_fixed(number); }
+  void append_null();
+  void truncate(std::size_t rows);
+
+  [[nodiscard]] const column& type() const { return *type_; }
+  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] std::span<const std::size_t> null_rows() const { return null_rows_; }
+  /// Values of a fixed size in DuckDB's layout, or all strings one after the other.
+  [[nodiscard]] std::string_view content() const { return content_; }
+  /// For strings, lists and maps: the start of each row in `content` or in the children, and then the last row's end.
+  [[nodiscard]] std::span<const std::size_t> starts() const { return starts_; }
+  [[nodiscard]] std::span<const column_buffer> children() const { return children_; }
+
+ private:
+  template <typename T>
+  bool push_fixed(const T& value) {
+    content_.append(reinterpret_cast<const char*>(&value), sizeof value);
+    ++size_;
+    return true;
+  }
+  bool push_end(std::size_t end);
+  bool push_string(std::string_view text) { return push_end(content_.append(text).size()); }
+  bool append_number(std::string_view text);
+  bool append_number(const connect::value& from);
+  bool append_time(const connect::schema& schema, const connect::value& from);
+  bool append_json(const connect::schema& schema, const connect::value& from);
+  bool append_items(const connect::schema& schema, const connect::value& from);
+  bool append_entries(const connect::schema& schema, const connect::value& from);
+  bool append_fields(const connect::value& from);
+
+  const column* type_;
+  std::size_t size_ = 0;
+  std::vector<std::size_t> null_rows_;
+  std::string content_;
+  std::vector<std::size_t> starts_ = {0};
+  std::vector<column_buffer> children_;
+};
+
+/// The field of a structure or a map that belongs in this column.
+[[nodiscard]] connect::typed_value field_of(const connect::value& row, const column& wanted);
+
+/// The name of a field of a structure or a map that isn't null and has no column, if there is one.
+[[nodiscard]] std::optional<std::string> find_unknown_field(std::span<const column> columns, const connect::value& row);
+
+}  // namespace moldau::sql

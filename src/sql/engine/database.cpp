@@ -1,0 +1,137 @@
+#include <fmt/format.h>
+
+#include <optional>
+
+#include "sql/engine.hpp"
+#include "sql/engine/statements.hpp"
+#include "sql/engine/table_functions.hpp"
+#include "sql/engine/vectors.hpp"
+
+namespace moldau::sql::duck {
+namespace {
+
+/// The version that get_duckdb.py pins.
+constexpr std::string_view duckdb_version = "v2.0.0";
+
+/// An installation first creates the extensions' folder, so an impossible folder stops it before any download.
+constexpr const char* settings[] = {
+    "SET autoinstall_known_extensions = false",
+    "SET autoload_known_extensions = false",
+    "SET extension_directories = ['/dev/null/no-extensions']",
+    "SET custom_extension_repository = '/dev/null/no-extensions'",
+    "SET allow_persistent_secrets = false",
+    "ATTACH ':memory:' AS memory",
+    "USE memory",
+    "SET GLOBAL TimeZone = 'UTC'",
+    ("SET allowed_configs = ['TimeZone', 'memory_limit', 'threads', 'temp_directory', 'max_temp_directory_size', "
+     "'preserve_insertion_order']"),
+    "SET lock_configuration = true",
+};
+
+std::vector<std::string> read_column_names(const owned_result& answer) {
+  const owned<duckdb_v2_schema_handle, duckdb_v2_schema_destroy> schema(get(duckdb_v2_result_get_schema, answer));
+  unique_names names;
+  std::vector<std::string> out;
+  for (std::size_t i = 0; i < get(duckdb_v2_schema_get_count, schema); ++i) {
+    duckdb_v2_str name{};
+    std::ignore = get(duckdb_v2_schema_get_field, schema, i, &name);
+    out.push_back(names.add(std::string(view(name))));
+  }
+  return out;
+}
+
+class database final : public engine {
+ public:
+  explicit database(const engine_options& options) : context_{.tables = options.tables} {
+    execute("SET temp_directory = " + quote_text(options.spill_folder));
+    for (const char* const setting : settings) execute(setting);
+    register_table_functions(connection_, context_);
+  }
+
+  bool is_complete(std::string_view text) override {
+    bool is_ended = false;
+    // Text that can't be tokenized is complete, so that `split` reports it.
+    return !catch_errors([&] { is_ended = ends_statement(connection_, text); }) || is_ended;
+  }
+
+  result<std::vector<std::string>> split(std::string_view script) override {
+    std::vector<std::string> out;
+    MOLDAU_TRY(catch_errors([&] { out = split_script(connection_, script); }));
+    return out;
+  }
+
+  result<statement> parse(const std::string& text) override {
+    statement out;
+    MOLDAU_TRY(catch_errors([&] { out = inspect_statement(connection_, *context_.tables, text); }));
+    return out;
+  }
+
+  result<void> run(const std::string& text, result_sink& sink, const std::stop_token& stop) override {
+    auto done = catch_errors([&] {
+      const owned_result answer = start_statement(connection_, text);
+      // Only now, because DuckDB forgets an interrupt when a statement starts.
+      const std::stop_callback interrupt(stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
+      stream(answer, sink);
+    });
+    const std::scoped_lock lock(context_.mutex);
+    const auto failure = std::exchange(context_.failure, std::nullopt);
+    if (!done && failure) return std::unexpected(*failure);
+    return done;
+  }
+
+ private:
+  void execute(const std::string& text) {
+    std::ignore = get(duckdb_v2_result_drain, start_statement(connection_, text));
+  }
+
+  void stream(const owned_result& answer, result_sink& sink) {
+    // A PIVOT knows its columns only after the first fetch.
+    std::optional<owned_chunk> chunk(get(duckdb_v2_result_fetch_chunk, answer));
+    if (get(duckdb_v2_result_get_result_type, answer) != DUCKDB_V2_RESULT_TYPE_QUERY_RESULT) {
+      std::ignore = get(duckdb_v2_result_drain, answer);
+      return;
+    }
+    value_or_throw(sink.begin(read_column_names(answer)));
+    for (; *chunk != nullptr; chunk.emplace(get(duckdb_v2_result_fetch_chunk, answer))) write_chunk(*chunk, sink);
+    value_or_throw(sink.finish());
+  }
+
+  void write_chunk(const owned_chunk& chunk, result_sink& sink) {
+    const auto factory = get(duckdb_v2_connection_get_factory, connection_);
+    const auto read = sink.wants_text() ? read_texts : read_values;
+    std::vector<std::vector<connect::value>> columns;
+    for (std::size_t i = 0; i < get(duckdb_v2_data_chunk_get_vector_count, chunk); ++i) {
+      columns.push_back(read(factory, get(duckdb_v2_data_chunk_get_vector, chunk, i)));
+    }
+    std::vector<connect::value> row(columns.size());
+    const std::size_t rows = get(duckdb_v2_data_chunk_get_size, chunk);
+    for (std::size_t at = 0; at < rows; ++at) {
+      for (std::size_t i = 0; i < row.size(); ++i) row[i] = std::move(columns[i].at(at));
+      value_or_throw(sink.write(row));
+    }
+  }
+
+  table_context context_;
+  owned<duckdb_v2_environment_handle, duckdb_v2_environment_destroy> environment_{get(duckdb_v2_environment_create)};
+  owned<duckdb_v2_instance_handle, duckdb_v2_instance_destroy> instance_{get(duckdb_v2_instance_create, environment_)};
+  owned<duckdb_v2_connection_handle, duckdb_v2_connection_destroy> connection_{
+      get(duckdb_v2_connection_create, instance_)};
+};
+
+}  // namespace
+
+extern "C" [[gnu::visibility("default")]] void moldau_open_sql_engine(const engine_options& options,
+                                                                      result<std::unique_ptr<engine>>& out) {
+  const auto opened = catch_errors([&] {
+    const std::string_view version = view(get(duckdb_v2_library_version));
+    if (version != duckdb_version) {
+      throw error{errc::invalid_config,
+                  fmt::format("the SQL engine needs DuckDB {}, but {} was loaded; check LD_LIBRARY_PATH",
+                              duckdb_version, version)};
+    }
+    out = std::make_unique<database>(options);
+  });
+  if (!opened) out = std::unexpected(opened.error());
+}
+
+}  // namespace moldau::sql::duck

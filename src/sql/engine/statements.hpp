@@ -1,0 +1,23 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "sql/engine.hpp"
+#include "sql/engine/api.hpp"
+
+/// Splits and classifies statements, with DuckDB's tokenizer and parser.
+namespace moldau::sql::duck {
+
+[[nodiscard]] bool ends_statement(duckdb_v2_connection_handle connection, std::string_view text);
+[[nodiscard]] std::vector<std::string> split_script(duckdb_v2_connection_handle connection, std::string_view script);
+
+/// Refuses unsupported statements, and rewrites `SHOW TABLES` so that it includes the catalog's tables.
+[[nodiscard]] statement inspect_statement(duckdb_v2_connection_handle connection, catalog& tables,
+                                          const std::string& text);
+
+/// Starts one statement. It runs while its chunks are fetched.
+[[nodiscard]] owned_result start_statement(duckdb_v2_connection_handle connection, const std::string& text);
+
+}  // namespace moldau::sql::duck

@@ -1,0 +1,167 @@
+#include "sql/engine/table_functions.hpp"
+
+#include <algorithm>
+
+#include "sql/engine/filters.hpp"
+#include "sql/engine/vectors.hpp"
+
+namespace moldau::sql::duck {
+namespace {
+
+using error_slot = duckdb_v2_error_info_handle*;
+
+/// One mention of a table in a query.
+struct bound_table {
+  std::shared_ptr<const table> source;
+  row_filter filter = {};
+};
+
+template <typename Setter, typename Info, typename State>
+void store_state(Setter setter, Info info, State state) {
+  duckdb_v2_opaque stored{.ptr = new State(std::move(state)),
+                          .destroy = [](void* gone) { delete static_cast<State*>(gone); }};
+  call(setter, info, &stored);
+}
+
+template <typename State, typename Getter, typename Info>
+State& load_state(Getter getter, Info info) {
+  return *static_cast<State*>(get(getter, info));
+}
+
+/// Runs a callback's body, and passes its error to DuckDB.
+template <typename Getter, typename Info, typename Body>
+void run_callback(Getter get_context, Info info, error_slot failed, const Body& body) {
+  table_context* context = nullptr;
+  const auto done = catch_errors([&] {
+    context = &load_state<table_context>(get_context, info);
+    body(*context->tables);
+  });
+  if (done) return;
+  duckdb_v2_error_info_set_code(*failed, DUCKDB_V2_ERROR_INPUT_INVALID);
+  duckdb_v2_error_info_set_text(*failed, str(done.error().message));
+  if (context == nullptr) return;
+  const std::scoped_lock lock(context->mutex);
+  if (!context->failure) context->failure = done.error();
+}
+
+table_request read_arguments(duckdb_v2_function_bind_info_handle info, table_view shown) {
+  std::size_t index = 0;
+  const auto next = [&] { return owned_value(get(duckdb_v2_function_bind_get_arg_value, info, index++)); };
+  const auto next_text = [&] { return std::string(view(get(duckdb_v2_value_get_varchar, next()))); };
+  return {.name = next_text(),
+          .view = shown,
+          .tail_records = shown == table_view::tail ? get(duckdb_v2_value_get_bigint, next()) : 0,
+          .key_type = next_text(),
+          .value_type = next_text()};
+}
+
+template <table_view View>
+void bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle out,
+                duckdb_v2_context_handle context, error_slot failed) {
+  run_callback(duckdb_v2_function_bind_get_user_data, info, failed, [&](catalog& tables) {
+    const auto source = value_or_throw(tables.open(read_arguments(info, View)));
+    const auto factory = get(duckdb_v2_context_get_factory, context);
+    for (const column& one : source->columns()) {
+      call(duckdb_v2_table_function_bind_add_result_column, out, str(one.name), parse_type(factory, type_text(one)));
+    }
+    call(duckdb_v2_table_function_bind_set_cardinality, out, source->estimate_rows(), false);
+    store_state(duckdb_v2_function_bind_set_bind_data, info, bound_table{source});
+  });
+}
+
+void push_filters(duckdb_v2_table_function_filter_pushdown_info_handle info, duckdb_v2_context_handle,
+                  error_slot failed) {
+  run_callback(duckdb_v2_table_function_filter_pushdown_get_user_data, info, failed, [&](catalog&) {
+    auto& bound = load_state<bound_table>(duckdb_v2_table_function_filter_pushdown_get_bind_data, info);
+    bound.filter.children.push_back(read_filters(info));
+  });
+}
+
+void start_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle, error_slot failed) {
+  run_callback(duckdb_v2_table_function_init_global_get_user_data, info, failed, [&](catalog&) {
+    const auto& bound = load_state<bound_table>(duckdb_v2_table_function_init_global_get_bind_data, info);
+    std::vector<std::size_t> chosen(get(duckdb_v2_table_function_init_global_get_column_count, info));
+    for (std::size_t i = 0; i < chosen.size(); ++i)
+      chosen[i] = get(duckdb_v2_table_function_init_global_get_column_index, info, i);
+    const auto scan = value_or_throw(bound.source->scan(std::move(chosen), bound.filter));
+    call(duckdb_v2_table_function_init_global_set_max_threads, info, std::max<std::size_t>(1, scan->readers_max()));
+    store_state(duckdb_v2_table_function_init_global_set_global_state, info, scan);
+  });
+}
+
+void start_reader(duckdb_v2_table_function_init_local_info_handle info, duckdb_v2_context_handle, error_slot failed) {
+  run_callback(duckdb_v2_table_function_init_local_get_user_data, info, failed, [&](catalog&) {
+    const auto& scan =
+        load_state<std::shared_ptr<table_scan>>(duckdb_v2_table_function_init_local_get_global_state, info);
+    store_state(duckdb_v2_table_function_init_local_set_local_state, info, scan->add_reader());
+  });
+}
+
+void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle, error_slot failed) {
+  run_callback(duckdb_v2_table_function_exec_get_user_data, info, failed, [&](catalog&) {
+    const auto& reader = load_state<std::unique_ptr<batch_reader>>(duckdb_v2_table_function_exec_get_local_state, info);
+    const auto chunk = get(duckdb_v2_table_function_exec_get_output_chunk, info);
+    const auto buffers = value_or_throw(reader->read(get(duckdb_v2_data_chunk_get_capacity, chunk)));
+    for (std::size_t i = 0; i < buffers.size(); ++i)
+      write_vector(buffers[i], get(duckdb_v2_data_chunk_get_vector, chunk, i));
+  });
+}
+
+void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context, error_slot failed) {
+  run_callback(duckdb_v2_replacement_scan_get_user_data, info, failed, [&](catalog& tables) {
+    const owned_name parts(get(duckdb_v2_replacement_scan_get_name, info));
+    std::string name;
+    for (std::size_t i = 0; i < get(duckdb_v2_qname_get_part_count, parts); ++i) {
+      name.append(i == 0 ? "" : ".").append(view(get(duckdb_v2_qname_get_part, parts, i)));
+    }
+    if (!tables.is_table_name(name)) return;
+    call(duckdb_v2_replacement_scan_set_function_name, info, owned_name(get(duckdb_v2_qname_parse, str("topic"))));
+    call(duckdb_v2_replacement_scan_add_argument, info,
+         owned_value(get(duckdb_v2_value_create_varchar, get(duckdb_v2_context_get_factory, context), str(name))));
+  });
+}
+
+template <table_view View>
+void register_function(duckdb_v2_connection_handle connection, std::string_view name, duckdb_v2_opaque context) {
+  const auto factory = get(duckdb_v2_connection_get_factory, connection);
+  const owned<duckdb_v2_table_function_handle, duckdb_v2_table_function_destroy> function(
+      get(duckdb_v2_table_function_create, factory));
+  call(duckdb_v2_table_function_set_name, function, str(name));
+  const auto signature = get(duckdb_v2_table_function_get_signature, function);
+  const owned_type text = parse_type(factory, "VARCHAR");
+  call(duckdb_v2_function_signature_add_parameter, signature, str("name"), text, nullptr,
+       DUCKDB_V2_FUNCTION_PARAMETER_KIND_STANDARD);
+  if (View == table_view::tail) {
+    call(duckdb_v2_function_signature_add_parameter, signature, str("records"), parse_type(factory, "BIGINT"),
+         owned_value(get(duckdb_v2_value_create_bigint, factory, 10)), DUCKDB_V2_FUNCTION_PARAMETER_KIND_STANDARD);
+  }
+  for (const std::string_view option : {"key_type", "value_type"}) {
+    call(duckdb_v2_function_signature_add_parameter, signature, str(option), text,
+         owned_value(get(duckdb_v2_value_create_varchar, factory, str(""))),
+         DUCKDB_V2_FUNCTION_PARAMETER_KIND_NAMED_ONLY);
+  }
+  call(duckdb_v2_table_function_set_user_data, function, &context);
+  call(duckdb_v2_table_function_set_projection_pushdown, function, true);
+  call(duckdb_v2_table_function_set_bind_callback, function, &bind_table<View>);
+  call(duckdb_v2_table_function_set_filter_pushdown_callback, function, &push_filters);
+  call(duckdb_v2_table_function_set_init_global_callback, function, &start_scan);
+  call(duckdb_v2_table_function_set_init_local_callback, function, &start_reader);
+  call(duckdb_v2_table_function_set_exec_callback, function, &read_chunk);
+  call(duckdb_v2_connection_register_table_function, connection, function);
+}
+
+}  // namespace
+
+void register_table_functions(duckdb_v2_connection_handle connection, table_context& context) {
+  duckdb_v2_opaque borrowed{.ptr = &context};
+  register_function<table_view::all>(connection, "topic", borrowed);
+  register_function<table_view::latest>(connection, "latest", borrowed);
+  register_function<table_view::tail>(connection, "tail", borrowed);
+  const owned<duckdb_v2_replacement_scan_handle, duckdb_v2_replacement_scan_destroy> scan(
+      get(duckdb_v2_replacement_scan_create, get(duckdb_v2_connection_get_factory, connection)));
+  call(duckdb_v2_replacement_scan_set_user_data, scan, &borrowed);
+  call(duckdb_v2_replacement_scan_set_callback, scan, &resolve_name);
+  call(duckdb_v2_connection_register_replacement_scan, connection, scan);
+}
+
+}  // namespace moldau::sql::duck

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "records/column_reader.hpp"
+#include "sql/column_buffer.hpp"
+#include "sql/topic_layout.hpp"
+
+namespace moldau::sql {
+
+struct row_options {
+  /// Indexes of the layout's columns.
+  std::vector<std::size_t> columns = {};
+  /// Refuse a record with a field that has no column, because `SELECT *` would lose it.
+  bool needs_all_fields = false;
+  /// Leave out the records that delete their row, and refuse updates that lack a chosen value.
+  bool is_current_table = false;
+};
+
+/// Turns records into a batch of rows, and decodes only the chosen columns. It does no I/O but for the registry's.
+class row_decoder {
+ public:
+  /// `layout` must outlive the decoder.
+  row_decoder(const topic_layout& layout, row_options options);
+
+  /// Errors: `invalid_record` with the cause and its remedy, and the registry's. The batch is then unchanged.
+  [[nodiscard]] result<void> append(partition_id partition, const record_view& record);
+  void clear() { truncate(0); }
+
+  [[nodiscard]] std::size_t size() const { return buffers_.front().size(); }
+  [[nodiscard]] std::span<const column_buffer> buffers() const { return buffers_; }
+
+ private:
+  [[nodiscard]] result<void> append_row(partition_id partition, const record_view& record);
+  [[nodiscard]] result<records::row_view> read_fields(const record_view& record);
+  [[nodiscard]] result<void> check_all_fields(const record_view& record);
+  [[nodiscard]] result<bool> append_part(column_source source, const record_view& record, column_buffer& to);
+  void truncate(std::size_t rows);
+
+  const topic_layout& layout_;
+  row_options options_;
+  records::column_reader fields_;
+  records::reader keys_;
+  records::reader values_;
+  std::vector<column_buffer> buffers_;
+  bool reads_fields_ = false;
+};
+
+}  // namespace moldau::sql

@@ -1,0 +1,110 @@
+#include "sql/session.hpp"
+
+#include <fmt/format.h>
+
+#include "sql/topic_catalog.hpp"
+#include "sql/topic_writer.hpp"
+
+namespace moldau::sql {
+namespace {
+
+/// Collects the first column.
+struct word_sink final : result_sink {
+  bool wants_text() const override { return true; }
+  result<void> begin(const std::vector<std::string>&) override { return {}; }
+  result<void> write(std::span<const connect::value> row) override {
+    words.emplace(row.front().text());
+    return {};
+  }
+  result<void> finish() override { return {}; }
+
+  std::set<std::string> words;
+};
+
+/// Adds the remedy to DuckDB's messages for mistakes that are particular to topics.
+std::unexpected<error> add_remedy(error why, bool may_lack_columns) {
+  if (why.message.contains(R"(syntax error at or near "-")")) {
+    why.message += "\n  a name with a hyphen needs double quotes, as in \"page-views\"";
+  } else if (why.message.starts_with("Catalog Error: Table with name")) {
+    why.message += "\n  a statement can only read a topic; --into writes a query's result to one";
+  } else if (may_lack_columns && why.message.contains("Referenced column")) {
+    why.message += "\n  DESCRIBE shows a topic's columns, and --sample-all also finds its rare fields";
+  }
+  return std::unexpected(std::move(why));
+}
+
+}  // namespace
+
+session::session(read_options options)
+    : warn_(options.on_warning), topics_(std::make_unique<topic_catalog>(std::move(options))) {}
+session::session(session&&) noexcept = default;
+session::~session() = default;
+
+result<session> session::open(read_options options, const std::string& spill_folder) {
+  MOLDAU_TRY(records::parse_form(options.key_type));
+  MOLDAU_TRY(records::parse_form(options.value_type));
+  session out(std::move(options));
+  MOLDAU_TRY_ASSIGN(out.engine_, open_engine({.tables = out.topics_.get(), .spill_folder = spill_folder}));
+  return out;
+}
+
+result<statement> session::parse(const std::string& text, const std::stop_token& stop) {
+  topics_->begin_statement({.stop = stop});
+  auto parsed = engine_->parse(text);
+  if (!parsed) return add_remedy(parsed.error(), false);
+  return parsed;
+}
+
+result<void> session::execute(const std::string& text, result_sink& sink, const std::stop_token& stop) {
+  if (stop.stop_requested()) return fail(errc::cancelled);
+  if (const auto done = engine_->run(text, sink, stop); !done) return add_remedy(done.error(), !seen_columns().empty());
+  return topics_->finish_statement();
+}
+
+result<void> session::run(const statement& one, result_sink& sink, const std::stop_token& stop) {
+  topics_->begin_statement({.stop = stop, .needs_all_fields = one.may_have_star});
+  return execute(one.text, sink, stop);
+}
+
+result<void> session::write_parquet(const statement& query, const std::string& path, const std::stop_token& stop) {
+  statement copy = query;
+  // A sum of integers is a HUGEINT, which DuckDB would write as a double.
+  copy.text = fmt::format(
+      "COPY (SELECT replace_type(COLUMNS(*), NULL::HUGEINT, NULL::DECIMAL(38,0)) FROM ({})) TO {} "
+      "(FORMAT parquet, USE_TMP_FILE false)",
+      query.text, quote_text(path));
+  word_sink unused;
+  return run(copy, unused, stop);
+}
+
+result<std::uint64_t> session::write_topic(const statement& query, client::producer_options producer,
+                                           const std::string& topic, const std::stop_token& stop) {
+  const bool copies = query.selects_whole_rows;
+  topics_->begin_statement(
+      {.stop = stop, .needs_all_fields = query.may_have_star && !copies, .has_record_column = copies});
+  topic_writer writer(std::move(producer), topic, copies);
+  const auto done = execute(copies ? fmt::format("SELECT _record FROM ({})", query.text) : query.text, writer, stop);
+  if (done) return writer.acknowledged_records();
+  // The first error is the cause.
+  static_cast<void>(writer.finish());
+  if (const std::uint64_t count = writer.acknowledged_records()) {
+    warn_(fmt::format("'{}' has got {} of the result's records, and keeps them", topic, count));
+  }
+  return std::unexpected(done.error());
+}
+
+result<std::set<std::string>> session::list_words(const std::stop_token& stop) {
+  word_sink sink;
+  MOLDAU_TRY(run({.text = "SELECT upper(keyword_name) FROM duckdb_keywords() UNION SELECT function_name FROM "
+                          "duckdb_functions() WHERE function_name SIMILAR TO '[a-z]\\w+'"},
+                 sink, stop));
+  MOLDAU_TRY_ASSIGN(const auto tables, topics_->list_tables());
+  sink.words.insert(tables.begin(), tables.end());
+  return std::move(sink.words);
+}
+
+const std::set<std::string>& session::seen_columns() const {
+  return topics_->seen_columns();
+}
+
+}  // namespace moldau::sql

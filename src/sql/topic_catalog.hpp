@@ -1,0 +1,63 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "moldau/client/admin.hpp"
+#include "sql/table.hpp"
+#include "sql/topic_layout.hpp"
+
+namespace moldau::sql {
+
+/// A cluster's topics as tables. Within a statement, every mention of a topic has the same offsets and columns.
+class topic_catalog final : public catalog {
+ public:
+  struct statement_options {
+    std::stop_token stop = {};
+    /// See `row_options`.
+    bool needs_all_fields = false;
+    /// See `add_record_column`.
+    bool has_record_column = false;
+  };
+
+  explicit topic_catalog(read_options options) : options_(std::move(options)) {}
+
+  /// The engine may use the catalog only after this call.
+  void begin_statement(statement_options statement);
+  /// Reports skipped records. Errors: a topic was deleted or re-created during the statement.
+  [[nodiscard]] result<void> finish_statement();
+
+  result<std::vector<std::string>> list_tables() override;
+  bool is_table_name(const std::string& name) const override;
+  result<std::shared_ptr<const table>> open(const table_request& request) override;
+
+  /// The columns of all topics that statements have used.
+  [[nodiscard]] const std::set<std::string>& seen_columns() const { return seen_columns_; }
+
+ private:
+  struct open_topic {
+    topic_id id;
+    std::vector<offset_range> ranges = {};
+    /// By the forms of key and value.
+    std::map<std::pair<records::form, records::form>, std::shared_ptr<const topic_layout>> layouts = {};
+  };
+
+  [[nodiscard]] result<client::admin*> connect_admin();
+  [[nodiscard]] result<client::described_topic> describe(const std::string& name);
+  [[nodiscard]] result<client::described_topic> find_topic(const std::string& name);
+  [[nodiscard]] result<open_topic*> fix_offsets(const std::string& name);
+
+  read_options options_;
+  std::optional<client::admin> admin_;
+  std::set<std::string> seen_columns_;
+  statement_options statement_;
+  std::shared_ptr<read_context> context_;
+  std::map<std::string, open_topic> topics_;
+};
+
+}  // namespace moldau::sql

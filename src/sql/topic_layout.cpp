@@ -1,0 +1,226 @@
+#include "sql/topic_layout.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "data/change_event.hpp"
+#include "data/field_path.hpp"
+#include "data/json.hpp"
+#include "moldau/connect/utf8.hpp"
+#include "sql/inference.hpp"
+#include "sql/partition_reader.hpp"
+
+namespace moldau::sql {
+namespace {
+
+/// The sampled partitions share these limits. Each applies to both ends.
+constexpr std::int64_t sample_records = 4000;
+constexpr std::size_t sample_bytes = std::size_t{8} << 20U;
+constexpr std::size_t sample_partitions_max = 32;
+constexpr std::size_t schema_versions_max = 100;
+
+/// The forms of the sampled keys, or of the values.
+struct seen_forms {
+  bool has_bytes = false;
+  bool has_registry = false;
+  bool needs_decoding = false;
+
+  void add(records::form form) {
+    using enum records::form;
+    has_bytes |= form == bytes;
+    has_registry |= records::needs_registry(form);
+    needs_decoding |= form != detect && form != json && form != text && form != bytes;
+  }
+  [[nodiscard]] column raw_column() const { return {.kind = has_bytes ? type_kind::bytes : type_kind::text}; }
+};
+
+class sampler {
+ public:
+  sampler(read_context& context, std::string topic, records::form key_form, records::form value_form)
+      : context_(context),
+        topic_(std::move(topic)),
+        layout_{.keys = {.is_key = true, .form = key_form, .registry = context.options().registry},
+                .values = {.form = value_form, .registry = context.options().registry}},
+        key_reader_(layout_.keys),
+        value_reader_(layout_.values) {
+    key_forms_.add(key_form);
+    value_forms_.add(value_form);
+  }
+
+  result<void> add_range(const offset_range& range) {
+    return for_each_record(context_, range, [&](const record_view& record) { return add_record(record); });
+  }
+
+  result<void> add_both_ends(offset_range range, std::size_t partitions) {
+    std::int64_t count = 0;
+    std::size_t bytes = 0;
+    for (partition_reader head(context_, range);
+         count < sample_records / static_cast<std::int64_t>(partitions) && bytes < sample_bytes / partitions; ++count) {
+      MOLDAU_TRY_ASSIGN(const record_view* const record, head.next());
+      if (record == nullptr) return {};
+      MOLDAU_TRY(add_record(*record));
+      bytes += record->value.value_or(bytes_view()).size();
+      range.begin = record->offset + 1;
+    }
+    range.begin = std::max(range.begin, range.end - count);
+    return add_range(range);
+  }
+
+  /// Adds the versions that the sample may have missed. The subject may have another name or be forbidden, and an empty
+  /// topic may have no registry. None of that is an error: a record with an unexpected field is still noticed.
+  void add_registered_schemas() {
+    const auto& registry = layout_.values.registry;
+    if (!registry || (has_records_ && !value_forms_.has_registry)) return;
+    const std::string subject = topic_ + "-value";
+    const auto listed = registry->request("GET", fmt::format("/subjects/{}/versions", subject));
+    const connect::value versions = data::parse_json(listed.value_or("[]")).value_or(connect::value());
+    for (const connect::value& number : versions.items().last(std::min(versions.items().size(), schema_versions_max))) {
+      const auto version = registry->version_of(subject, static_cast<std::int32_t>(number.integer()));
+      if (!version) continue;
+      connect::schema schema = value_reader_.schema_by_id(version->id).value_or(connect::schema());
+      // Protobuf records may hold another message than the schema's first.
+      if (!schema || (has_records_ && !schema_names_.contains(schema.name()))) continue;
+      if (has_changes_) schema = data::find_field_type(schema, "after");
+      if (schema && schema.type() == connect::schema_type::structure) rows_.add_schema(schema);
+    }
+  }
+
+  topic_layout finish() && {
+    if (!has_rows_ && !bytes_reason_.empty()) {
+      context_.warn(fmt::format("the values of '{}' are read as bytes, unless --value-type names their type: {}",
+                                topic_, bytes_reason_));
+    }
+    unique_names reserved;
+    for (const char* const name : {"_partition", "_offset", "_timestamp", "_key", "_headers", "_value", "_record"})
+      reserved.add(name);
+    if (has_changes_) reserved.add("_operation");
+    const auto add = [&](column_source source, const char* name, column added) {
+      added.name = name;
+      layout_.add(source, std::move(added));
+    };
+    layout_.decodes_keys = key_forms_.needs_decoding;
+    layout_.decodes_values = value_forms_.needs_decoding;
+    add(column_source::partition, "_partition", {.kind = type_kind::integer});
+    add(column_source::offset, "_offset", {.kind = type_kind::integer});
+    add(column_source::timestamp, "_timestamp", {.kind = type_kind::instant});
+    add(column_source::key, "_key", layout_.decodes_keys ? keys_.to_column() : key_forms_.raw_column());
+    if (has_changes_) add(column_source::operation, "_operation", {});
+    if (column row = rows_.to_column(reserved); row.kind == type_kind::structure) {
+      for (column& field : row.children) layout_.add(column_source::field, std::move(field));
+    }
+    add(column_source::headers, "_headers",
+        {.kind = type_kind::map, .children = {column{}, header_forms_.raw_column()}});
+    const column decoded = has_rows_ ? column{.kind = type_kind::json} : scalars_.to_column();
+    add(column_source::value, "_value", layout_.decodes_values ? decoded : value_forms_.raw_column());
+    return std::move(layout_);
+  }
+
+ private:
+  /// Ignores bad records: the scan reports those that the query needs.
+  result<void> add_record(const record_view& record) {
+    has_records_ = true;
+    for (const header_view& header : record.headers) {
+      header_forms_.has_bytes |= header.value && !connect::is_utf8(as_text(*header.value));
+    }
+    add_key(record);
+    const auto value = value_reader_.read(record);
+    if (value) add_value(*value);
+    if (value || value.error().code == errc::invalid_record) return {};
+    return fail(
+        errc::unknown_server_error,
+        fmt::format("the values of '{}' seem to need a schema registry: {}\n  --schema-registry sets its address, "
+                    "and --value-type bytes reads them without it",
+                    topic_, value.error().message));
+  }
+
+  void add_key(const record_view& record) {
+    auto key = key_reader_.read(record);
+    if (!key && key.error().code != errc::invalid_record && layout_.keys.form == records::form::detect &&
+        !key_forms_.has_registry) {
+      // Binary keys can look like a schema id, and most queries don't need the key.
+      context_.warn(fmt::format("the keys of '{}' are read as bytes, unless --key-type names their type: {}", topic_,
+                                key.error().message));
+      layout_.keys.form = records::form::bytes;
+      key_reader_ = records::reader(layout_.keys);
+      key = key_reader_.read(record);
+    }
+    if (!key) return;
+    key_forms_.add(key->form);
+    keys_.add(key->content.schema, key->content.value);
+  }
+
+  void add_value(const records::decoded& value) {
+    value_forms_.add(value.form);
+    if (value.form == records::form::bytes && bytes_reason_.empty()) bytes_reason_ = value.note;
+    const auto& [schema, content] = value.content;
+    if (!has_fields(content)) return scalars_.add(schema, content);
+    has_rows_ = true;
+    has_changes_ |= data::is_change_event(content);
+    if (schema && !schema_names_.contains(schema.name())) schema_names_.emplace(schema.name());
+    const auto change = data::read_row(value.content);
+    if (change && has_fields(change->row.value)) rows_.add(change->row.schema, change->row.value);
+  }
+
+  read_context& context_;
+  std::string topic_;
+  topic_layout layout_;
+  records::reader key_reader_;
+  records::reader value_reader_;
+  seen_forms key_forms_;
+  seen_forms value_forms_;
+  seen_forms header_forms_;
+  type_inference keys_;
+  type_inference rows_;
+  type_inference scalars_;
+  std::set<std::string, std::less<>> schema_names_;
+  /// For example, the registry doesn't know the id with which a value begins.
+  std::string bytes_reason_;
+  bool has_records_ = false;
+  bool has_rows_ = false;
+  bool has_changes_ = false;
+};
+
+}  // namespace
+
+void topic_layout::add(column_source source, column added) {
+  sources.push_back(source);
+  columns.push_back(std::move(added));
+}
+
+std::span<const column> topic_layout::fields() const {
+  const auto first = columns.begin() + (std::ranges::find(sources, column_source::field) - sources.begin());
+  return {first, first + std::ranges::count(sources, column_source::field)};
+}
+
+void add_record_column(topic_layout& to) {
+  const auto part = [](const char* name, type_kind kind, std::vector<column> children = {}) {
+    return column{.name = name, .kind = kind, .children = std::move(children), .field = name};
+  };
+  // The headers' names and values alternate in their list.
+  to.add(column_source::record,
+         part("_record", type_kind::structure,
+              {part("timestamp", type_kind::integer), part("key", type_kind::bytes), part("value", type_kind::bytes),
+               part("headers", type_kind::list, {part("item", type_kind::bytes)})}));
+}
+
+result<topic_layout> infer_layout(read_context& context, std::span<const offset_range> ranges, records::form key_form,
+                                  records::form value_form) {
+  sampler sample(context, ranges.front().partition.topic, key_form, value_form);
+  std::vector<offset_range> filled(ranges.begin(), ranges.end());
+  std::erase_if(filled, [](const offset_range& range) { return range.size() == 0; });
+  std::int64_t total = 0;
+  for (const offset_range& range : filled) total += range.size();
+  if (context.options().samples_all) {
+    context.add_progress(0, total);
+    for (const offset_range& range : filled) MOLDAU_TRY(sample.add_range(range));
+  } else {
+    const std::size_t count = std::min(filled.size(), sample_partitions_max);
+    for (std::size_t i = 0; i < count; ++i) MOLDAU_TRY(sample.add_both_ends(filled[i * filled.size() / count], count));
+  }
+  sample.add_registered_schemas();
+  return std::move(sample).finish();
+}
+
+}  // namespace moldau::sql

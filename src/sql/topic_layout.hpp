@@ -1,0 +1,40 @@
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "records/reader.hpp"
+#include "sql/column.hpp"
+#include "sql/read_context.hpp"
+
+namespace moldau::sql {
+
+/// The part of a record that fills a column.
+enum class column_source : std::uint8_t { partition, offset, timestamp, key, operation, field, headers, value, record };
+
+/// A topic's columns, and the way to decode its records.
+struct topic_layout {
+  std::vector<column> columns = {};
+  /// One for each column.
+  std::vector<column_source> sources = {};
+  records::reader_options keys = {};
+  records::reader_options values = {};
+  /// Otherwise `_key` or `_value` holds the record's bytes.
+  bool decodes_keys = false;
+  bool decodes_values = false;
+
+  void add(column_source source, column added);
+  /// The columns whose source is `field`, which are adjacent.
+  [[nodiscard]] std::span<const column> fields() const;
+};
+
+/// Adds the column `_record`, with the timestamp, key, value and headers as they are stored. `topic_writer` takes it.
+void add_record_column(topic_layout& to);
+
+/// Finds the columns from a sample of the records, and from the registry's schemas. `ranges` has each partition.
+[[nodiscard]] result<topic_layout> infer_layout(read_context& context, std::span<const offset_range> ranges,
+                                                records::form key_form, records::form value_form);
+
+}  // namespace moldau::sql
