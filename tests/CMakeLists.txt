@@ -3,6 +3,6 @@
 foreach(folder common/golden sim client client/groups interop cluster broker/transactions registry streams
                connect connect/connectors connect/cdc connect/mongodb connect/transforms cli broker/faults fuzz client/adapters client/admin
                console packaging/demo packaging/first packaging/install packaging/python client/guide
-               client/libcxx upgrade)
+               client/libcxx sql upgrade)
   add_subdirectory(${folder})
 endforeach()

@@ -32,6 +32,7 @@ nav:
       - guide/queues.md
       - guide/demo.md
       - guide/console.md
+      - guide/sql.md
       - guide/install.md
       - guide/containers.md
       - guide/python.md
@@ -149,5 +150,6 @@ nav:
       - internals/transactions.md
       - internals/client-recovery.md
       - internals/console.md
+      - internals/sql.md
       - internals/kafka-suite.md
       - internals/librdkafka-suite.md

@@ -7,6 +7,7 @@
 #include "cli/parser/completion.hpp"
 #include "cli/parser/tree.hpp"
 #include "cli/services/console_command.hpp"
+#include "cli/sql/sql_command.hpp"
 
 namespace moldau::cli {
 
@@ -22,6 +23,10 @@ void tree::add_commands() {
   add_topic();
   add_produce();
   add_consume();
+  const auto query = std::make_shared<sql_arguments>();
+  CLI::App& sql = add(app_, "sql", "Query topics with SQL", [this, query] { return run_sql(context_, *query); });
+  add_sql_options(sql, *query);
+  add_registry_option(sql);
   add_group();
   add_transaction();
   add_schema();

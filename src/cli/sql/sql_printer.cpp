@@ -1,0 +1,89 @@
+#include "cli/sql/sql_printer.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "cli/io/io.hpp"
+#include "data/json.hpp"
+#include "sql/names.hpp"
+
+namespace moldau::cli {
+namespace {
+
+constexpr std::size_t buffered_lines_bytes_max = std::size_t{64} << 10U;
+/// A longer result is printed as several tables, each with its header.
+constexpr std::size_t buffered_table_bytes_max = std::size_t{1} << 20U;
+
+/// As in PostgreSQL and DuckDB, a null is nothing and an empty text is two quotes.
+void append_csv_row(std::string& to, std::span<const connect::value> row) {
+  for (const connect::value& cell : row) {
+    const std::string_view text = cell.text();
+    const bool needs_quotes =
+        !cell.is_null() && (text.empty() || text.find_first_of(",\"\r\n") != std::string_view::npos);
+    to.append(needs_quotes ? sql::enclose(text, '"') : text).append(",");
+  }
+  to.back() = '\n';
+}
+
+}  // namespace
+
+void sql_printer::begin_statement(const sql::statement& statement) {
+  const std::scoped_lock lock(terminal_mutex_);
+  progress_.emplace("reading");
+  has_whole_rows_ = statement.selects_whole_rows;
+  lines_.clear();
+  table_bytes_ = 0;
+}
+
+void sql_printer::show_progress(std::uint64_t done, std::uint64_t total) {
+  const std::scoped_lock lock(terminal_mutex_);
+  if (progress_) progress_->show(done, total, done);
+}
+
+result<void> sql_printer::begin(const std::vector<std::string>& names) {
+  names_ = names;
+  if (format_ == "csv") append_csv_row(lines_, std::vector<connect::value>(names.begin(), names.end()));
+  if (format_ != "table") return {};
+  // Beside its own fields, the value would only make the lines too long to read.
+  const bool has_fields = std::ranges::any_of(names, [](const std::string& name) { return !name.starts_with('_'); });
+  if (has_whole_rows_ && has_fields && names_.back() == "_value") names_.pop_back();
+  table_.emplace(names_);
+  return {};
+}
+
+result<void> sql_printer::write(std::span<const connect::value> row) {
+  if (format_ == "csv") {
+    append_csv_row(lines_, row);
+  } else if (format_ == "json") {
+    for (std::size_t i = 0; i < row.size(); ++i) {
+      data::append_json_string(lines_ += i == 0 ? '{' : ',', names_[i]);
+      MOLDAU_TRY(data::append_json(lines_ += ':', row[i]));
+    }
+    lines_ += "}\n";
+  } else if (names_.back() == "explain_value") {
+    // The plan is a drawing of several lines.
+    table_.reset();
+    for (const auto line : std::views::split(row.back().text(), '\n'))
+      lines_ += printable({line.begin(), line.end()}) + '\n';
+  } else {
+    std::vector<std::string> cells;
+    for (const connect::value& cell : row.first(names_.size())) {
+      table_bytes_ += cells.emplace_back(cell.is_null() ? "NULL" : cell.text()).size() + 1;
+    }
+    if (!table_) table_.emplace(names_);
+    table_->add(std::move(cells));
+  }
+  return lines_.size() < buffered_lines_bytes_max && table_bytes_ < buffered_table_bytes_max ? result<void>() : flush();
+}
+
+result<void> sql_printer::flush() {
+  if (table_) lines_ = std::exchange(table_, std::nullopt)->to_text();
+  table_bytes_ = 0;
+  const std::scoped_lock lock(terminal_mutex_);
+  if (io::is_output_seen()) progress_.reset();
+  MOLDAU_TRY(io::write_out(std::exchange(lines_, {})));
+  return io::flush_out();
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,13 @@
+# `moldau sql` against a broker. Plain DuckDB for Python judges the answers.
+if(NOT TARGET moldau)
+  return()
+endif()
+set(common SLOW PROGRAM NEEDS sql_engine)
+set(python PYTHON with_duckdb.py -W ignore::ResourceWarning -m unittest -v)
+moldau_test(sql.command KIND cli ${common} ${python} test_command test_into test_shell)
+moldau_test(sql.queries KIND cli ${common} ${python} test_queries)
+moldau_test(sql.many_queries KIND cli ${common} ${python} test_queries ENVIRONMENT MOLDAU_SQL_QUERIES=150 TIMEOUT 1800)
+moldau_test(sql.postgres KIND cli ${common} ${python} test_postgres PACKAGES test_databases
+            ENVIRONMENT MOLDAU_CONNECTORS=${CMAKE_BINARY_DIR}/lib/connectors)
+moldau_test(sql.kafka KIND interop ${common} ${python} test_queries ENVIRONMENT MOLDAU_INTEROP_BROKER=kafka
+            REQUIRES interop_peers)
