@@ -61,8 +61,8 @@ set(CPACK_COMPONENT_SITE_GROUP server)
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME moldau)
 set(CPACK_DEBIAN_SERVER_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_SERVER_DESCRIPTION "The broker, the Connect worker with its connectors, and the command-line tools.")
-# Kerberos and the SQL and MongoDB connectors load their libraries at run time, where dpkg-shlibdeps can't see them.
-set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, tzdata, libgssapi-krb5-2, libpq5, libmariadb3, libmongoc-1.0-0")
+# Kerberos, the SQL shell and the database connectors load their libraries at run time, where dpkg-shlibdeps can't see them.
+set(CPACK_DEBIAN_SERVER_PACKAGE_DEPENDS "passwd, tzdata, libgssapi-krb5-2, libpq5, libmariadb3, libmongoc-1.0-0, libedit2")
 set(CPACK_DEBIAN_SERVER_PACKAGE_RECOMMENDS ca-certificates)
 set(CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA conffiles preinst postinst prerm postrm)
 list(TRANSFORM CPACK_DEBIAN_SERVER_PACKAGE_CONTROL_EXTRA PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/debian/)

@@ -29,8 +29,8 @@ work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
 chmod 755 "$work"
 
-# Health checks in compose files call curl and nc, and the Helm chart's scripts call openssl.
-options=(--include="ca-certificates,curl,netcat-openbsd,openssl,passwd,tzdata")
+# Health checks in compose files call curl and nc, and the Helm chart's scripts call openssl. The SQL shell loads libedit.
+options=(--include="ca-certificates,curl,libedit2,netcat-openbsd,openssl,passwd,tzdata")
 if [[ $product == *.deb ]]; then
   version=$(dpkg-deb --field "$product" Version)
   install -m 644 "$product" "$work/moldau.deb"

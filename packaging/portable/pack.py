@@ -22,6 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # The connectors load these with dlopen.
 DATABASE_LIBRARIES = ("libmariadb.so.3", "libmongoc-1.0.so.0", "libpq.so.5", "libsqlite3.so.0")
 PARQUET = "lib/moldau/connectors/parquet"
+SQL = "lib/moldau/sql"
 MARIADB_PLUGINS = ("caching_sha2_password.so", "client_ed25519.so", "dialog.so", "mysql_clear_password.so",
                    "sha256_password.so")
 LICENCES_INTRODUCTION = """\
@@ -29,6 +30,7 @@ moldau's own licence is ../LICENSE. This archive also holds code and data of the
 which publishes their sources. Each package's folder here has its licence. The shared libraries in lib/ are separate
 files, which you may replace; only the paths at which they look for other files were changed.
 Apache Arrow's libraries are from its makers; their licence is in lib/moldau/connectors/parquet.
+So is DuckDB's library; its licences are in lib/moldau/sql.
 
 """
 
@@ -46,13 +48,13 @@ def install_product(build: Path, tree: Path) -> None:
     # CMake skips the files that haven't been built.
     connectors = {path.parent.name for path in ROOT.glob("connectors/*/CMakeLists.txt")} - {"common", "parquet"}
     for name in ("bin/moldau", "libexec/moldau/moldau-demo", "libexec/moldau/shop-revenue", "share/man/man1/moldau.1",
-                 "lib/moldau/object_store.so",
+                 "lib/moldau/object_store.so", f"{SQL}/engine.so",
                  *([f"{PARQUET}/parquet.so"] if platform.machine() == "x86_64" else []),
                  *(f"lib/moldau/connectors/{name}.so" for name in sorted(connectors))):
         if not (tree / name).is_file():
             raise PackError(f"{build} isn't finished: it lacks {name}")
-    # Arrow's libraries join the others, where every file of the archive looks for them.
-    for library in (tree / PARQUET).glob("lib*.so.*"):
+    # Arrow's and DuckDB's libraries join the others, where every file of the archive looks for them.
+    for library in (*(tree / PARQUET).glob("lib*.so.*"), tree / SQL / "libduckdb.so"):
         library.rename(tree / "lib" / library.name)
 
 

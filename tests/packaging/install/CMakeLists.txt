@@ -15,7 +15,7 @@ moldau_test_code(streams_metrics)
 add_library(install_guest OBJECT EXCLUDE_FROM_ALL outside/guest.cpp)
 target_link_libraries(install_guest PRIVATE moldau_core)
 
-set(installed product)
+set(installed product sql_engine)
 if(MOLDAU_X86_64)
   list(APPEND installed parquet)
 endif()

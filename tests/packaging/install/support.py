@@ -32,3 +32,10 @@ def check_parquet(moldau, folder):
                               timeout=600)
     if (address if platform.machine() == "x86_64" else "needs x86-64") not in done.stderr:
         raise AssertionError(done.stderr)
+
+
+def check_sql(prefix):
+    """The engine loads, and its licences are there."""
+    answer = run(prefix / "bin/moldau", "sql", "--output", "csv", "SELECT sum(range) AS total FROM range(10)")
+    if answer != "total\n45\n" or "third_party/zstd" not in (prefix / "lib/moldau/sql/duckdb-LICENSES.txt").read_text():
+        raise AssertionError(answer)

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from support import check_parquet, run
+from support import check_parquet, check_sql, run
 
 ROOT = Path(__file__).resolve().parents[3]
 PACK = (sys.executable, "-B", ROOT / "packaging/portable/pack.py")
@@ -43,6 +43,7 @@ class Archive(unittest.TestCase):
             self.assertGreater((top / "share/doc/moldau/licenses" / package / "copyright").stat().st_size, 0)
 
         check_parquet(top / "bin/moldau", self.folder)
+        check_sql(top)
         run("sqlite3", self.folder / "shop.db", "CREATE TABLE items (name TEXT); INSERT INTO items VALUES ('teapot');")
         (self.folder / "source.json").write_text(json.dumps({
             "name": "source", "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "bulk",

@@ -12,7 +12,7 @@ import urllib.request
 from pathlib import Path
 
 from library_upgrades import LIBRARIES, RELEASE_0_3, RELEASE_0_4, Root
-from support import check_parquet
+from support import check_parquet, check_sql
 from testbed.node import Node
 from testbed.ports import free_port, free_ports
 from testbed.process import die_with_parent
@@ -61,6 +61,7 @@ class WithPrefix(unittest.TestCase):
     def check_files(self):
         self.assertEqual(sorted(path.name for path in (self.prefix / "lib/moldau/connectors").glob("*.so")), CONNECTORS)
         check_parquet(self.moldau, self.folder)
+        check_sql(self.prefix)
         # The build says which libraries and programs there are, and the tree which other files.
         libraries = [path.name for path in BUILD.glob("libmoldau_*.so")]
         programs = [f"libexec/moldau/{path.name}" for path in (BUILD / "libexec/moldau").iterdir()]
@@ -92,7 +93,7 @@ class Installed(WithPrefix):
         self.check_files()
 
     def test_the_program_links_no_database_library(self):
-        self.assertNotRegex(run("ldd", self.moldau), "rocksdb|sqlite|libpq|mariadb|curl")
+        self.assertNotRegex(run("ldd", self.moldau), "rocksdb|sqlite|libpq|mariadb|curl|duckdb|libedit")
 
     def test_a_worker_finds_the_stock_connectors_and_one_built_on_the_installed_headers(self):
         source, build = self.folder / "connector", self.folder / "connector-build"

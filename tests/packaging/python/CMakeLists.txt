@@ -2,7 +2,7 @@
 if(NOT TARGET moldau OR MOLDAU_SANITIZE)
   return()
 endif()
-set(packed product python_binding)
+set(packed product python_binding sql_engine)
 if(MOLDAU_X86_64)
   list(APPEND packed parquet)
 endif()

@@ -75,6 +75,9 @@ class InstalledWheel(unittest.TestCase):
         shutil.copy(HERE / file, self.work)
         self.pytest(file, *arguments)
 
+    def test_the_command_runs_sql(self):
+        self.assertEqual(output_of("moldau", "sql", "SELECT 6 * 7 AS answer", **self.options), "answer\n42\n")
+
     def test_tag_and_licences_come_from_the_archive(self):
         with tarfile.open(self.archive) as archive:
             platform = json.load(archive.extractfile(f"{self.archive.name[:-7]}/share/moldau/platform.json"))
