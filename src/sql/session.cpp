@@ -27,6 +27,8 @@ std::unexpected<error> add_remedy(error why, bool may_lack_columns) {
     why.message += "\n  a name with a hyphen needs double quotes, as in \"page-views\"";
   } else if (why.message.starts_with("Catalog Error: Table with name")) {
     why.message += "\n  a statement can only read a topic; --into writes a query's result to one";
+  } else if (why.message.contains("explicit") && why.message.substr(0, why.message.find('\n')).contains("VARCHAR")) {
+    why.message += "\n  to compute with text, cast it, as in created::TIMESTAMPTZ or price::DECIMAL(18,2)";
   } else if (may_lack_columns && why.message.contains("Referenced column")) {
     why.message += "\n  DESCRIBE shows a topic's columns, and --sample-all also finds its rare fields";
   }

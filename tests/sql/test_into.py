@@ -1,8 +1,9 @@
 """`moldau sql --into`."""
 
 import json
+from decimal import Decimal
 
-from sql_cases import SqlTest
+from sql_cases import SqlTest, parse_lines
 
 
 class Into(SqlTest):
@@ -25,6 +26,49 @@ class Into(SqlTest):
             ]
             * 4,
         )
+
+    def test_files_keep_their_values(self):
+        (self.folder / "cells.csv").write_text(
+            "tag,day,country,code,zip,price,ratio,paid,at\n"
+            "#1,01/02/2024,NO,1e5,01067,12345678901234567.80,1e-05,TRUE,2024-01-01T10:00:00.123456789+02:00\n"
+        )
+        times = '{"day":"01-02-03","at":"2024-01-01T10:00:00+02:00"}'
+        (self.folder / "times.json").write_text(times)
+        self.sql("--into", "cells", "SELECT cells.* FROM 'cells.csv'")
+        self.sql("--into", "cells", "SELECT t.* FROM 'times.json' t")
+        cells, loaded_times = (one[1].decode() for one in self.parts("cells"))
+        self.assertEqual(
+            list(parse_lines(cells)[0].values()),
+            ["#1", "01/02/2024", "NO", "1e5", "01067", Decimal("12345678901234567.8"), Decimal("1e-5"), True,
+             "2024-01-01T10:00:00.123456789+02:00"],
+        )
+        self.assertEqual(loaded_times, times)
+        self.assertIn("::TIMESTAMPTZ", self.refusal("FROM cells WHERE day > now()"))
+
+    def test_a_fraction_late_in_a_file_is_not_rounded(self):
+        (self.folder / "late.csv").write_text("n\n" + "1\n" * 30000 + '"11.5"\n')
+        (self.folder / "late.jsonl").write_text('{"n":1}\n' * 30000 + '{"n":11.5}\n')
+        for name in ("late.csv", "late.jsonl", "lat*.csv"):
+            self.assertEqual(self.rows(f"SELECT sum(n) FROM '{name}'"), [(Decimal("30011.5"),)])
+
+    def test_a_pattern_keeps_the_columns_of_all_files(self):
+        (self.folder / "part1.csv").write_text("a,b\n1,x\n,w\n")
+        (self.folder / "part2.csv").write_text("\n\nb,a,c\ny,2,z\n")
+        self.assertEqual(self.rows("FROM 'part*.csv'"), [(1, "x", None), (None, "w", None), (2, "y", "z")])
+        (self.folder / "part3.csv").write_text("a,b\n1,x\n2,y,z\n")
+        self.assertIn("part3.csv' can't be read", self.refusal("FROM 'part*.csv'"))
+
+    def test_a_malformed_file_is_refused_with_the_cause(self):
+        for content, cause in (
+            (b"id,name\n1,a\n2,b\n3,c, d\n", "Line: 4"),
+            (b"id;name\n1;a\n2\n3;c\n", "Line: 3"),
+            (b"id;name\n1;M\xfcller\n", "iconv"),
+            (b"Report,,\n,,\nid,name,n\n1,a,2\n", "skip = 2"),
+        ):
+            (self.folder / "bad.csv").write_bytes(content)
+            self.assertIn(cause, self.refusal("--into", "refused", "FROM 'bad.csv'"))
+        self.assertNotIn(("refused",), self.rows("SHOW TABLES"))
+        self.assertEqual(self.rows("FROM read_csv('bad.csv', skip = 2, all_varchar = true)"), [("1", "a", "2")])
 
     def test_whole_records_keep_their_bytes(self):
         schema = {"type": "struct", "fields": [{"field": "n", "type": "int32"}]}

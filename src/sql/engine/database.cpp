@@ -45,6 +45,7 @@ class database final : public engine {
   explicit database(const engine_options& options) : context_{.tables = options.tables} {
     execute("SET temp_directory = " + quote_text(options.spill_folder));
     for (const char* const setting : settings) execute(setting);
+    context_.file_connection = file_connection_;
     register_table_functions(connection_, context_);
   }
 
@@ -68,6 +69,8 @@ class database final : public engine {
 
   result<void> run(const std::string& text, result_sink& sink, const std::stop_token& stop) override {
     auto done = catch_errors([&] {
+      const std::stop_callback interrupt_files(stop,
+                                               [&] { duckdb_v2_connection_interrupt(file_connection_, nullptr); });
       const owned_result answer = start_statement(connection_, text);
       // Only now, because DuckDB forgets an interrupt when a statement starts.
       const std::stop_callback interrupt(stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
@@ -115,6 +118,8 @@ class database final : public engine {
   owned<duckdb_v2_environment_handle, duckdb_v2_environment_destroy> environment_{get(duckdb_v2_environment_create)};
   owned<duckdb_v2_instance_handle, duckdb_v2_instance_destroy> instance_{get(duckdb_v2_instance_create, environment_)};
   owned<duckdb_v2_connection_handle, duckdb_v2_connection_destroy> connection_{
+      get(duckdb_v2_connection_create, instance_)};
+  owned<duckdb_v2_connection_handle, duckdb_v2_connection_destroy> file_connection_{
       get(duckdb_v2_connection_create, instance_)};
 };
 

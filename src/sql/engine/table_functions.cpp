@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "sql/engine/files.hpp"
 #include "sql/engine/filters.hpp"
 #include "sql/engine/vectors.hpp"
 
@@ -107,6 +108,15 @@ void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_contex
   });
 }
 
+void resolve_file(duckdb_v2_replacement_scan_info_handle info, const std::string& path) {
+  const auto& context = load_state<table_context>(duckdb_v2_replacement_scan_get_user_data, info);
+  const auto query = make_file_query(context.file_connection, path);
+  if (!query) return;
+  call(duckdb_v2_replacement_scan_set_subquery, info, str(*query));
+  const std::string name = path.substr(path.rfind('/') + 1);
+  call(duckdb_v2_replacement_scan_set_alias, info, str(name.substr(0, name.find('.', 1))));
+}
+
 void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context, error_slot failed) {
   run_callback(duckdb_v2_replacement_scan_get_user_data, info, failed, [&](catalog& tables) {
     const owned_name parts(get(duckdb_v2_replacement_scan_get_name, info));
@@ -114,7 +124,10 @@ void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context
     for (std::size_t i = 0; i < get(duckdb_v2_qname_get_part_count, parts); ++i) {
       name.append(i == 0 ? "" : ".").append(view(get(duckdb_v2_qname_get_part, parts, i)));
     }
-    if (!tables.is_table_name(name)) return;
+    if (!tables.is_table_name(name)) {
+      resolve_file(info, name);
+      return;
+    }
     call(duckdb_v2_replacement_scan_set_function_name, info, owned_name(get(duckdb_v2_qname_parse, str("topic"))));
     call(duckdb_v2_replacement_scan_add_argument, info,
          owned_value(get(duckdb_v2_value_create_varchar, get(duckdb_v2_context_get_factory, context), str(name))));

@@ -10,6 +10,8 @@ namespace moldau::sql::duck {
 
 struct table_context {
   catalog* tables = nullptr;
+  /// Inspects files while the main connection binds a statement.
+  duckdb_v2_connection_handle file_connection = nullptr;
   std::mutex mutex = {};
   /// The first error of a table. DuckDB would lose its code, and put its own words before the message.
   std::optional<error> failure = {};

@@ -1,0 +1,159 @@
+#include "sql/engine/files.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <vector>
+
+#include "sql/engine/statements.hpp"
+#include "sql/engine/vectors.hpp"
+#include "sql/names.hpp"
+
+namespace moldau::sql::duck {
+namespace {
+
+constexpr std::string_view csv_dialect = R"(comment = '', quote = '"', escape = '"')";
+
+/// For each column of text, a type that holds all of its cells. It has no rows if the source has none.
+constexpr std::string_view csv_types_query = R"sql(
+WITH lists AS (SELECT [*COLUMNS(*)] AS cells FROM (SELECT COLUMNS(*)::VARCHAR FROM {})),
+cells AS (SELECT generate_subscripts(cells, 1) AS place, trim(unnest(cells)) AS cell FROM lists),
+kinds AS (SELECT DISTINCT place, CASE
+    WHEN cell IS NULL THEN NULL
+    WHEN cell >= ':' THEN if(lower(cell) IN ('true', 'false'), 'boolean', 'text')
+    WHEN regexp_full_match(cell, '-?(0|[1-9]\d{{0,28}})(\.\d{{1,9}})?')
+      THEN if(contains(cell, '.') OR TRY_CAST(cell AS BIGINT) IS NULL, 'decimal', 'integer')
+    WHEN regexp_full_match(cell, '[1-9]\d\d\d-\d\d-\d\d') THEN if(TRY_CAST(cell AS DATE) IS NULL, 'text', 'date')
+    WHEN regexp_full_match(cell, '-?(0|[1-9]\d*)(\.\d+)?([eE][-+]\d\d?)?')
+      THEN if(length(trim(replace(split_part(lower(cell), 'e', 1), '.', ''), '-0')) <= 17, 'double', 'text')
+    ELSE 'text' END AS kind,
+    if(contains(cell, '.'), strlen(cell) - instr(cell, '.'), 0) AS scale, strlen(cell) > 15 AS is_long FROM cells)
+SELECT CASE
+  WHEN bool_and(kind = 'boolean') THEN 'BOOLEAN'
+  WHEN bool_and(kind = 'date') THEN 'DATE'
+  WHEN bool_and(kind = 'integer') THEN 'BIGINT'
+  WHEN bool_and(kind IN ('integer', 'decimal')) THEN 'DECIMAL(38,' || max(scale) || ')'
+  WHEN bool_and(kind = 'double' OR (kind IN ('integer', 'decimal') AND NOT is_long)) THEN 'DOUBLE'
+  ELSE 'VARCHAR' END
+FROM kinds GROUP BY place ORDER BY place)sql";
+
+/// The cells of a result that has one row or one column.
+std::vector<std::string> query_cells(duckdb_v2_connection_handle connection, const std::string& query) {
+  const auto factory = get(duckdb_v2_connection_get_factory, connection);
+  const owned_result answer = start_statement(connection, query);
+  std::vector<std::string> out;
+  while (true) {
+    const owned_chunk chunk(get(duckdb_v2_result_fetch_chunk, answer));
+    if (chunk == nullptr) return out;
+    for (std::size_t i = 0; i < get(duckdb_v2_data_chunk_get_vector_count, chunk); ++i) {
+      for (const connect::value& cell : read_texts(factory, get(duckdb_v2_data_chunk_get_vector, chunk, i)))
+        out.emplace_back(cell.text());
+    }
+  }
+}
+
+/// DuckDB takes rows of different lengths for a single column. Reading them with their delimiter names the bad line.
+void check_single_column(duckdb_v2_connection_handle connection, const std::string& path, std::string_view header) {
+  const std::size_t found = header.find_first_of(",;\t|");
+  for (const char delimiter : found == std::string_view::npos ? ",;\t" : header.substr(found, 1)) {
+    std::vector<std::string> columns;
+    for (std::ptrdiff_t i = 0; i <= std::ranges::count(header, delimiter); ++i)
+      columns.push_back(fmt::format("c{}: 'VARCHAR'", i));
+    query_cells(connection, fmt::format("SELECT count(COLUMNS(*)) FROM read_csv({}, {}, auto_detect = false, "
+                                        "delim = '{}', columns = {{{}}})",
+                                        quote_text(path), csv_dialect, delimiter, fmt::join(columns, ", ")));
+  }
+  if (found != std::string_view::npos) throw error{errc::invalid_request, "its rows have different numbers of cells"};
+}
+
+/// DuckDB's name for a column without a header.
+bool is_generated_name(std::string_view name) {
+  constexpr std::string_view prefix = "column";
+  return name.starts_with(prefix) && name.find_last_not_of("0123456789") == prefix.size() - 1;
+}
+
+std::string make_csv_source(const std::string& path, std::string_view more_options = "") {
+  return fmt::format("read_csv({}, {}, all_varchar = true, union_by_name = true{})", quote_text(path), csv_dialect,
+                     more_options);
+}
+
+std::vector<std::string> read_csv_names(duckdb_v2_connection_handle connection, const std::string& source) {
+  return query_cells(connection, fmt::format("SELECT column_name FROM (DESCRIBE FROM {})", source));
+}
+
+void check_csv_header(duckdb_v2_connection_handle connection, const std::string& path) {
+  const auto names = read_csv_names(connection, make_csv_source(path, ", skip = 0"));
+  if (names.size() == 1) check_single_column(connection, path, names[0]);
+  // The query itself can't have `skip = 0`, which makes a header after empty lines a row too.
+  if (names != read_csv_names(connection, make_csv_source(path))) {
+    throw error{errc::invalid_request, "its first line doesn't fit its other rows"};
+  }
+  if (names.size() > 2 && !is_generated_name(names[0]) &&
+      std::all_of(names.begin() + 1, names.end(), is_generated_name)) {
+    throw error{errc::invalid_request, "its first line names only one of the columns"};
+  }
+}
+
+std::string make_csv_query(duckdb_v2_connection_handle connection, const std::string& path) {
+  const std::string source = make_csv_source(path);
+  const auto names = read_csv_names(connection, source);
+  const auto types = query_cells(connection, fmt::format(csv_types_query, source));
+  if (types.empty()) return "FROM " + source;
+  std::vector<std::string> columns;
+  columns.reserve(names.size());
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    columns.push_back(fmt::format("{}({})::{} AS {}", types.at(i) == "BOOLEAN" ? "trim" : "", quote_name(names[i]),
+                                  types.at(i), quote_name(names[i])));
+  }
+  return fmt::format("SELECT {} FROM {}", fmt::join(columns, ", "), source);
+}
+
+/// Replaces DuckDB's list of options, most of which would drop rows or cells.
+std::string explain_csv_error(const std::string& path, std::string_view message) {
+  message = message.substr(0, message.find("\n\nLINE "));
+  if (message.starts_with("IO Error") || path.contains("://")) return std::string(message);
+  if (message.contains("not utf-8 encoded")) {
+    return fmt::format(
+        "'{}' isn't in UTF-8\n  save it as \"CSV UTF-8\", or convert it, for example with "
+        "'iconv -f windows-1252 -t utf-8'",
+        path);
+  }
+  message = message.substr(0, std::min(message.find("\nPossible "), message.find("\nThe search space")));
+  return fmt::format(
+      "'{}' can't be read as CSV: {}\n  each row needs as many cells as the first line. To skip a title "
+      "or name another dialect, write for example read_csv({}, skip = 2, all_varchar = true)",
+      path, message, quote_text(path));
+}
+
+}  // namespace
+
+std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, const std::string& path) {
+  // A pipe can be read only once.
+  if (std::error_code failed; std::filesystem::is_fifo(path, failed)) return std::nullopt;
+  std::filesystem::path name = fold_case(path);
+  if (name.extension() == ".gz" || name.extension() == ".zst") name = name.stem();
+  const std::string extension = name.extension();
+  if (extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
+    // Only a format that matches nothing turns the detection of times off.
+    return fmt::format(
+        "FROM read_json({}, sample_size = -1, maximum_sample_files = -1, "
+        "dateformat = 'moldau: no date', timestampformat = 'moldau: no time')",
+        quote_text(path));
+  }
+  if (extension != ".csv" && extension != ".tsv") return std::nullopt;
+  std::string current = path;
+  try {
+    for (const std::string& file : query_cells(connection, fmt::format("FROM glob({})", quote_text(path)))) {
+      current = file;
+      check_csv_header(connection, file);
+    }
+    current = path;
+    return make_csv_query(connection, path);
+  } catch (error& why) {
+    if (why.code != errc::cancelled) why.message = explain_csv_error(current, why.message);
+    throw;
+  }
+}
+
+}  // namespace moldau::sql::duck
