@@ -115,6 +115,10 @@ std::vector<config_mistake> file_source::check(const settings& with) {
   if (!with.text("multiline.start").empty() && (with.text("format") != "lines" || (!has_file && patterns.empty()))) {
     out.push_back({"multiline.start", "multiline.start needs format=lines, and file or files"});
   }
+  if (const std::string_view start = with.text("multiline.start"); start.contains("d{") && !start.contains('\\')) {
+    out.push_back({"multiline.start",
+                   R"(The pattern has d{ without a backslash. In a properties file, write \\d or [0-9] for a digit)"});
+  }
   if (!has_file && patterns.empty() && with.text("filename.as") != "none") {
     out.push_back({"filename.as", "Standard input has no file name"});
   }
@@ -163,7 +167,12 @@ result<void> file_source_task::start(const settings& with, source_context& conte
   joins_lines_ = !with.text("multiline.start").empty();
   std::optional<line_joiner> joiner;
   if (joins_lines_) {
-    MOLDAU_TRY_ASSIGN(joiner, line_joiner::open(with.text("multiline.start")));
+    const std::string pattern(with.text("multiline.start"));
+    const auto warn = [&context, pattern] {
+      context.log(severity::warning, "no line has begun with multiline.start (" + pattern +
+                                         "), so all lines are joined; correct the pattern");
+    };
+    MOLDAU_TRY_ASSIGN(joiner, line_joiner::open(pattern, warn));
   }
   std::optional<csv_options> csv;
   if (with.text("format") == "csv") csv = csv_options::read(with);

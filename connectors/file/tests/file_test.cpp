@@ -122,6 +122,18 @@ TEST_F(FileConnector, TheLastLogEntryIsSentAfterTheWaitOrARotation) {
   EXPECT_EQ(read_for_a_while(), "2 c\n d|");
 }
 
+TEST_F(FileConnector, AStartPatternThatMatchesNothingGetsAWarningButABannerDoesNot) {
+  const auto has_warning = testing::Contains(testing::HasSubstr("no line has begun"));
+  write("app.log", "a\nbanner\n1 a\n b\n");
+  start({{"multiline.start", "[0-9]"}, {"last.line.wait.ms", "10000"}});
+  EXPECT_EQ(read_for_a_while(), "a\nbanner|1 a\n b|");
+  EXPECT_THAT(worker_.lines, testing::Not(has_warning));
+  write("app.log", "[2] a\n[3] b\n");
+  start();
+  EXPECT_EQ(read_for_a_while(), "[2] a\n[3] b|");
+  EXPECT_THAT(worker_.lines, has_warning);
+}
+
 TEST_F(FileConnector, ALogEntryAboveTheLimitComesInPartsWithAWarning) {
   const std::string line(line_joiner::entry_bytes_max / 2 - 1, 'x');
   write("app.log", line + "\n" + line + "\n" + line + "\n1\n");
@@ -409,6 +421,15 @@ TEST_F(FileConnector, AllMistakesAreReportedAtOnce) {
   for (const config_value& one : checked) mistakes += one.errors.empty() ? 0 : 1;
   EXPECT_EQ(mistakes, 4) << "the topic is missing too";
   EXPECT_EQ(file_source::check(settings({}, {{"file", "a"}, {"files", "b"}})).size(), 1U);
+}
+
+TEST_F(FileConnector, AStartPatternThatLostItsBackslashesIsRefused) {
+  const auto count_mistakes = [](const char* pattern) {
+    return file_source::check(settings(file_source::definition(), {{"file", "a"}, {"multiline.start", pattern}}))
+        .size();
+  };
+  EXPECT_EQ(count_mistakes("^d{4}-"), 1U);
+  EXPECT_EQ(count_mistakes(R"(^\d{4}-)"), 0U);
 }
 
 TEST_F(FileConnector, TheSinkWritesValuesAsJavaPrintsThemAndFollowsARename) {
