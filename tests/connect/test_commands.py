@@ -114,7 +114,10 @@ class Commands(FaultTest):
                                "value.converter.schemas.enable": "false"})
         wait_for([0, 1, 2])
         self.connect("stop", "report")
+        self.connect("offsets", "report", "--set", "orders:0=3")
         self.assertEqual(self.connect("offsets", "report", "--set", "orders:0=2").rows, [["orders", "0", "2"]])
+        self.assertIn("ends at offset 3", self.connect("offsets", "report", "--set", "orders:0=4", code=2).err)
+        self.assertIn("no such topic", self.connect("offsets", "report", "--set", "ordrs:0=1", code=2).err)
         for wrong in ("orders", "orders=1", ":0=1", "orders:0=-1", "orders:x=1"):
             self.assertIn("TOPIC:PARTITION=OFFSET", self.connect("offsets", "report", "--set", wrong, code=2).err)
         self.connect("resume", "report")

@@ -30,6 +30,31 @@ result<topic_partition> read_partition(const json& from) {
   return topic_partition{from["kafka_topic"].get<std::string>(), partition_id(*partition)};
 }
 
+/// Whether the sink's consumer returns to a partition's start if its offset is beyond the end.
+bool resets_to_start(const properties& worker, const properties& connector) {
+  const auto own = connector.find("consumer.override.auto.offset.reset");
+  if (own != connector.end()) return own->second == "earliest";
+  const auto shared = worker.find("consumer.auto.offset.reset");
+  return shared == worker.end() || shared->second == "earliest";
+}
+
+/// An end that the worker may not read isn't checked.
+rt::task<result<void>> check_ends(const rest_api::options& in,
+                                  const std::map<topic_partition, client::committed_offset>& wanted) {
+  std::map<topic_partition, client::offset_spec> asked;
+  for (const auto& [partition, next] : wanted) asked[partition] = client::offset_spec::latest();
+  MOLDAU_CO_TRY_ASSIGN(const auto ends, co_await on_home(in.home, in.admin.list_offsets(std::move(asked))));
+  for (const auto& [partition, end] : ends) {
+    if (!end || wanted.at(partition).offset <= end->offset) continue;
+    co_return fail(
+        errc::invalid_argument,
+        fmt::format(
+            "Partition {} of '{}' ends at offset {}. With a higher offset, the sink would read it again from its start",
+            partition.partition.value(), partition.topic, end->offset.value()));
+  }
+  co_return result<void>();
+}
+
 }  // namespace
 
 rest_api::answer rest_api::show_offsets(const http::request& asked) {
@@ -161,6 +186,7 @@ rt::task<result<void>> rest_api::change_sink_offsets(const std::string& name, co
       if (!committed.contains(partition)) told.push_back({partition.topic, partition.partition.value(), -1});
     }
   }
+  if (!set.empty() && resets_to_start(in_.config.all(), config)) MOLDAU_CO_TRY(co_await check_ends(in_, set));
   MOLDAU_CO_TRY(co_await in_.home.offload([&]() -> result<void> {
     const auto connector = type.make_connector();
     if (!connector) return fatal("the plug-in couldn't make a connector");
