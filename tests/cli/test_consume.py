@@ -82,6 +82,7 @@ class Consume(WithFolder):
         self.assertEqual(self.ok("consume", "timed", "--until", edge).out, "90\n70\n")
         self.assertEqual(self.ok("consume", "timed", "--since", "9999w", "-c", 1).out, "90\n")
         for words, message in ((("--since", "10m", "--until", "1h"), "must be earlier"), (("--since", "10"), "needs a unit"),
+                               (("--since", "1798871465"), "in milliseconds"),
                                (("--until", "1h", "-g", "readers"), "excludes")):
             done = tool.run("consume", "timed", *words, bootstrap=self.broker.bootstrap)
             self.assertEqual(done.code, 2)

@@ -17,7 +17,9 @@ result<std::int64_t> parse_age_or_time(std::string_view text, std::int64_t now_m
   std::uint32_t count = 0;
   const char* const last = text.data() + text.size();
   if (const auto [end, problem] = std::from_chars(text.data(), last, count); problem == std::errc()) {
-    if (end == last) return fail(errc::invalid_argument, fmt::format("'{}' needs a unit: s, m, h or d", text));
+    if (end == last)
+      return fail(errc::invalid_argument,
+                  fmt::format("'{}' needs a unit: s, m, h or d. A Unix time must be in milliseconds", text));
     for (const auto& [name, unit_ms] : units) {
       if (std::string_view(end, last) == name) return std::max<std::int64_t>(now_ms - (count * unit_ms), 0);
     }
