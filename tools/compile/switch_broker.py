@@ -45,7 +45,7 @@ def main() -> int:
 
     if wait_for_build(build_pipe, broker) and not is_stopping:
         if any(os.path.exists(word) and Path(word).is_fifo() for word in arguments):
-            say("the configuration came from a pipe, which can't be read twice; run ./dev up again for the optimised broker")
+            say("the configuration's pipe can't be read twice; run ./dev up again for the optimised broker")
         else:
             say("switching to the optimised broker, on the same data; clients reconnect by themselves")
             broker.terminate()

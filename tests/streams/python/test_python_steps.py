@@ -162,11 +162,12 @@ class Values(Case):
     def test_a_typed_field_compares_with_the_constant_that_json_has_for_it(self):
         status, one = enum.Enum("Status", {"PAID": "paid", "OPEN": "open"}), uuid.UUID(int=1)
         noon = datetime(2024, 1, 2, 12, tzinfo=timezone.utc)
-        for typed, same, other in ((status.PAID, "paid", "open"), (status.PAID, status.PAID, status.OPEN), (one, str(one), ""),
-                                   (noon.date(), "2024-01-02", "2024-01-03"), (noon, "2024-01-02T12:00:00Z", None)):
+        for typed, same, other in ((status.PAID, "paid", "open"), (status.PAID, status.PAID, status.OPEN),
+                                   (one, str(one), ""), (noon.date(), "2024-01-02", "2024-01-03"),
+                                   (noon, "2024-01-02T12:00:00Z", None)):
             with self.subTest(typed):
-                member = ms.field("x")
-                conditions = member == same, member != other, member.isin([same, other]), member == other, member.isin([other])
+                x = ms.field("x")
+                conditions = x == same, x != other, x.isin([same, other]), x == other, x.isin([other])
                 self.assertEqual([each({"x": typed}) for each in conditions], [True, True, True, False, False])
         self.assertTrue((ms.field("x") > "2024-01-02T12:30:00+01:00")({"x": noon}))
 
