@@ -336,9 +336,10 @@ result<void> clickhouse_sink_task::advance(const stream_id& id, stream& from, co
 
 void clickhouse_sink_task::adopt(const stream_id& id, stream& from, batch_state stored) {
   if (count_before(from.queue, stored.begin) > 0) {
-    context_->log(severity::warning,
-                  stream_text(id) + ": skipping the records before offset " + std::to_string(stored.begin) +
-                      ", which were written earlier. To write them again, reset the connector's offsets by REST");
+    context_->log(severity::warning, stream_text(id) + ": skipping the records before offset " +
+                                         std::to_string(stored.begin) +
+                                         ", which were written earlier. To write them again, reset the connector's "
+                                         "offsets with 'moldau connect offsets'");
   }
   if (stored.has_open_batch() && count_before(from.queue, stored.end) > 0) {
     context_->log(severity::info, stream_text(id) + ": repeating the unconfirmed batch of offsets " +

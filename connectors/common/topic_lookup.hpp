@@ -95,8 +95,8 @@ class topic_lookup : private connect::worker_context {
   return connect::fatal(
       "The partition " + partition + " has lost records that were written, as after a restore. Its record at offset " +
       std::to_string(offset) +
-      " is no newer than those, so writing from there could undo them. Stop the connector, set its offset by REST to "
-      "the first record that was produced after the restore, and resume it");
+      " is no newer than those, so writing from there could undo them. Stop the connector, set its offset with "
+      "'moldau connect offsets' to the first record that was produced after the restore, and resume it");
 }
 
 }  // namespace moldau::connectors

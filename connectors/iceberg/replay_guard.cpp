@@ -34,8 +34,8 @@ std::string rollback_text(const std::string& table, const source_partition& part
 
 std::unexpected<error> refuse_unknown_rollback(const std::string& table, const source_partition& partition) {
   return fatal(rollback_text(table, partition) +
-               ", and its snapshots no longer show which. Stop the connector, and set by REST the offset at which it "
-               "shall continue");
+               ", and its snapshots no longer show which. Stop the connector, and use 'moldau connect offsets' to "
+               "set the offset at which it shall continue");
 }
 
 bool is_from_earlier_release(const source_position& stored) {
@@ -76,10 +76,11 @@ result<std::optional<source_position>> replay_guard::admit(const std::string& ta
     return next;
   }
   if (is_from_earlier_release(stored) && stored.commit_time_ms > 0 && one.timestamp_ms > stored.commit_time_ms) {
-    return fatal(
-        held_text(table, partition, stored) + ", but the record at offset " + std::to_string(one.original_offset) +
-        " is newer than that commit, which names no topic id. Stop the connector and set its offset by REST: to " +
-        std::to_string(stored.next_offset) + " if this is the same topic, and otherwise to 0");
+    return fatal(held_text(table, partition, stored) + ", but the record at offset " +
+                 std::to_string(one.original_offset) +
+                 " is newer than that commit, which names no topic id. Stop the connector and set its offset with "
+                 "'moldau connect offsets': to " +
+                 std::to_string(stored.next_offset) + " if this is the same topic, and otherwise to 0");
   }
   if (one.original_offset <= known->second.first_skipped) {
     known->second.first_skipped = one.original_offset;
@@ -104,7 +105,8 @@ replay_guard::replay replay_guard::begin_replay(const std::string& table, const 
   }
   context_.log(is_from_earlier_release(stored) ? connect::severity::warning : connect::severity::info,
                held + (is_from_earlier_release(stored) ? ", of a topic whose id it doesn't name" : "") + "; skipping" +
-                   from + ". To write these records again, reset the connector's offsets by REST");
+                   from +
+                   ". To write these records again, reset the connector's offsets with 'moldau connect offsets'");
   return {replay_state::skipping, stored, one.original_offset};
 }
 

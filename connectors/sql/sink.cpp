@@ -177,9 +177,11 @@ void sql_sink_task::adopt_position(const partition_name& which, const written_po
     const std::string loss = "The database has lost the records of " + which.first + "-" +
                              std::to_string(which.second) + " before offset " + std::to_string(into.known_next) +
                              " or its note of them, as after a restore or a failover. ";
-    context_->log(severity::warning,
-                  loss + (next >= 0 ? "Writing them again from offset " + std::to_string(next)
-                                    : "To write them again, stop the connector and set its offsets over REST"));
+    context_->log(
+        severity::warning,
+        loss + (next >= 0
+                    ? "Writing them again from offset " + std::to_string(next)
+                    : "To write them again, stop the connector and set its offsets with 'moldau connect offsets'"));
     if (!into.unaligned_offset) into.unaligned_offset = into.known_next;
     into.restart_offset.reset();
     // The other partitions have probably lost theirs too.
@@ -402,9 +404,10 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
   result<row_statement> statement = table.statement_for(*database_, layout, options_);
   for (const std::string& line : table.take_warnings()) warn_once(line);
   if (table.take_is_created() && partitions_[partition_of(one)].known_next > 0) {
-    context_->log(severity::warning, "The table " + name + " was created at " + place_of(one) +
-                                         ". If it has existed before, it lacks the earlier records: to write them "
-                                         "again, stop the connector and reset its offsets over REST");
+    context_->log(severity::warning,
+                  "The table " + name + " was created at " + place_of(one) +
+                      ". If it has existed before, it lacks the earlier records: to write them "
+                      "again, stop the connector and reset its offsets with 'moldau connect offsets'");
   }
   MOLDAU_TRY(statement);
   known = std::make_shared<topic_plan>(topic_plan{std::move(name), std::move(layout), *std::move(statement)});

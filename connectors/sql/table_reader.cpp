@@ -178,7 +178,7 @@ result<void> table_reader::compare_with_highest_number(database& from) {
   if (!found.empty()) return {};
   shortfall_ = "the table has no " + options_.number_column + " of " + std::to_string(*position_.number) +
                " or more, which is the connector's offset. New rows up to that number are skipped. If the database was "
-               "restored, stop the connector and lower its offset over REST";
+               "restored, stop the connector and lower its offset with 'moldau connect offsets'";
   return {};
 }
 
