@@ -65,12 +65,26 @@ result<std::string> version_of(const record& one, const search_options& options)
   return bad_data("The header " + options.version_header + " has no whole number of 0 or more");
 }
 
+/// Writes one of Debezium's dates or timestamps in a form that a field with this `format` reads.
+value to_date_format(const schema& type, const value& one, std::string_view format) {
+  const bool needs_ms = format.contains("epoch_millis") && !format.contains("date_optional_time");
+  if (needs_ms && is_calendar_type(type) && one.kind() != value_kind::string) {
+    const auto time = data::read_time(data::logical_type_of(type), one);
+    if (const auto ms = time ? time->count(3) : std::nullopt) return *ms;
+    if (const auto ns = time ? time->count(9) : std::nullopt; ns && (*ns / 1'000'000) != 0) {
+      std::string digits = std::to_string(*ns);
+      return digits.insert(digits.size() - 6, ".");
+    }
+  }
+  return to_text_or_ms(type, one);
+}
+
 /// A field of the type `date` would take any number for milliseconds.
 value with_dates(const schema& type, const value& one, const value& mapping) {
   if (mapping.is_null()) return one;
   if (one.items().empty()) {
-    const bool takes_text = mapping["type"].text().starts_with("date") && !mapping["format"].text().contains("micros");
-    return takes_text ? to_text_or_ms(type, one) : one;
+    const bool is_date = mapping["type"].text().starts_with("date") && !mapping["format"].text().contains("micros");
+    return is_date ? to_date_format(type, one, mapping["format"].text()) : one;
   }
   std::vector<value> items(one.items().begin(), one.items().end());
   for (std::size_t i = 0; i < items.size(); ++i) {
@@ -109,7 +123,12 @@ void append_mapping(std::string& to, const schema& type) {
     to += "\"}";
   };
   if (name == decimal_name) return simple("double");
-  if (name == time_name || is_calendar_type(type)) return simple("date");
+  if (name == date_name || name == time_name || name == timestamp_name) return simple("date");
+  if (is_calendar_type(type)) {
+    // Otherwise the index would refuse a row with PostgreSQL's "infinity".
+    to += R"({"type":"date","ignore_malformed":true})";
+    return;
+  }
   switch (type.type()) {
     case schema_type::boolean:
       return simple("boolean");

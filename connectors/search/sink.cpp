@@ -72,6 +72,7 @@ result<void> search_sink_task::start(const settings& with, sink_context& context
   options_ = search_options::from(with);
   options_.http.is_cancelled = [&context] { return context.is_stopping(); };
   client_ = std::make_unique<http_client>(options_.http);
+  has_several_topics_ = with.list("topics").size() > 1 || !with.text("topics.regex").empty();
   // Other tasks may write the other topics. A transform could rename them.
   if (with.list("transforms").empty()) {
     for (const std::string& topic : with.list("topics")) check_index_name(topic);
@@ -163,8 +164,12 @@ result<id_topic> search_sink_task::check_topic_id(const record& one, const std::
   const auto claimed = can_claim ? claim_index(requests(), index, one, id) : id_topic::routed;
   if (!claimed) {
     if (claimed.error().code != errc::invalid_record) return claimed;
+    // Another task, or a later run, may write a second topic under this name.
+    const bool may_be_merged = has_several_topics_ && !one.topic.contains(one.original_topic);
     context_->log(severity::warning, claimed.error().message + ". Records of another topic called " +
-                                         one.original_topic + " could replace its documents unnoticed");
+                                         (may_be_merged ? one.original_topic : one.topic) +
+                                         " could replace its documents unnoticed");
+    if (may_be_merged) return id_topic::original;
   }
   if (claimed && can_claim) return claimed;
   // Without a note in the index, only the records show that topics share a name.
