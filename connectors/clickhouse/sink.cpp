@@ -241,10 +241,12 @@ result<void> clickhouse_sink_task::write_queue(const stream_id& id, stream& from
   MOLDAU_TRY_ASSIGN(table_writer* const writer, writer_for(id.table));
   if (!from.state) {
     MOLDAU_TRY_ASSIGN(batch_state stored, states_ ? states_->load(id) : batch_state());
-    // After a mere crash the group has an offset, and the table may be empty because its rows have expired.
-    if (count_before(from.queue, stored.begin) > 0 &&
-        topic_lookup(*context_).group_offset(id.topic, id.partition).value_or(0) <= 0) {
-      MOLDAU_TRY(states_->forget_if_empty(id, stored));
+    if (count_before(from.queue, stored.begin) > 0) {
+      // After a mere crash, the table may be empty because its rows have expired.
+      MOLDAU_TRY(states_->forget_if_empty(id, stored, [&] {
+        const topic_lookup topics(*context_);
+        return topics.is_at_start(id.topic, id.partition, topics.group_offset(id.topic, id.partition).value_or(0));
+      }));
       MOLDAU_TRY_ASSIGN(stored, states_->load(id));
     }
     adopt(id, from, std::move(stored));

@@ -98,7 +98,8 @@ result<batch_state> state_table::advance(const stream_id& stream, const batch_st
   return latest;
 }
 
-result<void> state_table::forget_if_empty(const stream_id& stream, const batch_state& known) {
+result<void> state_table::forget_if_empty(const stream_id& stream, const batch_state& known,
+                                          const std::function<result<bool>()>& starts_over) {
   // The steps are read first, so that a stream that another task has advanced meanwhile keeps its state.
   MOLDAU_TRY_ASSIGN(
       const auto streams,
@@ -113,6 +114,8 @@ result<void> state_table::forget_if_empty(const stream_id& stream, const batch_s
   if (!rows && rows.error().retriable()) return std::unexpected(rows.error());
   // The user may lack the right to read the table.
   if (!rows || !rows->empty()) return {};
+  MOLDAU_TRY_ASSIGN(const bool is_replay, starts_over());
+  if (!is_replay) return {};
   for (const server::row& one : streams) {
     MOLDAU_TRY(store({one.at(0), std::stoi(one.at(1)), stream.table},
                      {.epoch = std::stoll(one.at(2)), .step = std::stoll(one.at(3)) + 1}));

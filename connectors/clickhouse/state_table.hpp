@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 
 #include "server.hpp"
@@ -47,8 +48,9 @@ class state_table {
   /// Stores `next` unless its step is taken. Returns the latest state, whoever wrote it.
   [[nodiscard]] result<batch_state> advance(const stream_id& stream, const batch_state& next);
   /// If the stream's table has no rows, forgets the batches of all its streams, before any task writes to it again.
-  /// Does nothing if the stream has left the state `known`.
-  result<void> forget_if_empty(const stream_id& stream, const batch_state& known);
+  /// Does nothing if the stream has left the state `known`, or unless its group `starts_over`.
+  result<void> forget_if_empty(const stream_id& stream, const batch_state& known,
+                               const std::function<result<bool>()>& starts_over);
   /// Forgets the batches of a partition, so that its records are written again.
   result<void> reset(const std::string& topic, std::int32_t partition);
 

@@ -56,6 +56,14 @@ class topic_lookup : private connect::worker_context {
     return found["timestamp"].is_null() ? std::nullopt : std::optional(found["timestamp"].integer());
   }
 
+  /// Whether the partition has no record before `offset`, as after a group's reset to the earliest offset. This may
+  /// fetch. Errors are retriable.
+  [[nodiscard]] result<bool> is_at_start(std::string_view topic, std::int32_t partition, std::int64_t offset) const {
+    if (offset <= 0) return true;
+    MOLDAU_TRY_ASSIGN(const connect::value first, ask_record(topic, partition, 0));
+    return !first["offset"].is_null() && first["offset"].integer() >= offset;
+  }
+
   /// The argument of `abi::host::stored_offset`, and so of `test_worker::store`.
   [[nodiscard]] static connect::value query(std::string_view name, std::string_view topic, std::int32_t partition) {
     return connect::value::map({{"query", name}, {"topic", topic}, {"partition", partition}});

@@ -329,7 +329,13 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
   if (!offsets_ || group_offset >= of.known_next) return true;
   using verdict = target_check::verdict;
   const target_check check{*database_, *offsets_, options_};
-  MOLDAU_TRY_ASSIGN(const verdict found, check.verify(first, group_offset == 0));
+  MOLDAU_TRY_ASSIGN(verdict found, check.verify(first, group_offset == 0));
+  if (found == verdict::unknown && group_offset > 0) {
+    // Retention may have moved the partition's start.
+    MOLDAU_TRY_ASSIGN(const bool starts_over, topic_lookup(*context_).is_at_start(
+                                                  first.original_topic, first.original_partition, group_offset));
+    MOLDAU_TRY_ASSIGN(found, starts_over ? check.verify(first, true) : found);
+  }
   const std::string records = "the records of " + first.original_topic + "-" +
                               std::to_string(first.original_partition) + " before offset " +
                               std::to_string(of.known_next);

@@ -95,6 +95,9 @@ class Contract:
     def ids(self, target=None):
         return sorted(one["id"] for one in self.rows(target or self.name))
 
+    def empty(self, target):
+        self.drop(target)
+
     def replace_topic(self):
         self.run_sink(4)
         self.ok("topic", "delete", self.name)
@@ -142,6 +145,15 @@ class Contract:
             self.drop("shared")
             self.delete_group()
 
+    def test_an_emptied_target_is_filled_from_the_earliest_offset_after_retention(self):
+        self.run_sink(4)
+        self.ok("topic", "delete-records", self.name, "0:1", "1:1")
+        self.empty(self.name)
+        reset = ("group", "reset", f"connect-{self.name}", "--to", "earliest", "--execute")
+        self.until("the group is reset", lambda: self.tool(*reset).code == 0)
+        self.run_sink(4)
+        self.assertEqual(FIRST[2:], self.ids())
+
     def test_nulls_and_debeziums_times_keep_their_meaning(self):
         self.run_sink(4)
         self.assertEqual([None] * 4, [one["status"] for one in self.rows(self.name)])
@@ -164,6 +176,9 @@ class Sql(Contract, WithBroker):
 
     def drop(self, target):
         self.server.run(f"DROP TABLE {target}")
+
+    def empty(self, target):
+        self.server.run(f"TRUNCATE {target}")
 
 
 class ClickHouse(Contract, WithBroker):
