@@ -48,9 +48,11 @@ bool has_time_column(const field& of) {
 
 /// Microseconds from 1971 to 1977, taken for milliseconds, fall into the years 3001 to 9998, and those of 1968
 /// before the year 1000. The years 1 and 9999 often stand for "always" and "never".
-bool is_implausible_ms(std::int64_t ms) {
-  return (ms > 32'535'216'000'000 && ms < 253'370'764'800'000) ||
-         (ms < -30'610'224'000'000 && ms > -62'104'060'800'000);
+/// Change data capture uses both units, so its numbers must fall into the years 1900 to 2100.
+bool is_implausible_ms(std::int64_t ms, bool is_captured) {
+  const std::int64_t earliest_ms = is_captured ? -2'208'988'800'000 : -30'610'224'000'000;
+  const std::int64_t latest_ms = is_captured ? 4'133'980'800'000 : 32'535'216'000'000;
+  return (ms > latest_ms && ms < 253'370'764'800'000) || (ms < earliest_ms && ms > -62'104'060'800'000);
 }
 
 bool has_columns_in_order(const members& given, const std::vector<field>& columns) {
@@ -99,8 +101,7 @@ result<void> row_encoder::encode_column(const field& column, const schema& type,
   if (column.is_nested()) return encode_collection(column, type, one, out);
   if (is_captured_ && is_number_without_unit(column, type, one)) return refuse_value(column, one, type);
   if (column.kind >= type_kind::time && column.kind <= type_kind::timestamptz &&
-      ((lacks_units_ && !column.name.ends_with("_ms")) || is_implausible_ms(one.integer())) &&
-      is_number_without_unit(column, type, one)) {
+      is_implausible_ms(one.integer(), lacks_units_) && is_number_without_unit(column, type, one)) {
     return bad_data("The number for the column " + column.name +
                     " may not be in milliseconds. Send the records with their schemas, or convert the field with "
                     "TimestampConverter");
