@@ -52,6 +52,9 @@ class inferred_type {
       parts.items = children_[0].make_schema();
     } else if (kind_ == map) {
       parts.type = connect::schema_type::structure;
+      // A guessed type would conflict with the column's real one in other objects. Parquet needs at least one field.
+      const auto is_unknown = [](const inferred_type& one) { return one.kind_ == connect::value_kind::null; };
+      if (!std::ranges::all_of(children_, is_unknown)) std::erase_if(children_, is_unknown);
       for (inferred_type& one : children_) parts.fields.emplace_back(one.name_, one.make_schema());
     }
     return type_ = connect::schema(parts);

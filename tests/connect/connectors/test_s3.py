@@ -234,18 +234,19 @@ class S3(ExampleTest):
     def test_plain_json_becomes_parquet_with_columns_from_all_records(self) -> None:
         rows = [{"n": 12, "id": 1, "mixed": "7", "tags": [], "at": {}, "none": None},
                 {"n": 11.5, "id": 2**53 + 1, "mixed": 7, "tags": ["ä"], "at": {"x": True}, "late": "a"},
-                {"n": 1}, {"n": 2}]
+                {"n": 1}, {"n": 2, "none": 2.5}]
         self.produce("orders", rows)
         self.start(self.sink | {"format.class": PARQUET, "flush.size": 2})
         self.until_there("both objects are written", lambda: self.object_count() == 2)
         for number, body in enumerate(self.minio.objects(BUCKET, "topics/orders/").values()):
             (self.folder / f"{number}.parquet").write_bytes(body)
-        self.assertEqual([[12, 1, '"7"', [], {"x": None}, None, None],
-                          [11.5, 2**53 + 1, "7", ["ä"], {"x": True}, None, "a"]],
+        self.assertEqual([[12, 1, '"7"', [], {"x": None}, None],
+                          [11.5, 2**53 + 1, "7", ["ä"], {"x": True}, "a"]],
                          duckdb(f"FROM '{self.folder}/0.parquet'"))
         # DuckDB takes a column's type from the first file.
         files = [f"{self.folder}/{number}.parquet" for number in (1, 0)]
         self.assertEqual([[26.5]], duckdb(f"SELECT sum(n) FROM read_parquet({files})"))
+        self.assertEqual([[2.5]], duckdb(f'SELECT sum("none") FROM read_parquet({files}, union_by_name = true)'))
 
     def test_duckdb_and_the_source_read_the_sinks_parquet_and_the_source_reads_duckdbs(self) -> None:
         def field(name: str, kind: str, logical: str = "", **more: Any) -> dict[str, Any]:
