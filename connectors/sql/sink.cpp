@@ -177,9 +177,11 @@ void sql_sink_task::adopt_position(const partition_name& which, const written_po
     const std::string loss = "The database has lost the records of " + which.first + "-" +
                              std::to_string(which.second) + " before offset " + std::to_string(into.known_next) +
                              " or its note of them, as after a restore or a failover. ";
-    context_->log(severity::warning,
-                  loss + (next >= 0 ? "Writing them again from offset " + std::to_string(next)
-                                    : "To write them again, stop the connector and set its offsets over REST"));
+    context_->log(
+        severity::warning,
+        loss + (next >= 0
+                    ? "Writing them again from offset " + std::to_string(next)
+                    : "To write them again, stop the connector and set its offsets with 'moldau connect offsets'"));
     if (!into.unaligned_offset) into.unaligned_offset = into.known_next;
     into.restart_offset.reset();
     // The other partitions have probably lost theirs too.
@@ -327,7 +329,13 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
   if (!offsets_ || group_offset >= of.known_next) return true;
   using verdict = target_check::verdict;
   const target_check check{*database_, *offsets_, options_};
-  MOLDAU_TRY_ASSIGN(const verdict found, check.verify(first, group_offset == 0));
+  MOLDAU_TRY_ASSIGN(verdict found, check.verify(first, group_offset == 0));
+  if (found == verdict::unknown && group_offset > 0) {
+    // Retention may have moved the partition's start.
+    MOLDAU_TRY_ASSIGN(const bool starts_over, topic_lookup(*context_).is_at_start(
+                                                  first.original_topic, first.original_partition, group_offset));
+    MOLDAU_TRY_ASSIGN(found, starts_over ? check.verify(first, true) : found);
+  }
   const std::string records = "the records of " + first.original_topic + "-" +
                               std::to_string(first.original_partition) + " before offset " +
                               std::to_string(of.known_next);
@@ -402,9 +410,10 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
   result<row_statement> statement = table.statement_for(*database_, layout, options_);
   for (const std::string& line : table.take_warnings()) warn_once(line);
   if (table.take_is_created() && partitions_[partition_of(one)].known_next > 0) {
-    context_->log(severity::warning, "The table " + name + " was created at " + place_of(one) +
-                                         ". If it has existed before, it lacks the earlier records: to write them "
-                                         "again, stop the connector and reset its offsets over REST");
+    context_->log(severity::warning,
+                  "The table " + name + " was created at " + place_of(one) +
+                      ". If it has existed before, it lacks the earlier records: to write them "
+                      "again, stop the connector and reset its offsets with 'moldau connect offsets'");
   }
   MOLDAU_TRY(statement);
   known = std::make_shared<topic_plan>(topic_plan{std::move(name), std::move(layout), *std::move(statement)});
