@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "cli/io/io.hpp"
+#include "cli/io/io_progress.hpp"
 #include "cli/text/table.hpp"
 #include "data/percent_encoding.hpp"
 #include "moldau/connect/connector.hpp"
