@@ -47,7 +47,8 @@ EXPECTED = [
     Expected(r"PUT .*/validate$", r"/configs/(key|value|header)\.converter/value/recommended_values",
              "moldau has the converters for schema registries"),
     Expected(r"(GET|PUT) /connector-plugins/FileStreamSource/", r"(/configs)?/"
-             r"(csv\..*|encoding|encoding\.errors|files|format|json\.errors|last\.line\.wait\.ms|line\.max\.bytes|start)",
+             r"(csv\..*|encoding|encoding\.errors|files|format|json\.errors|last\.line\.wait\.ms|line\.max\.bytes|start"
+             r"|multiline\.start|filename\.as)",
              "the file source follows rotated files, and reads JSON, CSV and other encodings"),
     Expected(r"(GET|PUT) /connector-plugins/FileStreamSink/", r"(/configs)?/format", "the file sink writes JSON, too"),
     Expected(r"GET /connector-plugins/.*(ReplaceField|Flatten).*", r"/(blacklist|whitelist|replace\.null\.with\.default)",
