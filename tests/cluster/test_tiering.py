@@ -240,6 +240,8 @@ class InAFolder(FaultTest):
     def test_deletions_and_retention_remove_the_objects(self):
         self.fill("orders", 8000)
         self.tool(self.broker, "topic", "delete-records", "orders", "0:2500")
+        # A kill leaves such a folder if it comes between the removal of a segment's last object and that of its folder.
+        (self.objects()[-1].parents[1] / "0000000000-0000000000000001").mkdir()
         self.broker.restart(hard=True)
         self.assertEqual(self.tool(self.broker, "consume", "orders", "-c", 1).out, lines(2500, 2501))
         self.until("the objects below the start are deleted", lambda: 1000 < int(self.objects()[0].stem) <= 2500)

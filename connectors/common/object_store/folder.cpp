@@ -92,6 +92,9 @@ class folder final : public client {
         MOLDAU_TRY(remove_object(partial(path, what.token)));
         break;
       case operation::list_uploads:
+        // `list` shows unfinished uploads here. But a kill can also leave an empty folder, which no listing shows.
+        remove_empty_folders_in(path);
+        remove_empty_parents(path);
         break;
     }
     return out;
@@ -160,9 +163,23 @@ class folder final : public client {
 
   [[nodiscard]] result<void> remove_object(const fs::path& path) const {
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) return file_error("remove", path);
-    fs::path parent = path.parent_path();
-    while (parent != root_ && ::rmdir(parent.c_str()) == 0) parent = parent.parent_path();
+    remove_empty_parents(path);
     return {};
+  }
+
+  void remove_empty_parents(const fs::path& path) const {
+    fs::path parent = path.parent_path();
+    while (parent != root_ && (::rmdir(parent.c_str()) == 0 || errno == ENOENT)) parent = parent.parent_path();
+  }
+
+  static void remove_empty_folders_in(const fs::path& path) {
+    std::error_code failed;
+    for (fs::directory_iterator at(path, failed); !failed && at != fs::directory_iterator(); at.increment(failed)) {
+      std::error_code gone;
+      if (at->is_symlink(gone) || !at->is_directory(gone)) continue;
+      remove_empty_folders_in(at->path());
+      ::rmdir(at->path().c_str());
+    }
   }
 
   [[nodiscard]] result<response> list_objects(const fs::path& path) const {
