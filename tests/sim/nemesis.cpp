@@ -271,11 +271,13 @@ void nemesis::strike(fault what) {
       break;
     case fault::hanging_reads:
       disk.set_unreadable(draw_unreadable_range(random, "/", true));
+      records_.set_reads_hang(true);
       live(up_to(15s));
       if (!disk.path_blocking_core().empty()) out_.fail("a core waits for a read of " + disk.path_blocking_core());
       heal_disk();
       // The next fault mustn't prolong the same calls, until their directory fails.
-      return live(1s);
+      live(1s);
+      return records_.set_reads_hang(false);
     case fault::read_only_disk:
       disk_fails_ = true;
       disk.set_read_only(true);

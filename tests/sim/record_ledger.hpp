@@ -67,6 +67,9 @@ class record_ledger {
   /// The machine went: what is merely written may be gone.
   void power_was_cut();
   void process_ended() { ++life_; }
+  /// While reads hang, the broker answers fetches for that disk without records, so that its other disks are served.
+  void set_reads_hang(bool hang) { reads_hang_ = hang; }
+  [[nodiscard]] bool reads_hang() const { return reads_hang_; }
   /// A clean stop: all that was there is on the disk.
   void stopped();
   /// Everything from `log_start` to `high_watermark` has been read and fed to `saw`: checks what is left.
@@ -103,6 +106,7 @@ class record_ledger {
 
   verdict& out_;
   bool synced_;
+  bool reads_hang_ = false;
   std::map<topic_partition, partition> partitions_;
   std::set<std::string, std::less<>> ordered_;
   std::uint64_t life_ = 1;

@@ -237,7 +237,15 @@ rt::task<bool> topic_churn::use(const std::string& name) {
   auto& partition = topic.partitions.emplace_back();
   partition.fetch_offset = answer.base_offset;
   partition.partition_max_bytes = 1 << 20;
-  const auto read = co_await session_.call<protocol::fetch_response>(fetch, 12);
+  auto read = co_await session_.call<protocol::fetch_response>(fetch, 12);
+  const auto is_postponed = [&] {
+    const auto& one = read->message.responses.front().partitions.front();
+    return one.error_code == errc::none && one.records.bytes().empty() && one.high_watermark > answer.base_offset;
+  };
+  while (read && context_.records.reads_hang() && is_postponed()) {
+    co_await context_.pause(backoff_ms);
+    read = co_await session_.call<protocol::fetch_response>(fetch, 12);
+  }
   if (!read) co_return false;
   const auto& got = read->message.responses.front().partitions.front();
   const auto first = wire::first_batch(got.records.bytes());
