@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/authentication/node_security.hpp"
 #include "broker/node.hpp"
 #include "http_listener.hpp"
 #include "http_producer.hpp"
@@ -25,16 +26,16 @@ std::unexpected<error> bad_rest_setting(std::string_view why) {
   return fail(errc::invalid_config, fmt::format("cannot start the HTTP producer listener: {}", why));
 }
 
-/// By default the port is never more open than the node's Kafka listeners. Those of `file` count even after their
-/// removal.
-bool admits_anonymous(const config::broker_config& file, const config::broker_config& config,
-                      const http_listener& own) {
+/// By default the port is never more open than the node's Kafka listeners. They count even after their removal:
+/// those of `file` always, and those that were added at run time until the next start.
+bool admits_anonymous(const config::broker_config& file, const config::broker_config& config, const http_listener& own,
+                      bool was_ever_secured) {
   const std::string& chosen = config.string("moldau.rest.anonymous");
   if (chosen != "auto") return chosen == "true";
   const auto is_plaintext = [](const auto& one) { return one.protocol == config::security_protocol::plaintext; };
   const auto is_local = [](const auto& one) { return is_loopback_host(one.host); };
   return own.users.empty() && std::ranges::all_of(file.broker_listeners(), is_plaintext) &&
-         std::ranges::all_of(config.broker_listeners(), is_plaintext) &&
+         std::ranges::all_of(config.broker_listeners(), is_plaintext) && !was_ever_secured &&
          (is_loopback_host(own.url.server.host) || !std::ranges::all_of(config.broker_listeners(), is_local));
 }
 
@@ -59,7 +60,7 @@ result<void> rest_port::configure(rt::world& world, const config::broker_config&
                      .users = own.users,
                      .request_bytes_max = static_cast<std::size_t>(config.int32("moldau.rest.max.request.bytes")),
                      .timeout_ms = config.int32("moldau.rest.timeout.ms")};
-  if (!admits_anonymous(config, config, own) && !own.url.is_https && !is_loopback_host(own.url.server.host)) {
+  if (!admits_anonymous(config, config, own, false) && !own.url.is_https && !is_loopback_host(own.url.server.host)) {
     world.log().named("rest").warn("moldau.rest.listener needs a login, and passwords cross the network unencrypted");
   }
   return {};
@@ -71,7 +72,7 @@ result<void> rest_port::start(broker::node& node, registry_port& registry) {
     state_->options.registry = std::bind_front(&registry::service::serve_for, schemas);
   }
   state_->options.admits_anonymous = [&node, &own = state_->listener] {
-    return admits_anonymous(node.static_config(), *node.view().config, own);
+    return admits_anonymous(node.static_config(), *node.view().config, own, node.security().was_ever_secured());
   };
   state_->options.writer =
       std::make_unique<http_producer>(node, state_->options.request_bytes_max, state_->options.timeout_ms);

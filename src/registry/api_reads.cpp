@@ -8,6 +8,7 @@
 #include "registry/admission.hpp"
 #include "schema/definitions.hpp"
 #include "schema/formats/variants.hpp"
+#include "wire/decompression_limit.hpp"
 
 namespace moldau::registry {
 
@@ -16,12 +17,17 @@ using connect::value;
 namespace {
 
 /// Applies `offset` and `limit`.
-api_reply page_reply(const http::request& request, std::span<const value> all) {
+template <typename Item>
+std::span<const Item> page_of(const http::request& request, std::span<const Item> all) {
   const auto number = [&](std::string_view name, std::size_t otherwise) {
     return connect::detail::parse<std::size_t>(request.query_value(name).value_or("")).value_or(otherwise);
   };
   all = all.subspan(std::min(number("offset", 0), all.size()));
-  return json_reply(value::array(all.first(std::min(number("limit", all.size()), all.size()))));
+  return all.first(std::min(number("limit", all.size()), all.size()));
+}
+
+api_reply page_reply(const http::request& request, std::span<const value> all) {
+  return json_reply(value::array(page_of(request, all)));
 }
 
 /// Release 0.3 stored Protobuf with enums first, which some clients misread. Other texts stay as they are.
@@ -152,18 +158,34 @@ bool has_rule_of_type(const stored_version& version, std::string_view type) {
 api_result<api_reply> list_schemas(const store& state, const http::request& request, const subject_rights& rights) {
   if (names_context(subject_prefix(request))) return contexts_unsupported();
   const std::string_view rule_type = request.query_value("ruleType").value_or("");
-  std::vector<value> out;
-  for (const auto& [subject, aliases] : subjects_with_aliases(state, request, rights)) {
+  const auto subjects = subjects_with_aliases(state, request, rights);
+  std::vector<const stored_version*> matches;
+  for (const auto& [subject, aliases] : subjects) {
     const store::version_list all = state.versions(subject, query_flag(request, "deleted"));
     for (const stored_version* each : all) {
       if (each != all.back() && query_flag(request, "latestOnly")) continue;
       if (!rule_type.empty() && !has_rule_of_type(*each, rule_type)) continue;
-      auto members = shown_members(*each);
-      if (!aliases.empty()) members.emplace_back("aliases", value::array(aliases));
-      out.push_back(value::map(members));
+      matches.push_back(each);
     }
   }
-  return page_reply(request, out);
+  // The process's limit for one expanded item holds here too. A response takes about three copies of each text.
+  const std::size_t bytes_max = wire::decompressed_bytes_max / 3;
+  std::size_t bytes = 0;
+  std::vector<value> out;
+  for (const stored_version* each : page_of<const stored_version*>(request, matches)) {
+    bytes += each->schema.text.size();
+    if (bytes > bytes_max) {
+      return refuse(
+          api_code::too_large,
+          fmt::format("The list is too large for moldau.memory.bytes. Ask for it in pages, with offset and limit={}",
+                      out.size()));
+    }
+    auto members = shown_members(*each);
+    const auto& aliases = subjects.at(each->subject);
+    if (!aliases.empty()) members.emplace_back("aliases", value::array(aliases));
+    out.push_back(value::map(members));
+  }
+  return json_reply(value::array(out));
 }
 
 api_result<api_reply> get_version(const store& state, const http::request& request) {

@@ -589,9 +589,14 @@ class HttpLogins(GuardsTest):
         for bits in (256, 512):
             self.tool(node, "user", "set", "shop", "--mechanism", f"SCRAM-SHA-{bits}", stdin=f"{bits}\n")
         self.assertEqual(statuses(), [200, 200, 200])
-        node.properties |= {
+        secured = {
             "listeners": f"{plain},OUT://127.0.0.1:{secure}", "listener.name.out.sasl.enabled.mechanisms": "SCRAM-SHA-512",
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,OUT:SASL_PLAINTEXT"}
+        self.tool(node, "config", "set", "broker", 1, *(f"{name}={value}" for name, value in secured.items()))
+        self.until("the new listener counts", lambda: statuses() == [401, 401, 200])
+        self.tool(node, "config", "delete", "broker", 1, *secured)
+        self.assertEqual(statuses(), [401, 401, 200])
+        node.properties |= secured
         node.write_config()
         node.restart(hard=False)
         self.assertEqual(statuses(), [401, 401, 200])
@@ -599,6 +604,19 @@ class HttpLogins(GuardsTest):
         self.assertEqual(statuses(), [401, 401, 200])
         node.restart(hard=False)
         self.assertEqual(statuses(), [401, 401, 200])
+
+    def test_the_list_of_all_schemas_stays_within_the_budget(self):
+        url = f"http://127.0.0.1:{free_ports(1)[0]}"
+        node = self.broker_on(self.folder / "node", {"moldau.schema.registry.listener": url,
+                                                     "moldau.memory.bytes": 64 << 20})
+        node.is_ready = lambda: "moldau: ready" in node.said()
+        node.start()
+        schema = json.dumps({"type": "record", "name": "R", "doc": "x" * 500_000, "fields": []})
+        for number in range(20):
+            self.assert_status(send(url, f"/subjects/s{number}/versions", {"schema": schema}, {}), 200)
+        self.assert_status(send(url, "/schemas", b"", {}, "GET"), 422, "limit=17")
+        pages = [json.loads(send(url, f"/schemas?offset={first}&limit=17", b"", {}, "GET")[1]) for first in (0, 17)]
+        self.assertEqual(len({one["subject"] for page in pages for one in page}), 20)
 
     def start_open_registry(self, producers_host):
         """Returns a function with which ann, who may write only to clicks, produces with a schema."""

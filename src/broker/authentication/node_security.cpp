@@ -212,6 +212,7 @@ rt::task<std::vector<std::string>> node_security::reconfigure(std::shared_ptr<co
 void node_security::update_http_mechanisms() {
   std::set<sasl::mechanism> offered;
   for (const config::endpoint& each : config_->broker_listeners()) {
+    was_ever_secured_ |= each.protocol != config::security_protocol::plaintext;
     if (config::uses_sasl(each.protocol)) offered.merge(scram_mechanisms_of(*config_, each.listener));
   }
   if (!offered.empty()) http_mechanisms_ = std::move(offered);

@@ -64,6 +64,8 @@ class node_security {
   [[nodiscard]] bool accepts_over_http(security::sasl::mechanism of) const {
     return http_mechanisms_.empty() || http_mechanisms_.contains(of);
   }
+  /// Whether a listener for clients has had TLS or SASL at any time since the start.
+  [[nodiscard]] bool was_ever_secured() const { return was_ever_secured_; }
 
   // Any core may call these.
   /// Null for a PLAINTEXT listener.
@@ -103,6 +105,7 @@ class node_security {
   std::vector<shared_bytes> initial_records_;
   change_check check_files_;
   std::set<security::sasl::mechanism> http_mechanisms_;
+  bool was_ever_secured_ = false;
 
   /// The names of the listeners with TLS or SASL. Changed on core 0, under `guard_` once connections are served.
   std::vector<std::string> names_;
