@@ -49,6 +49,8 @@ class metadata_log final : private storage::log_listener {
     storage::log_options log;
     /// Other nodes that may know who leads: `controller.quorum.bootstrap.servers`, or the voters.
     std::vector<rt::endpoint> others;
+    /// This node connects to the controllers' listener of this name: the first of `controller.listener.names`.
+    std::string listener = {};
     /// `controller.quorum.request.timeout.ms`, `controller.quorum.fetch.max.bytes` and `.fetch.snapshot.max.bytes`
     std::int64_t request_timeout_ms = 2'000;
     std::int32_t fetch_bytes_max = 1'048'576;
@@ -112,6 +114,9 @@ class metadata_log final : private storage::log_listener {
   void contacted_by(const raft::replica_key& replica) { quorum_.contacted_by(replica, now_ms()); }
 
   [[nodiscard]] const raft::quorum& quorum() const { return quorum_; }
+  [[nodiscard]] const std::string& listener() const { return options_.listener; }
+  /// Of a controller's addresses, the one whose security protocol this node speaks. There must be at least one.
+  [[nodiscard]] rt::endpoint address_of(const std::vector<raft::endpoint>& listeners) const;
   [[nodiscard]] storage::log& log() { return *log_; }
   [[nodiscard]] shared_reads& reads_for_followers() { return reads_for_followers_; }
   /// Between `open` and `start`: whether this node's vote is the only one.
@@ -151,9 +156,6 @@ class metadata_log final : private storage::log_listener {
   /// The cluster knows a process of this node that its directory doesn't.
   void distrust_log();
   [[nodiscard]] bool is_controller() const { return !options_.quorum.endpoints.empty(); }
-  [[nodiscard]] static rt::endpoint address_of(const std::vector<raft::endpoint>& listeners) {
-    return {listeners.front().host, listeners.front().port};
-  }
 
   // metadata_log_peers.cpp
   rt::task<void> send(raft::peer_request request);

@@ -25,6 +25,12 @@ lazy_connection& metadata_log::connection_to(broker_id voter) {
   return *out;
 }
 
+rt::endpoint metadata_log::address_of(const std::vector<raft::endpoint>& listeners) const {
+  const auto named = std::ranges::find(listeners, options_.listener, &raft::endpoint::name);
+  const raft::endpoint& at = named != listeners.end() ? *named : listeners.front();
+  return {at.host, at.port};
+}
+
 std::vector<rt::endpoint> metadata_log::other_controllers() const {
   std::vector<rt::endpoint> out;
   const auto add = [&](const rt::endpoint& at) {
@@ -123,8 +129,8 @@ rt::task<void> metadata_log::present_self() {
     const raft::voter* known = quorum_.voters().find(self.key.id);
     if (quorum_.kraft_version() > 0 && *known == self) co_return;
     message.cluster_id = cluster_id_;
-    const raft::endpoint at = quorum_.leader_endpoints().front();
-    const auto connection = co_await connection_to(quorum_.leader()).to({at.host, at.port});
+    const rt::endpoint at = address_of(quorum_.leader_endpoints());
+    const auto connection = co_await connection_to(quorum_.leader()).to(at);
     if (connection) {
       const auto reply = co_await (*connection)->call<wire::protocol::update_raft_voter_response>(message);
       if (reply && reply->message.error_code == errc::none) co_return;

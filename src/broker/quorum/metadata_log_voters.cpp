@@ -58,7 +58,7 @@ rt::task<result<void>> metadata_log::add_voter(raft::voter added, std::int64_t t
   const rt::time_point deadline = world_.now() + std::chrono::milliseconds(timeout_ms);
   MOLDAU_CO_TRY(co_await await_voters_committed(deadline));
   MOLDAU_CO_TRY(quorum_.check_new_voter(added.key, now_ms()));
-  const std::string& listener = options_.quorum.endpoints.front().name;
+  const std::string& listener = options_.listener;
   const auto found = std::ranges::find(added.endpoints, listener, &raft::endpoint::name);
   if (found == added.endpoints.end()) {
     co_return fail(errc::invalid_request,

@@ -26,10 +26,13 @@ void tell_leader(const metadata_service& in, std::string_view listener, bool wit
   if (!with_endpoints) return;
   // A leader that removes itself isn't among the voters.
   const raft::voter* leader = quorum.voters().find(quorum.leader());
-  const std::vector<raft::endpoint>& endpoints = leader != nullptr ? leader->endpoints : quorum.leader_endpoints();
+  // Configured voters have one address, on this node's first listener. A reader on another one can't use it.
+  const bool is_on_first = listener == in.replica().listener();
+  const std::vector<raft::endpoint>& endpoints = leader != nullptr && (is_on_first || leader->endpoints.size() > 1)
+                                                     ? leader->endpoints
+                                                     : quorum.leader_endpoints();
   for (const raft::endpoint& at : endpoints) {
-    // Configured voters have one address, on the first of the controllers' listeners.
-    if (at.name != listener && endpoints.size() > 1) continue;
+    if (at.name != listener && (endpoints.size() > 1 || !is_on_first)) continue;
     auto& to = response.node_endpoints.emplace_back();
     to.node_id = quorum.leader();
     to.host = arena.store(at.host);

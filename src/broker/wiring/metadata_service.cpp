@@ -38,7 +38,7 @@ std::optional<rt::endpoint> metadata_service::leader_endpoint() const {
   if (leader == no_broker || leader == options_.log.quorum.self.id) return std::nullopt;
   const std::vector<raft::endpoint>& at = quorum().leader_endpoints();
   if (at.empty()) return std::nullopt;
-  return rt::endpoint{at.front().host, at.front().port};
+  return log_.address_of(at);
 }
 
 rt::task<result<void>> metadata_service::open() {

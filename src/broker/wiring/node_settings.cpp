@@ -13,6 +13,7 @@
 #include "broker/publishing/log_configs.hpp"
 #include "broker/wiring/disk_monitor.hpp"
 #include "config/memory_plan.hpp"
+#include "config/text.hpp"
 #include "metadata/partition_change.hpp"
 #include "metadata/records.hpp"
 
@@ -57,7 +58,8 @@ void warn_if_initial_user_is_missing(const config::broker_config& config, const 
   if (user.empty() || std::ranges::any_of(*image.scram, has_user)) return;
   log.warn(
       "there is no user '{0}': moldau.initial.user takes effect only in a new cluster. Create it with 'moldau user set "
-      "{0}'",
+      "{0}', through a listener that needs no password: one that is still open, or the nodes' own listener with a "
+      "node's certificate. The guide's page 'Secure a running cluster' has both commands",
       user);
 }
 
@@ -109,6 +111,7 @@ metadata_service::options metadata_options(rt::world& world, const config::broke
     if (listener.controller) out.log.quorum.endpoints.push_back({listener.name, listener.host, listener.port});
   }
   const auto& names = config.list("controller.listener.names");
+  if (!names.empty()) out.log.listener = config::upper_case(names.front());
   std::vector<raft::voter> voters;
   for (const auto& one : config.quorum_voters()) {
     const std::string name = names.empty() ? std::string() : names.front();
