@@ -4,15 +4,41 @@
 
 #include <algorithm>
 #include <array>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "connect/client_traffic.hpp"
 #include "connect/tasks/environment.hpp"
 #include "connect/worker_keys.hpp"
+#include "security/sasl/client_settings.hpp"
+#include "security/tls/settings.hpp"
 
 namespace moldau::connect {
 namespace {
+
+/// Without a protocol of its own, a client couldn't use the worker's secured listener at all. The TLS settings, the
+/// mechanism and the credentials are each inherited as a whole, and only if the client has none.
+void inherit_login(const properties& worker, client::properties& to) {
+  const auto protocol = worker.find("security.protocol");
+  const auto servers = worker.find("bootstrap.servers");
+  const bool has_other_servers =
+      to.contains("metadata.broker.list") ||
+      (to.contains("bootstrap.servers") && (servers == worker.end() || to.at("bootstrap.servers") != servers->second));
+  if (protocol == worker.end() || has_other_servers || !to.insert(*protocol).second) return;
+  const auto group_of = [](std::string_view name) -> std::string_view {
+    if (security::tls::is_property(name)) return "tls";
+    if (name.starts_with("sasl.mechanism")) return "mechanism";
+    return security::sasl::is_client_property(name) ? "credentials" : "";
+  };
+  std::set<std::string_view> own{""};
+  for (const auto& [name, text] : to) own.insert(group_of(name));
+  // Another mechanism could send the worker's password in the clear.
+  if (own.contains("mechanism")) own.insert("credentials");
+  for (const auto& [name, text] : worker) {
+    if (is_client_property(name) && !own.contains(group_of(name))) to[name] = text;
+  }
+}
 
 void add_common(config_definition& to) {
   to.push_back({.name = "bootstrap.servers",
@@ -238,15 +264,6 @@ result<worker_config> worker_config::make(properties given, bool is_distributed)
   check(out.producer_options({}, {}, ""));
   check(out.consumer_options({}, {}));
   if (!mistakes.empty()) return fail(errc::invalid_argument, std::move(mistakes));
-  if (out.client_options("connect")->security.protocol != client::security_protocol::plaintext) {
-    for (const std::string_view role : {"producer.", "consumer."}) {
-      if (out.all().contains(fmt::format("{}security.protocol", role))) continue;
-      out.warnings_.push_back(
-          fmt::format("security.protocol doesn't apply to connectors' clients, as in Kafka Connect: set "
-                      "{0}security.protocol, {0}ssl.* and {0}sasl.* too",
-                      role));
-    }
-  }
   return out;
 }
 
@@ -262,7 +279,7 @@ bool worker_config::has_transactional_leader() const {
 client::properties worker_config::client_properties(std::string_view role, const properties& connector) const {
   client::properties out;
   for (const auto& [name, text] : all()) {
-    // Admin clients take what the worker's own take; producers and consumers only know where the cluster is.
+    // Admin clients take what the worker's own take; producers and consumers only its address and login.
     if (name == "bootstrap.servers" || (role == "admin" && is_client_property(name))) out[name] = text;
   }
   for (const std::string& prefix : {fmt::format("{}.", role), fmt::format("{}.override.", role)}) {
@@ -273,6 +290,7 @@ client::properties worker_config::client_properties(std::string_view role, const
       out[at->first.substr(prefix.size())] = at->second;
     }
   }
+  inherit_login(all(), out);
   return out;
 }
 

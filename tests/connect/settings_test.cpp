@@ -94,7 +94,7 @@ TEST(WorkerKeys, UnknownAndMisplacedKeysAreWarnedOfAndHarmlessValuesAreNot) {
   EXPECT_FALSE(worker_config::make({{"rest.host.name", "127.0.0.1"}}, false));
 }
 
-TEST(WorkerKeys, SecurityPropertiesReachEachClientAsInKafkaConnect) {
+TEST(WorkerKeys, ClientsWithoutALoginOfTheirOwnUseTheWorkers) {
   const auto made = worker_config::make({{"security.protocol", "SASL_SSL"},
                                          {"sasl.mechanism", "PLAIN"},
                                          {"sasl.username", "worker"},
@@ -108,9 +108,12 @@ TEST(WorkerKeys, SecurityPropertiesReachEachClientAsInKafkaConnect) {
   EXPECT_EQ(user(made->admin_options("c", {}).value()), "worker");
   EXPECT_EQ(user(made->producer_options({}, {}, "").value().client), "sources");
   EXPECT_EQ(user(made->producer_options({}, {{"producer.override.sasl.username", "own"}}, "").value().client), "own");
-  EXPECT_EQ(made->consumer_options({}, {}).value().client.security.protocol, client::security_protocol::plaintext);
-  ASSERT_EQ(made->warnings().size(), 1U);
-  EXPECT_TRUE(made->warnings()[0].contains("set consumer.security.protocol"));
+  EXPECT_EQ(user(made->consumer_options({}, {}).value().client), "worker");
+  EXPECT_EQ(user(made->consumer_options({}, {{"consumer.override.sasl.username", "own"}}).value().client), "own");
+  const auto elsewhere = made->consumer_options({}, {{"consumer.override.bootstrap.servers", "other:9092"}}).value();
+  EXPECT_EQ(elsewhere.client.security.protocol, client::security_protocol::plaintext);
+  EXPECT_FALSE(elsewhere.client.security.properties.contains("sasl.username"));
+  EXPECT_TRUE(made->warnings().empty());
 }
 
 TEST(WorkerKeys, OverridePoliciesAreKnownByTheirClassAndUnknownOnesAllowNothing) {
