@@ -123,8 +123,8 @@ function(moldau_test name)
   add_test(NAME ${name} COMMAND ${arg_COMMAND} WORKING_DIRECTORY ${arg_WORKING_DIRECTORY})
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${arg_TIMEOUT} COST ${seconds}
                        FIXTURES_SETUP "${arg_SETUP}" FIXTURES_REQUIRED "${arg_REQUIRES}" RESOURCE_LOCK "${arg_LOCKS}")
-  # No test may ask the machine for its AWS role.
-  moldau_test_environment(${name} PYTHONDONTWRITEBYTECODE=1 AWS_EC2_METADATA_DISABLED=true
+  # No test may ask the machine for its AWS role, or use the developer's current profile.
+  moldau_test_environment(${name} PYTHONDONTWRITEBYTECODE=1 AWS_EC2_METADATA_DISABLED=true MOLDAU_PROFILE=
                           PYTHONPATH=${PROJECT_SOURCE_DIR}/testing/python:${PROJECT_SOURCE_DIR} ${arg_ENVIRONMENT})
 
   string(TOLOWER "\"slow\": ${arg_SLOW}, \"text\": ${arg_TEXT}, \"script\": ${script}" entry)

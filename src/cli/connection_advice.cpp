@@ -10,7 +10,6 @@
 #include "rt/transport.hpp"
 
 namespace moldau::cli {
-namespace {
 
 result<client::described_cluster> describe_through(client::properties through, const std::string& servers) {
   through["bootstrap.servers"] = servers;
@@ -21,13 +20,14 @@ result<client::described_cluster> describe_through(client::properties through, c
   return admin.describe_cluster().get();
 }
 
-}  // namespace
-
 std::string advice_on_connecting(const context& in) {
   const auto through = in.client_properties();
   if (!through) return {};
   const std::string& servers = through->at("bootstrap.servers");
   const auto about = describe_through(*through, servers);
+  if (!about && !in.is_bootstrap_given && in.file_properties && in.file_properties->contains("bootstrap.servers")) {
+    return fmt::format("is the broker running? Its address is from {}", in.config_file);
+  }
   if (!about) return "is the broker running, and is --bootstrap-server its address?";
   for (const client::cluster_node& node : about->nodes) {
     if (node.is_fenced) continue;

@@ -86,6 +86,8 @@ result<client::properties> context::client_properties() const {
   for (const auto& [name, value] : given_by_user) {
     if (!is_registry_property(name)) out[name] = value;
   }
+  // These are a profile's settings for the tool itself.
+  for (const char* name : {"moldau.connect.url", "moldau.connect.user", "moldau.share.login"}) out.erase(name);
   MOLDAU_TRY_ASSIGN(out, with_provided_values(std::move(out)));
   return with_jaas_login(std::move(out));
 }

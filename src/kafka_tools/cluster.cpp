@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "cli/io/io_sources.hpp"
+#include "cli/profile/profile_store.hpp"
+#include "cli/profile/same_cluster.hpp"
 #include "config/text.hpp"
 #include "data/java_pattern.hpp"
 
@@ -33,6 +35,8 @@ result<cli::context> client_settings(const arguments& given) {
   MOLDAU_TRY_ASSIGN(property_map properties,
                     given.properties(file_options, "command-property producer-property consumer-property"));
   auto servers = given.value("bootstrap-server broker-list");
+  const std::string servers_of_file =
+      servers ? "" : cli::profiles::value_in({properties.begin(), properties.end()}, "bootstrap.servers");
   if (!servers) servers = variable("MOLDAU_BOOTSTRAP_SERVER");
   if (servers) properties["bootstrap.servers"] = *servers;
   for (const auto& [name, value] : properties) {
@@ -41,6 +45,11 @@ result<cli::context> client_settings(const arguments& given) {
       return usage_error("a client property has an invalid name. End a line that continues with a backslash");
     }
     out.properties.push_back(name + "=" + (name == "bootstrap.servers" ? plain_servers(value) : value));
+  }
+  if (servers && !servers_of_file.empty() &&
+      given.has("create delete alter add remove execute delete-offsets producer.config")) {
+    MOLDAU_TRY_ASSIGN(const auto login, out.client_properties());
+    MOLDAU_TRY(cli::check_same_cluster(login, plain_servers(*servers), plain_servers(servers_of_file)));
   }
   return out;
 }

@@ -111,6 +111,10 @@ bool resembles_password_hash(std::string_view text) {
   return std::ranges::any_of(schemes, [&](std::string_view scheme) { return text.starts_with(scheme); });
 }
 
+std::string hash_password(const std::string& password, const std::string& salt) {
+  return "$6$" + salt + "$" + encode_crypt_digest(crypt_digest(password, salt, crypt_fields().rounds));
+}
+
 bool matches_password_hash(std::string_view password, std::string_view hash) {
   const auto fields = split_crypt_hash(hash);
   if (!fields || password.size() > crypt_password_bytes_max) return false;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
 /// Password hashes in the SHA-512 form of crypt(3), `$6$[rounds=N$]salt$hash`, as `openssl passwd -6` prints them.
@@ -10,6 +11,9 @@ namespace moldau::security {
 
 /// Whether the text begins like a hash of any common scheme, such as bcrypt.
 [[nodiscard]] bool resembles_password_hash(std::string_view text);
+
+/// `salt` has up to 16 random letters and digits.
+[[nodiscard]] std::string hash_password(const std::string& password, const std::string& salt);
 
 /// False for a malformed hash, and for a password of more than 256 bytes. It takes milliseconds: call it on a worker.
 [[nodiscard]] bool matches_password_hash(std::string_view password, std::string_view hash);

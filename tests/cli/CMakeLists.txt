@@ -1,5 +1,5 @@
 # The tool against a broker of its own build: every subcommand, what it prints and how it ends.
-foreach(suite topics records consume groups queues configs access users cluster offline usage perf mirror progress transactions
+foreach(suite profiles topics records consume groups queues configs access users cluster offline usage perf mirror progress transactions
               streams_groups)
   moldau_test(cli.${suite} KIND cli PROGRAM UNITTEST test_${suite} TIMEOUT 300)
 endforeach()

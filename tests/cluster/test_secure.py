@@ -1,4 +1,4 @@
-"""Three nodes on which everything is encrypted survive the kill test; and the guide's page "Secure a cluster" works."""
+"""Three nodes on which everything is encrypted survive the kill test; and the guide's page on one node works."""
 
 import os
 import re
@@ -79,7 +79,7 @@ class Guide(FaultTest):
 
     def setUp(self) -> None:
         super().setUp()
-        text = (ROOT / "docs" / "guide" / "secure-a-cluster.md").read_text()
+        text = (ROOT / "docs" / "guide" / "secure-by-hand.md").read_text()
         self.ports = free_ports(3)
         written = {f":{19092 + number}": f":{port}" for number, port in enumerate(self.ports)}
         text = re.sub(r":1909[234]\b", lambda found: written[found[0]], text)

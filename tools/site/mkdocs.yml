@@ -65,6 +65,9 @@ nav:
       - guide/scale.md
   - Security:
       - Secure a cluster: guide/secure-a-cluster.md
+      - guide/secure-a-running-cluster.md
+      - guide/secure-by-hand.md
+      - guide/profiles.md
       - guide/authentication.md
       - guide/kerberos.md
       - guide/secure-clients.md

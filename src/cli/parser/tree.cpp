@@ -71,7 +71,8 @@ tree::tree(const hooks& given)
       ->capture_default_str();
   // Commands take it over.
   app_.footer(
-      "--bootstrap-server, --command-config, --property, --output and --timeout go with every command: see 'moldau "
+      "--bootstrap-server, --profile, --command-config, --property, --output and --timeout go with every command: see "
+      "'moldau "
       "--help'");
   add_commands();
   make_integers_decimal(app_);

@@ -46,6 +46,7 @@ class tree {
   void add_start();
   void add_demo();
   void add_manual();
+  void add_profile();
   void add_topic();
   void add_produce();
   void add_consume();
@@ -55,6 +56,7 @@ class tree {
   void add_registry_option(CLI::App& to);
   void add_config();
   void add_cluster();
+  void add_cluster_generate(CLI::App& cluster);
   void add_cluster_moves(CLI::App& cluster);
   void add_acl();
   void add_quota();

@@ -20,6 +20,7 @@ void tree::add_commands() {
           "Serve a web console for any cluster: its pipeline, topics, groups, schemas, users and connectors",
           [this, console] { return run_console(context_, *console); }),
       *console);
+  add_profile();
   add_topic();
   add_produce();
   add_consume();
@@ -32,6 +33,7 @@ void tree::add_commands() {
   add_schema();
   add_config();
   add_cluster();
+  add_cluster_generate(*app_.get_subcommand("cluster"));
   add_acl();
   add_quota();
   add_user();

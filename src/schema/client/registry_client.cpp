@@ -152,7 +152,12 @@ std::unexpected<error> registry_unavailable(const registry_address& at, std::str
 
 /// Only a registry's own verdict on a request is final. A proxy's 404, say, is not.
 result<std::string> interpret_response(const registry_address& from, result<http::response> response) {
-  if (!response) return registry_unavailable(from, response.error().message);
+  if (!response) {
+    // The advice of the TLS layer names a property, which has a prefix for this client.
+    std::string& why = response.error().message;
+    if (const std::size_t at = why.find("(ssl."); at != std::string::npos) why.insert(at + 1, registry_prefix);
+    return registry_unavailable(from, why);
+  }
   const int status = response->status;
   const value json = data::parse_json(response->body).value_or(value());
   if (status / 100 == 2) {
