@@ -94,7 +94,8 @@ class Profiles(FaultTest):
         password = r'ü:=#\n"${x} y'
         self.call("profile", "set", "live", "-b", f"127.0.0.1:{free_port()}", "--user", "alice", "--schema-registry", own,
                   "--connect", own, stdin=password + "\n")
-        for command, option, variable in ("schema", "--schema-registry", "SCHEMA_REGISTRY"), ("connect", "-w", "CONNECT_URL"):
+        for command, option, variable in (("schema", "--schema-registry", "SCHEMA_REGISTRY"),
+                                          ("connect", "-w", "CONNECT_URL")):
             self.call(command, "list")
             self.call(command, "list", "--profile", "live", **{variable: other})
             self.call(command, "list", option, other)

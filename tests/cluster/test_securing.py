@@ -13,7 +13,6 @@ from pathlib import Path
 
 from testbed import ROOT
 from testbed.cases import FaultTest
-from testbed.node import TEMPORARY_FOLDER, UNSAFE_FILE_SYSTEM
 from testbed.ports import free_port
 from testbed.process import die_with_parent
 from testbed.waiting import TIMEOUT_SECONDS
@@ -104,7 +103,7 @@ class NewCluster(Page):
     def test_all_parts_work_together_and_let_in_nobody_else(self):
         self.follow_the_page()
         for name in "node1", "worker", "console":
-            self.assertNotRegex(self.log(name), f"(?m)^(?!.*({UNSAFE_FILE_SYSTEM}|{TEMPORARY_FOLDER})).*(ignored|no effect)")
+            self.assertNotRegex(self.log(name), "ignored|no effect")
         self.assertEqual(self.shell("moldau --command-config shop.properties consume orders -e"), "first order\n")
 
         (self.folder / "row.avsc").write_text('{"type": "record", "name": "R", "fields": [{"name": "id", "type": "int"}]}')
@@ -170,7 +169,7 @@ class RunningCluster(Page):
 
     def restart_all(self, lines, operator):
         for number in 1, 2, 3:
-            self.until_succeeds(f"moldau {operator} cluster health")
+            self.shell(f"moldau {operator} cluster may-stop {number} --wait")
             self.processes[number].terminate()
             self.assertEqual(self.processes[number].wait(TIMEOUT_SECONDS), 0)
             self.start(number, lines)

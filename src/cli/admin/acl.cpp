@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "cli/admin/access_commands.hpp"
+#include "cli/admin/propagation.hpp"
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
@@ -215,6 +216,7 @@ int acl_add(const context& in, const acl_arguments& told) {
       failure = outcome.error();
     }
   }
+  wait_for_acls(in, *admin, added);
   if (!added.empty()) print_acls(in, added);
   return failure ? report_acl_failure(in, *failure, "adding the ACLs") : exit_ok;
 }

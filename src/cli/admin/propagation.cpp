@@ -46,11 +46,9 @@ std::map<broker_id, client::admin> connect_to_each(client::client_options option
   return brokers;
 }
 
-}  // namespace
-
-void wait_for_brokers(const context& in, client::admin& admin, const std::vector<std::string>& topics,
-                      const change_check& is_changed) {
-  if (topics.empty()) return;
+/// Sends each broker the request of `ask`, until `shows` accepts its response.
+template <typename Ask, typename Shows>
+void wait_until_shown(const context& in, client::admin& admin, const Ask& ask, const Shows& shows) {
   const auto cluster = admin.describe_cluster().get();
   const auto options = in.client_options();
   // A single broker has applied a change before it responds.
@@ -58,12 +56,12 @@ void wait_for_brokers(const context& in, client::admin& admin, const std::vector
   auto behind = connect_to_each(*options, cluster->nodes);
   const std::int64_t deadline = io::steady_ns() + (propagation_timeout_ms * 1'000'000);
   while (true) {
-    std::map<broker_id, async<topic_descriptions>> requests;
-    for (auto& [id, broker] : behind) requests.emplace(id, broker.describe_topics(topics));
+    std::map<broker_id, decltype(ask(admin))> requests;
+    for (auto& [id, broker] : behind) requests.emplace(id, ask(broker));
     for (auto& [id, request] : requests) {
       const auto found = std::move(request).get();
       // A broker that refuses connections gives no stale responses, but one that timed out may still do so.
-      if (found ? shows_change(*found, is_changed) : io::steady_ns() < deadline) behind.erase(id);
+      if (found ? shows(*found) : io::steady_ns() < deadline) behind.erase(id);
     }
     if (behind.empty() || io::steady_ns() >= deadline) break;
     io::sleep_until_ns(io::steady_ns() + propagation_poll_ns);
@@ -71,6 +69,31 @@ void wait_for_brokers(const context& in, client::admin& admin, const std::vector
   for (const auto& [id, broker] : behind) {
     io::note(fmt::format("the change is stored, but broker {} hasn't shown it yet", id.value()));
   }
+}
+
+}  // namespace
+
+void wait_for_brokers(const context& in, client::admin& admin, const std::vector<std::string>& topics,
+                      const change_check& is_changed) {
+  if (topics.empty()) return;
+  wait_until_shown(
+      in, admin, [&](client::admin& broker) { return broker.describe_topics(topics); },
+      [&](const topic_descriptions& found) { return shows_change(found, is_changed); });
+}
+
+void wait_for_new_user(const context& in, client::admin& admin, const std::string& user, std::size_t mechanisms) {
+  wait_until_shown(
+      in, admin, [&](client::admin& broker) { return broker.describe_users({user}); },
+      [&](const auto& found) {
+        return found.contains(user) && found.at(user) && found.at(user)->size() >= mechanisms;
+      });
+}
+
+void wait_for_acls(const context& in, client::admin& admin, const std::set<client::acl_binding>& added) {
+  if (added.empty()) return;
+  wait_until_shown(
+      in, admin, [&](client::admin& broker) { return broker.describe_acls({.principal = added.begin()->principal}); },
+      [&](const auto& found) { return std::ranges::includes(std::set(found.begin(), found.end()), added); });
 }
 
 }  // namespace moldau::cli

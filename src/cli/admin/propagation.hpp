@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstddef>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -16,5 +18,8 @@ using change_check = std::function<bool(const std::string& name, const client::d
 /// Waits a few seconds at most until each broker shows the change, and prints a note for each one that doesn't.
 void wait_for_brokers(const context& in, client::admin& admin, const std::vector<std::string>& topics,
                       const change_check& is_changed);
+void wait_for_new_user(const context& in, client::admin& admin, const std::string& user, std::size_t mechanisms);
+/// The ACLs are one principal's.
+void wait_for_acls(const context& in, client::admin& admin, const std::set<client::acl_binding>& added);
 
 }  // namespace moldau::cli

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "cli/admin/propagation.hpp"
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_password.hpp"
@@ -87,7 +88,12 @@ int user_set(const context& in, const user_arguments& told) {
     if (!is_chosen_mechanism(told, of)) continue;
     changes.push_back({.user = user, .mechanism = of, .password = *password, .iterations = told.iterations});
   }
-  const int status = apply_user_changes(in, *admin, std::move(changes), "set the password of");
+  const auto before = admin->describe_users({user}).get();
+  const int status = apply_user_changes(in, *admin, changes, "set the password of");
+  // A changed password doesn't show in a broker's description.
+  if (status == exit_ok && before && before->contains(user) && !before->at(user)) {
+    wait_for_new_user(in, *admin, user, changes.size());
+  }
   if (status != exit_ok || told.mechanism.empty()) return status;
   const auto after = admin->describe_users({user}).get();
   if (!after || !after->contains(user) || !after->at(user)) return status;
