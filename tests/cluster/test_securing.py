@@ -169,7 +169,7 @@ class RunningCluster(Page):
 
     def restart_all(self, lines, operator):
         for number in 1, 2, 3:
-            self.shell(f"moldau {operator} cluster may-stop {number} --wait")
+            self.shell(f"moldau {operator} cluster may-stop {number} --wait 10m")
             self.processes[number].terminate()
             self.assertEqual(self.processes[number].wait(TIMEOUT_SECONDS), 0)
             self.start(number, lines)
