@@ -1,9 +1,10 @@
 #include "debezium_types.hpp"
 
 #include <algorithm>
-#include <limits>
+#include <optional>
 
 #include "column_fit.hpp"
+#include "data/logical_types.hpp"
 #include "type_names.hpp"
 
 namespace moldau::connectors::sql {
@@ -11,6 +12,7 @@ namespace moldau::connectors::sql {
 namespace {
 
 using namespace connect;  // NOLINT(google-build-using-namespace)
+using data::logical_kind;
 
 constexpr std::string_view debezium_package = "io.debezium.";
 /// The most that MariaDB and MySQL have.
@@ -22,27 +24,27 @@ std::string_view debezium_name(const schema& type) {
   return type && type.name().starts_with(debezium_package) ? type.name().substr(debezium_package.size()) : "";
 }
 
-bool is_local_timestamp(std::string_view name) {
-  return name == "time.Timestamp" || name == "time.MicroTimestamp" || name == "time.NanoTimestamp";
-}
-
-bool is_local_time(std::string_view name) {
-  return name == "time.Time" || name == "time.MicroTime" || name == "time.NanoTime";
-}
-
-result<std::int64_t> debezium_microseconds(std::int64_t number, std::string_view name, const column& into,
-                                           bool may_round) {
-  std::optional<std::int64_t> us = number;
-  if (name.starts_with("time.Nano") && !is_infinite(number)) {
-    if (number % 1000 != 0 && !may_round) return refuse_rounding(into);
-    us = floor_divide(number, 1000);
-  } else if (name.starts_with("time.Time")) {
-    us = microseconds_from_ms(number);
+/// For a date, time or timestamp column.
+result<value> time_for_column(const value& one, data::logical_type type, const column& into, bool may_round) {
+  if (one.kind() == value_kind::string) {
+    // Debezium ends local times with a "Z" too.
+    const bool is_local = type.kind != logical_kind::instant;
+    return is_local && one.text().ends_with('Z') ? value(one.text().substr(0, one.text().size() - 1)) : one;
   }
-  if (!us || (!is_infinite(*us) && (*us > time_limit_us || *us < -time_limit_us))) {
-    return refuse_value(into, "a time this far from 1970");
-  }
-  return *us;
+  const bool is_time_of_day = type.kind == logical_kind::time;
+  if (type.kind == logical_kind::duration || is_time_of_day != (into.type == column_type::time)) return one;
+  if (type.kind == logical_kind::date) return value::date(static_cast<std::int32_t>(one.integer()));
+  MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(type, one));
+  if (time.infinity != 0) return value::timestamp(time.infinity > 0 ? infinity_ms : minus_infinity_ms);
+  if (time.nanoseconds % 1000 != 0 && !may_round) return refuse_rounding(into);
+  time.nanoseconds -= time.nanoseconds % 1000;
+  const std::optional<std::int64_t> us =
+      type.fraction_digits == 3 ? microseconds_from_ms(one.integer()) : time.count(6);
+  if (us && is_infinite(*us)) return value::timestamp(*us > 0 ? infinity_ms : minus_infinity_ms);
+  if (!us || *us > time_limit_us || *us < -time_limit_us) return refuse_value(into, "a time this far from 1970");
+  if (is_time_of_day) return value(time_text(*us, 6));
+  // A local time has no zone, so that db.timezone doesn't shift it.
+  return value(timestamp_text(*us) + (type.kind == logical_kind::instant ? "+00:00" : ""));
 }
 
 }  // namespace
@@ -52,13 +54,14 @@ bool is_debezium_type(const schema& type) {
 }
 
 schema column_schema_for(const schema& type, bool has_time_types) {
-  const std::string_view name = debezium_name(type);
-  if (name == "data.VariableScaleDecimal") return schema::decimal(variable_decimal_scale);
+  if (debezium_name(type).empty()) return type;
+  const logical_kind kind = data::logical_type_of(type).kind;
+  if (kind == logical_kind::decimal) return schema::decimal(variable_decimal_scale);
   if (!has_time_types) return type;
-  if (name == "time.Date" || name == "time.IsoDate") return schema::date();
-  if (is_local_time(name) || name == "time.IsoTime") return schema::time().parameter(microseconds_parameter, "true");
-  const bool is_zoned = name == "time.ZonedTimestamp";
-  if (!is_zoned && !is_local_timestamp(name) && name != "time.IsoTimestamp") return type;
+  if (kind == logical_kind::date) return schema::date();
+  if (kind == logical_kind::time) return schema::time().parameter(microseconds_parameter, "true");
+  const bool is_zoned = kind == logical_kind::instant;
+  if (!is_zoned && kind != logical_kind::local_timestamp) return type;
   const schema timestamp = schema::timestamp().parameter(microseconds_parameter, "true");
   return is_zoned ? timestamp.parameter(zoned_parameter, "true") : timestamp;
 }
@@ -74,38 +77,26 @@ result<value> from_debezium_type(const value& one, const schema& type, const col
     }
     return value::array(items);
   }
-  const std::string_view name = debezium_name(type);
-  if (name == "data.VariableScaleDecimal" && into.type != column_type::text) {
-    const std::int64_t scale = one["scale"].integer();
-    if (std::abs(scale) > 100'000) return refuse_value(into, "a number of this magnitude");
-    return value::decimal(one["value"].bytes(), static_cast<std::int32_t>(scale));
+  const data::logical_type logical = data::logical_type_of(type);
+  if (logical.kind == logical_kind::decimal && into.type != column_type::text) {
+    const result<value> number = data::read_decimal(one);
+    return number ? number : refuse_value(into, "a decimal without a valid scale and value");
   }
-  if (name == "data.Bits" && into.bits > 0) {
+  if (into.bits > 0 && debezium_name(type) == "data.Bits") {
     // Debezium puts the lowest byte first.
     std::string bytes(as_text(one.bytes()));
     std::ranges::reverse(bytes);
     return value::bytes(as_bytes(bytes));
   }
-  if (name == "time.MicroDuration" && into.declared == "interval") {
-    return value(std::to_string(one.integer()) + " microseconds");
-  }
-  const bool counts_units =
-      name == "time.Date" || name == "time.MicroDuration" || is_local_timestamp(name) || is_local_time(name);
-  if (counts_units && into.type == column_type::text) {
+  const bool is_micro_duration = logical.kind == logical_kind::duration && logical.fraction_digits == 6;
+  if (is_micro_duration && into.declared == "interval") return value(std::to_string(one.integer()) + " microseconds");
+  const bool is_time =
+      is_micro_duration || (logical.kind >= logical_kind::date && logical.kind <= logical_kind::instant);
+  if (!is_time) return one;
+  if (into.type == column_type::text && type.type() != schema_type::string) {
     return refuse_value(into, "a date or time that comes as a number; change the column's type");
   }
-  const bool is_instant_column = into.type == column_type::date || into.type == column_type::timestamp;
-  if (!is_instant_column && into.type != column_type::time) return one;
-  // These are local times despite their "Z".
-  if (name.starts_with("time.Iso") && one.text().ends_with('Z')) {
-    return value(one.text().substr(0, one.text().size() - 1));
-  }
-  if (name == "time.Date" && is_instant_column) return value::date(static_cast<std::int32_t>(one.integer()));
-  if (is_instant_column ? !is_local_timestamp(name) : !is_local_time(name)) return one;
-  MOLDAU_TRY_ASSIGN(const std::int64_t us, debezium_microseconds(one.integer(), name, into, may_round));
-  if (is_infinite(us)) return value::timestamp(us > 0 ? infinity_ms : minus_infinity_ms);
-  // As text without a zone, so that db.timezone doesn't shift a local time.
-  return value(is_instant_column ? timestamp_text(us) : time_text(us, 6));
+  return into.type >= column_type::date ? time_for_column(one, logical, into, may_round) : one;
 }
 
 }  // namespace moldau::connectors::sql
