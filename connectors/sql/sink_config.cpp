@@ -75,8 +75,8 @@ config_definition sink_definition() {
        .group = mapping_group},
       {.name = "replace.null.with.default",
        .type = config_type::boolean,
-       .doc = "Writes a field's default instead of null. Unless it is set, it follows the connector's "
-              "value.converter.replace.null.with.default, and is otherwise true",
+       .doc = "Writes a field's default instead of null. Unless it is set, it is true, but the connector's "
+              "value.converter.replace.null.with.default=false keeps a null where the column allows one",
        .group = mapping_group},
       {.name = "unavailable.value.placeholder",
        .default_value = "__debezium_unavailable_value",
@@ -122,8 +122,8 @@ config_definition sink_definition() {
        .group = tables_group},
       {.name = "auto.evolve",
        .type = config_type::boolean,
-       .default_value = "false",
-       .doc = "Adds columns that are missing, for fields that may be null or have a default",
+       .doc = "Adds columns that are missing. Unless it is set, only records without a schema add columns, and only "
+              "with auto.create=true and errors.tolerance=none",
        .group = tables_group},
       {.name = "auto.drop.not.null",
        .type = config_type::boolean,
@@ -194,8 +194,11 @@ sink_options sink_options::from(const settings& with) {
                    .deletes = with.flag("delete.enabled"),
                    .creates = with.flag("auto.create"),
                    .evolves = with.flag("auto.evolve"),
+                   .evolves_without_schema = with.flag("auto.create") && !with.has("auto.evolve") &&
+                                             connect::detail::trim(with.text("errors.tolerance")) != "all",
                    .drops_not_null = with.flag("auto.drop.not.null"),
                    .replaces_null = !with.has(null_key) || with.flag(null_key),
+                   .replaces_refused_null = !with.has("replace.null.with.default"),
                    .table_format = std::string(with.text("table.name.format")),
                    .normalizes_tables = with.flag("table.name.normalize"),
                    .text_column = std::string(with.text("string.output.value.column.name")),

@@ -25,8 +25,12 @@ struct sink_options {
   bool deletes = false;
   bool creates = false;
   bool evolves = false;
+  /// A first record without a schema doesn't show all columns, so `auto.create` adds the others as they appear.
+  bool evolves_without_schema = false;
   bool drops_not_null = false;
   bool replaces_null = true;
+  /// A NOT NULL column gets the field's default even without `replaces_null`.
+  bool replaces_refused_null = true;
   std::string table_format;
   /// `topics.to.tables.mapping`, by topic.
   std::map<std::string, std::string, std::less<>> tables;

@@ -32,6 +32,9 @@ std::string new_column(const database& to, const layout_field& field, const sink
 /// The parameter that stores a field's value in that column.
 result<value> column_parameter(const database& to, value given, const layout_field& field, const column& into,
                                const sink_options& options) {
+  if (given.is_null() && !into.is_nullable && options.replaces_refused_null && field.type) {
+    given = field.type.default_value().value_or(value());
+  }
   if (field.is_timestamp && given.kind() == value_kind::int64) {
     if (options.has_nanoseconds && given.integer() % 1000 != 0 && !options.may_round) return refuse_rounding(into);
     const std::int64_t us = options.has_nanoseconds ? floor_divide(given.integer(), 1000) : given.integer();
@@ -294,7 +297,8 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     if ((one.type || one.is_key) && find(one.name) == nullptr) missing.push_back(&one);
   }
   if (!missing.empty()) {
-    if (!options.evolves) {
+    if (!options.evolves &&
+        !(options.evolves_without_schema && std::ranges::all_of(missing, &layout_field::is_inferred))) {
       const std::string name = missing.front()->name;
       columns_.reset();  // Somebody may add it by hand.
       return bad_data("The table " + name_.full() + " has no column " + name + ": add it, or set auto.evolve=true");

@@ -628,6 +628,33 @@ TEST_P(SqlSinkCases, ANarrowedColumnRoundsNoValueOfTheNextBatch) {
   EXPECT_EQ(worker_.reported.size(), is("sqlite") ? 0U : 1U) << refusals();
 }
 
+TEST_P(SqlSinkCases, ACreatedTableGetsTheFieldsThatTheFirstRecordWithoutASchemaLacks) {
+  start_sink({{"auto.create", "true"}});
+  write("t", {value::map({{"id", 1}, {"v", value()}}), with_id(2)});
+  start_sink({{"auto.create", "true"}});
+  write("t", {value::map({{"id", 3}, {"late", "y"}})});
+  EXPECT_EQ(rows("SELECT id, COALESCE(v, '-'), COALESCE(late, '-') FROM t ORDER BY id"), "1|-|-;2|x|-;3|-|y")
+      << refusals();
+  for (const auto& [name, text] : {std::pair("auto.evolve", "false"), std::pair("errors.tolerance", "all")}) {
+    start_sink({{"auto.create", "true"}, {name, text}});
+    write("t", {value::map({{"id", 4}, {"other", "z"}})});
+  }
+  EXPECT_EQ(worker_.reported.size(), 2U);
+}
+
+TEST_P(SqlSinkCases, ANullThatTheConverterKeepsBecomesTheDefaultOnlyInANotNullColumn) {
+  run("CREATE TABLE t (a TEXT NOT NULL, b TEXT)");
+  schema_parts parts = schema::string().optional().parts();
+  parts.default_value = value("new");
+  const schema type = schema::structure().field("a", schema(parts)).field("b", schema(parts));
+  for (const char* key : {"value.converter.replace.null.with.default", "replace.null.with.default"}) {
+    start_sink({{key, "false"}});
+    write("t", {value::structure(type, {value(), value()})});
+    EXPECT_EQ(rows("SELECT a FROM t WHERE b IS NULL"), "new");
+  }
+  EXPECT_EQ(worker_.reported.size(), 1U);
+}
+
 INSTANTIATE_TEST_SUITE_P(Databases, SqlSinkCases, testing::Values("sqlite", "postgres", "mariadb"),
                          [](const auto& of) { return std::string(of.param); });
 
