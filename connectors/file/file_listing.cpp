@@ -110,21 +110,22 @@ file_listing list_files(const file_selection& selection) {
   return out;
 }
 
-std::string describe_missing_files(file_selection selection) {
+missing_files_reason describe_missing_files(file_selection selection) {
   selection.task_count = 1;
   const file_listing listing = list_files(selection);
   if (!listing.files.empty()) return {};
-  if (!listing.problems.empty()) return listing.problems.front();
+  if (!listing.problems.empty()) return {.text = listing.problems.front(), .is_fault = true};
+  bool lacks_folder = false;
   std::string names;
   for (const file_selection::pattern& pattern : selection.patterns) {
     const std::string folder = folder_in(pattern.text);
     const bool has_folder = folder.empty() || status_of(folder) ||
                             std::ranges::any_of(folders_matching(folder),
                                                 [](const std::string& one) { return status_of(one).has_value(); });
-    if (has_folder && (selection.is_literal || !pattern.is_new)) continue;
+    lacks_folder = lacks_folder || !has_folder;
     names += (names.empty() ? "" : ", ") + pattern.text + (has_folder ? "" : " (its folder doesn't exist)");
   }
-  return names.empty() ? "" : "No file matches " + names + " on this worker; waiting for one";
+  return {.text = "No file matches " + names + " on this worker; waiting for one", .is_fault = lacks_folder};
 }
 
 std::string find_inode_near(const std::string& path, std::int64_t inode) {

@@ -45,9 +45,14 @@ struct file_listing {
 
 [[nodiscard]] file_listing list_files(const file_selection& selection);
 
-/// Returns a sentence if no task has a file, and a pattern is new or its folder is missing. Otherwise it returns an
-/// empty string: a folder that receives exports may well be empty at a restart.
-[[nodiscard]] std::string describe_missing_files(file_selection selection);
+struct missing_files_reason {
+  /// Empty if any task has a file.
+  std::string text = {};
+  /// A folder is missing or unreadable. One that is merely empty may be waiting for its first export.
+  bool is_fault = false;
+};
+
+[[nodiscard]] missing_files_reason describe_missing_files(file_selection selection);
 
 /// Returns the path of the regular file with this inode beside `path` or its link's target, or an empty string.
 [[nodiscard]] std::string find_inode_near(const std::string& path, std::int64_t inode);

@@ -41,7 +41,7 @@ result<void> log_set::scan(time_point now) {
   if (now < next_scan_) return {};
   scan_state state{.now = now, .listing = list_files(options_.selection)};
   for (const std::string& problem : state.listing.problems) report(problem);
-  if (is_first_scan_ || !missing_files_.empty()) missing_files_ = describe_missing_files(options_.selection);
+  if (is_first_scan_ || !missing_files_.text.empty()) missing_files_ = describe_missing_files(options_.selection);
   if (options_.selection.is_literal) {
     const std::string& path = options_.selection.patterns.front().text;
     const auto status = status_of(path);

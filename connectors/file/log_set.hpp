@@ -66,8 +66,8 @@ class log_set {
   /// Passes up to `lines_max` lines of the next log that has any to `handle`, and returns their number.
   [[nodiscard]] result<std::size_t> read(std::size_t lines_max, time_point now, const line_handler& handle);
 
-  /// Empty, or a sentence that says that no file has matched yet, and that the configuration may have a typo.
-  [[nodiscard]] const std::string& missing_files() const { return missing_files_; }
+  /// Has a text until the first file matches.
+  [[nodiscard]] const missing_files_reason& missing_files() const { return missing_files_; }
 
  private:
   struct followed_file {
@@ -151,7 +151,7 @@ class log_set {
   std::string last_read_log_;
   std::size_t open_files_ = 0;
   bool is_first_scan_ = true;
-  std::string missing_files_;
+  missing_files_reason missing_files_;
   time_point next_scan_ = time_point::min();
   std::set<std::string> reported_problems_;
 };

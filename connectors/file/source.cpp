@@ -159,6 +159,7 @@ result<bool> file_source::alter_offsets(const settings& with, std::span<const st
 
 result<void> file_source_task::start(const settings& with, source_context& context) {
   context_ = &context;
+  note_.emplace(context);
   topic_ = with.text("topic");
   has_json_ = with.text("format") == "json";
   json_errors_ = with.text("json.errors");
@@ -293,8 +294,11 @@ result<std::vector<record>> file_source_task::poll() {
     failure_ = done.error();
     if (out.empty()) return std::unexpected(*failure_);
   }
-  // The worker shows this in the task's status, and polls again.
-  if (out.empty() && logs_ && !logs_->missing_files().empty()) return retriable(logs_->missing_files());
+  if (!logs_) return out;
+  const missing_files_reason& missing = logs_->missing_files();
+  note_->set(missing.is_fault ? "" : missing.text);
+  // The worker shows the task as stalled, and polls again.
+  if (out.empty() && missing.is_fault) return retriable(missing.text);
   return out;
 }
 

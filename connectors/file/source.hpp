@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/task_note.hpp"
 #include "log_set.hpp"
 #include "moldau/connect/connector.hpp"
 
@@ -48,6 +49,7 @@ class file_source_task final : public connect::source_task {
 
   clock now_ = std::chrono::steady_clock::now;
   connect::source_context* context_ = nullptr;
+  std::optional<task_note> note_;
   std::string topic_;
   bool has_json_ = false;
   std::string json_errors_;

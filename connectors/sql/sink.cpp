@@ -68,6 +68,7 @@ result<bool> sql_sink::alter_offsets(const settings& with, std::span<const topic
 result<void> sql_sink_task::start(const settings& with, sink_context& context) {
   settings_ = with;
   context_ = &context;
+  note_.emplace(context);
   options_ = sink_options::from(with);
   MOLDAU_TRY_ASSIGN(access_, access_from(with));
   access_->may_create = true;
@@ -343,6 +344,10 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
     context_->log(
         found == verdict::unknown || group_offset == 0 ? severity::warning : severity::info,
         "Skipping " + records + ", which were written earlier. To write them again, reset the connector's offsets");
+    note_->set("The sink skips " + records +
+               ", because its position in the database says that they were written. To write them again, stop the "
+               "connector, run 'moldau connect offsets " +
+               std::string(settings_.text("name")) + " --reset', and resume it");
     return true;
   }
   context_->log(severity::warning, "The table " + options_.table_for(first.topic) + " lacks " + records +
@@ -576,6 +581,7 @@ result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const posi
     used_bulk_inserts_.clear();
     return std::unexpected(committed.error());
   }
+  note_->set("");
   for (const auto& [place, end] : ends) {
     owned_partition& of = partitions_[place];
     // Until the group has an offset, a restart can't be told from a wish to start over.

@@ -12,6 +12,7 @@
 
 #include "access.hpp"
 #include "common/name_collisions.hpp"
+#include "common/task_note.hpp"
 #include "field_types.hpp"
 #include "offset_table.hpp"
 #include "record_layout.hpp"
@@ -141,6 +142,7 @@ class sql_sink_task final : public connect::sink_task {
   sink_options options_;
   connect::settings settings_;
   connect::sink_context* context_ = nullptr;
+  std::optional<task_note> note_;
   std::optional<access> access_;
   std::unique_ptr<database> database_;
   /// Nothing: Kafka alone knows how far this is.

@@ -414,6 +414,12 @@ bool plugins::has_libraries() const {
 }
 
 std::string plugins::search_advice() const {
+  if (has_libraries()) {
+    return fmt::format(
+        "Check the spelling of connector.class. Java connectors can't be loaded. The worker looked for connectors "
+        "(*.so) in: {}; plugin.path adds folders",
+        fmt::join(state_->folders, ", "));
+  }
   return fmt::format(
       "The worker looked for connectors (*.so) in: {}. Install or build the stock connectors (./dev build in a "
       "checkout), or set plugin.path to a folder with connectors; then restart the worker",

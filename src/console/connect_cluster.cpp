@@ -104,7 +104,7 @@ bool check_state(const json& part, std::string_view subject, sentences& problems
     problems.push_back(fmt::format("{} has failed{}{}", subject, reason.empty() ? "." : ": ", reason));
   } else if (state == "UNASSIGNED") {
     problems.push_back(fmt::format("{} has no worker.", subject));
-  } else if (!reason.empty()) {
+  } else if (!reason.empty() && !reason.starts_with("Note:")) {
     // A task of moldau's that makes no progress gives the reason.
     problems.push_back(fmt::format("{}: {}", subject, reason));
   }

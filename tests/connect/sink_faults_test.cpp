@@ -46,11 +46,11 @@ class SinkTest : public ::testing::Test {
     one.value = std::move(content);
     ASSERT_TRUE(cluster_.append({topic, partition_id(0)}, std::move(one)));
   }
-  /// Waits for the task's state, and returns its trace. "STALLED" is RUNNING with a trace.
+  /// Waits for the task's state, and returns its trace. "STALLED" is RUNNING with such a trace.
   std::string await_state(const std::string& name, std::string_view wanted) {
     const json last = worker_->wait_for("/connectors/" + name + "/tasks/0/status", [&](const json& now) {
       const std::string state = now.value("state", "");
-      return (state == "RUNNING" && now.contains("trace") ? "STALLED" : state) == wanted;
+      return (state == "RUNNING" && now.value("trace", "").starts_with("Stalled:") ? "STALLED" : state) == wanted;
     });
     return last.value("trace", "");
   }

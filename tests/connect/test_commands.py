@@ -20,6 +20,7 @@ class Commands(FaultTest):
         self.broker = self.broker_on(self.folder / "broker", {"num.partitions": 1})
         self.broker.start()
         self.worker = Worker("moldau", self.folder, self.broker.bootstrap, free_port(), "commands")
+        del self.worker.properties["key.converter"], self.worker.properties["value.converter"]
         self.addCleanup(self.worker.kill)
         self.worker.launch().wait_until_ready()
 
@@ -81,6 +82,8 @@ class Commands(FaultTest):
         self.until("the status has the reason", lambda: "No file matches" in self.connect("status").out)
         self.connect("status", "--strict", code=1)
         (self.folder / "app").mkdir()
+        self.until("an empty folder is only noted", lambda: "Note: No file matches" in self.connect("status").out)
+        self.connect("status", "--strict")
         log = self.folder / "app/a.log"
         log.write_text("one\ntwo\n")
         self.until("the lines arrive", lambda: lines() == ["one", "two"])
@@ -98,6 +101,32 @@ class Commands(FaultTest):
         self.assertIn('"position":4', self.connect("offsets", "logs", "--file", self.folder / "offsets.json").out)
         self.connect("resume", "logs")
         self.until("the second line comes again", lambda: lines() == ["one", "two", "two"])
+
+    def wait_for_status(self, text, is_shown=True):
+        self.until(f"'{text}' in the status is {is_shown}", lambda: (text in self.connect("status").out) == is_shown)
+
+    def test_a_file_sink_names_its_missing_topic_and_then_writes_text_as_it_is(self):
+        copy = self.folder / "copy.txt"
+        self.create("copy", {"connector.class": "FileStreamSink", "topics": "lines", "file": str(copy)})
+        self.wait_for_status("Note: No record has come from lines")
+        text = '007\nMüller\n\n{"a": 1.50}\n[INFO] up\n"quoted"\n'
+        self.tool(self.broker, "produce", "lines", stdin=text)
+        self.until("the lines are copied", lambda: copy.read_text() == text)
+        self.wait_for_status("Note:", False)
+
+    def test_a_source_says_that_its_offsets_keep_a_new_topic_empty(self):
+        (self.folder / "a.log").write_text("one\n")
+        source = {"connector.class": "FileStreamSource", "file": str(self.folder / "a.log")}
+        self.create("logs", source | {"topic": "old"})
+        self.until("the offset is stored", lambda: '"position":4' in self.connect("offsets", "logs").out)
+        self.tool(self.broker, "topic", "create", "new")
+        self.create("logs", source | {"topic": "new"})
+        self.wait_for_status("moldau connect offsets logs --reset")
+        self.connect("stop", "logs")
+        self.connect("offsets", "logs", "--reset")
+        self.connect("resume", "logs")
+        self.until("the line arrives", lambda: self.tool(self.broker, "consume", "new", "-e").lines)
+        self.wait_for_status("Note:", False)
 
     def test_a_sink_follows_offsets_that_are_set_or_reset_although_its_target_keeps_them(self):
         database = sqlite3.connect(self.folder / "report.db", isolation_level=None, timeout=60)

@@ -154,13 +154,13 @@ TEST_F(FileConnector, RecordsCarryThePathOfTheirLogOnRequest) {
   EXPECT_THAT(with_header.headers, testing::ElementsAre(header{"filename", schema::string(), path}));
 }
 
-TEST_F(FileConnector, ANewPatternWithoutFilesStallsButAnEmptiedFolderDoesNot) {
+TEST_F(FileConnector, AMissingFolderStallsButAnEmptyOneDoesNot) {
   use_pattern("logs/*.log");
   start();
   EXPECT_THAT(read(), testing::HasSubstr("logs/*.log (its folder doesn't exist)"));
   EXPECT_TRUE(task_->poll().error().retriable());
   std::filesystem::create_directory(folder_ / "logs");
-  EXPECT_THAT(read(), testing::StartsWith("No file matches"));
+  EXPECT_EQ(read(), "");
   write("logs/a.log", "one\n");
   EXPECT_EQ(read(), "one|");
   std::filesystem::remove(folder_ / "logs/a.log");

@@ -61,7 +61,10 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
     return std::move(got.content);
   }
   // An empty Protobuf message has only its header.
-  if (bytes->empty() && moldau::schema::find_id_header(record.headers, is_key_) == nullptr) return typed_value{};
+  if (bytes->empty() && moldau::schema::find_id_header(record.headers, is_key_) == nullptr) {
+    const bool is_empty_line = keeps_text_ && (known == forms_.end() || known->second == records::form::text);
+    return is_empty_line ? typed_value{schema::string(), value("")} : typed_value{};
+  }
   if (known != forms_.end() && known->second == records::form::envelope) {
     if (auto got = envelopes_.from_bytes(topic, bytes)) return got;
   }
@@ -93,6 +96,9 @@ result<records::decoded> auto_converter::detect(std::string_view topic, const re
     return got;
   }
   if (got->form == records::form::bytes) return undetected(*got, bytes);
+  if (keeps_text_ && (got->form == records::form::text || got->form == records::form::json)) {
+    return records::decoded{.form = records::form::text, .content = {schema::string(), value(as_text(bytes))}};
+  }
   if (got->form != records::form::text || is_key_) return got;
   // A damaged record looks like text too, so text is never taken for a value. That leaves one meaning for `12.5`.
   auto scalar = reader_->read_as(records::form::json, record);

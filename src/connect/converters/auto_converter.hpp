@@ -28,6 +28,8 @@ class auto_converter final : public record_converter {
 
   /// For a task that skips bad records: one odd record at its start would otherwise make it skip all the others.
   void allow_mixed_forms() { allows_mixed_forms_ = true; }
+  /// For a sink that only writes values out as text: text and plain JSON are one form, and arrive as they are.
+  void keep_text() { keeps_text_ = true; }
   /// `log` gets a line for each topic's form, on the thread that converts.
   void set_log(std::function<void(std::string)> log) { log_ = std::move(log); }
 
@@ -41,6 +43,7 @@ class auto_converter final : public record_converter {
   bool is_key_ = false;
   bool has_registry_ = false;
   bool allows_mixed_forms_ = false;
+  bool keeps_text_ = false;
   records::form configured_form_ = records::form::detect;
   std::optional<records::reader> reader_;
   json_converter envelopes_;

@@ -25,6 +25,13 @@ bool detects_by_default(const environment& in, const std::string& role) {
                               [&](const config_key& key) { return in.worker->is_given(role + "." + key.name); });
 }
 
+/// Whether nothing looks into the values, so that a damaged record can't be mistaken for anything.
+bool only_prints_values(const environment& in) {
+  const settings with({}, in.config);
+  return in.connector->class_name == "org.apache.kafka.connect.file.FileStreamSinkConnector" &&
+         with.text("format") != "json" && with.list("transforms").empty();
+}
+
 }  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
@@ -123,6 +130,7 @@ result<named_converter> make_converter(const environment& in, const std::string&
   MOLDAU_TRY(out.by->configure(with, role.starts_with("key")));
   if (auto* const detecting = dynamic_cast<auto_converter*>(out.by.get())) {
     if (skips_bad_records(in)) detecting->allow_mixed_forms();
+    if (role == "value.converter" && only_prints_values(in)) detecting->keep_text();
     detecting->set_log([&in](const std::string& line) { in.say(severity::info, line); });
   }
   out.lender = dynamic_cast<lending_converter*>(out.by.get());

@@ -135,7 +135,9 @@ result<void> sink_runner::open() {
   if (!task_) return fatal("the plug-in couldn't make a task");
   MOLDAU_TRY(task_->start(env_.config, host_));
   refresh_at_ = env_.now();
-  return pattern_.empty() ? subscribe(with.list("topics")) : result<void>();
+  if (!pattern_.empty()) return {};
+  topic_notes_.start(*admin_, with.list("topics"));
+  return subscribe(with.list("topics"));
 }
 
 result<void> sink_runner::subscribe(std::vector<std::string> topics) {
@@ -168,6 +170,7 @@ result<void> sink_runner::refresh_subscription() {
   }
   std::ranges::sort(names);
   MOLDAU_TRY_ASSIGN(std::vector<std::string> matching, matching_topics(pattern_, std::move(names)));
+  status_.set_note(note::topics, matching.empty() ? "No topic matches topics.regex=" + pattern_ : "");
   if (matching == matched_) return {};
   matched_ = std::move(matching);
   return matched_.empty() ? loop_.wait(consumer_->unsubscribe()) : subscribe(matched_);
@@ -189,6 +192,7 @@ result<void> sink_runner::turn() {
   // A retry without records would keep all partitions paused for ever.
   MOLDAU_ASSERT(!retry_at_ || needs_put());
   MOLDAU_TRY(refresh_subscription());
+  topic_notes_.update(*admin_);
   apply_rewinds();
   if (env_.wishes->commit_is_due.exchange(false) || std::exchange(commit_requested_, false)) commit();
   MOLDAU_TRY(recover_from_flush_failure());
@@ -265,6 +269,10 @@ result<std::vector<topic_partition>> sink_runner::restart_recreated() {
 }
 
 value sink_runner::respond(const value& query) {
+  if (!query[note_query].is_null()) {
+    status_.set_note(note::plugin, query[note_query].text());
+    return {};
+  }
   if (query["query"].text() == "defer") {
     is_put_deferred_ = !is_paused_ && !retry_at_ && pending_.all().size() >= deferred_records_min;
     return is_put_deferred_;
@@ -315,7 +323,10 @@ result<void> sink_runner::open_partitions(const std::vector<topic_partition>& pa
 result<void> sink_runner::convert(prepared_batch& prepared) {
   const client::record_batch& batch = prepared.raw;
   const auto [topic, is_new] = topics_.emplace(batch.topic());
-  if (is_new) env_.tell_topic(*topic);
+  if (is_new) {
+    env_.tell_topic(*topic);
+    topic_notes_.add_record(*topic);
+  }
   env_.counts->read.fetch_add(static_cast<std::int64_t>(batch.size()), std::memory_order_relaxed);
   for (std::size_t i = 0; i < batch.size(); ++i) {
     std::optional<typed_value> content;

@@ -17,6 +17,7 @@
 #include "connect/tasks/pending.hpp"
 #include "connect/tasks/read_ahead.hpp"
 #include "connect/tasks/topic_ids.hpp"
+#include "connect/tasks/topic_notes.hpp"
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 
@@ -91,6 +92,7 @@ class sink_runner {
   environment env_;
   abi::host host_;
   task_status status_;
+  sink_topic_notes topic_notes_{env_, status_};
   error_handler errors_;
   task_loop loop_;
   std::optional<transform_chain> chain_;

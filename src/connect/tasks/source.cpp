@@ -120,8 +120,12 @@ source_runner::source_runner(environment in, source_offsets stored)
            .fail = [](void*, std::int32_t, abi::text) {},
            .stored_offset =
                [](void* self, const abi::value* partition) {
-                 const auto& runner = *static_cast<source_runner*>(self);
+                 auto& runner = *static_cast<source_runner*>(self);
                  const value& which = value::borrowed(*partition);
+                 if (!which[note_query].is_null()) {
+                   runner.status_.set_note(note::plugin, which[note_query].text());
+                   return abi::value{};
+                 }
                  return (runner.transactions_ ? runner.transactions_->find(which) : runner.stored_.find(which)).share();
                },
            .pause = [](void*, abi::text, std::int32_t) {},
@@ -178,6 +182,7 @@ result<void> source_runner::open() {
   if (transactions_) transactions_->configure(options);
   MOLDAU_TRY_ASSIGN(producer_, client::producer::make(std::move(options)));
   if (transactions_) MOLDAU_TRY(transactions_->start(*producer_));
+  topic_notes_.start(!stored_.all().empty());
   return start_task();
 }
 
@@ -290,6 +295,7 @@ result<void> source_runner::turn() {
   } else {
     last_poll_error_.clear();
     status_.recovered(stall::plugin);
+    topic_notes_.update();
   }
   return {};
 }
@@ -353,7 +359,10 @@ result<void> source_runner::convert_and_send(const abi::record& one, const abi::
   }
   client::outgoing_record out{.topic = topic, .key = *key, .value = *content};
   if (one.header_count > 0) out.headers = headers_;
-  if (one.timestamp_ms >= 0) out.timestamp_ms = one.timestamp_ms;
+  if (one.timestamp_ms >= 0) {
+    out.timestamp_ms = one.timestamp_ms;
+    topic_notes_.add_timestamp(topic, one.timestamp_ms);
+  }
   if (one.partition >= 0) out.partition = partition_id(one.partition);
   if (!topics_.contains(topic)) MOLDAU_TRY(prepare_topic(std::string(topic)));
   return hand_over(out, made);

@@ -14,6 +14,7 @@
 #include "connect/tasks/chain.hpp"
 #include "connect/tasks/errors.hpp"
 #include "connect/tasks/source_transactions.hpp"
+#include "connect/tasks/topic_notes.hpp"
 #include "moldau/client/producer.hpp"
 
 namespace moldau::connect {
@@ -127,6 +128,7 @@ class source_runner {
   source_offsets stored_;
   abi::host host_;
   task_status status_;
+  source_topic_notes topic_notes_{env_, status_};
   error_handler errors_;
   std::optional<transform_chain> chain_;
   named_converter key_;

@@ -20,6 +20,13 @@ void task_status::recovered(stall kind) {
   publish();
 }
 
+void task_status::set_note(note kind, std::string_view text) {
+  if (notes_[kind] == text) return;
+  notes_[kind] = text;
+  if (!text.empty()) env_.say(kind == note::expired ? severity::warning : severity::info, text);
+  if (is_started_) publish();
+}
+
 void task_status::report_wait(stall kind, std::string_view subject) {
   const std::string reason = fmt::format("waiting for {}", subject);
   env_.say(severity::warning, reason);
@@ -29,6 +36,9 @@ void task_status::report_wait(stall kind, std::string_view subject) {
 void task_status::publish() {
   std::string trace;
   for (const auto& [kind, reason] : reasons_) trace += fmt::format("Stalled: {}\n", reason);
+  for (const auto& [kind, text] : notes_) {
+    if (!text.empty()) trace += fmt::format("Note: {}\n", text);
+  }
   env_.counts->stalled = reasons_.empty() ? 0 : 1;
   env_.tell(is_paused_ ? task_state::paused : task_state::running, std::move(trace));
 }

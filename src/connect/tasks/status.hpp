@@ -16,6 +16,12 @@ namespace moldau::connect {
 /// The reasons for which a running task makes no progress. Each begins and ends by itself.
 enum class stall : unsigned char { plugin, conversion, dead_letters, brokers, flush, commit };
 
+/// The subjects of notes, which explain why no records flow although the task works. They raise no alarm.
+enum class note : unsigned char { plugin, topics, expired };
+
+/// The key of a plug-in's note in `abi::host::stored_offset`; see connectors/common/task_note.hpp.
+inline constexpr std::string_view note_query = "moldau.note";
+
 /// Publishes a task's state. A task that retries or waits stays RUNNING, and its trace gives the reason.
 /// Belongs to the task's thread.
 class task_status {
@@ -28,6 +34,8 @@ class task_status {
   /// Repeated calls keep the first reason, so that a retry loop doesn't flood the status topic.
   void stalled(stall kind, std::string_view reason);
   void recovered(stall kind);
+  /// An empty text removes the note.
+  void set_note(note kind, std::string_view text);
 
   /// Blocks until `call` has completed. A long wait is published as "waiting for <subject>".
   /// Errors: the call's; `errc::cancelled` if the task is stopping and the call doesn't complete soon.
@@ -64,6 +72,7 @@ class task_status {
   bool is_started_ = false;
   bool is_paused_ = false;
   std::map<stall, std::string> reasons_;
+  std::map<note, std::string> notes_;
 };
 
 }  // namespace moldau::connect

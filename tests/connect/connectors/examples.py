@@ -17,6 +17,8 @@ class ExampleTest(FaultTest):
         self.worker = Worker("moldau", self.folder, self.broker.bootstrap, self.port, properties={
             "offset.storage.file.filename": self.folder / "offsets", "consumer.heartbeat.interval.ms": 500,
             "plugin.path": os.environ["MOLDAU_CONNECTORS"]})
+        # The guide's worker names no converters.
+        del self.worker.properties["key.converter"], self.worker.properties["value.converter"]
         self.addCleanup(self.kill_worker)
 
     def write(self, name, properties):

@@ -205,7 +205,7 @@ class S3(ExampleTest):
         self.produce("orders", [{"schema": schema, "payload": one} for one in rows])
         self.tool(self.broker, "topic", "create", "exports")
         codecs = ["null", "deflate", "snappy"]
-        sink = self.sink | {"format.class": AVRO, "value.converter.schemas.enable": "true", "flush.size": len(rows),
+        sink = self.sink | {"format.class": AVRO, "flush.size": len(rows),
                             "rotate.interval.ms": -1}
         self.start(*(sink | {"name": codec, "topics.dir": codec, "avro.codec": codec} for codec in codecs),
                    self.source | {"format.class": AVRO, "topic.regex.list": "exports:.*", "s3.poll.interval.ms": 100})
@@ -279,7 +279,7 @@ class S3(ExampleTest):
                f"[{{'a': 1}}] AS list) TO '{foreign}'")
         self.minio.call("PUT", f"/{BUCKET}/exports/foreign.csv", body=foreign.read_bytes())
         reading = {"format.class": PARQUET, "s3.poll.interval.ms": 100}
-        self.start(self.sink | {"format.class": PARQUET, "value.converter.schemas.enable": "true", "flush.size": len(rows),
+        self.start(self.sink | {"format.class": PARQUET, "flush.size": len(rows),
                                 "rotate.interval.ms": -1, "errors.tolerance": "all", "errors.log.enable": "true"},
                    self.restore | reading, self.source | reading | {"value.converter.decimal.format": "NUMERIC"})
 

@@ -1,0 +1,28 @@
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "moldau/connect/connector.hpp"
+
+namespace moldau::connectors {
+
+/// A sentence in a task's status that explains why no records flow, although nothing has failed. It raises no alarm.
+/// Older workers ignore it. Call it on the task's thread.
+class task_note : private connect::worker_context {
+ public:
+  explicit task_note(const connect::worker_context& context) : worker_context(context) {}
+
+  /// An empty text removes the note.
+  void set(std::string_view text) {
+    if (text == text_) return;
+    text_ = text;
+    const connect::value request = connect::value::map({{"moldau.note", text}});
+    static_cast<void>(connect::value(host_.stored_offset(host_.self, &request.raw())));
+  }
+
+ private:
+  std::string text_;
+};
+
+}  // namespace moldau::connectors
