@@ -3,6 +3,7 @@ set(docs "${CMAKE_INSTALL_PREFIX}/share/doc/moldau")
 set(examples "${CMAKE_INSTALL_PREFIX}/share/moldau/examples")
 file(INSTALL "${source}/docs/" DESTINATION "${docs}")
 file(INSTALL "${source}/examples/" DESTINATION "${examples}" PATTERN build EXCLUDE REGEX "/examples/CMakeLists.txt$" EXCLUDE)
+file(INSTALL "${source}/connectors/example/CMakeLists.txt" "${source}/connectors/example/counter.cpp" DESTINATION "${examples}/connector")
 
 # Redirects the links that leave `folder` of the checkout, whose copy lies three levels below the prefix.
 function(redirect_links folder installed)

@@ -39,22 +39,29 @@ int refuse_check(int exit_code, std::string_view message) {
 
 /// Runs the preview on another thread, so that the time limits hold while a plug-in blocks.
 int show_first_records(connect::environment& env, const cli::connect_check_arguments& limits) {
+  const bool is_source = env.connector->kind == connect::abi::plugin_kind::source;
   std::atomic<check_clock::time_point> deadline = check_clock::now() + std::chrono::seconds(limits.timeout_s);
-  auto preview = std::async(std::launch::async, [&] {
-    return connect::preview_source(env, limits.records, [&](const std::string& line) {
-      deadline = check_clock::now() + check_quiet_time;
-      if (!cli::io::write_out(line + "\n") || !cli::io::flush_out()) env.wishes->ask_for(connect::control::wish::stop);
-    });
+  const auto show = [&](const std::string& line) {
+    // A sink's preview knows where its topics end.
+    if (is_source) deadline = check_clock::now() + check_quiet_time;
+    if (!cli::io::write_out(line + "\n") || !cli::io::flush_out()) env.wishes->ask_for(connect::control::wish::stop);
+  };
+  const connect::preview_output to{
+      .show = show, .remark = [&](const std::string& text) { cli::io::tell(env.hide_secrets(text) + "\n"); }};
+  auto preview = std::async(std::launch::async, [&]() -> result<void> {
+    if (!is_source) return connect::preview_sink(env, limits.records, to);
+    MOLDAU_TRY_ASSIGN(const std::size_t count, connect::preview_source(env, limits.records, to));
+    if (count == 0) cli::io::tell(fmt::format("The source had no record within {} s.\n", limits.timeout_s));
+    return {};
   });
   while (preview.wait_for(50ms) != std::future_status::ready) {
     if (check_clock::now() >= deadline.load()) env.wishes->ask_for(connect::control::wish::stop);
     if (check_clock::now() >= deadline.load() + check_stop_time) {
-      std::_Exit(refuse_check(check_failed, "the source doesn't respond"));
+      std::_Exit(refuse_check(check_failed, is_source ? "the source doesn't respond" : "the target doesn't respond"));
     }
   }
   const auto shown = preview.get();
   if (!shown) return refuse_check(check_failed, env.hide_secrets(shown.error().message));
-  if (*shown == 0) cli::io::tell(fmt::format("The source had no record within {} s.\n", limits.timeout_s));
   return 0;
 }
 
@@ -95,7 +102,7 @@ int check_connector(const cli::connect_arguments& told) {
   if (!is_valid) return check_failed;
   cli::io::tell(
       fmt::format("{} is a valid configuration of the {} {}.\n", path, (*type)->type_name(), (*type)->class_name));
-  if ((*type)->kind != connect::abi::plugin_kind::source || told.check->records == 0) return 0;
+  if (told.check->records == 0) return 0;
 
   const auto log = make_stderr_log(log_format::text);
   connect::environment env{.id = {.connector = file->name},

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -17,11 +18,20 @@ class task_note : private connect::worker_context {
   void set(std::string_view text) {
     if (text == text_) return;
     text_ = text;
-    const connect::value request = connect::value::map({{"moldau.note", text}});
-    static_cast<void>(connect::value(host_.stored_offset(host_.self, &request.raw())));
+    send(connect::value::map({{"moldau.note", text}}));
+  }
+
+  /// Says that a sink skips the records before `offset`, because its target has them. The worker removes this note
+  /// when a later record arrives.
+  void set_skipped(std::string_view topic, std::int32_t partition, std::int64_t offset) const {
+    send(connect::value::map({{"query", "skipped"}, {"topic", topic}, {"partition", partition}, {"offset", offset}}));
   }
 
  private:
+  void send(const connect::value& request) const {
+    static_cast<void>(connect::value(host_.stored_offset(host_.self, &request.raw())));
+  }
+
   std::string text_;
 };
 

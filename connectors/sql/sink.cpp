@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "common/assert.hpp"
+#include "common/sink_inspection.hpp"
+#include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "target_check.hpp"
 
@@ -51,6 +53,22 @@ constexpr std::size_t remembered_warnings_max = 10'000;
 
 }  // namespace
 
+result<void> sql_sink::start(const settings& with, connector_context& context) {
+  if (!context.is_preview()) return connector::start(with, context);
+  const sink_inspection inspection(context);
+  inspection.offer_dry_run();
+  const std::string name = offsets_table_name(with);
+  if (name.empty()) return {};
+  MOLDAU_TRY_ASSIGN(const access to, access_from(with));
+  MOLDAU_TRY_ASSIGN(const auto database, sql::open(to));
+  MOLDAU_TRY_ASSIGN(const auto columns, database->columns(database->table_from(name)));
+  if (columns.empty()) return {};
+  const offset_table table(std::string(with.text("name")), database->table_from(name));
+  MOLDAU_TRY_ASSIGN(const auto stored, table.load_all(*database));
+  for (const auto& [place, position] : stored) inspection.add_position(place.first, place.second, position.next);
+  return {};
+}
+
 result<bool> sql_sink::alter_offsets(const settings& with, std::span<const topic_offset> offsets) {
   const std::string name = offsets_table_name(with);
   if (name.empty()) return true;
@@ -68,9 +86,13 @@ result<bool> sql_sink::alter_offsets(const settings& with, std::span<const topic
 result<void> sql_sink_task::start(const settings& with, sink_context& context) {
   settings_ = with;
   context_ = &context;
-  note_.emplace(context);
   options_ = sink_options::from(with);
   MOLDAU_TRY_ASSIGN(access_, access_from(with));
+  if (context.is_preview()) {
+    MOLDAU_TRY_ASSIGN(auto opened, sql::open(*access_));
+    dry_run_.emplace(std::move(opened), options_, context);
+    return {};
+  }
   access_->may_create = true;
   log_ignored_parameters(*access_, context);
   // After a passing fault `put` connects again, up to max.retries times.
@@ -344,10 +366,7 @@ result<bool> sql_sink_task::verify_target(const record& first, owned_partition& 
     context_->log(
         found == verdict::unknown || group_offset == 0 ? severity::warning : severity::info,
         "Skipping " + records + ", which were written earlier. To write them again, reset the connector's offsets");
-    note_->set("The sink skips " + records +
-               ", because its position in the database says that they were written. To write them again, stop the "
-               "connector, run 'moldau connect offsets " +
-               std::string(settings_.text("name")) + " --reset', and resume it");
+    task_note(*context_).set_skipped(first.original_topic, first.original_partition, of.known_next);
     return true;
   }
   context_->log(severity::warning, "The table " + options_.table_for(first.topic) + " lacks " + records +
@@ -378,6 +397,7 @@ void sql_sink_task::stop() {
 
 result<void> sql_sink_task::put(std::span<const record> records) {
   if (records.empty()) return {};
+  if (dry_run_) return dry_run_->put(records);
   const result<void> written = write(records);
   if (written) {
     failures_ = 0;
@@ -581,7 +601,6 @@ result<bool> sql_sink_task::commit(std::span<const pending_row> rows, const posi
     used_bulk_inserts_.clear();
     return std::unexpected(committed.error());
   }
-  note_->set("");
   for (const auto& [place, end] : ends) {
     owned_partition& of = partitions_[place];
     // Until the group has an offset, a restart can't be told from a wish to start over.

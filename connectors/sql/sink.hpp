@@ -12,11 +12,11 @@
 
 #include "access.hpp"
 #include "common/name_collisions.hpp"
-#include "common/task_note.hpp"
 #include "field_types.hpp"
 #include "offset_table.hpp"
 #include "record_layout.hpp"
 #include "sink_config.hpp"
+#include "sink_dry_run.hpp"
 #include "target_table.hpp"
 
 namespace moldau::connectors::sql {
@@ -27,6 +27,7 @@ class sql_sink final : public connect::identical_tasks {
   [[nodiscard]] static std::vector<connect::config_mistake> check(const connect::settings& with) {
     return check_sink(with);
   }
+  result<void> start(const connect::settings& with, connect::connector_context& context) override;
   using connect::connector::alter_offsets;
   /// Changes them in the database, which decides.
   result<bool> alter_offsets(const connect::settings& with, std::span<const connect::topic_offset> offsets) override;
@@ -142,7 +143,8 @@ class sql_sink_task final : public connect::sink_task {
   sink_options options_;
   connect::settings settings_;
   connect::sink_context* context_ = nullptr;
-  std::optional<task_note> note_;
+  /// Set for `moldau connect check`. The task then does nothing else.
+  std::optional<sink_dry_run> dry_run_;
   std::optional<access> access_;
   std::unique_ptr<database> database_;
   /// Nothing: Kafka alone knows how far this is.

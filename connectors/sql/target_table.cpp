@@ -72,6 +72,8 @@ column planned_column(const database& to, const layout_field& field) {
   } else if (type.name() == time_name || type.name() == timestamp_name) {
     out.type = type.name() == time_name ? column_type::time : column_type::timestamp;
     out.scale = 6;
+  } else if (out.declared == "BOOLEAN") {
+    out.type = column_type::boolean;
   } else if (type.name() == decimal_name || type.type() <= schema_type::float64) {
     out.type = column_type::numeric;
   } else if (type.type() == schema_type::bytes) {
@@ -177,7 +179,18 @@ result<void> target_table::create(database& to, const record_layout& layout, con
   }
   if (columns.empty()) return bad_data("The record has only nulls, so the table's columns can't be derived from it");
   if (!keys.empty()) columns += ", PRIMARY KEY (" + keys + ")";
-  const result<void> made = to.run("CREATE TABLE " + to.quoted(name_) + " (" + columns + ")");
+  const std::string statement = "CREATE TABLE " + to.quoted(name_) + " (" + columns + ")";
+  if (show_change_) {
+    show_change_(statement);
+    inexact_columns_ = std::vector<inexact_column>();
+    std::vector<std::string>& primary_key = unique_keys_.emplace(1).front();
+    for (const layout_field& one : layout.fields()) {
+      if (one.type) columns_->push_back(planned_column(to, one));
+      if (one.is_key) primary_key.push_back(one.name);
+    }
+    return {};
+  }
+  const result<void> made = to.run(statement);
   is_created_ = made.has_value();
   MOLDAU_TRY(look(to));
   // Another task may have been quicker.
@@ -199,7 +212,13 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
     if (lacks_earlier_values) described.type = described.type.optional();
     MOLDAU_TRY_ASSIGN(const std::string text, column_text(to, described, options));
     MOLDAU_TRY_ASSIGN(const std::string otherwise, default_clause(to, described, options));
-    const result<void> made = to.run("ALTER TABLE " + to.quoted(name_) + " ADD " + text + otherwise);
+    const std::string statement = "ALTER TABLE " + to.quoted(name_) + " ADD " + text + otherwise;
+    if (show_change_) {
+      show_change_(statement);
+      columns_->push_back(planned_column(to, described));
+      continue;
+    }
+    const result<void> made = to.run(statement);
     if (made && may_have_stand_in_default(described.type)) {
       warnings_.push_back("Earlier rows of " + name_.full() + " have the field's default in the new column " +
                           one->name +
@@ -214,7 +233,7 @@ result<void> target_table::extend(database& to, const std::vector<const layout_f
     MOLDAU_TRY(look(to));
     if (find(one->name) == nullptr) return made;
   }
-  return look(to);
+  return show_change_ ? result<void>() : look(to);
 }
 
 result<void> target_table::drop_not_null(database& to, const record_layout& layout, const sink_options& options) {
@@ -300,12 +319,12 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     if (!options.evolves &&
         !(options.evolves_without_schema && std::ranges::all_of(missing, &layout_field::is_inferred))) {
       const std::string name = missing.front()->name;
-      columns_.reset();  // Somebody may add it by hand.
+      if (!show_change_) columns_.reset();  // Somebody may add it by hand.
       return bad_data("The table " + name_.full() + " has no column " + name + ": add it, or set auto.evolve=true");
     }
     MOLDAU_TRY(extend(to, missing, options));
   }
-  if (options.drops_not_null && !layout.is_delete()) MOLDAU_TRY(drop_not_null(to, layout, options));
+  if (options.drops_not_null && !show_change_ && !layout.is_delete()) MOLDAU_TRY(drop_not_null(to, layout, options));
 
   std::vector<std::string> keys;
   std::vector<std::string> others;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -30,7 +31,10 @@ struct row_statement {
 /// A table that is written to: knows its columns, creates and extends it, and makes the statements.
 class target_table {
  public:
-  explicit target_table(table_name name) : name_(std::move(name)) {}
+  /// With `show_change`, the table stays as it is: CREATE and ALTER statements are passed to it, and assumed to
+  /// succeed.
+  explicit target_table(table_name name, std::function<void(const std::string&)> show_change = {})
+      : name_(std::move(name)), show_change_(std::move(show_change)) {}
 
   [[nodiscard]] const table_name& name() const { return name_; }
   result<bool> exists(database& to, const sink_options& options);
@@ -57,6 +61,7 @@ class target_table {
   result<std::string> column_text(const database& to, const layout_field& field, const sink_options& options) const;
 
   table_name name_;
+  std::function<void(const std::string&)> show_change_;
   std::optional<std::vector<column>> columns_;
   std::optional<std::vector<std::vector<std::string>>> unique_keys_;
   std::optional<std::vector<inexact_column>> inexact_columns_;

@@ -1,7 +1,10 @@
 #include "connect/preview.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -11,6 +14,7 @@
 #include "connect/tasks/errors.hpp"
 #include "connect/tasks/status.hpp"
 #include "data/json.hpp"
+#include "moldau/connect/utf8.hpp"
 
 namespace moldau::connect {
 namespace {
@@ -30,7 +34,12 @@ abi::host preview_host(environment& env) {
           },
           .request_reconfiguration = [](void*) {},
           .fail = [](void* self, std::int32_t, abi::text why) { of(self).say(severity::error, detail::view(why)); },
-          .stored_offset = [](void*, const abi::value*) { return abi::value{}; },
+          .stored_offset =
+              [](void* self, const abi::value* query) {
+                const std::string_view text = value::borrowed(*query)[note_query].text();
+                if (!text.empty()) of(self).say(severity::warning, text);
+                return abi::value{};
+              },
           .pause = [](void*, abi::text, std::int32_t) {},
           .resume = [](void*, abi::text, std::int32_t) {},
           .seek = [](void*, const abi::partition_offset*) {},
@@ -48,10 +57,21 @@ std::string preview_line(const record& one) {
   return data::to_json(value::map(parts));
 }
 
+std::string stored_text(std::optional<bytes_view> bytes) {
+  if (!bytes) return "(null)";
+  const auto is_control = [](std::byte one) {
+    return one < std::byte{' '} && one != std::byte{'\n'} && one != std::byte{'\t'};
+  };
+  if (is_utf8(as_text(*bytes)) && std::ranges::none_of(*bytes, is_control)) return std::string(as_text(*bytes));
+  std::string out = "(hex) ";
+  for (const std::byte one : *bytes) out += fmt::format("{:02x}", std::to_integer<unsigned>(one));
+  return out;
+}
+
 class source_preview {
  public:
-  source_preview(environment& env, std::size_t records_max, const std::function<void(const std::string&)>& show)
-      : env_(env), records_max_(records_max), show_(show), status_(env), errors_(env, status_) {}
+  source_preview(environment& env, std::size_t records_max, const preview_output& to)
+      : env_(env), records_max_(records_max), to_(to), status_(env), errors_(env, status_) {}
 
   result<std::size_t> run() {
     MOLDAU_TRY(errors_.start());
@@ -107,21 +127,25 @@ class source_preview {
     const handled_record original{.made = &lent.raw()};
     MOLDAU_TRY_ASSIGN(const auto one, chain_->apply(made, errors_, original));
     if (!one) return {};
-    // The converters' bytes aren't shown, but their refusals would fail a real task.
     MOLDAU_TRY_ASSIGN(const auto key, errors_.run(stage::key_converter, key_.class_name, original,
                                                   [&] { return key_.convert(one->topic, one->key_schema, one->key); }));
     MOLDAU_TRY_ASSIGN(const auto content, errors_.run(stage::value_converter, value_.class_name, original, [&] {
       return value_.convert(one->topic, one->value_schema, one->value);
     }));
     if (!key || !content) return {};
-    show_(preview_line(*one));
+    if (topics_.insert(one->topic).second) {
+      to_.remark(fmt::format("The first record of {} would be stored as:\n  key:   {}\n  value: {}", one->topic,
+                             stored_text(*key), stored_text(*content)));
+    }
+    to_.show(preview_line(*one));
     ++shown_;
     return {};
   }
 
   environment& env_;
   std::size_t records_max_;
-  const std::function<void(const std::string&)>& show_;
+  const preview_output& to_;
+  std::set<std::string> topics_;
   task_status status_;
   error_handler errors_;
   std::optional<transform_chain> chain_;
@@ -132,9 +156,8 @@ class source_preview {
 
 }  // namespace
 
-result<std::size_t> preview_source(environment& env, std::size_t records_max,
-                                   const std::function<void(const std::string&)>& show) {
-  auto shown = source_preview(env, records_max, show).run();
+result<std::size_t> preview_source(environment& env, std::size_t records_max, const preview_output& to) {
+  auto shown = source_preview(env, records_max, to).run();
   if (!shown) shown.error().message = plain_trace(shown.error().message);
   return shown;
 }

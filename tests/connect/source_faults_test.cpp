@@ -53,6 +53,14 @@ TEST_F(SourceTest, ExistingTopicsNeedNoRightToCreateTopics) {
   EXPECT_EQ(cluster_.count(::moldau::testing::api::create_topics), 0U);
 }
 
+TEST_F(SourceTest, TheStatusNamesRecordsThatAreOlderThanTheRetention) {
+  ASSERT_TRUE(cluster_.create_topic({"daily", 1, {{"retention.ms", "86400000"}, {"cleanup.policy", "delete"}}}));
+  put({{"topic", "daily"}, {"timestamp", "1000"}});
+  const auto has_note = [](const json& now) { return now.value("trace", "").starts_with("Note:"); };
+  const json status = worker_->wait_for("/connectors/n/tasks/0/status", has_note);
+  EXPECT_TRUE(status.value("trace", "").contains("daily were already older than its retention.ms")) << status.dump();
+}
+
 TEST_F(SourceTest, ItsOwnOffsetsTopicWinsAndIsWrittenAndReset) {
   ::moldau::testing::fake_record stored;
   stored.key = R"(["n",{"source":"numbers"}])";

@@ -1,4 +1,4 @@
-"""`moldau connect check`, which needs neither a worker nor a broker."""
+"""`moldau connect check`, which needs no worker, and a broker only to preview a sink."""
 
 import json
 import socket
@@ -8,6 +8,9 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
+from testbed import ROOT
+from testbed.cases import WithBroker
+from testbed.guide import fenced_blocks, run_shell
 from testbed.tool import run
 
 
@@ -37,6 +40,27 @@ class Check(unittest.TestCase):
                           {"topic": "orders", "key": {"id": 2}, "value": {"id": 2, "name": "Bob"}}],
                          [json.loads(line) for line in done.lines])
         self.assertRegex(done.err, "warning: .*colour")
+        stored = json.loads(done.err.split("  value: ")[1].splitlines()[0])
+        self.assertEqual((stored["schema"]["type"], stored["payload"]), ("struct", {"id": 1, "name": "Ada"}))
+
+    def test_a_sink_without_a_broker_is_only_validated(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            done = self.check({"connector.class": "FileStreamSink", "topics": "orders"},
+                              "-b", f"127.0.0.1:{closed.getsockname()[1]}")
+        self.assertIn("No records are shown", done.err)
+
+    def test_the_guides_transform_filters_decimals(self):
+        (code,), (build,), (lines,) = (fenced_blocks("connect/transforms.md", one) for one in ("cpp", "sh", "properties"))
+        (self.folder / "minimum.cpp").write_text(code)
+        run_shell(build, self.folder, {"CPATH": str(ROOT / "include")})
+        with closing(sqlite3.connect(self.folder / "shop.db")) as database:
+            database.executescript("create table t (id integer, amount decimal(9,2));"
+                                   "insert into t values (1, 9.99), (2, 10.5)")
+        config = {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "mode": "bulk", "topic.prefix": "a",
+                  "connection.url": f"jdbc:sqlite:{self.folder}/shop.db"} | dict(one.split("=") for one in lines.split())
+        done = self.check(config, "-n", 1, "--override", f"plugin.path={self.folder}/plugins")
+        self.assertEqual(done.json["value"]["id"], 2)
 
     def test_all_mistakes_are_named(self):
         done = self.check({"connector.class": "FileStreamSource", "format": "xml"}, code=1)
@@ -83,3 +107,41 @@ class Check(unittest.TestCase):
                                    "connection.username": "ada", "connection.password": "hush-hush"}, code=1)
                 self.assertIn(f"{port}", done.err)
                 self.assertNotIn("hush-hush", done.err)
+
+
+class SinkPreview(WithBroker):
+    def check(self, config, code=0):
+        file = self.folder / "sink.json"
+        file.write_text(json.dumps({"name": "checked", "config": config}))
+        done = self.tool("connect", "check", file)
+        self.assertEqual(code, done.code, done.out + done.err)
+        return done
+
+    def test_the_sql_sink_shows_its_table_and_rows_and_writes_nothing(self):
+        self.ok("produce", "orders", "-p", 0, stdin='{"id":1,"price":12,"note":null}\n{"id":2,"price":11.5,"note":"ä"}\n')
+        sink = {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "orders,ordrs",
+                "connection.url": f"jdbc:sqlite:{self.folder}/report.db"}
+        self.assertIn("set auto.create=true", self.check(sink, code=1).err)
+        done = self.check(sink | {"auto.create": "true"})
+        self.assertEqual(done.lines, ['CREATE TABLE "orders" ("id" INTEGER NULL, "price" INTEGER NULL);',
+                                      'insert into orders: {"id":1,"price":12}',
+                                      'ALTER TABLE "orders" ADD "note" TEXT NULL;',
+                                      'insert into orders: {"id":2,"price":11.5,"note":"ä"}'])
+        self.assertIn("no topic 'ordrs'", done.err)
+        self.assertIn("at offset 1", self.check(sink | {"auto.create": "true", "auto.evolve": "false"}, code=1).err)
+        with closing(sqlite3.connect(self.folder / "report.db")) as database:
+            self.assertEqual([], database.execute("SELECT name FROM sqlite_master").fetchall())
+        self.assertNotIn("ordrs", self.ok("topic", "list").out)
+        self.assertNotIn("checked", self.ok("group", "list").out)
+
+    def test_another_sink_shows_its_records_and_sends_no_dead_letters(self):
+        self.ok("produce", "mixed", "-p", 0, "-k", "tea", stdin='damaged\n{"id":1}\n')
+        sink = {"connector.class": "FileStreamSink", "topics.regex": "mix.*", "format": "json",
+                "file": str(self.folder / "out.txt")}
+        self.assertIn("isn't JSON", self.check(sink, code=1).err)
+        done = self.check(sink | {"errors.tolerance": "all", "errors.deadletterqueue.topic.name": "dead",
+                                  "key.converter": "AutoConverter", "value.converter": "AutoConverter"})
+        self.assertEqual(done.json, {"topic": "mixed", "key": "tea", "value": {"id": 1}})
+        self.assertIn("would skip 1", done.err)
+        self.assertNotIn("dead", self.ok("topic", "list").out)
+        self.assertFalse((self.folder / "out.txt").exists())

@@ -67,7 +67,7 @@ class Commands(FaultTest):
         nowhere = f"127.0.0.1:{free_port()}"
         with mock.patch.dict(os.environ, MOLDAU_CONNECT_URL=f"http://{nowhere}", MOLDAU_SCHEMA_REGISTRY=f"http://{nowhere}"):
             self.connect("list")
-            self.assertIn(nowhere, run("connect", "list").err)
+            self.assertRegex(run("connect", "list").err, f"{nowhere}.*\n  is a Connect worker running")
             self.assertIn(nowhere, run("schema", "list").err)
             chosen = f"127.0.0.1:{free_port()}"
             self.assertIn(chosen, run("schema", "list", "--schema-registry", f"http://{chosen}").err)
@@ -143,8 +143,17 @@ class Commands(FaultTest):
                                "value.converter.schemas.enable": "false"})
         wait_for([0, 1, 2])
         self.connect("stop", "report")
+        self.until("the group is deleted",
+                   lambda: run("group", "delete", "connect-report", bootstrap=self.broker.bootstrap).code == 0)
+        self.assertEqual(self.connect("offsets", "report").rows, [["orders", "0", "-", "3"]])
+        self.connect("resume", "report")
+        self.wait_for_status("Note: The sink skips records of orders")
+        self.connect("stop", "report")
+        beyond = {"partition": {"kafka_topic": "orders", "kafka_partition": 0}, "offset": {"kafka_offset": 9}}
+        accepted = self.worker.ask("PATCH", "/connectors/report/offsets", {"offsets": [beyond]})
+        self.assertEqual((accepted.status, "ends at offset 3" in accepted.text), (200, True), accepted.text)
         self.connect("offsets", "report", "--set", "orders:0=3")
-        self.assertEqual(self.connect("offsets", "report", "--set", "orders:0=2").rows, [["orders", "0", "2"]])
+        self.assertEqual(self.connect("offsets", "report", "--set", "orders:0=2").rows, [["orders", "0", "2", "2"]])
         self.assertIn("ends at offset 3", self.connect("offsets", "report", "--set", "orders:0=4", code=2).err)
         self.assertIn("no such topic", self.connect("offsets", "report", "--set", "ordrs:0=1", code=2).err)
         for wrong in ("orders", "orders=1", ":0=1", "orders:0=-1", "orders:x=1"):

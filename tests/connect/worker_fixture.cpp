@@ -23,12 +23,14 @@ class numbers final : public source_task {
   static config_definition definition() {
     return {{.name = "topic", .is_required = true},
             {.name = "count", .type = config_type::int64, .default_value = "10"},
+            {.name = "timestamp", .type = config_type::int64},
             {.name = "secret", .type = config_type::password}};
   }
   result<void> start(const settings& with, source_context& context) override {
     context_ = &context;
     topic_ = with.text("topic");
     count_ = with.integer("count");
+    if (with.has("timestamp")) timestamp_ms_ = with.integer("timestamp");
     next_ = context.stored_offset(partition_)["n"].integer();
     return {};
   }
@@ -44,6 +46,7 @@ class numbers final : public source_task {
                      .value = value::structure(row_, {next_}),
                      .source_partition = partition_,
                      .source_offset = value::map({{"n", next_}})});
+      out.back().timestamp_ms = timestamp_ms_;
     }
     return out;
   }
@@ -54,6 +57,7 @@ class numbers final : public source_task {
   source_context* context_ = nullptr;
   std::string topic_;
   std::int64_t count_ = 0;
+  std::optional<std::int64_t> timestamp_ms_;
   std::int64_t next_ = 0;
 };
 

@@ -655,6 +655,26 @@ TEST_P(SqlSinkCases, ANullThatTheConverterKeepsBecomesTheDefaultOnlyInANotNullCo
   EXPECT_EQ(worker_.reported.size(), 1U);
 }
 
+TEST_P(SqlSinkCases, APreviewTakesEveryTypeAndChangesNothing) {
+  run("CREATE TABLE t (id INT PRIMARY KEY)");
+  worker_.is_preview = true;
+  start_sink({{"auto.create", "true"}, {"insert.mode", "upsert"}, {"pk.mode", "record_value"}, {"pk.fields", "id"}});
+  const value all = value::map({{"id", 2},
+                                {"n", 11.5},
+                                {"yes", true},
+                                {"day", value::date(1)},
+                                {"at", value::timestamp(1001)},
+                                {"clock", value::time(1)},
+                                {"price", parse_decimal("1.25").value()},
+                                {"list", value::array({1})},
+                                {"nested", with_id(1)}});
+  for (const char* topic : {"t", "fresh"}) write(topic, {value::map({{"id", 1}, {"n", std::int64_t{12}}}), all});
+  EXPECT_EQ(refusals(), "");
+  EXPECT_EQ(admin().tables({"TABLE"}, "").value().size(), 1U);
+  EXPECT_EQ(admin().columns(admin().table_from("t")).value().size(), 1U);
+  EXPECT_EQ(rows("SELECT id FROM t"), "");
+}
+
 INSTANTIATE_TEST_SUITE_P(Databases, SqlSinkCases, testing::Values("sqlite", "postgres", "mariadb"),
                          [](const auto& of) { return std::string(of.param); });
 

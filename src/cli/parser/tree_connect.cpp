@@ -60,14 +60,13 @@ void tree::add_connect() {
   add_overrides(distributed);
 
   const auto limits = std::make_shared<connect_check_arguments>();
-  CLI::App& check =
-      add(connect, "check", "Validate a connector's file without a worker, and show a source's first records",
-          [this, run_worker, limits] {
-            // This mode needs no property that a worker's file might lack.
-            connect_.distributed = true;
-            connect_.check = *limits;
-            return run_worker();
-          });
+  CLI::App& check = add(connect, "check", "Validate a connector's file without a worker, and show its first records",
+                        [this, run_worker, limits] {
+                          // This mode needs no property that a worker's file might lack.
+                          connect_.distributed = true;
+                          connect_.check = *limits;
+                          return run_worker();
+                        });
   check.add_option("file", connect_.connector_files, "The connector's properties, or its JSON")
       ->required()
       ->expected(1);

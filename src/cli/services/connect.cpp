@@ -24,8 +24,14 @@ result<json> ask_worker(const context& in, const connector_arguments& told, cons
   if (told.worker.starts_with("https:")) {
     MOLDAU_TRY_ASSIGN(credentials.tls, in.client_properties());
   }
-  MOLDAU_TRY_ASSIGN(const io::http_answer answer,
-                    io::http(told.worker, verb, target, body, in.timeout_ms, credentials));
+  const auto response = io::http(told.worker, verb, target, body, in.timeout_ms, credentials);
+  if (!response) {
+    const error& why = response.error();
+    if (why.code != errc::network_exception && why.code != errc::timed_out) return std::unexpected(why);
+    // These codes would get the hint for a broker.
+    return fail(errc::io_error, why.message + "\n  is a Connect worker running, and is --worker its address?");
+  }
+  const io::http_answer& answer = *response;
   if (answer.status == 401) {
     return fail(errc::sasl_authentication_failed,
                 fmt::format("{} {}", told.worker,

@@ -4,7 +4,9 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string_view>
+#include <utility>
 
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
@@ -43,7 +45,7 @@ result<json> send_offset_change(const context& in, const connector_arguments& to
   if (change.resets) return ask_worker(in, told, "DELETE", path);
   if (!change.file.empty()) {
     MOLDAU_TRY_ASSIGN(const std::string body, read_offsets_file(change.file));
-    return ask_worker(in, told, "PATCH", path, body);
+    return ask_worker(in, told, "PATCH", path + "?strict=true", body);
   }
   json offsets = json::array();
   for (const std::string& text : change.sink_offsets) {
@@ -56,7 +58,7 @@ result<json> send_offset_change(const context& in, const connector_arguments& to
         errc::invalid_argument,
         "--set is for sinks. For a source, edit the offsets that --output json prints, and give them to --file");
   }
-  return ask_worker(in, told, "PATCH", path, to_line({{"offsets", offsets}}));
+  return ask_worker(in, told, "PATCH", path + "?strict=true", to_line({{"offsets", offsets}}));
 }
 
 std::string format_connector_offsets(json offsets) {
@@ -75,6 +77,21 @@ std::string format_connector_offsets(json offsets) {
   return rows.to_text();
 }
 
+std::string format_with_target(json committed, json kept) {
+  std::map<std::pair<std::string, std::int64_t>, std::pair<std::string, std::string>> both;
+  const auto row_of = [&](json& one) -> auto& {
+    return both
+        .try_emplace({one["partition"].value("kafka_topic", ""), one["partition"].value("kafka_partition", 0)}, "-",
+                     "-")
+        .first->second;
+  };
+  for (json& one : committed) row_of(one).first = to_line(one["offset"]["kafka_offset"]);
+  for (json& one : kept) row_of(one).second = to_line(one["offset"]["kafka_offset"]);
+  table rows({"TOPIC", "PARTITION", "OFFSET", "IN TARGET"});
+  for (const auto& [place, next] : both) rows.add({place.first, std::to_string(place.second), next.first, next.second});
+  return rows.to_text();
+}
+
 }  // namespace
 
 int connect_offsets(const context& in, const connector_arguments& told, const connector_offset_change& change) {
@@ -89,20 +106,28 @@ int connect_offsets(const context& in, const connector_arguments& told, const co
     if (!changed) return report(changed.error(), name);
     io::note(fmt::format("changed the offsets; 'moldau connect resume {}' starts the connector", name));
   }
-  const auto shown = ask_worker(in, told, "GET", path + "/offsets");
+  auto shown = ask_worker(in, told, "GET", path + "/offsets");
   if (!shown) return report(shown.error(), name);
   if (!shown->contains("offsets")) {
     return report({errc::unknown_server_error, fmt::format("{} didn't answer as a Connect worker does", told.worker)});
+  }
+  // The group's offsets are shown even if the target is down.
+  if (const auto both = ask_worker(in, told, "GET", path + "/offsets?target=true"); !both) {
+    io::note("the positions in the sink's target can't be read: " + both.error().message);
+  } else if (both->contains("target_offsets")) {
+    (*shown)["target_offsets"] = both->at("target_offsets");
   }
   if (in.output == output_form::json) {
     print_json(*shown);
     return exit_ok;
   }
-  if (shown->at("offsets").empty()) {
+  const json kept = shown->value("target_offsets", json::array());
+  if (shown->at("offsets").empty() && kept.empty()) {
     io::note(fmt::format("{} has no committed offsets", name));
     return exit_ok;
   }
-  const auto written = io::write_out(format_connector_offsets(shown->at("offsets")));
+  const auto written = io::write_out(kept.empty() ? format_connector_offsets(shown->at("offsets"))
+                                                  : format_with_target(shown->at("offsets"), kept));
   return written ? exit_ok : report(written.error());
 }
 

@@ -103,9 +103,12 @@ class rest_api {
   [[nodiscard]] std::string type_of(const properties& config) const;
   [[nodiscard]] json info_json(const std::string& name, const configured_connector& of) const;
   [[nodiscard]] result<json> status_json(const std::string& name) const;
-  [[nodiscard]] rt::task<result<void>> change_offsets(std::string name, std::optional<json> wanted);
+  /// A sink's offset beyond its partition's end sets `warning`, or is refused if that is null.
+  [[nodiscard]] rt::task<result<void>> change_offsets(std::string name, std::optional<json> wanted,
+                                                      std::string* warning);
   [[nodiscard]] rt::task<result<void>> change_sink_offsets(const std::string& name, const plugin& type,
-                                                           const properties& config, const std::optional<json>& wanted);
+                                                           const properties& config, const std::optional<json>& wanted,
+                                                           std::string* warning);
 
   [[nodiscard]] json logger_json() const;
 

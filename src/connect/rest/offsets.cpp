@@ -1,11 +1,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "connect/await.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/rest/api.hpp"
+#include "connect/sink_inspector.hpp"
 #include "connect/tasks/topic_ids.hpp"
 #include "data/json.hpp"
 
@@ -55,6 +57,40 @@ rt::task<result<void>> check_ends(const rest_api::options& in,
   co_return result<void>();
 }
 
+json sink_offset_json(const topic_partition& partition, std::int64_t next) {
+  return {{"partition", {{"kafka_topic", partition.topic}, {"kafka_partition", partition.partition.value()}}},
+          {"offset", {{"kafka_offset", next}}}};
+}
+
+/// The partitions that a sink has read since its last reset.
+std::set<topic_partition> partitions_read_by(const rest_api::options& in, const std::string& name) {
+  std::set<topic_partition> out;
+  for (const auto& [key, id] : in.topic_ids.table().all_of(topic_ids_owner(name))) {
+    out.insert({std::string(key["kafka_topic"].text()),
+                partition_id(static_cast<std::int32_t>(key["kafka_partition"].integer()))});
+  }
+  return out;
+}
+
+/// The positions that a sink keeps in its target. `config` is resolved.
+rt::task<result<std::map<topic_partition, std::int64_t>>> read_target_positions(const rest_api::options& in,
+                                                                                const std::string& name,
+                                                                                const properties& config) {
+  const settings with({}, config);
+  MOLDAU_CO_TRY_ASSIGN(const plugin* const type, in.known.find_connector(with.text("connector.class")));
+  if (!sink_inspector::supports(*type)) co_return std::map<topic_partition, std::int64_t>();
+  std::set<topic_partition> partitions = partitions_read_by(in, name);
+  if (const std::vector<std::string> topics = with.list("topics"); !topics.empty()) {
+    MOLDAU_CO_TRY_ASSIGN(const auto described, co_await on_home(in.home, in.admin.describe_topics(topics)));
+    for (const auto& [topic, about] : described) {
+      for (std::int32_t i = 0; about && i < std::ssize(about->partitions); ++i)
+        partitions.insert({topic, partition_id(i)});
+    }
+  }
+  co_return co_await in.home.offload(
+      [&] { return sink_inspector({.partitions = partitions}).read_positions(*type, config); });
+}
+
 }  // namespace
 
 rest_api::answer rest_api::show_offsets(const http::request& asked) {
@@ -65,10 +101,15 @@ rest_api::answer rest_api::show_offsets(const http::request& asked) {
   if (type_of(config) == "sink") {
     MOLDAU_CO_TRY_ASSIGN(const auto committed,
                          co_await on_home(in_.home, in_.admin.group_offsets(sink_group(name, config))));
-    for (const auto& [partition, offset] : committed) {
-      out.push_back(
-          {{"partition", {{"kafka_topic", partition.topic}, {"kafka_partition", partition.partition.value()}}},
-           {"offset", {{"kafka_offset", offset.offset.value()}}}});
+    for (const auto& [partition, offset] : committed) out.push_back(sink_offset_json(partition, offset.offset.value()));
+    if (asked.query_value("target") == "true") {
+      MOLDAU_CO_TRY_ASSIGN(const resolved_config resolved,
+                           co_await in_.home.offload([&] { return resolved_config::of(config, in_.resolve); }));
+      const auto positions = co_await read_target_positions(in_, name, resolved.values());
+      if (!positions) co_return fatal(resolved.hide_in(positions.error().message));
+      json kept = json::array();
+      for (const auto& [partition, next] : *positions) kept.push_back(sink_offset_json(partition, next));
+      co_return json_response(200, {{"offsets", std::move(out)}, {"target_offsets", std::move(kept)}});
     }
   } else {
     // Stored offsets stay visible when a reference can't be resolved.
@@ -89,16 +130,19 @@ rest_api::answer rest_api::alter_offsets(const http::request& asked) {
   if (!given.contains("offsets") || !given["offsets"].is_array() || given["offsets"].empty()) {
     co_return fail(errc::invalid_argument, std::string(nothing_given));
   }
-  MOLDAU_CO_TRY(co_await change_offsets(name, given["offsets"]));
-  co_return json_response(200, {{"message", "The offsets for this connector have been altered successfully"}});
+  std::string warning;
+  MOLDAU_CO_TRY(
+      co_await change_offsets(name, given["offsets"], asked.query_value("strict") == "true" ? nullptr : &warning));
+  co_return json_response(200,
+                          {{"message", "The offsets for this connector have been altered successfully" + warning}});
 }
 
 rest_api::answer rest_api::reset_offsets(const http::request& asked) {
-  MOLDAU_CO_TRY(co_await change_offsets(std::string(asked.parameter("connector")), std::nullopt));
+  MOLDAU_CO_TRY(co_await change_offsets(std::string(asked.parameter("connector")), std::nullopt, nullptr));
   co_return json_response(200, {{"message", "The offsets for this connector have been reset successfully"}});
 }
 
-rt::task<result<void>> rest_api::change_offsets(std::string name, std::optional<json> wanted) {
+rt::task<result<void>> rest_api::change_offsets(std::string name, std::optional<json> wanted, std::string* warning) {
   MOLDAU_CO_TRY_ASSIGN(const configured_connector* const found, find(name));
   if (found->target != target_state::stopped || !found->tasks.empty()) {
     co_return fail(
@@ -115,7 +159,7 @@ rt::task<result<void>> rest_api::change_offsets(std::string name, std::optional<
   MOLDAU_CO_TRY_ASSIGN(const plugin* const type,
                        in_.known.find_connector(settings({}, config).text("connector.class")));
   if (type->kind == abi::plugin_kind::sink) {
-    const auto changed = co_await change_sink_offsets(name, *type, config, wanted);
+    const auto changed = co_await change_sink_offsets(name, *type, config, wanted, warning);
     if (!changed) co_return fail(changed.error().code, resolved.hide_in(changed.error().message));
     co_return result<void>();
   }
@@ -145,7 +189,8 @@ rt::task<result<void>> rest_api::change_offsets(std::string name, std::optional<
 }
 
 rt::task<result<void>> rest_api::change_sink_offsets(const std::string& name, const plugin& type,
-                                                     const properties& config, const std::optional<json>& wanted) {
+                                                     const properties& config, const std::optional<json>& wanted,
+                                                     std::string* warning) {
   const std::string group = sink_group(name, config);
   std::map<topic_partition, client::committed_offset> set;
   std::vector<topic_partition> forgotten;
@@ -180,13 +225,21 @@ rt::task<result<void>> rest_api::change_sink_offsets(const std::string& name, co
       forgotten.push_back(partition);
     }
     // The sink may hold offsets that the group has lost: they have expired, or their topic was deleted.
-    for (const auto& [key, id] : in_.topic_ids.table().all_of(ids_owner)) {
-      const topic_partition partition{std::string(key["kafka_topic"].text()),
-                                      partition_id(static_cast<std::int32_t>(key["kafka_partition"].integer()))};
+    std::set<topic_partition> known = partitions_read_by(in_, name);
+    // So may the target of a connector that has only run on other workers.
+    if (const auto positions = co_await read_target_positions(in_, name, config)) {
+      for (const auto& [partition, next] : *positions) known.insert(partition);
+    }
+    for (const topic_partition& partition : known) {
       if (!committed.contains(partition)) told.push_back({partition.topic, partition.partition.value(), -1});
     }
   }
-  if (!set.empty() && resets_to_start(in_.config.all(), config)) MOLDAU_CO_TRY(co_await check_ends(in_, set));
+  if (!set.empty() && resets_to_start(in_.config.all(), config)) {
+    // Kafka Connect accepts such an offset, and the topic may reach it before the sink resumes.
+    const auto checked = co_await check_ends(in_, set);
+    if (!checked && warning == nullptr) co_return checked;
+    if (!checked) *warning = ". Warning: " + checked.error().message;
+  }
   MOLDAU_CO_TRY(co_await in_.home.offload([&]() -> result<void> {
     const auto connector = type.make_connector();
     if (!connector) return fatal("the plug-in couldn't make a connector");

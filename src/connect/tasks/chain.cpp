@@ -137,4 +137,28 @@ result<named_converter> make_converter(const environment& in, const std::string&
   return out;
 }
 
+result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key, typed_value content,
+                                               named_converter& headers, error_handler& errors) {
+  const record_view& raw = *which.original;
+  record out{.topic = std::string(which.topic),
+             .partition = which.partition,
+             .key_schema = std::move(key.schema),
+             .key = std::move(key.value),
+             .value_schema = std::move(content.schema),
+             .value = std::move(content.value),
+             .offset = raw.offset.value(),
+             .timestamp_type = raw.timestamp_type,
+             .original_topic = std::string(which.topic),
+             .original_partition = which.partition,
+             .original_offset = raw.offset.value()};
+  if (raw.timestamp_ms >= 0) out.timestamp_ms = raw.timestamp_ms;
+  for (const header_view& one : raw.headers) {
+    MOLDAU_TRY_ASSIGN(auto got, errors.run(stage::header_converter, headers.class_name, which,
+                                           [&] { return headers.by->from_bytes(which.topic, one.value); }));
+    if (!got) return std::nullopt;
+    out.headers.push_back({std::string(one.key), std::move(got->schema), std::move(got->value)});
+  }
+  return out;
+}
+
 }  // namespace moldau::connect

@@ -62,6 +62,11 @@ struct named_converter {
 /// `role` is "key.converter", "value.converter" or "header.converter".
 [[nodiscard]] result<named_converter> make_converter(const environment& in, const std::string& role);
 
+/// Adds a fetched record's place and headers to its converted key and value. Nothing if the record is skipped.
+[[nodiscard]] result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key,
+                                                             typed_value content, named_converter& headers,
+                                                             error_handler& errors);
+
 /// The properties that begin with `prefix`, without it.
 [[nodiscard]] properties with_prefix(const properties& all, std::string_view prefix);
 

@@ -290,6 +290,7 @@ value sink_runner::describe_partition(const value& query) {
     if (query["query"].text() == "topic_id") return known->second.id;
     if (query["query"].text() == "own_topic_id") return known->second.own_id;
   }
+  if (query["query"].text() == "skipped") topic_notes_.set_skipped(partition, query["offset"].integer());
   if (query["query"].text() == "group_offset") {
     const auto found =
         status_.wait(admin_->group_offsets(group_id_, std::vector{partition}), stall::brokers, "the brokers");
@@ -323,10 +324,7 @@ result<void> sink_runner::open_partitions(const std::vector<topic_partition>& pa
 result<void> sink_runner::convert(prepared_batch& prepared) {
   const client::record_batch& batch = prepared.raw;
   const auto [topic, is_new] = topics_.emplace(batch.topic());
-  if (is_new) {
-    env_.tell_topic(*topic);
-    topic_notes_.add_record(*topic);
-  }
+  if (is_new) env_.tell_topic(*topic);
   env_.counts->read.fetch_add(static_cast<std::int64_t>(batch.size()), std::memory_order_relaxed);
   for (std::size_t i = 0; i < batch.size(); ++i) {
     std::optional<typed_value> content;
@@ -337,6 +335,7 @@ result<void> sink_runner::convert(prepared_batch& prepared) {
   const topic_partition partition{batch.topic(), batch.partition()};
   const std::int64_t next = batch.next_offset().value();
   unsafe_from_.try_emplace(partition, batch.size() == 0 ? next : batch.begin()->offset.value());
+  if (batch.size() > 0) topic_notes_.add_batch(partition, batch.records().back().offset.value());
   read_until_[partition] = next;
   pending_offsets_[partition] = next;
   return {};
@@ -357,24 +356,9 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
     pending_.add(topic, batch.partition().value(), raw, *std::move(key), *std::move(content));
     return {};
   }
-  record out{.topic = std::string(topic),
-             .partition = batch.partition().value(),
-             .key_schema = std::move(key->schema),
-             .key = std::move(key->value),
-             .value_schema = std::move(content->schema),
-             .value = std::move(content->value),
-             .offset = raw.offset.value(),
-             .timestamp_type = raw.timestamp_type,
-             .original_topic = std::string(topic),
-             .original_partition = batch.partition().value(),
-             .original_offset = raw.offset.value()};
-  if (raw.timestamp_ms >= 0) out.timestamp_ms = raw.timestamp_ms;
-  for (const header_view& one : raw.headers) {
-    MOLDAU_TRY_ASSIGN(auto got, errors_.run(stage::header_converter, header_.class_name, which,
-                                            [&] { return header_.by->from_bytes(topic, one.value); }));
-    if (!got) return {};
-    out.headers.push_back({std::string(one.key), std::move(got->schema), std::move(got->value)});
-  }
+  MOLDAU_TRY_ASSIGN(auto made, make_sink_record(which, *std::move(key), *std::move(content), header_, errors_));
+  if (!made) return {};
+  record& out = *made;
   if (chain_->empty()) {
     pending_.add(std::move(out));
     return {};
@@ -574,6 +558,7 @@ void sink_runner::revoked(const std::vector<topic_partition>& partitions) {
     read_until_.erase(one);
     unsafe_from_.erase(one);
     rewinds_.erase(one);
+    topic_notes_.forget(one);
     forget_pending(one);
   }
   if (assigned_.empty()) {

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <utility>
 
+#include "connect/retention.hpp"
+
 namespace moldau::connect {
 namespace {
 
@@ -14,8 +16,6 @@ constexpr std::chrono::seconds first_note_delay{2};
 constexpr std::chrono::seconds note_check_interval{5};
 /// Another task of the source may fill the topic. Each check makes a new connection.
 constexpr std::chrono::seconds empty_topic_interval{60};
-/// Younger records aren't compared with the retention, so that ordinary sources send no request for it.
-constexpr std::int64_t old_record_age_ms = 3'600'000;
 
 /// Whether any of the topics has ever had a record. A missing topic hasn't.
 result<bool> has_had_records(task_status& status, client::admin& admin, std::vector<std::string> topics) {
@@ -38,13 +38,6 @@ result<bool> has_had_records(task_status& status, client::admin& admin, std::vec
   return false;
 }
 
-std::int64_t retention_by_timestamp_ms(const std::vector<client::config_entry>& entries) {
-  properties all;
-  for (const client::config_entry& one : entries) all[one.name] = one.value.value_or("");
-  const bool deletes = all["cleanup.policy"].contains("delete") && all["message.timestamp.type"] != "LogAppendTime";
-  return deletes ? detail::parse<std::int64_t>(all["retention.ms"]).value_or(-1) : -1;
-}
-
 }  // namespace
 
 void sink_topic_notes::start(client::admin& admin, std::vector<std::string> topics) {
@@ -56,8 +49,34 @@ void sink_topic_notes::start(client::admin& admin, std::vector<std::string> topi
   publish();
 }
 
-void sink_topic_notes::add_record(std::string_view topic) {
-  if (std::erase(missing_, topic) > 0) publish();
+void sink_topic_notes::add_batch(const topic_partition& partition, std::int64_t last_offset) {
+  last_offsets_[partition] = last_offset;
+  if (std::erase(missing_, partition.topic) > 0) publish();
+  if (const auto found = skipped_until_.find(partition);
+      found != skipped_until_.end() && last_offset >= found->second) {
+    skipped_until_.erase(found);
+    publish_skipped();
+  }
+}
+
+void sink_topic_notes::set_skipped(const topic_partition& partition, std::int64_t until) {
+  if (last_offsets_[partition] >= until) return;
+  skipped_until_[partition] = until;
+  publish_skipped();
+}
+
+void sink_topic_notes::forget(const topic_partition& partition) {
+  last_offsets_.erase(partition);
+  if (skipped_until_.erase(partition) > 0) publish_skipped();
+}
+
+void sink_topic_notes::publish_skipped() {
+  if (skipped_until_.empty()) return status_.set_note(note::skipped, "");
+  status_.set_note(
+      note::skipped,
+      fmt::format("The sink skips records of {}, because the position in its target says that they were written. To "
+                  "write them again, stop the connector, run 'moldau connect offsets {} --reset', and resume it",
+                  skipped_until_.begin()->first.topic, env_.id.connector));
 }
 
 void sink_topic_notes::update(client::admin& admin) {

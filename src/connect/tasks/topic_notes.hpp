@@ -13,23 +13,28 @@
 /// Notes in a task's status about its topics. A failed request for them never fails the task.
 namespace moldau::connect {
 
-/// Names a sink's topics that didn't exist at its start, until they get a record. They may be misspelt.
+/// Names a sink's topics that didn't exist at its start and may be misspelt, and the partitions whose records it skips.
 class sink_topic_notes {
  public:
   sink_topic_notes(const environment& env, task_status& status) : env_(env), status_(status) {}
 
   /// Call it before the consumer subscribes, which may create the topics.
   void start(client::admin& admin, std::vector<std::string> topics);
-  void add_record(std::string_view topic);
+  void add_batch(const topic_partition& partition, std::int64_t last_offset);
+  void set_skipped(const topic_partition& partition, std::int64_t until);
+  void forget(const topic_partition& partition);
   /// Asks the brokers now and then, because the records may go to another task.
   void update(client::admin& admin);
 
  private:
   void publish();
+  void publish_skipped();
 
   const environment& env_;
   task_status& status_;
   std::vector<std::string> missing_;
+  std::map<topic_partition, std::int64_t> last_offsets_;
+  std::map<topic_partition, std::int64_t> skipped_until_;
   executor::time_point check_at_;
 };
 

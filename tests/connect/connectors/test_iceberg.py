@@ -298,7 +298,7 @@ class InFolder(IcebergTest):
 
     def test_check_names_a_wrong_credential_and_accepts_a_token(self) -> None:
         def check(**more: str) -> Any:
-            return run("connect", "check", self.write("check.properties", self.sink("a", "a.b", **more)))
+            return run("connect", "check", "-n", 0, self.write("check.properties", self.sink("a", "a.b", **more)))
 
         refused = check(**{"iceberg.catalog.credential": "moldau:hush-hush"})
         self.assertEqual(1, refused.code)

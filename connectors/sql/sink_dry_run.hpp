@@ -1,0 +1,31 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "target_table.hpp"
+
+namespace moldau::connectors::sql {
+
+/// Shows the tables that the sink would create and the rows that it would write. It only reads the database's
+/// catalogue, so it can't tell whether a row violates a constraint.
+class sink_dry_run {
+ public:
+  sink_dry_run(std::unique_ptr<database> to, sink_options options, connect::sink_context& context)
+      : database_(std::move(to)), options_(std::move(options)), context_(&context) {}
+
+  result<void> put(std::span<const connect::record> records);
+
+ private:
+  result<void> show_row(const connect::record& one);
+
+  std::unique_ptr<database> database_;
+  sink_options options_;
+  connect::sink_context* context_;
+  std::map<std::string, target_table> tables_;
+};
+
+}  // namespace moldau::connectors::sql
