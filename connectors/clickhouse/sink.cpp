@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "common/deferred_put.hpp"
+#include "common/sink_inspection.hpp"
+#include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
 
@@ -37,9 +39,18 @@ std::string stream_text(const stream_id& id) {
   return id.topic + "-" + std::to_string(id.partition) + " into " + id.table.sql();
 }
 
+result<void> report_positions(const sink_options& options, const sink_inspection& to) {
+  if (!options.is_exactly_once) return {};
+  server database(options.server);
+  MOLDAU_TRY_ASSIGN(const auto positions, state_table(database, options).load_positions());
+  for (const topic_offset& one : positions) to.add_position(one.topic, one.partition, one.offset);
+  return {};
+}
+
 }  // namespace
 
 result<void> clickhouse_sink::start(const connect::settings& with, connect::connector_context& context) {
+  if (context.is_preview()) return report_positions(sink_options::from(with), sink_inspection(context));
   for (const std::string& line : ignored_sink_keys(with)) context.log(severity::warning, line);
   return connector::start(with, context);
 }
@@ -342,6 +353,7 @@ void clickhouse_sink_task::adopt(const stream_id& id, stream& from, batch_state 
                                          std::to_string(stored.begin) +
                                          ", which were written earlier. To write them again, reset the connector's "
                                          "offsets with 'moldau connect offsets'");
+    task_note(*context_).set_skipped(id.topic, id.partition, stored.begin);
   }
   if (stored.has_open_batch() && count_before(from.queue, stored.end) > 0) {
     context_->log(severity::info, stream_text(id) + ": repeating the unconfirmed batch of offsets " +

@@ -78,6 +78,20 @@ result<batch_state> state_table::load(const stream_id& stream) {
   return batch_state{number(0), number(1), number(2), number(3), number(4), rows[0].at(5)};
 }
 
+result<std::vector<connect::topic_offset>> state_table::load_positions() {
+  std::vector<connect::topic_offset> out;
+  if (const auto table = read_table(server_, name_); !table) {
+    if (table.error().code == errc::not_found) return out;
+    return std::unexpected(table.error());
+  }
+  MOLDAU_TRY_ASSIGN(const auto rows,
+                    server_.query("SELECT topic, toString(kafka_partition), toString(end_offset) FROM " + name_.sql() +
+                                  " FINAL WHERE connector = " + quote_text(options_.connector) +
+                                  " ORDER BY epoch DESC, end_offset DESC LIMIT 1 BY topic, kafka_partition"));
+  for (const server::row& one : rows) out.push_back({one.at(0), std::stoi(one.at(1)), std::stoll(one.at(2))});
+  return out;
+}
+
 result<void> state_table::store(const stream_id& stream, const batch_state& state) {
   const std::string key = quote_text(options_.connector) + "," + quote_text(stream.topic) + "," +
                           std::to_string(stream.partition) + "," + target_of(stream) + "," +

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "server.hpp"
 #include "sink_config.hpp"
@@ -45,6 +46,8 @@ class state_table {
   /// Creates the table if it is missing. The state of a replicated table must be replicated too.
   result<void> prepare(bool needs_replication);
   [[nodiscard]] result<batch_state> load(const stream_id& stream);
+  /// The end of each partition's latest batch.
+  [[nodiscard]] result<std::vector<connect::topic_offset>> load_positions();
   /// Stores `next` unless its step is taken. Returns the latest state, whoever wrote it.
   [[nodiscard]] result<batch_state> advance(const stream_id& stream, const batch_state& next);
   /// If the stream's table has no rows, forgets the batches of all its streams, before any task writes to it again.

@@ -6,6 +6,7 @@
 #include "commit.hpp"
 #include "common/parquet/plugin_loader.hpp"
 #include "common/s3/connection_config.hpp"
+#include "common/sink_inspection.hpp"
 #include "rest_catalog.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -37,6 +38,20 @@ result<std::vector<std::string>> written_tables(const services& with, const sink
     if (loaded && (*loaded)["metadata"]["properties"].find(property) != nullptr) out.push_back(name);
   }
   return out;
+}
+
+result<void> report_positions(const connect::settings& config, const sink_inspection& to) {
+  MOLDAU_TRY_ASSIGN(const sink_options options, read_options(config));
+  const services with = make_services(options, nullptr);
+  MOLDAU_TRY_ASSIGN(const std::vector<std::string> names, written_tables(with, options, false));
+  for (const std::string& name : names) {
+    const auto state = table_client{with, options.connector, name, options.of_table(name).branch}.load();
+    if (!state && state.error().code == errc::not_found) continue;
+    if (!state) return std::unexpected(state.error());
+    for (const auto& [partition, position] : state->progress)
+      to.add_position(partition.first, partition.second, position.next_offset);
+  }
+  return {};
 }
 
 }  // namespace
@@ -78,6 +93,7 @@ mistakes sink_connector::check(const connect::settings& with) {
 }
 
 result<void> sink_connector::start(const connect::settings& with, connect::connector_context& context) {
+  if (context.is_preview()) return report_positions(with, sink_inspection(context));
   for (const std::string& line : ignored_settings(with)) context.log(connect::severity::warning, line);
   return connector::start(with, context);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "commit.hpp"
+#include "common/task_note.hpp"
 #include "data/same_text.hpp"
 
 namespace moldau::connectors::iceberg {
@@ -107,6 +108,7 @@ replay_guard::replay replay_guard::begin_replay(const std::string& table, const 
                held + (is_from_earlier_release(stored) ? ", of a topic whose id it doesn't name" : "") + "; skipping" +
                    from +
                    ". To write these records again, reset the connector's offsets with 'moldau connect offsets'");
+  task_note(context_).set_skipped(partition.first, partition.second, stored.next_offset);
   return {replay_state::skipping, stored, one.original_offset};
 }
 

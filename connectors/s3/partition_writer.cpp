@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
 #include "data/calendar.hpp"
 
@@ -154,6 +155,7 @@ result<bool> partition_writer::verify(const connect::record& one) {
     log(connect::severity::info, "the offsets " + std::to_string(group_offset) + " to " +
                                      std::to_string(last.last_offset) +
                                      " are in the bucket already. To write them again, reset the connector's offsets");
+    task_note(with_.context).set_skipped(topic_, partition_, last.last_offset + 1);
     next_offset_ = last.last_offset + 1;
     unwritten_from_.reset();
     return one.original_offset > last.last_offset;

@@ -1,4 +1,5 @@
 #include "sink.hpp"
+#include "common/sink_inspection.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -18,6 +19,17 @@ result<void> reset_commits(object_store& store, const sink_options& options,
     if (replaced) continue;
     const error& why = replaced.error();
     return why.code == precondition_failed ? connect::retriable(why.message) : std::unexpected(why);
+  }
+  return {};
+}
+
+result<void> report_positions(const sink_options& options, const connect::worker_context& context) {
+  const sink_inspection inspection(context);
+  s3_client store(options.connection, nullptr);
+  for (const connect::topic_offset& one : inspection.partitions()) {
+    MOLDAU_TRY_ASSIGN(const stored_commit stored, load_commit(store, options.commit_key(one.topic, one.partition)));
+    if (!stored.record.uploads.empty())
+      inspection.add_position(one.topic, one.partition, stored.record.last_offset + 1);
   }
   return {};
 }

@@ -20,6 +20,9 @@ namespace moldau::connectors::s3 {
 [[nodiscard]] result<void> reset_commits(object_store& store, const sink_options& options,
                                          std::span<const connect::topic_offset> partitions, bool is_new_topic);
 
+/// Reports the commit records to a worker that inspects the sink.
+[[nodiscard]] result<void> report_positions(const sink_options& options, const connect::worker_context& context);
+
 template <typename Keys>
 class sink_connector final : public connect::identical_tasks {
  public:
@@ -27,6 +30,10 @@ class sink_connector final : public connect::identical_tasks {
   [[nodiscard]] static mistakes check(const connect::settings& with) { return check_options<Keys>(with); }
 
   result<void> start(const connect::settings& with, connect::connector_context& context) override {
+    if (context.is_preview()) {
+      MOLDAU_TRY_ASSIGN(const sink_options options, read_options<Keys>(with));
+      return report_positions(options, context);
+    }
     for (const std::string& line : Keys::warnings(with)) context.log(connect::severity::warning, line);
     return connector::start(with, context);
   }

@@ -120,6 +120,21 @@ class Contract:
         self.assertEqual(FIRST, sorted(one["id"] for one in self.rows(self.name) if one["status"] == "active"))
         self.assertEqual(FIRST if self.overwrites else sorted(FIRST * 2), self.ids())
 
+    def test_positions_in_the_target_are_shown_and_explain_a_skip(self):
+        def kept():
+            shown = self.worker.ask("GET", f"{self.path}/offsets?target=true").json
+            return [one["offset"]["kafka_offset"] for one in shown["target_offsets"]]
+
+        self.run_sink(4)
+        self.delete_group()
+        self.assertEqual([] if isinstance(self, Search) else [2, 2], kept())
+        if kept():
+            self.worker.ask("PUT", f"{self.path}/resume")
+            self.until("the status says why", lambda: "Note: The sink skips records" in str(self.tasks()))
+            self.worker.ask("PUT", f"{self.path}/stop")
+        self.reset()
+        self.assertEqual([], kept())
+
     def test_a_new_topic_is_added_to_the_old_one(self):
         self.replace_topic()
         self.write_new_topic()
