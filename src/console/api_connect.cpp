@@ -95,6 +95,11 @@ void api::add_connect_routes(http::server& to) {
                 MOLDAU_TRY_ASSIGN(const std::string name, given.text("name"));
                 return workers.describe(name, cluster);
               });
+  add_connect(to, http::method::get, "/api/connector/offsets", {"name"},
+              [](connect_cluster& workers, const parameters& given, const cluster_sample*) -> result<json> {
+                MOLDAU_TRY_ASSIGN(const std::string name, given.text("name"));
+                return workers.offsets(name);
+              });
   add_connect(
       to, http::method::get, "/api/plugins", {},
       [](connect_cluster& workers, const parameters&, const cluster_sample*) { return workers.list_plugins(); });
@@ -129,11 +134,18 @@ void api::add_connect_changes(http::server& to) {
         MOLDAU_TRY_ASSIGN(connector_config config, given.config());
         return empty_object(workers.update(name, std::move(config), given.text_or("revision", "")));
       });
-  for (const std::string action : {"pause", "resume"}) {
+  for (const std::string action : {"pause", "resume", "stop"}) {
     add(action, {}, [action](connect_cluster& workers, const std::string& name, const parameters&) {
       return empty_object(workers.change("PUT", name, "/" + action));
     });
   }
+  add("reset-offsets", {}, [](connect_cluster& workers, const std::string& name, const parameters&) {
+    return empty_object(workers.change("DELETE", name, "/offsets"));
+  });
+  add("set-offset", {"partition", "offset"},
+      [](connect_cluster& workers, const std::string& name, const parameters& given) {
+        return empty_object(workers.set_offset(name, given.text_or("partition", ""), given.text_or("offset", "")));
+      });
   add("delete", {}, [](connect_cluster& workers, const std::string& name, const parameters&) {
     return empty_object(workers.change("DELETE", name, ""));
   });

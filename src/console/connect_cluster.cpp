@@ -8,6 +8,7 @@
 #include "connect/plain_trace.hpp"
 #include "connect/url_secrets.hpp"
 #include "console/views.hpp"
+#include "data/json.hpp"
 #include "data/percent_encoding.hpp"
 #include "moldau/connect/config.hpp"
 
@@ -378,6 +379,50 @@ result<void> connect_cluster::update(const std::string& name, connector_config c
     if (value.is_null() && !whole.contains(key)) body[key] = nullptr;
   }
   MOLDAU_TRY(call_with_secrets("PUT", path + "/config", body, whole));
+  return {};
+}
+
+result<json> connect_cluster::offsets(const std::string& name) {
+  MOLDAU_TRY_ASSIGN(const std::string path, path_of("connectors", name));
+  MOLDAU_TRY_ASSIGN(const connector_config config, stored_config(name));
+  json out = {{"offsets", json::array()}, {"target_error", nullptr}};
+  auto found = call_with_secrets("GET", path + "/offsets?target=true", {}, config);
+  if (!found) {
+    out["target_error"] = found.error().message;
+    found = call_with_secrets("GET", path + "/offsets", {}, config);
+  }
+  if (!found) return found;
+  // A source may name its partition by a URL with a password.
+  definition_cache cache;
+  const secret_keys keys = find_secret_keys(config, cache);
+  std::map<std::string, std::size_t> indexes;
+  for (const auto& [list, column] : {std::pair("offsets", "offset"), std::pair("target_offsets", "target")}) {
+    for (const json& one : member(*found, list)) {
+      const std::string partition = json_text(member(one, "partition"));
+      const auto [index, is_new] = indexes.try_emplace(partition, indexes.size());
+      if (is_new)
+        out["offsets"].push_back(
+            {{"partition", hide_secrets_in(partition, config, keys)}, {"offset", nullptr}, {"target", nullptr}});
+      out["offsets"][index->second][column] = hide_secrets_in(json_text(member(one, "offset")), config, keys);
+    }
+  }
+  return out;
+}
+
+result<void> connect_cluster::set_offset(const std::string& name, const std::string& partition,
+                                         const std::string& offset) {
+  MOLDAU_TRY_ASSIGN(const std::string path, path_of("connectors", name));
+  MOLDAU_TRY_ASSIGN(const connector_config config, stored_config(name));
+  json entry;
+  for (const auto& [key, text] : {std::pair("partition", partition), std::pair("offset", offset)}) {
+    // This parser limits the nesting.
+    const auto checked = data::parse_json(text);
+    entry[key] = checked ? json::parse(text, nullptr, false) : json();
+    if (!entry[key].is_object()) return fail(errc::invalid_argument, fmt::format("The {} must be a JSON object.", key));
+    if (text.contains(connect::hidden))
+      return fail(errc::invalid_argument, "This offset holds a secret. Set it with 'moldau connect offsets'.");
+  }
+  MOLDAU_TRY(call_with_secrets("PATCH", path + "/offsets?strict=true", {{"offsets", json::array({entry})}}, config));
   return {};
 }
 

@@ -33,6 +33,10 @@ class connect_cluster {
   [[nodiscard]] result<void> create(const std::string& name, connector_config config);
   /// Errors: `already_exists` if `revision`, from `describe`, is given and the configuration has changed since.
   [[nodiscard]] result<void> update(const std::string& name, connector_config config, const std::string& revision = {});
+  /// Each partition and offset is JSON text, because JavaScript would round large numbers.
+  [[nodiscard]] result<json> offsets(const std::string& name);
+  [[nodiscard]] result<void> set_offset(const std::string& name, const std::string& partition,
+                                        const std::string& offset);
   /// A request without a body to `/connectors/<name><suffix>`.
   [[nodiscard]] result<void> change(const std::string& verb, const std::string& name, std::string_view suffix);
 

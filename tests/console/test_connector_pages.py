@@ -77,6 +77,32 @@ class ConnectorPagesTest(BrowserTest):
         expect(self.page.locator(".form-buttons").get_by_role("alert")).to_contain_text("changed")
         self.assertEqual(self.config_of("shared"), changed)
 
+    def test_a_stopped_connectors_offsets_are_set_and_reset(self) -> None:
+        self.cluster.create_topic("replayed", ["1", "2"], "-p", 1)
+        self.cluster.create_topic("tallied", [])
+        self.cluster.create_connector("replayer", {
+            "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "replayed", "auto.create": "true",
+            "connection.url": f"jdbc:sqlite:{self.cluster.folder}/replayed.db"})
+        self.cluster.create_connector("tally", {"connector.class": COUNTER, "topic": "tallied", "limit": "1"})
+        large = '{"last":9007199254740993}'
+        for name, offset, shown in (("replayer", "1", ["replayed-0", "1", "1"]), ("tally", large, [ANY, large])):
+            self.addCleanup(self.cluster.worker.ask, "DELETE", f"/connectors/{name}")
+            path = f"/connectors/{name}/offsets"
+            wait_until("it has offsets", lambda path=path: self.cluster.worker.ask("GET", path).json.get("offsets"),
+                       TIMEOUT_SECONDS)
+            self.open("connector", name=name)
+            self.expect_heading(name)
+            expect(self.button("Reset offsets")).to_be_disabled()
+            self.button("Stop").click()
+            self.button("Set").click()
+            self.field("Offset").fill(offset)
+            self.button("Save").click()
+            expect(self.rows("Offsets").locator("code")).to_have_text(shown)
+            self.button("Reset offsets").click()
+            self.field("Name to confirm").fill(name)
+            self.page.keyboard.press("Enter")
+            expect(self.page.locator("main")).to_contain_text("The connector has no offsets.")
+
     def test_deleting_asks_first(self) -> None:
         self.cluster.create_connector("obsolete", {"connector.class": COUNTER, "topic": "obsolete", "limit": "0"})
         self.open("connector", name="obsolete")

@@ -1,8 +1,9 @@
-// One connector: its state, errors, tasks, dead letters and configuration, with the buttons that control it.
+// One connector: its state, errors, tasks, offsets, dead letters and configuration, with the buttons that control it.
 
 /** @import { PageProps } from "./router.js" */
 /** @import { Connector } from "./types.js" */
 import { asApiError, post } from "./api.js";
+import { ConnectorOffsets } from "./connector_offsets.js";
 import { shortClass } from "./connectors.js";
 import { DeadLetters } from "./dead_letters.js";
 import { UNKNOWN, stateName, visible } from "./format.js";
@@ -18,7 +19,7 @@ import { card, errorMessage, loaded, nameLink, pageHeader, problemList, stateBad
  * Makes a button that sends a command; there is none in read-only mode.
  * @callback CommandButton
  * @param {string} label
- * @param {"pause" | "resume" | "restart"} command
+ * @param {"pause" | "resume" | "stop" | "restart"} command
  * @param {{ task?: number, only_failed?: boolean }} [options]
  * @returns {import("./preact.js").Content}
  */
@@ -49,6 +50,7 @@ function taskTable(connector, button) {
 function connectorView(connector, button) {
   const traces = [{ title: "Connector", trace: connector.trace }, ...connector.tasks.map(({ id, trace }) => ({ title: `Task ${id}`, trace }))]
     .flatMap(({ title, trace }) => (trace ? [html`<div class="field"><h3>${title}</h3><pre>${visible(trace)}</pre></div>`] : []));
+  const hasErrors = [connector, ...connector.tasks].some(({ trace }) => trace && !trace.startsWith("Note:"));
   const configuration = table({
     label: "Configuration",
     rows: Object.entries(connector.config),
@@ -63,9 +65,10 @@ function connectorView(connector, button) {
   const deadLetters = connector.dead_letters;
   return html`
     ${problemList(connector.problems)}
-    ${traces.length > 0 && card("Errors", html`<div class="card-body stack">${traces}</div>`)}
+    ${traces.length > 0 && card(hasErrors ? "Errors" : "Notes", html`<div class="card-body stack">${traces}</div>`)}
     <div key="tasks">${card("Tasks", taskTable(connector, button))}</div>
     ${topics.length > 0 && card("Topics", html`<div class="card-body actions">${topics}</div>`)}
+    ${h(ConnectorOffsets, { key: `offsets ${connector.state === "STOPPED"} ${connector.tasks.length}`, connector })}
     ${deadLetters && h(DeadLetters, { key: deadLetters.topic, ...deadLetters })}
     <div key="configuration">${card("Configuration", configuration)}</div>`;
 }
@@ -113,6 +116,7 @@ export function ConnectorPage({ parameters }) {
   const actions = connector && !readOnly && [
     html`<span class="muted" role="status">${outcome.message}</span>`,
     ["PAUSED", "STOPPED"].includes(connector.state) ? button("Resume", "resume") : button("Pause", "pause"),
+    connector.state !== "STOPPED" && button("Stop", "stop"),
     button("Restart", "restart"),
     connector.tasks.some((task) => task.state === "FAILED") && button("Restart failed tasks", "restart", { only_failed: true }),
     denial === null && html`<a class="button" href=${href("edit-connector", { name, connect })}>Edit</a>`,

@@ -251,6 +251,13 @@ export interface Connector extends ConnectorTotals {
   dead_letters: { topic: string; records: Count } | null;
 }
 
+/** Each member is JSON text. */
+export interface ConnectorOffset {
+  partition: string;
+  offset: string | null;
+  target: string | null;
+}
+
 export interface Setting {
   name: string;
   type: string;
@@ -331,6 +338,7 @@ export interface GetRoutes {
   "record/template": { key: string | null; value: string | null };
   connectors: { connectors: ConnectorSummary[] };
   connector: Connector;
+  "connector/offsets": { offsets: ConnectorOffset[]; target_error: string | null };
   plugins: { plugins: { class: string; type: string; version: string | null }[] };
   plugin: { fields: Setting[] };
 }
@@ -359,6 +367,9 @@ export interface PostRoutes {
   "connector/update": {};
   "connector/pause": {};
   "connector/resume": {};
+  "connector/stop": {};
+  "connector/set-offset": {};
+  "connector/reset-offsets": {};
   "connector/restart": {};
   "connector/delete": {};
 }
