@@ -52,6 +52,8 @@ struct produce_arguments {
   /// Lines keep a carriage return at their end, and a file its UTF-8 mark.
   bool raw = false;
   bool empty_is_null = false;
+  /// For JSON records that name a partition: "input", "key", or empty to decide by their topic.
+  std::string partition_by;
   schema_choice key_schema;
   schema_choice value_schema;
 };

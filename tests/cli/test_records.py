@@ -65,6 +65,36 @@ class Records(WithBroker):
         self.assertEqual([(r["key"], r["value"], r["timestamp"]) for r in again],
                          [(r["key"], r["value"], r["timestamp"]) for r in records])
 
+    def test_a_copy_into_another_number_of_partitions_places_records_by_their_keys(self):
+        def places(topic):
+            return sorted(self.ok("consume", topic, "-e", "-f", "%k %p\\n").lines)
+
+        keyed = "".join(f"k{number}:v\n" for number in range(20))
+        self.ok("topic", "create", "three", "three-copy", "-p", 3)
+        self.ok("produce", "three", "-K", ":", "-p", 2, stdin=keyed)
+        dump = self.ok("consume", "three", "-e", "--json").out
+        self.assertIn("--partition-by key", self.ok("produce", "three-copy", "--json", stdin=dump).err)
+        self.assertEqual(places("three-copy"), places("three"))
+        for count in (2, 5):
+            self.ok("topic", "create", f"copy-{count}", f"direct-{count}", "-p", count)
+            self.ok("produce", f"copy-{count}", "--json", stdin=dump)
+            self.ok("produce", f"direct-{count}", "-K", ":", stdin=keyed)
+            self.assertEqual(places(f"copy-{count}"), places(f"direct-{count}"))
+        self.ok("topic", "create", "kept", "-p", 5)
+        self.ok("produce", "kept", "--json", "--partition-by", "input", stdin=dump)
+        self.assertEqual(places("kept"), places("three"))
+        foreign = dump.replace('"three"', '"of-another-cluster"')
+        self.assertIn("--partition-by key", self.fails(2, "produce", "copy-2", "--json", stdin=foreign).err)
+        self.ok("produce", "copy-2", "--json", "--partition-by", "key", stdin=foreign)
+        self.assertEqual(places("copy-2"), sorted(places("direct-2") * 2))
+
+    def test_records_beyond_the_retention_get_a_warning_whose_advice_works(self):
+        topic, record = "daily", '{"value":"v","timestamp":1000}'
+        self.ok("topic", "create", topic, "-c", "retention.ms=86400000")
+        advice = self.ok("produce", topic, "--json", stdin=record).err.split("run 'moldau ")[1].split("'")[0]
+        self.ok(*advice.split())
+        self.assertEqual(self.ok("produce", topic, "--json", stdin=record).err, "")
+
     def test_json_keeps_bytes_that_are_no_text(self):
         source, target = self.topic(), "json_bytes_copy"
         self.ok("topic", "create", target, "-p", 1)

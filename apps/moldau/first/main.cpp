@@ -13,6 +13,7 @@
 #include "apps/moldau/version.hpp"
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
+#include "cli/records/retention_warning.hpp"
 #include "cli/records/schema_records.hpp"
 #include "cli/records/share_consume.hpp"
 #include "cli/run.hpp"
@@ -51,6 +52,8 @@ void tree::add_commands() {
 std::string advice_on_connecting(const context&) {
   return "is the broker running, and is --bootstrap-server its address?";
 }
+
+void warn_if_expired(const context&, const std::string&, std::int64_t) {}
 
 int consume_shared(const context&, const consume_arguments&, record_text&) {
   return report({errc::invalid_config, fmt::format("consume --share {}", not_built)});

@@ -38,6 +38,12 @@ void tree::add_produce() {
                 "Records are objects with key, value, headers, partition and timestamp: one after the other, or in an "
                 "array. Bytes that aren't UTF-8 are {\"base64\": ...}")
       ->excludes(key_delimiter);
+  produce_app
+      .add_option("--partition-by", produce_.partition_by,
+                  "input keeps the partitions that JSON records name, and key ignores them. By default they are kept, "
+                  "unless the records' own topic has another number of partitions")
+      ->check(CLI::IsMember({"input", "key"}))
+      ->needs("--json");
   produce_app.add_flag("--raw", produce_.raw,
                        "Keep the carriage returns of Windows' line ends, and a file's byte-order mark, in the records");
   produce_app.add_flag("-Z,--null", produce_.empty_is_null, "Send empty keys and values as null");

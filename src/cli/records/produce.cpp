@@ -8,6 +8,8 @@
 #include "cli/io/io.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/records/produce_json.hpp"
+#include "cli/records/produce_partitions.hpp"
+#include "cli/records/retention_warning.hpp"
 #include "cli/records/schema_records.hpp"
 #include "cli/text/escapes.hpp"
 #include "cli/text/json_reader.hpp"
@@ -115,6 +117,8 @@ class sender {
   void show(const io::input& from) { work_.show(from.read_bytes(), from.total_bytes(), sent_); }
   [[nodiscard]] bool has_failed() const { return failed_ > 0; }
   [[nodiscard]] std::uint64_t sent() const { return sent_; }
+  /// Of the timestamps that the input gave.
+  [[nodiscard]] std::optional<std::int64_t> oldest_ms() const { return oldest_ms_; }
 
  private:
   /// A record's place in the input, as the producer's tag: the file's number and the line.
@@ -152,6 +156,8 @@ class sender {
 
   result<void> send_json(const json& value, std::string_view source) {
     MOLDAU_TRY_ASSIGN(auto record, json_records_.parse(value, source));
+    MOLDAU_TRY(partitions_.adjust(*producer_, value, record));
+    if (record.timestamp_ms >= 0 && (!oldest_ms_ || record.timestamp_ms < oldest_ms_)) oldest_ms_ = record.timestamp_ms;
     return send_record(std::move(record));
   }
 
@@ -198,6 +204,8 @@ class sender {
 
   const produce_arguments& told_;
   json_record_parser json_records_;
+  imported_partitions partitions_{told_};
+  std::optional<std::int64_t> oldest_ms_;
   io::progress work_;
   std::vector<std::pair<std::string, std::optional<std::string>>> headers_;
   std::string key_delimiter_;
@@ -276,6 +284,7 @@ int produce(const context& in, const produce_arguments& told) {
     to.tell_how_far();
     return code;
   }
+  if (const auto oldest_ms = to.oldest_ms()) warn_if_expired(in, told.topic, *oldest_ms);
   if (in.output == output_form::json) print_json({{"topic", told.topic}, {"delivered", to.sent()}});
   return exit_ok;
 }
