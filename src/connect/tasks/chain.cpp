@@ -25,6 +25,13 @@ bool detects_by_default(const environment& in, const std::string& role) {
                               [&](const config_key& key) { return in.worker->is_given(role + "." + key.name); });
 }
 
+/// Whether nothing looks into the values, so that a damaged record can't be mistaken for anything.
+bool only_prints_values(const environment& in) {
+  const settings with({}, in.config);
+  return in.connector->class_name == "org.apache.kafka.connect.file.FileStreamSinkConnector" &&
+         with.text("format") != "json" && with.list("transforms").empty();
+}
+
 }  // namespace
 
 properties with_prefix(const properties& all, std::string_view prefix) {
@@ -123,9 +130,34 @@ result<named_converter> make_converter(const environment& in, const std::string&
   MOLDAU_TRY(out.by->configure(with, role.starts_with("key")));
   if (auto* const detecting = dynamic_cast<auto_converter*>(out.by.get())) {
     if (skips_bad_records(in)) detecting->allow_mixed_forms();
+    if (role == "value.converter" && only_prints_values(in)) detecting->keep_text();
     detecting->set_log([&in](const std::string& line) { in.say(severity::info, line); });
   }
   out.lender = dynamic_cast<lending_converter*>(out.by.get());
+  return out;
+}
+
+result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key, typed_value content,
+                                               named_converter& headers, error_handler& errors) {
+  const record_view& raw = *which.original;
+  record out{.topic = std::string(which.topic),
+             .partition = which.partition,
+             .key_schema = std::move(key.schema),
+             .key = std::move(key.value),
+             .value_schema = std::move(content.schema),
+             .value = std::move(content.value),
+             .offset = raw.offset.value(),
+             .timestamp_type = raw.timestamp_type,
+             .original_topic = std::string(which.topic),
+             .original_partition = which.partition,
+             .original_offset = raw.offset.value()};
+  if (raw.timestamp_ms >= 0) out.timestamp_ms = raw.timestamp_ms;
+  for (const header_view& one : raw.headers) {
+    MOLDAU_TRY_ASSIGN(auto got, errors.run(stage::header_converter, headers.class_name, which,
+                                           [&] { return headers.by->from_bytes(which.topic, one.value); }));
+    if (!got) return std::nullopt;
+    out.headers.push_back({std::string(one.key), std::move(got->schema), std::move(got->value)});
+  }
   return out;
 }
 

@@ -135,7 +135,9 @@ result<void> sink_runner::open() {
   if (!task_) return fatal("the plug-in couldn't make a task");
   MOLDAU_TRY(task_->start(env_.config, host_));
   refresh_at_ = env_.now();
-  return pattern_.empty() ? subscribe(with.list("topics")) : result<void>();
+  if (!pattern_.empty()) return {};
+  topic_notes_.start(*admin_, with.list("topics"));
+  return subscribe(with.list("topics"));
 }
 
 result<void> sink_runner::subscribe(std::vector<std::string> topics) {
@@ -168,6 +170,7 @@ result<void> sink_runner::refresh_subscription() {
   }
   std::ranges::sort(names);
   MOLDAU_TRY_ASSIGN(std::vector<std::string> matching, matching_topics(pattern_, std::move(names)));
+  status_.set_note(note::topics, matching.empty() ? "No topic matches topics.regex=" + pattern_ : "");
   if (matching == matched_) return {};
   matched_ = std::move(matching);
   return matched_.empty() ? loop_.wait(consumer_->unsubscribe()) : subscribe(matched_);
@@ -189,6 +192,7 @@ result<void> sink_runner::turn() {
   // A retry without records would keep all partitions paused for ever.
   MOLDAU_ASSERT(!retry_at_ || needs_put());
   MOLDAU_TRY(refresh_subscription());
+  topic_notes_.update(*admin_);
   apply_rewinds();
   if (env_.wishes->commit_is_due.exchange(false) || std::exchange(commit_requested_, false)) commit();
   MOLDAU_TRY(recover_from_flush_failure());
@@ -265,6 +269,10 @@ result<std::vector<topic_partition>> sink_runner::restart_recreated() {
 }
 
 value sink_runner::respond(const value& query) {
+  if (!query[note_query].is_null()) {
+    status_.set_note(note::plugin, query[note_query].text());
+    return {};
+  }
   if (query["query"].text() == "defer") {
     is_put_deferred_ = !is_paused_ && !retry_at_ && pending_.all().size() >= deferred_records_min;
     return is_put_deferred_;
@@ -282,6 +290,7 @@ value sink_runner::describe_partition(const value& query) {
     if (query["query"].text() == "topic_id") return known->second.id;
     if (query["query"].text() == "own_topic_id") return known->second.own_id;
   }
+  if (query["query"].text() == "skipped") topic_notes_.set_skipped(partition, query["offset"].integer());
   if (query["query"].text() == "group_offset") {
     const auto found =
         status_.wait(admin_->group_offsets(group_id_, std::vector{partition}), stall::brokers, "the brokers");
@@ -326,6 +335,7 @@ result<void> sink_runner::convert(prepared_batch& prepared) {
   const topic_partition partition{batch.topic(), batch.partition()};
   const std::int64_t next = batch.next_offset().value();
   unsafe_from_.try_emplace(partition, batch.size() == 0 ? next : batch.begin()->offset.value());
+  if (batch.size() > 0) topic_notes_.add_batch(partition, batch.records().back().offset.value());
   read_until_[partition] = next;
   pending_offsets_[partition] = next;
   return {};
@@ -346,24 +356,9 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
     pending_.add(topic, batch.partition().value(), raw, *std::move(key), *std::move(content));
     return {};
   }
-  record out{.topic = std::string(topic),
-             .partition = batch.partition().value(),
-             .key_schema = std::move(key->schema),
-             .key = std::move(key->value),
-             .value_schema = std::move(content->schema),
-             .value = std::move(content->value),
-             .offset = raw.offset.value(),
-             .timestamp_type = raw.timestamp_type,
-             .original_topic = std::string(topic),
-             .original_partition = batch.partition().value(),
-             .original_offset = raw.offset.value()};
-  if (raw.timestamp_ms >= 0) out.timestamp_ms = raw.timestamp_ms;
-  for (const header_view& one : raw.headers) {
-    MOLDAU_TRY_ASSIGN(auto got, errors_.run(stage::header_converter, header_.class_name, which,
-                                            [&] { return header_.by->from_bytes(topic, one.value); }));
-    if (!got) return {};
-    out.headers.push_back({std::string(one.key), std::move(got->schema), std::move(got->value)});
-  }
+  MOLDAU_TRY_ASSIGN(auto made, make_sink_record(which, *std::move(key), *std::move(content), header_, errors_));
+  if (!made) return {};
+  record& out = *made;
   if (chain_->empty()) {
     pending_.add(std::move(out));
     return {};
@@ -563,6 +558,7 @@ void sink_runner::revoked(const std::vector<topic_partition>& partitions) {
     read_until_.erase(one);
     unsafe_from_.erase(one);
     rewinds_.erase(one);
+    topic_notes_.forget(one);
     forget_pending(one);
   }
   if (assigned_.empty()) {
