@@ -40,6 +40,8 @@ int refuse_check(int exit_code, std::string_view message) {
 /// Runs the preview on another thread, so that the time limits hold while a plug-in blocks.
 int show_first_records(connect::environment& env, const cli::connect_check_arguments& limits) {
   const bool is_source = env.connector->kind == connect::abi::plugin_kind::source;
+  // Scripts validate sinks' files without their workers' converters, and rely on the exit status.
+  const int failed = is_source || limits.is_strict ? check_failed : 0;
   std::atomic<check_clock::time_point> deadline = check_clock::now() + std::chrono::seconds(limits.timeout_s);
   const auto show = [&](const std::string& line) {
     // A sink's preview knows where its topics end.
@@ -57,11 +59,11 @@ int show_first_records(connect::environment& env, const cli::connect_check_argum
   while (preview.wait_for(50ms) != std::future_status::ready) {
     if (check_clock::now() >= deadline.load()) env.wishes->ask_for(connect::control::wish::stop);
     if (check_clock::now() >= deadline.load() + check_stop_time) {
-      std::_Exit(refuse_check(check_failed, is_source ? "the source doesn't respond" : "the target doesn't respond"));
+      std::_Exit(refuse_check(failed, is_source ? "the source doesn't respond" : "the target doesn't respond"));
     }
   }
   const auto shown = preview.get();
-  if (!shown) return refuse_check(check_failed, env.hide_secrets(shown.error().message));
+  if (!shown) return refuse_check(failed, env.hide_secrets(shown.error().message));
   return 0;
 }
 

@@ -24,6 +24,7 @@ struct start_arguments {
 struct connect_check_arguments {
   std::size_t records = 5;
   int timeout_s = 15;
+  bool is_strict = false;
 };
 
 /// What `moldau connect standalone` and `moldau connect distributed` were told.

@@ -113,7 +113,9 @@ class SinkPreview(WithBroker):
     def check(self, config, code=0):
         file = self.folder / "sink.json"
         file.write_text(json.dumps({"name": "checked", "config": config}))
-        done = self.tool("connect", "check", file)
+        if code != 0:
+            self.ok("connect", "check", file)
+        done = self.tool("connect", "check", file, "--strict")
         self.assertEqual(code, done.code, done.out + done.err)
         return done
 

@@ -75,6 +75,7 @@ void tree::add_connect() {
   check.add_option("--wait", limits->timeout_s, "Seconds to wait for the first record")
       ->check(CLI::Range(1, 3600))
       ->capture_default_str();
+  check.add_flag("--strict", limits->is_strict, "Exit with 1 if a sink's first records would fail its task");
   check.add_option("--worker-config", connect_.worker_file,
                    "A worker's properties, for converters, plug-ins and secrets");
   add_overrides(check);
