@@ -1,5 +1,5 @@
 # Refuses a compiler or Boost that is too old, and names all missing libraries at once. Imported targets stay in this
-# folder: each folder finds its own packages again, except RE2 and Protobuf.
+# folder: each folder finds its own packages again, except RE2, Protobuf and yaml-cpp.
 
 # tools/compile/compilers.py has the same rules. GCC, up to version 16 at least, evaluates a co_await that short-circuiting
 # should skip. Only the libraries of cmake/subproject.cmake avoid such statements.
@@ -70,7 +70,12 @@ find_library(MOLDAU_PROTOBUF_ARCHIVE libprotobuf.a)
 if(NOT MOLDAU_PROTOBUF_ARCHIVE)
   string(APPEND missing "\n  Protobuf 3.21 (libprotobuf.a)")
 endif()
-foreach(header date/ptz.h google/protobuf/compiler/parser.h gssapi/gssapi_ext.h xxhash.h)
+# Also the archive, where there is one.
+find_library(MOLDAU_YAML_LIBRARY NAMES libyaml-cpp.a yaml-cpp)
+if(NOT MOLDAU_YAML_LIBRARY)
+  string(APPEND missing "\n  yaml-cpp 0.7 or later (libyaml-cpp)")
+endif()
+foreach(header date/ptz.h google/protobuf/compiler/parser.h gssapi/gssapi_ext.h xxhash.h yaml-cpp/parser.h)
   string(MAKE_C_IDENTIFIER ${header} name)
   find_path(MOLDAU_FOLDER_OF_${name} ${header})
   if(NOT MOLDAU_FOLDER_OF_${name})

@@ -40,7 +40,7 @@ class Debian:
         self.mariadb_plugins = self.libraries / "libmariadb3" / "plugin"
         self.openssl_modules: tuple[str, ...] = ("legacy.so",)
         self.compiled_in: tuple[str, ...] = ("libboost1.81-dev", "libcli11-dev", "libhowardhinnant-date-dev",
-                                             "libprotobuf-dev", "libxxhash-dev", "nlohmann-json3-dev")
+                                             "libprotobuf-dev", "libxxhash-dev", "libyaml-cpp-dev", "nlohmann-json3-dev")
 
     def package(self, name: str) -> Package:
         version = run("dpkg-query", "--show", "--showformat=${Version}\n", name).split()[0]
