@@ -27,7 +27,8 @@ bool shows_change(const topic_descriptions& topics, const change_check& is_chang
   });
 }
 
-/// An admin client for each live broker. A client keeps using the connection to its only bootstrap server.
+}  // namespace
+
 std::map<broker_id, client::admin> connect_to_each(client::client_options options,
                                                    const std::vector<client::cluster_node>& nodes) {
   options.api_timeout_ms = propagation_timeout_ms;
@@ -45,8 +46,6 @@ std::map<broker_id, client::admin> connect_to_each(client::client_options option
   }
   return brokers;
 }
-
-}  // namespace
 
 void wait_for_brokers(const context& in, client::admin& admin, const std::vector<std::string>& topics,
                       const change_check& is_changed) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,10 @@
 #include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
+
+/// An admin client for each live broker. A client keeps using the connection to its only bootstrap server.
+[[nodiscard]] std::map<broker_id, client::admin> connect_to_each(client::client_options options,
+                                                                 const std::vector<client::cluster_node>& nodes);
 
 /// Whether a broker's description of a topic shows the change. The description is null if the broker has no such topic.
 using change_check = std::function<bool(const std::string& name, const client::described_topic* topic)>;

@@ -3,12 +3,21 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/parser/tree.hpp"
+#include "cli/parser/worker_options.hpp"
 #include "cli/services/connect.hpp"
 #include "cli/services/connect_offsets.hpp"
 #include "security/sasl/client_settings.hpp"
 #include "security/tls/settings.hpp"
 
 namespace moldau::cli {
+
+void add_worker_options(CLI::App& command, connector_arguments& into) {
+  command.add_option("-w,--worker", into.worker, "The URL of a worker's REST API")
+      ->envname("MOLDAU_CONNECT_URL")
+      ->capture_default_str();
+  command.add_option("-u,--user", into.user, "name:password, if the worker asks for one")
+      ->envname("MOLDAU_CONNECT_USER");
+}
 
 void tree::add_connect() {
   CLI::App& connect = add_folder("connect", "Run Kafka Connect's workers, and manage their connectors");
@@ -83,11 +92,7 @@ void tree::add_connect() {
   const auto told = std::make_shared<connector_arguments>();
   const auto add_call = [&](const std::string& name, const std::string& what, body run) -> CLI::App& {
     CLI::App& out = add(connect, name, what, std::move(run));
-    out.add_option("-w,--worker", told->worker, "The URL of a worker's REST API")
-        ->envname("MOLDAU_CONNECT_URL")
-        ->capture_default_str();
-    out.add_option("-u,--user", told->user, "name:password, if the worker asks for one")
-        ->envname("MOLDAU_CONNECT_USER");
+    add_worker_options(out, *told);
     return out;
   };
   const auto add_names = [&](CLI::App& to, bool is_required) {
