@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "console/options.hpp"
+#include "copy/timing.hpp"
+#include "manifest/planner.hpp"
+#include "manifest/resources.hpp"
+#include "manifest/selection.hpp"
+
+/// Reads and changes a running cluster, moldau's or Apache Kafka's. All calls block.
+namespace moldau::manifest {
+
+/// The brokers are contacted only for topics and users, and the worker only for connectors.
+struct endpoints {
+  client::admin& admin;
+  copy::timing time;
+  /// It must turn every status but 2xx into an error, and 404 into `not_found`.
+  console::worker_transport worker = {};
+  std::int64_t timeout_ms = 0;
+};
+
+/// The chosen resources. One that can't be read is an error. The warnings name the facts that an export would lack.
+[[nodiscard]] result<resources> read_cluster(const endpoints& at, const selection& chosen);
+
+/// Fills `cluster.essential`, for the resources that `prune` includes and the files lack. `login` is the caller's name.
+void find_essential(const endpoints& at, const client::client_options& reader, const std::string& login,
+                    const resources& files, const selection& prune, resources& cluster);
+
+/// Has the cluster validate the changes, and returns its refusals, each with file and line. Nothing changes.
+/// Without `needs_rights`, a check that the caller isn't allowed to make is skipped.
+[[nodiscard]] result<std::vector<std::string>> check_changes(const endpoints& at, const change_set& changes,
+                                                             const resources& files, bool needs_rights);
+
+/// Stops after the first step that fails. Topics are deleted last. A change that somebody else has made meanwhile is no
+/// failure, so the caller should compare again.
+[[nodiscard]] result<void> apply_changes(const endpoints& at, const change_set& changes, const resources& files);
+
+}  // namespace moldau::manifest

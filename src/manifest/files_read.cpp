@@ -1,0 +1,160 @@
+#include "manifest/files.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "copy/messages.hpp"
+#include "data/base64.hpp"
+#include "manifest/specs.hpp"
+
+namespace moldau::manifest {
+namespace {
+
+constexpr auto api_versions = std::to_array<std::string_view>(
+    {"kafka.strimzi.io/v1", "kafka.strimzi.io/v1beta2", "kafka.strimzi.io/v1beta1", "kafka.strimzi.io/v1alpha1"});
+constexpr auto operator_kinds =
+    std::to_array<std::string_view>({"Kafka", "KafkaBridge", "KafkaConnect", "KafkaConnectS2I", "KafkaMirrorMaker",
+                                     "KafkaMirrorMaker2", "KafkaNodePool", "KafkaRebalance"});
+
+/// A misspelt resource must be refused and not skipped, or pruning would delete it.
+bool is_foreign(const yaml_node& document) {
+  const std::string& type = document["kind"].text;
+  if (document["apiVersion"].text.starts_with("kafka.strimzi.io")) return std::ranges::count(operator_kinds, type) > 0;
+  if (type.empty())
+    return document.type == yaml_node::form::map && document["metadata"].is_null() && document["spec"].is_null();
+  return std::ranges::count(strimzi_kinds, type) == 0;
+}
+
+class resource_collector {
+ public:
+  explicit resource_collector(const std::set<std::string>& clusters) : clusters_(clusters) {}
+
+  void add_file(const source_file& file) {
+    const auto documents = parse_yaml(file.text, file.path);
+    if (!documents) return mistakes_.push_back(documents.error().message);
+    for (const yaml_node& one : *documents) add_document({file.path, mistakes_, out_.warnings}, one);
+  }
+
+  result<resources> finish() {
+    check_labels(kafka_labels_, "topics and users");
+    check_labels(connect_labels_, "connectors");
+    check_colliding_topics();
+    if (mistakes_.empty() && places_.empty())
+      mistakes_.emplace_back("the files have no KafkaTopic, KafkaUser or KafkaConnector");
+    if (!mistakes_.empty()) return fail(errc::invalid_argument, copy::join_some(mistakes_, "\n"));
+    return std::move(out_);
+  }
+
+ private:
+  void add_document(const field_reader& in, const yaml_node& document) {
+    const std::string& type = document["kind"].text;
+    const yaml_node& list = type.ends_with("List") ? document["items"] : document;
+    if (list.type == yaml_node::form::list) {
+      for (const yaml_node& one : list.items) add_document(in, one);
+    } else if (type == "Secret") {
+      add_secret(in, document);
+    } else if (is_foreign(document)) {
+      in.warn(document,
+              type.empty() ? "skipping a document without a kind" : "skipping a resource of the kind " + type);
+    } else {
+      add_resource(in, document);
+    }
+  }
+
+  void add_resource(const field_reader& in, const yaml_node& document) {
+    in.check_fields(document, {"apiVersion", "kind", "metadata", "spec", "status"});
+    const std::size_t mistakes_before = mistakes_.size();
+    (void)in.choice(in.required(document, "apiVersion"), api_versions);
+    const auto type = static_cast<kind>(in.choice(in.required(document, "kind"), strimzi_kinds));
+    const yaml_node& metadata = in.required(document, "metadata");
+    in.check_fields(metadata,
+                    {"name", "namespace", "labels", "annotations", "creationTimestamp", "finalizers", "generateName",
+                     "generation", "managedFields", "ownerReferences", "resourceVersion", "selfLink", "uid"});
+    const yaml_node& name = in.required(metadata, "name");
+    if (in.text(name).empty() || mistakes_.size() > mistakes_before) return;
+    if (const std::string& label = metadata["labels"]["strimzi.io/cluster"].text; !label.empty()) {
+      (type == kind::connector ? connect_labels_ : kafka_labels_).insert(label);
+      if (!clusters_.empty() && !clusters_.contains(label)) return;
+    }
+    const auto store = [&](auto& all, auto read) {
+      if (claim(in, {type, read.first}, metadata)) all.insert(std::move(read));
+    };
+    if (type == kind::topic) store(out_.topics, read_topic(in, name, document["spec"]));
+    if (type == kind::user) store(out_.users, read_user(in, name, document["spec"]));
+    if (type == kind::connector) store(out_.connectors, read_connector(in, name, document["spec"]));
+  }
+
+  /// Registers the name, and returns whether the files manage the resource.
+  bool claim(const field_reader& in, const resource_id& id, const yaml_node& metadata) {
+    const yaml_node& name = metadata["name"];
+    const auto [first, is_new] = places_.try_emplace(id, fmt::format("{}:{}", in.path, name.line));
+    if (!is_new) in.refuse(name, fmt::format("{} is also defined at {}", describe(id), first->second));
+    const yaml_node& managed = metadata["annotations"]["strimzi.io/managed"];
+    const bool is_paused = in.flag(metadata["annotations"]["strimzi.io/pause-reconciliation"]);
+    const bool is_internal = id.first == kind::topic && is_internal_topic(id.second);
+    if (!is_internal && !is_paused && (managed.is_null() || in.flag(managed))) return true;
+    in.warn(name,
+            fmt::format("skipping {}, {}", describe(id), is_internal ? "which is internal" : "as its annotation asks"));
+    out_.unmanaged.insert(id);
+    return false;
+  }
+
+  void add_secret(const field_reader& in, const yaml_node& document) {
+    const auto unusable = [&](std::string_view cause) -> result<std::string> {
+      return fail(errc::invalid_argument, fmt::format("the Secret at {}:{} {}", in.path, document.line, cause));
+    };
+    std::map<std::string, result<std::string>> values;
+    for (const yaml_node& one : document["data"].items) {
+      std::string encoded = one.text;
+      std::erase(encoded, '\n');
+      const auto decoded = data::from_base64(encoded);
+      values[one.key] = decoded ? *decoded : unusable("has data that isn't base64");
+    }
+    for (const yaml_node& one : document["stringData"].items)
+      values[one.key] = one.has_unknown_tag ? unusable("has a value with a YAML tag") : one.text;
+    for (auto& [key, value] : values) {
+      if (!document["sops"].is_null()) value = unusable("is encrypted; decrypt it first");
+      const auto [stored, is_new] = out_.secrets.try_emplace({document["metadata"]["name"].text, key}, value);
+      if (!is_new && stored->second != value) stored->second = unusable("differs from another one of that name");
+    }
+  }
+
+  void check_labels(const std::set<std::string>& labels, std::string_view subject) {
+    const auto is_chosen = [&](const std::string& label) { return clusters_.contains(label); };
+    if (labels.size() <= (clusters_.empty() ? 1U : 0U) || std::ranges::any_of(labels, is_chosen)) return;
+    mistakes_.push_back(fmt::format("the {} are labelled for these clusters: {}. Choose with --cluster", subject,
+                                    fmt::join(labels, ", ")));
+  }
+
+  /// A broker's validation compares a new topic only with the existing ones.
+  void check_colliding_topics() {
+    std::map<std::string, std::string> seen;
+    for (const auto& [name, one] : out_.topics) {
+      std::string unified = name;
+      std::ranges::replace(unified, '.', '_');
+      if (const auto [other, is_new] = seen.try_emplace(unified, name); !is_new)
+        mistakes_.push_back(fmt::format("{}: topic {} collides with {}, since '.' and '_' count as equal", one.at.of(),
+                                        name, other->second));
+    }
+  }
+
+  const std::set<std::string>& clusters_;
+  resources out_;
+  std::vector<std::string> mistakes_;
+  std::map<resource_id, std::string> places_;
+  std::set<std::string> kafka_labels_;
+  std::set<std::string> connect_labels_;
+};
+
+}  // namespace
+
+result<resources> read_files(const std::vector<source_file>& files, const std::set<std::string>& clusters) {
+  resource_collector collector(clusters);
+  for (const source_file& one : files) collector.add_file(one);
+  return collector.finish();
+}
+
+}  // namespace moldau::manifest

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <string>
+#include <utility>
+
+#include "manifest/field_reader.hpp"
+#include "manifest/resources.hpp"
+
+/// Reads the `spec` of each kind. `name` is `metadata.name`, and the returned name is the one in the cluster.
+namespace moldau::manifest {
+
+[[nodiscard]] std::pair<std::string, topic> read_topic(const field_reader& in, const yaml_node& name,
+                                                       const yaml_node& spec);
+[[nodiscard]] std::pair<std::string, user> read_user(const field_reader& in, const yaml_node& name,
+                                                     const yaml_node& spec);
+[[nodiscard]] std::pair<std::string, connector> read_connector(const field_reader& in, const yaml_node& name,
+                                                               const yaml_node& spec);
+
+}  // namespace moldau::manifest

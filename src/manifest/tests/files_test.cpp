@@ -1,0 +1,130 @@
+#include "manifest/files.hpp"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include "manifest/planner.hpp"
+#include "manifest/yaml.hpp"
+
+namespace moldau::manifest {
+namespace {
+
+/// `spec` begins in line 5.
+std::string document(std::string_view type, std::string_view spec, std::string_view metadata = "name: a") {
+  return fmt::format("apiVersion: kafka.strimzi.io/v1beta2\nkind: Kafka{}\nmetadata: {{{}}}\nspec:\n{}\n---\n", type,
+                     metadata, spec);
+}
+
+resources parsed(const std::string& text) {
+  const auto read = read_files({{"f", text}});
+  EXPECT_TRUE(read) << read.error().message;
+  return read.value_or(resources());
+}
+
+void expect_refusal(const std::string& text, std::string_view part) {
+  const auto read = read_files({{"f", text}});
+  ASSERT_FALSE(read) << part;
+  EXPECT_TRUE(read.error().message.contains(part)) << read.error().message << "\nlacks: " << part;
+}
+
+TEST(ManifestFiles, NamesEachMistakeWithItsLine) {
+  expect_refusal(document("Topic", "  partitons: 3"), "f:5: unknown field 'partitons'; did you mean 'partitions'?");
+  expect_refusal(document("Topic", "  replicas: 1\n  partitions: 1.5"), "f:6: 'partitions' must be a whole number");
+  expect_refusal(document("Topic", "  replicas: 1\n  replicas: 2"),
+                 "f:6: invalid YAML: the key 'replicas' is given twice");
+  expect_refusal(document("Topic", "config: {a: b}"), "f:5: unknown field 'config'");
+  expect_refusal(document("Topic", "  config:\n    retention.ms:"), "f:6: 'retention.ms' has no value");
+  expect_refusal(document("Topic", "  config: {a: !vault b}"), "f:5: 'a' has a YAML tag");
+  expect_refusal(document("Topic", "  partitions: {{ .Values.count }}"), "render it first");
+  expect_refusal(document("Topics", ""), "f:2: 'kind' can't be 'KafkaTopics'");
+  expect_refusal(document("Topic", "") + document("Topic", ""), "f:9: topic a is also defined at f:3");
+  expect_refusal(document("Topic", "", "name: a.b") + document("Topic", "", "name: a_b"), "collides with a.b");
+  expect_refusal(document("User", "  authentication: {type: scram-sha-512, password: x}"), "can't hold the password");
+  expect_refusal(
+      document("User", "  authorization:\n    acls:\n    - resource: {type: cluster}\n      operations: [~]"),
+      "f:8: 'operations' has an empty entry");
+  expect_refusal(document("Connector", "  tasksMax: 1"), "f:3: a connector needs 'spec.class'");
+  expect_refusal("a: b\nc: \"open\nd: e\n", "f:2: a quote isn't closed");
+  expect_refusal("# nothing\n", "the files have no");
+}
+
+TEST(ManifestFiles, BoundsDepthSizeAndAliases) {
+  expect_refusal(std::string(1000, '[') + std::string(1000, ']'), "levels are nested");
+  expect_refusal(std::string(file_bytes_max + 1, 'a'), "split it");
+  expect_refusal(std::string(600'000, '['), "split it");
+  expect_refusal("a: &a [*a]", "inside its own anchor");
+  expect_refusal(",", "unexpected character");
+  std::string doubling = "a0: &a0 " + std::string(10'000, 'x') + "\n";
+  for (int level = 1; level < 40; ++level) doubling += fmt::format("a{0}: &a{0} [*a{1}, *a{1}]\n", level, level - 1);
+  expect_refusal(doubling, "too many values or aliases");
+}
+
+TEST(ManifestFiles, ReadsMergeKeysAndWindowsEncodings) {
+  const std::string text =
+      document("Topic", "  config:\n    a: &n 9223372036854775807\n    <<: {a: 1, b: *n}\n    c: [x, no]");
+  std::string windows = "\xEF\xBB\xBF";
+  std::string wide = "\xFF\xFE";
+  for (const char letter : text) {
+    windows += letter == '\n' ? "\r\n" : std::string{letter};
+    wide += std::string{letter, '\0'};
+  }
+  const copy::setting_values expected{{"a", "9223372036854775807"}, {"b", "9223372036854775807"}, {"c", "x,no"}};
+  for (const std::string& saved : {text, windows, wide}) EXPECT_EQ(parsed(saved).topics["a"].config, expected);
+}
+
+TEST(ManifestFiles, ReadsHelmsLargeNumbersButRoundsNone) {
+  const std::string text =
+      document("Topic", "  config: {a: 6.048e+08, b: '1e+06', c: 9.223372036854776e+18, d: 1.55e+01}");
+  const copy::setting_values expected{
+      {"a", "604800000"}, {"b", "1e+06"}, {"c", "9.223372036854776e+18"}, {"d", "1.55e+01"}};
+  EXPECT_EQ(parsed(text).topics["a"].config, expected);
+}
+
+TEST(ManifestFiles, FilesForTwoClustersNeedAChoice) {
+  const std::string text = document("Topic", "", "name: a, labels: {strimzi.io/cluster: test}") +
+                           document("Topic", "", "name: b, labels: {strimzi.io/cluster: live}");
+  expect_refusal(text, "live, test. Choose with --cluster");
+  EXPECT_EQ(list_ids(read_files({{"f", text}}, {"live"}).value()), (std::set<resource_id>{{kind::topic, "b"}}));
+  EXPECT_FALSE(read_files({{"f", text}}, {"other"}));
+}
+
+TEST(ManifestFiles, AnExportKeepsAnyText) {
+  resources cluster;
+  for (const char* name : {"null", "1e3", "_", "A..b_", "a.-b", "no"})
+    cluster.topics[name] = {.partitions = 1, .replicas = 1};
+  cluster.connectors["a"].config["connector.class"] = "A";
+  for (const std::string text :
+       {"*", "~", "010", " a: b # c", "ü\n\t\"\\\x04", "CN=a", "CN=a,O=b", "!x", "---", "Null", "${env:A}"}) {
+    cluster.connectors["a"].config[text] = text;
+    cluster.users[text].acls.insert({.resource = client::acl_resource::group,
+                                     .name = text,
+                                     .principal = "User:" + text,
+                                     .operation = client::acl_operation::read});
+    cluster.users[text].quotas = {{"producer_byte_rate", 1e18}, {"controller_mutation_rate", 0.1}};
+  }
+  const resources files = parsed(write_yaml(cluster));
+  EXPECT_EQ(write_yaml(files), write_yaml(cluster));
+  EXPECT_TRUE(plan_changes(files, cluster, {}).differences.empty());
+}
+
+TEST(ManifestPlanner, LeavesThrottlesAndUnmanagedTopicsAlone) {
+  const resources files =
+      parsed(document("Topic", "") +
+             document("Topic", "  partitions: 9", "name: b, annotations: {strimzi.io/managed: 'false'}"));
+  const resources cluster{
+      .topics = {{"a", {.config = {{"leader.replication.throttled.replicas", "*"}}}}, {"b", {}}, {"c", {}}}};
+  const change_set changes = plan_changes(files, cluster, {.prune = selection::parse({"topic:*"}).value()});
+  ASSERT_EQ(changes.differences.size(), 1U);
+  EXPECT_TRUE(changes.deleted_topics.contains("c"));
+}
+
+TEST(ManifestSecrets, RefusesPathsAndOneVariableForTwoSecrets) {
+  const secret_lookup find = make_secret_lookup({.environment = [](const std::string& name) { return name; }}, "", {});
+  EXPECT_EQ(resolve_secrets("x${secrets:space/a-b:key}${env:HOME}", find).value(), "xMOLDAU_SECRET_A_B_KEY${env:HOME}");
+  EXPECT_FALSE(find({"a.b", "key"}));
+  EXPECT_FALSE(find({"..", "key"}));
+  EXPECT_FALSE(find({"a", "../../key"}));
+}
+
+}  // namespace
+}  // namespace moldau::manifest
