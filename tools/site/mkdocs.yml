@@ -69,6 +69,8 @@ nav:
       - guide/kerberos.md
       - guide/secure-clients.md
       - guide/access.md
+      - guide/apply.md
+      - guide/bug-reports.md
       - guide/audit-log.md
   - Client:
       - guide/client/index.md

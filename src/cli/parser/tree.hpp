@@ -59,7 +59,9 @@ class tree {
   void add_acl();
   void add_quota();
   void add_user();
+  void add_manifests();
   void add_log();
+  void add_debug();
   void add_perf();
   void add_mirror();
   void add_backup();

@@ -35,7 +35,9 @@ void tree::add_commands() {
   add_acl();
   add_quota();
   add_user();
+  add_manifests();
   add_log();
+  add_debug();
   add_perf();
   add_mirror();
   add_backup();

@@ -1,0 +1,245 @@
+#include "cli/manifest/manifest_commands.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <ranges>
+#include <utility>
+
+#include "cli/admin/propagation.hpp"
+#include "cli/backup/real_timing.hpp"
+#include "cli/cluster/cluster_state.hpp"
+#include "cli/io/io.hpp"
+#include "cli/io/io_clock.hpp"
+#include "cli/io/io_find_files.hpp"
+#include "cli/io/io_progress.hpp"
+#include "cli/io/io_sources.hpp"
+#include "cli/services/connect_transport.hpp"
+#include "cli/text/table.hpp"
+#include "copy/messages.hpp"
+#include "manifest/cluster.hpp"
+#include "manifest/files.hpp"
+#include "manifest/yaml.hpp"
+#include "security/sasl/client_settings.hpp"
+
+namespace moldau::cli {
+namespace {
+
+void note_manifest_warnings(const std::vector<std::string>& warnings) {
+  for (const std::string& one : warnings) io::note("warning: " + printable(one));
+}
+
+int report_manifest_error(const context& in, const error& why) {
+  int code = exit_failed;
+  if (why.message.empty()) return report(in, why);
+  for (const auto line : std::views::split(why.message, '\n'))
+    code = report(in, {why.code, printable(std::string_view(line.begin(), line.end()))});
+  return code;
+}
+
+/// A reader such as `head` may leave early. That changes neither the work nor the exit status.
+result<void> print_manifest_text(const std::string& text) {
+  auto written = io::write_out(text);
+  if (written) written = io::flush_out();
+  return written || written.error().code == errc::closed ? result<void>() : written;
+}
+
+result<void> print_differences(const context& in, const manifest::change_set& changes) {
+  constexpr std::array verbs{"create", "update", "delete"};
+  std::string text;
+  json list = json::array();
+  for (const manifest::difference& one : changes.differences) {
+    const char* const verb = verbs.at(std::to_underlying(one.what));
+    text += fmt::format("{} {}\n", verb, printable(manifest::describe(one.id)));
+    for (const std::string& line : one.details) text += fmt::format("  {}\n", printable(line));
+    list.push_back({{"action", verb},
+                    {"kind", manifest::kind_names.at(std::to_underlying(one.id.first))},
+                    {"name", one.id.second},
+                    {"details", one.details}});
+  }
+  return print_manifest_text(in.output == output_form::json ? to_line(list) + "\n" : text);
+}
+
+manifest::endpoints manifest_endpoints(const context& in, client::admin& admin, connector_arguments connect) {
+  if (connect.worker.empty()) connect.worker = connector_arguments().worker;
+  return {admin, real_timing(), make_worker_transport(in, std::move(connect)), in.timeout_ms};
+}
+
+/// One run of `apply` or `diff`.
+class manifest_run {
+ public:
+  manifest_run(const context& in, const manifest_arguments& given, client::admin& admin)
+      : in_(in), given_(given), at_(manifest_endpoints(in, admin, given.connect)) {}
+
+  /// Returns whether the cluster differs.
+  result<bool> diff() {
+    MOLDAU_TRY(load_files());
+    MOLDAU_TRY_ASSIGN(const manifest::change_set changes, plan());
+    MOLDAU_TRY(print_differences(in_, changes));
+    for (const auto* lines : {&changes.warnings, &changes.obstacles, &changes.missing_secrets})
+      note_manifest_warnings(*lines);
+    MOLDAU_TRY_ASSIGN(const auto refusals, manifest::check_changes(at_, changes, files_, false));
+    if (!refusals.empty()) return fail(errc::invalid_argument, copy::join_some(refusals, "\n"));
+    return !changes.differences.empty();
+  }
+
+  result<void> apply() {
+    MOLDAU_TRY(load_files());
+    MOLDAU_TRY_ASSIGN(const manifest::change_set changes, plan());
+    MOLDAU_TRY_ASSIGN(auto refusals, manifest::check_changes(at_, changes, files_, true));
+    for (const auto* lines : {&changes.obstacles, &changes.missing_secrets})
+      refusals.insert(refusals.end(), lines->begin(), lines->end());
+    if (!refusals.empty())
+      return fail(errc::invalid_argument, copy::join_some(refusals, "\n") + "\nnothing was changed");
+    MOLDAU_TRY(print_differences(in_, changes));
+    note_manifest_warnings(changes.warnings);
+    if (const auto done = manifest::apply_changes(at_, changes, files_); !done) {
+      return fail(
+          errc::unknown_server_error,
+          done.error().message + "\nonly a part was applied. Once the cause is fixed, the next run does the rest");
+    }
+    MOLDAU_TRY(verify(changes));
+    if (in_.output == output_form::json) return {};
+    if (changes.differences.empty()) return print_manifest_text("nothing to change\n");
+    return print_manifest_text(fmt::format("applied {}\n", counted(changes.differences.size(), "change", "changes")));
+  }
+
+ private:
+  result<void> load_files() {
+    MOLDAU_TRY_ASSIGN(options_.prune, manifest::selection::parse(given_.scopes));
+    MOLDAU_TRY_ASSIGN(const auto paths, io::find_files(given_.paths, {".YAML", ".YML", ".JSON"}));
+    std::vector<manifest::source_file> sources;
+    for (const std::string& path : paths) {
+      auto text = io::read_bounded(path, manifest::file_bytes_max, io::overflow::refuse);
+      if (!text) return fail(errc::invalid_argument, text.error().message);
+      sources.push_back({path == "-" ? "standard input" : path, std::move(*text)});
+    }
+    MOLDAU_TRY_ASSIGN(files_, manifest::read_files(sources, {given_.clusters.begin(), given_.clusters.end()}));
+    note_manifest_warnings(files_.warnings);
+    options_.sets_passwords = given_.sets_passwords;
+    options_.find_secret = manifest::make_secret_lookup(io::provider_sources(), given_.secrets_folder, files_.secrets);
+    return {};
+  }
+
+  /// A production cluster's connectors must not go to a worker that happens to run on this machine.
+  result<void> check_default_worker() const {
+    const auto root = ask_worker(in_, {.user = given_.connect.user}, "GET", "/");
+    if (!root)
+      return fail(errc::invalid_argument, "connectors need a worker; name it with --worker: " + root.error().message);
+    MOLDAU_TRY_ASSIGN(const auto cluster, at_.admin.describe_cluster().get());
+    if (root->contains("kafka_cluster_id") && root->at("kafka_cluster_id") == cluster.id) return {};
+    return fail(errc::invalid_argument,
+                "the worker on this machine belongs to another cluster; name one with --worker");
+  }
+
+  result<manifest::change_set> plan() {
+    const manifest::selection chosen{.patterns = options_.prune.patterns, .names = manifest::list_ids(files_)};
+    if (chosen.has_kind(manifest::kind::connector) && given_.connect.worker.empty()) MOLDAU_TRY(check_default_worker());
+    MOLDAU_TRY_ASSIGN(manifest::resources cluster, manifest::read_cluster(at_, chosen));
+    MOLDAU_TRY_ASSIGN(const auto properties, in_.client_properties());
+    MOLDAU_TRY_ASSIGN(const auto reader, in_.client_options());
+    const auto login = security::sasl::read_client_settings({properties.begin(), properties.end()});
+    manifest::find_essential(at_, reader, login ? login->username : "", files_, options_.prune, cluster);
+    essential_ = cluster.essential;
+    return manifest::plan_changes(files_, cluster, options_);
+  }
+
+  /// Compares until these resources match the files, or the timeout has passed. Returns those that still differ.
+  result<std::vector<std::string>> wait_for_match(const manifest::endpoints& at, manifest::selection pending) const {
+    const std::int64_t deadline = io::steady_ns() + (at.timeout_ms * 1'000'000);
+    for (std::int64_t backoff_ms = 10;; backoff_ms = std::min<std::int64_t>(2 * backoff_ms, 500)) {
+      MOLDAU_TRY_ASSIGN(manifest::resources cluster, manifest::read_cluster(at, pending));
+      cluster.essential = essential_;
+      const auto rest =
+          manifest::plan_changes(files_, cluster, {.prune = options_.prune, .find_secret = options_.find_secret});
+      const auto compared = std::exchange(pending.names, {});
+      std::vector<std::string> names;
+      for (const manifest::difference& one : rest.differences) {
+        if (!compared.contains(one.id)) continue;
+        pending.names.insert(one.id);
+        names.push_back(manifest::describe(one.id));
+      }
+      if (names.empty() || io::steady_ns() >= deadline) return names;
+      at.time.sleep_ms(backoff_ms);
+    }
+  }
+
+  /// The controller confirms a change before the brokers show it, and the next command may ask any of them.
+  result<void> verify(const manifest::change_set& changes) const {
+    manifest::selection changed;
+    for (const manifest::difference& one : changes.differences) changed.names.insert(one.id);
+    const auto left = wait_for_match(at_, changed);
+    if (!left) {
+      // The run may have changed its own password or rights.
+      note_manifest_warnings({"the changes were accepted, but can't be read back: " + left.error().message});
+      return {};
+    }
+    if (!left->empty()) {
+      return fail(errc::unknown_server_error,
+                  fmt::format("the changes were accepted, but these still differ: {}. Another client may have "
+                              "changed them; see 'moldau diff'",
+                              copy::join_some(*left)));
+    }
+    std::erase_if(changed.names, [](const auto& id) { return id.first == manifest::kind::connector; });
+    if (changed.names.empty()) return {};
+    const auto cluster = at_.admin.describe_cluster().get();
+    if (!cluster || cluster->nodes.size() < 2) return {};
+    MOLDAU_TRY_ASSIGN(const auto options, in_.client_options());
+    for (auto& [id, broker] : connect_to_each(options, cluster->nodes)) {
+      const auto stale = wait_for_match({.admin = broker, .time = at_.time, .timeout_ms = at_.timeout_ms}, changed);
+      if (stale && !stale->empty())
+        io::note(fmt::format("the changes are stored, but broker {} hasn't shown them yet", id.value()));
+    }
+    return {};
+  }
+
+  const context& in_;
+  const manifest_arguments& given_;
+  manifest::endpoints at_;
+  manifest::resources files_;
+  manifest::plan_options options_;
+  std::map<manifest::resource_id, std::string> essential_;
+};
+
+result<void> export_manifests(const context& in, const manifest_arguments& given) {
+  if (in.output == output_form::json) return fail(errc::invalid_argument, "an export is always YAML");
+  MOLDAU_TRY_ASSIGN(manifest::selection chosen, manifest::selection::parse(given.scopes));
+  if (given.scopes.empty()) {
+    chosen.patterns = {{manifest::kind::topic, "*"}, {manifest::kind::user, "*"}};
+    if (given.connect.worker.empty()) {
+      io::note("connectors are exported only with --worker");
+    } else {
+      chosen.patterns.emplace_back(manifest::kind::connector, "*");
+    }
+  }
+  MOLDAU_TRY_ASSIGN(client::admin admin, connect_to_cluster(in));
+  MOLDAU_TRY_ASSIGN(const auto cluster, manifest::read_cluster(manifest_endpoints(in, admin, given.connect), chosen));
+  note_manifest_warnings(cluster.warnings);
+  note_manifest_warnings(chosen.report_unmatched(manifest::list_ids(cluster)));
+  return print_manifest_text(manifest::write_yaml(cluster));
+}
+
+}  // namespace
+
+int manifest_apply(const context& in, const manifest_arguments& given) {
+  auto admin = connect_to_cluster(in);
+  if (!admin) return report(admin.error());
+  const auto done = manifest_run(in, given, *admin).apply();
+  return done ? exit_ok : report_manifest_error(in, done.error());
+}
+
+int manifest_diff(const context& in, const manifest_arguments& given) {
+  auto admin = connect_to_cluster(in);
+  const result<bool> differs = admin ? manifest_run(in, given, *admin).diff() : std::unexpected(admin.error());
+  if (differs) return *differs ? exit_failed : exit_ok;
+  report_manifest_error(in, differs.error());
+  return exit_usage;
+}
+
+int manifest_export(const context& in, const manifest_arguments& given) {
+  const auto done = export_manifests(in, given);
+  return done ? exit_ok : report_manifest_error(in, done.error());
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,293 @@
+"""moldau apply, diff and export. MOLDAU_INTEROP_BROKER=kafka runs them against Apache Kafka and its Connect worker."""
+
+import http.server
+import json
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+
+from testbed.cases import KIND, with_moldau_only
+from testbed.cluster import ClusterTest
+from testbed.guide import fenced_blocks, run_shell
+from testbed.manifests import SCRAM, WITH_ACLS, acls, resource, rule, secret, to_yaml
+from testbed.node import Node
+from testbed.ports import free_ports
+from testbed.tool import run
+from testbed.waiting import wait_until
+from testbed.worker import FILE_SINK, Worker
+
+PRUNE_ALL = ("--prune", "topic:*", "--prune", "user:*")
+# An empty set of files is refused. This user has nothing that a cluster stores.
+NOTHING = resource("User", "nobody")
+
+
+class ApplyTest(unittest.TestCase):
+    options = ()
+
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="moldau-apply-")))
+
+    def tool(self, *words, stdin="", code=0):
+        done = run(*words, stdin=stdin, bootstrap=self.broker.bootstrap)
+        self.assertEqual(done.code, code, done.out + done.err)
+        return done
+
+    def apply(self, resources, *words, code=0):
+        return self.tool("apply", "-", *self.options, *words, stdin=to_yaml(*resources), code=code)
+
+    def diff(self, resources, *words, code=0):
+        return self.tool("diff", "-", *self.options, *words, stdin=to_yaml(*resources), code=code)
+
+    def topics(self):
+        return sorted(row[0] for row in self.tool("topic", "list").rows)
+
+
+class Brokers(ApplyTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        plain, controller, cls.secure_port = free_ports(3)
+        listeners = f"PLAINTEXT://127.0.0.1:{plain},SASL_PLAINTEXT://127.0.0.1:{cls.secure_port}"
+        module = "org.apache.kafka.common.security.scram.ScramLoginModule required;"
+        cls.broker = Node(KIND, cls.folder, {
+            **WITH_ACLS, "log.retention.ms": 604800000,
+            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{controller}", "advertised.listeners": listeners,
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512",
+            **{f"listener.name.sasl_plaintext.scram-sha-{bits}.sasl.jaas.config": module for bits in (256, 512)},
+        }, (plain, controller))
+        cls.addClassCleanup(cls.broker.kill)
+        cls.broker.start()
+
+    def setUp(self):
+        self.apply([NOTHING], *PRUNE_ALL)
+
+    def login(self, user, password, bits=512):
+        return ("-b", f"127.0.0.1:{self.secure_port}", "-Xsecurity.protocol=SASL_PLAINTEXT",
+                f"-Xsasl.mechanism=SCRAM-SHA-{bits}", f"-Xsasl.username={user}", f"-Xsasl.password={password}")
+
+    def wait_for_login(self, *login):
+        """Apache Kafka lists a credential before its listeners have it."""
+        wait_until("the login works", lambda: run("topic", "list", *self.login(*login)).code == 0)
+        return self.login(*login)
+
+    def test_the_guides_example(self):
+        (self.folder / "kafka" / ".git").mkdir(parents=True)
+        (self.folder / "kafka" / ".git" / "broken.yaml").write_text("[")
+        (self.folder / "kafka" / "loop").symlink_to(".")
+        (self.folder / "kafka" / "shop.yaml").write_text(fenced_blocks("apply.md", "yaml")[0])
+        out = run_shell("".join(fenced_blocks("apply.md", "sh")), self.folder,
+                        {"MOLDAU_BOOTSTRAP_SERVER": self.broker.bootstrap})
+        self.assertEqual([line for line in out.splitlines() if not line.startswith(" ")],
+                         ["create topic shop-orders", "create user shop", "applied 2 changes", "nothing to change"])
+        self.tool("produce", "shop-orders", *self.wait_for_login("shop", "choose-one"), stdin="a\n")
+        self.assertNotIn("choose-one", out + (self.folder / "cluster.yaml").read_text())
+
+    def test_any_refusal_prevents_all_changes_and_names_its_line(self):
+        self.apply([resource("Topic", "old", partitions=2)])
+        before = self.tool("export").out
+        for bad, line_text, diff_code in (
+                (resource("Topic", "new", config={"retention.ms": "soon"}), "soon", 2),
+                (resource("Topic", "old", config={"retension.ms": 1}), "retension", 2),
+                (resource("Topic", "new", replicas=3), "replicas", 2),
+                (resource("Topic", "old", partitions=1), "partitions", 1),
+                (resource("Topic", "old", replicas=2), "replicas", 1),
+                (resource("User", "new", authentication=SCRAM), "authentication", 1),
+                (resource("User", "new", quotas={"producerByteRate": 1.5}), "1.5", 2),
+                (resource("User", "new", authorization=acls(rule("topic", "logs-*", "Read"))), "   {", 2)):
+            with self.subTest(bad=bad):
+                files = [resource("Topic", "good"), bad]
+                line = to_yaml(*files).split(line_text)[0].count("\n") + 1
+                self.assertIn(f"standard input:{line}: ", self.apply(files, *PRUNE_ALL, code=2).err)
+                self.diff(files, code=diff_code)
+        self.assertEqual(self.tool("export").out, before)
+
+    def test_an_export_rebuilds_the_cluster(self):
+        files = [resource("Topic", "a", topicName="Shop_Orders", partitions=3,
+                          config={"cleanup.policy": "compact, delete", "min.cleanable.dirty.ratio": "0.00010",
+                                  "preallocate": "False", "retention.ms": 2**63 - 1}),
+                 resource("User", "app", authentication=SCRAM, quotas={"controllerMutationRate": 0.5}),
+                 resource("User", "old", authentication={"type": "scram-sha-256"}),
+                 resource("User", "edge", authentication={"type": "tls"}, quotas={"consumerByteRate": 1024},
+                          authorization=acls(rule("cluster", "", "Describe"), rule("transactionalId", "*", "Write"))),
+                 resource("User", "*", authorization=acls(rule("group", "a b", "All", type="deny", host="10.0.0.7")))]
+        secrets = [secret("app", "first"), secret("old", "second")]
+        self.apply(files + secrets)
+        self.assertEqual(self.apply(files).out, "nothing to change\n")
+        self.assertEqual(len(self.tool("acl", "list", "User:CN=edge").rows), 2)
+        exported = self.tool("export").out
+        self.apply([NOTHING], *PRUNE_ALL)
+        self.assertEqual(self.tool("export").out, "")
+        self.tool("apply", "-", stdin=exported + to_yaml(*secrets))
+        self.assertEqual(self.tool("export").out, exported)
+        self.diff(files, *PRUNE_ALL)
+
+    def test_a_password_changes_only_on_request(self):
+        reference = {"valueFrom": {"secretKeyRef": {"name": "logins", "key": "ann"}}}
+        user = resource("User", "ann", authentication={**SCRAM, "password": reference})
+        self.apply([user, secret("logins", "first", "ann")])
+        (self.folder / "logins").mkdir()
+        (self.folder / "logins" / "ann").write_bytes(b"\xef\xbb\xbfsecond\r\n")
+        self.assertEqual(self.apply([user], "--secrets", self.folder).out, "nothing to change\n")
+        self.assertIn("keeps its password", self.apply([resource("User", "ann")]).err)
+        self.wait_for_login("ann", "first")
+        self.apply([user], "--secrets", self.folder, "--set-passwords")
+        for bits in (256, 512):
+            self.wait_for_login("ann", "second", bits)
+
+    def test_deletes_only_within_the_scope(self):
+        self.apply([resource("Topic", name, config={"retention.ms": -1}) for name in ("shop.a", "shop.b", "shopping")])
+        files = [resource("Topic", "shop.a", partitions=4)]
+        self.assertIn("the default would delete records", self.apply(files, code=2).err)
+        listed = self.diff(files, "--prune", "topic:shop.*", "--output", "json", code=1).json
+        self.assertEqual([(one["action"], one["name"]) for one in listed], [("update", "shop.a"), ("delete", "shop.b")])
+        self.apply([], *PRUNE_ALL, code=2)
+        self.apply(files, "--prune", "topic", code=2)
+        self.assertIn("delete topic shop.b", self.apply(files, "--prune", "topic:shop.*").lines)
+        self.assertEqual(self.topics(), ["shop.a", "shopping"])
+
+    def test_a_reader_can_compare_but_changes_nothing(self):
+        rights = acls(*(rule(kind, "*", "Describe", "DescribeConfigs") for kind in ("topic", "cluster")))
+        self.apply([resource("User", "ci", authentication=SCRAM, authorization=rights), secret("ci", "word"),
+                    resource("Topic", "old")])
+        login = self.wait_for_login("ci", "word")
+        files = [resource("Topic", "new"), resource("User", "b", authorization=rights, quotas={"requestPercentage": 5})]
+        self.assertIn("user ci isn't pruned", self.diff(files, *login, *PRUNE_ALL, code=1).err)
+        refused = self.apply(files, *login, *PRUNE_ALL, code=2).err
+        for part in ("topic new", "Alter on the cluster", "deleting topic old"):
+            self.assertIn(part, refused)
+        self.diff(files, *self.login("ci", "wrong"), code=2)
+
+    def test_every_setting_reads_back_as_it_was_written(self):
+        self.apply([resource("Topic", "a")])
+        shown = self.tool("config", "describe", "topic", "a", "--all", "--output", "json").json
+        config = {one["name"]: one["value"] for one in shown if one["value"] is not None}
+        self.assertGreater(len(config), 20)
+        files = [resource("Topic", name, config=config) for name in "ab"]
+        self.apply(files)
+        self.diff(files)
+
+    @with_moldau_only
+    def test_pruning_keeps_the_nodes_login(self):
+        self.tool("user", "set", "node", stdin="word")
+        self.assertIn("super.users", self.apply([NOTHING], *PRUNE_ALL).err)
+        self.tool("user", "delete", "node")
+
+
+class Connectors(ApplyTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.broker = Node("moldau", cls.folder)
+        cls.addClassCleanup(cls.broker.kill)
+        cls.broker.start()
+        cls.worker = Worker(KIND, cls.folder, cls.broker.bootstrap, free_ports(1)[0], "workers")
+        cls.addClassCleanup(cls.worker.kill)
+        cls.worker.start()
+        cls.options = ("--worker", f"http://{cls.worker.name}")
+
+    def setUp(self):
+        self.apply([NOTHING], "--prune", "connector:*")
+
+    def sink(self, name, config=None, **spec):
+        return resource("Connector", name, **{"class": FILE_SINK}, **spec, config={
+            "topics": "lines", "file": str(self.folder / "out"),
+            "value.converter": "org.apache.kafka.connect.storage.StringConverter", **(config or {})})
+
+    def state(self, name):
+        return self.worker.ask("GET", f"/connectors/{name}/status").json["connector"]["state"]
+
+    def test_creates_changes_and_prunes(self):
+        self.tool("apply", "-", *self.options, stdin=fenced_blocks("apply.md", "yaml")[1])
+        self.assertEqual(self.state("shop-archive"), "STOPPED")
+        topic = resource("Topic", "lines")
+        refused = self.apply([topic, self.sink("copy", {"errors.tolerance": "some"})], code=2)
+        self.assertRegex(refused.err, r"standard input:\d+: connector copy: errors.tolerance")
+        self.assertIn("no authorizer", self.apply(
+            [topic, resource("User", "a", authorization=acls(rule("topic", "a", "Read")))], code=2).err)
+        self.assertNotIn("lines", self.topics())
+
+        self.apply([topic, self.sink("copy", {"errors.tolerance": "all"}, state="stopped")])
+        self.assertIn("  - errors.tolerance", self.apply([self.sink("copy")]).lines)
+        self.tool("produce", "lines", stdin="hello\n")
+        out = self.folder / "out"
+        wait_until("the sink has written", lambda: out.exists() and "hello" in out.read_text())
+        files = [topic, self.sink("copy", pause=True)]
+        self.apply(files, *PRUNE_ALL, "--prune", "connector:*")
+        self.assertEqual((self.state("copy"), self.worker.ask("GET", "/connectors").json), ("PAUSED", ["copy"]))
+        self.assertEqual(self.topics(), ["lines", "workers-config", "workers-offset", "workers-status"])
+        self.diff(files)
+
+    def test_secrets_reach_the_worker_and_no_output(self):
+        def stored():
+            return self.tool("consume", "workers-config", "-o", "beginning", "-e").out
+
+        config = {"db.password": "${secrets:shop/db:password}", "db.url": "pg://ann:${secrets:db:password}@db/shop"}
+        sink = self.sink("db", config, state="stopped")
+        self.assertIn("MOLDAU_SECRET_DB_PASSWORD", self.apply([sink], code=2).err)
+        runs = [self.apply([sink, secret("db", "planted-1")]), self.diff([sink, secret("db", "planted-2")])]
+        sink["spec"]["tasksMax"] = 2
+        runs.append(self.apply([sink]))
+        self.assertIn("pg://ann:planted-1@db/shop", stored())
+        self.assertNotRegex(stored(), "hidden|secrets:")
+        runs.append(self.apply([sink, secret("db", "planted-2")], "--set-passwords"))
+        self.assertIn("pg://ann:planted-2@db/shop", stored())
+
+        exported = self.tool("export", *self.options)
+        self.assertNotIn("planted", "".join(one.out + one.err for one in [*runs, exported]))
+        self.tool("diff", "-", *self.options, stdin=exported.out)
+        self.apply([NOTHING], "--prune", "connector:*")
+        secrets = to_yaml(secret("db", "a", "db.password"), secret("db", "b", "db.url.password"))
+        self.tool("apply", "-", *self.options, stdin=exported.out + secrets)
+        self.assertEqual(self.tool("export", *self.options).out, exported.out)
+
+
+class RebalancingWorker(http.server.BaseHTTPRequestHandler):
+    """Has one connector, which shows the server's states in turn."""
+
+    def do_GET(self):
+        body = {"/connectors": {"a": {}}, "/connectors/a/config": {"connector.class": "A"}}.get(self.path.split("?")[0], [])
+        if self.path.endswith("/status"):
+            body = {"connector": {"state": next(self.server.states, "UNASSIGNED")}}
+        text = json.dumps(body).encode()
+        self.send_response_only(200)
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text)
+
+
+class Rebalances(unittest.TestCase):
+    def test_an_unassigned_connector_is_not_taken_for_a_running_one(self):
+        worker = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), RebalancingWorker))
+        threading.Thread(target=worker.serve_forever, daemon=True).start()
+        self.addCleanup(worker.shutdown)
+        worker.states = iter(["UNASSIGNED", "RESTARTING", "PAUSED"])
+        options = ("--worker", f"http://127.0.0.1:{worker.server_port}", "-b", f"127.0.0.1:{free_ports(1)[0]}")
+        self.assertIn("  state: paused", run("export", "connector:*", *options).lines)
+        done = run("diff", "-", *options, "--timeout", 4000, stdin=to_yaml(resource("Connector", "a", **{"class": "A"})))
+        self.assertEqual((done.code, done.out), (1, "update connector a\n  ~ state: unassigned -> running\n"))
+
+
+class Clusters(ClusterTest):
+    def test_every_broker_shows_the_changes_at_once(self):
+        nodes = self.nodes(3, WITH_ACLS)
+        self.start_all(nodes)
+        for count in (1, 2):
+            files = to_yaml(resource("Topic", "a", partitions=count, replicas=3, config={"retention.ms": count}),
+                            resource("User", "a", authorization=acls(rule("topic", f"t{count}", "Read"))))
+            self.tool(nodes[0], "apply", "-", stdin=files)
+            for node in nodes:
+                self.tool(node, "diff", "-", stdin=files)
+
+    def test_two_thousand_topics_exceed_no_requests_limit(self):
+        broker = self.broker_on(self.folder).start()
+        config = dict.fromkeys(("retention.ms", "segment.ms", "delete.retention.ms", "max.message.bytes"), 3600000)
+        files = to_yaml(*(resource("Topic", f"t{n}", partitions=1, config=config) for n in range(2000)))
+        self.assertEqual(self.tool(broker, "apply", "-", stdin=files).lines[-1], "applied 2000 changes")
+        self.assertEqual(len(self.tool(broker, "topic", "list").rows), 2000)
+
+
+if __name__ == "__main__":
+    unittest.main()
