@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -10,6 +11,10 @@
 #include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
+
+/// An admin client for each live broker. A client keeps using the connection to its only bootstrap server.
+[[nodiscard]] std::map<broker_id, client::admin> connect_to_each(client::client_options options,
+                                                                 const std::vector<client::cluster_node>& nodes);
 
 /// Whether a broker's description of a topic shows the change. The description is null if the broker has no such topic.
 using change_check = std::function<bool(const std::string& name, const client::described_topic* topic)>;
