@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "moldau/streams/joins.hpp"
+#include "moldau/streams/table_joins.hpp"
 #include "streams/operators/join_buffer.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
@@ -32,7 +33,10 @@ class row_joiner final : public processor {
         row_(rows_->make_value()),
         result_(how_.make_room()) {}
 
-  void init() override { reader_ = rows_->read_from(here()); }
+  void init() override {
+    reader_ = rows_->read_from(here());
+    counts_ = as_operator_context(here()).counts_of_join();
+  }
 
   void process(const untyped_record& in) override {
     if (in.value == nullptr) return here().drop("its value is null");
@@ -40,6 +44,10 @@ class row_joiner final : public processor {
     if (key == nullptr && !may_miss_) return here().drop("its key is null");
     std::int64_t timestamp_ms = -1;
     const bool found = key != nullptr && reader_->get_as_of(key, in.timestamp_ms, *row_, timestamp_ms);
+    if (counts_ != nullptr && key != nullptr) {
+      ++counts_->lookups;
+      if (!found) ++counts_->misses;
+    }
     if (!found && !may_miss_) return;
     untyped_record out = in;
     out.value = how_.join(in.key, in.value, found ? row_->get() : nullptr, *result_);
@@ -55,6 +63,7 @@ class row_joiner final : public processor {
   std::unique_ptr<any_value> row_;
   std::unique_ptr<any_value> result_;
   std::unique_ptr<row_reader> reader_;
+  join_counts* counts_ = nullptr;
 };
 
 /// KTableKTable{Inner,Left,Right,Outer}Join: joins the updates of one table with the other's row.

@@ -12,6 +12,8 @@
 
 namespace moldau::streams {
 
+struct join_counts;
+
 /// How far an operator has come. It is committed with the task's offsets, so that a closed window stays closed after a
 /// restart. The task's own time won't do: an operator behind a filter, or on one of several inputs, may be far behind
 /// it.
@@ -77,6 +79,8 @@ class operator_context : public context {
   /// For `init`. While the operator with this store pauses, it holds the time of the nodes behind this one. Valid as
   /// long as the node.
   [[nodiscard]] virtual result_burst& burst_of(std::string_view store) = 0;
+  /// Of a join with a table. Valid as long as the node; null if nothing is counted.
+  [[nodiscard]] virtual join_counts* counts_of_join() = 0;
   /// Of the regrouped table's aggregate in this store. Valid as long as the node.
   [[nodiscard]] virtual group_emptiness& emptiness_of(std::string_view store) = 0;
   /// For `init`. `release` is called before the last commit of an application that is closed.

@@ -488,4 +488,8 @@ result<void> application::close(std::chrono::milliseconds within) {
   return impl_->wait(within);
 }
 
+std::map<std::string, join_counts> join_metrics(const application& of) {
+  return application::impl::behind(of).board().joins();
+}
+
 }  // namespace moldau::streams

@@ -91,6 +91,7 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
 void live_task::add_input(const topic_partition& partition, const client::committed_offset& start, offset end) {
   const std::string topic = with_.plan.input_of(partition.topic).value().topic;
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
+  if (with_.plan.parts().topics_loaded_first.contains(topic)) first_queues_.push_back(&queues_.at(partition));
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
   offset_metadata times = read_offset_metadata(start.metadata);
   const auto unlimited_time = times.operators.extract(partition_time_key());
@@ -196,6 +197,10 @@ task_queue* live_task::choose_queue() {
   // Most tasks read one topic.
   if (queues_.size() == 1) return queues_.begin()->second.buffered() > 0 ? &queues_.begin()->second : nullptr;
   if (!has_records()) return nullptr;
+  for (task_queue* queue : first_queues_) {
+    if (queue->buffered() > 0) return queue;
+    if (!queue->has_passed_initial_end()) return nullptr;
+  }
   const rt::duration idle_max = std::chrono::milliseconds(with_.options.task_idle_max_ms);
   for (auto& [partition, queue] : queues_) {
     const record_view* head = queue.head();

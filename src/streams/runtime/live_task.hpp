@@ -136,6 +136,7 @@ class live_task final : task_surroundings {
   }
   [[nodiscard]] std::string dead_letter_topic() const override { return with_.options.dead_letter_topic; }
   void count_dropped(std::string_view node, std::string_view why) override;
+  [[nodiscard]] join_counts* counts_of_join(const std::string& node) override { return &with_.counts.joins[node]; }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
   [[nodiscard]] std::int64_t time_max_ms() const override { return plausible_time_max_ms; }
   [[nodiscard]] std::int64_t watermark_ms() const override {
@@ -181,6 +182,8 @@ class live_task final : task_surroundings {
   std::map<std::string, row_map*> rows_;
   std::map<std::string, logged_store> logs_;
   std::map<topic_partition, task_queue> queues_;
+  /// The queues of `load_first`.
+  std::vector<task_queue*> first_queues_;
   store_formats formats_;
   std::optional<watermarks> watermarks_;
   /// The argument of `task::announce_watermark`, while it has more to do.

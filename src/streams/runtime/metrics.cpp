@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "moldau/streams/metrics.hpp"
+#include "moldau/streams/table_joins.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -15,8 +16,8 @@ class metrics_page {
  public:
   explicit metrics_page(std::string application_id) : application_id_(std::move(application_id)) {}
 
-  void add_counter(std::string_view suffix, std::string_view help, std::uint64_t value) {
-    counters_.push_back(registry_.make_counter(full_name(suffix), help, labeled({})));
+  void add_counter(std::string_view suffix, std::string_view help, std::uint64_t value, base::labels with = {}) {
+    counters_.push_back(registry_.make_counter(full_name(suffix), help, labeled(std::move(with))));
     counters_.back()->add(value);
   }
   template <typename Number>
@@ -103,6 +104,18 @@ std::string application_metrics::to_prometheus() const {
     }
   }
   return page.text();
+}
+
+std::string to_prometheus(const application& of) {
+  const application_metrics all = of.metrics();
+  metrics_page page(all.application_id);
+  for (const auto& [step, counts] : join_metrics(of)) {
+    page.add_counter("join_lookups_total", "Records of a stream that looked for a table's row", counts.lookups,
+                     {{"step", step}});
+    page.add_counter("join_misses_total", "Records of a stream that found no row in the table", counts.misses,
+                     {{"step", step}});
+  }
+  return all.to_prometheus() + page.text();
 }
 
 }  // namespace moldau::streams

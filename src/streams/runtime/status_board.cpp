@@ -116,4 +116,16 @@ application_metrics status_board::metrics() const {
   return out;
 }
 
+std::map<std::string, join_counts> status_board::joins() const {
+  const std::lock_guard held(mutex_);
+  std::map<std::string, join_counts> out;
+  for (const auto& [thread, counts] : counts_) {
+    for (const auto& [node, join] : counts.joins) {
+      out[node].lookups += join.lookups;
+      out[node].misses += join.misses;
+    }
+  }
+  return out;
+}
+
 }  // namespace moldau::streams

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "moldau/streams/metrics.hpp"
+#include "moldau/streams/table_joins.hpp"
 #include "streams/topology/task_id.hpp"
 
 namespace moldau::streams {
@@ -22,6 +23,8 @@ struct thread_counts {
   std::uint64_t task_restarts = 0;
   std::uint64_t promotions = 0;
   double processed_per_second = 0;
+  /// By the node's name. Running tasks point to the entries.
+  std::map<std::string, join_counts> joins = {};
 };
 
 struct task_place {
@@ -50,6 +53,7 @@ class status_board {
 
   [[nodiscard]] application_state state() const;
   [[nodiscard]] application_metrics metrics() const;
+  [[nodiscard]] std::map<std::string, join_counts> joins() const;
   /// The threads that have the task or a standby of it, in any state.
   [[nodiscard]] std::vector<task_place> places_of(task_id task) const;
 

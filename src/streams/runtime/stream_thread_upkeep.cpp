@@ -28,6 +28,18 @@ const topic_partition* awaited_partition(const task_slot& slot) {
   return nullptr;
 }
 
+void warn_of_join_misses(const thread_services& with) {
+  constexpr std::uint64_t misses_min = 20;
+  for (const auto& [node, counts] : with.board.joins()) {
+    if (counts.misses < misses_min || counts.misses * 2 < counts.lookups) continue;
+    if (!with.held->placements().is_new_warning("misses of " + node)) continue;
+    with.warn(
+        "the join {} found no row in its table for {} of {} records. If that is unexpected, compare the keys of "
+        "both sides. A record also misses rows with later timestamps, unless the table has load_first",
+        node, counts.misses, counts.lookups);
+  }
+}
+
 }  // namespace
 
 void stream_thread::do_upkeep() {
@@ -36,6 +48,7 @@ void stream_thread::do_upkeep() {
   if (now - last_upkeep_ < upkeep_interval) return;
   publish_metrics();
   warn_if_stuck();
+  warn_of_join_misses(with_);
   warn_of_other_topology();
   delete_unused_state();
   sender_->refresh_partitions();

@@ -77,6 +77,8 @@ class task_surroundings {
   /// Where `on_error::dead_letter` sends records.
   [[nodiscard]] virtual std::string dead_letter_topic() const = 0;
   virtual void count_dropped(std::string_view node, std::string_view why) = 0;
+  /// As `operator_context::counts_of_join`.
+  [[nodiscard]] virtual join_counts* counts_of_join(const std::string& /*node*/) { return nullptr; }
   [[nodiscard]] virtual std::int64_t wall_clock_ms() const = 0;
   /// A timestamp extractor that returns more than this has failed.
   [[nodiscard]] virtual std::int64_t time_max_ms() const { return std::numeric_limits<std::int64_t>::max(); }

@@ -60,6 +60,7 @@ class task_node : public operator_context {
   [[nodiscard]] group_emptiness& emptiness_of(std::string_view store) final {
     return task_.emptiness_[std::string(store)];
   }
+  [[nodiscard]] join_counts* counts_of_join() final { return task_.around_.counts_of_join(spec_.name); }
   void on_stop(std::function<void()> release) final {
     task_.stop_listeners_.push_back({spec_.name, std::move(release)});
   }

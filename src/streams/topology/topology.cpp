@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/topic_name.hpp"
+#include "moldau/streams/table_joins.hpp"
 #include "streams/state/versioned_store.hpp"
 #include "streams/topology/topology_parts.hpp"
 
@@ -56,6 +57,25 @@ bool is_hidden_from_patterns(const topology_parts& parts, std::string_view appli
   if (!own.ends_with(changelog)) return false;
   own.remove_suffix(changelog.size());
   return parts.stores.contains(own);
+}
+
+result<void> check_loaded_first(const topology_parts& parts, const std::string& topic) {
+  for (const subtopology& group : subtopologies_of(parts)) {
+    std::set<std::string> inputs;
+    for (const std::string& name : group.nodes) {
+      const source_spec& source = parts.at(name).source;
+      inputs.insert(source.topics.begin(), source.topics.end());
+      if (!source.pattern.empty()) inputs.insert(source.pattern);
+    }
+    if (!inputs.contains(topic)) continue;
+    // Global tables are always loaded first.
+    if (inputs.size() > 1 || group.is_global) return {};
+    return fail(errc::invalid_argument,
+                fmt::format("load_first has no effect on {}, because its tasks read no other topic: join the table "
+                            "by its topic's key, or use a global table",
+                            topic));
+  }
+  return fail(errc::invalid_argument, fmt::format("load_first names {}, which the topology doesn't read", topic));
 }
 
 }  // namespace
@@ -204,6 +224,10 @@ void topology::send_late_records_to(std::string topic) {
   parts_->late_topic = std::move(topic);
 }
 
+void load_first(topology& in, std::string topic) {
+  in.parts().topics_loaded_first.insert(std::move(topic));
+}
+
 std::string topology::next_name(std::string_view prefix) {
   return fmt::format("{}{:010}", prefix, parts_->next_number++);
 }
@@ -221,8 +245,10 @@ result<void> topology::check() const {
     return fail(errc::invalid_argument,
                 fmt::format("{} reads {}, so late records would be read again without end", name, late));
   }
-  if (parts_->mistakes.empty()) return {};
-  return fail(errc::invalid_argument, fmt::format("{}", fmt::join(parts_->mistakes, "\n")));
+  if (!parts_->mistakes.empty())
+    return fail(errc::invalid_argument, fmt::format("{}", fmt::join(parts_->mistakes, "\n")));
+  for (const std::string& topic : parts_->topics_loaded_first) MOLDAU_TRY(check_loaded_first(*parts_, topic));
+  return {};
 }
 
 }  // namespace moldau::streams

@@ -150,6 +150,8 @@ struct topology_parts {
   std::optional<std::int64_t> watermark_idle_ms;
   std::optional<std::int64_t> wall_clock_delay_ms;
   std::string late_topic;
+  /// The arguments of `load_first`.
+  std::set<std::string> topics_loaded_first;
   /// Null in a C++ program.
   std::shared_ptr<interpreter_hooks> interpreter;
 

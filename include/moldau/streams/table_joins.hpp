@@ -1,0 +1,41 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+
+#include "moldau/core/export.hpp"
+#include "moldau/streams/application.hpp"
+#include "moldau/streams/builder.hpp"
+
+/// Settings and metrics for joins of a stream with a table.
+namespace moldau::streams {
+
+/// Makes each task read this topic up to its end before the task's other inputs, whatever the timestamps say. Later
+/// updates go first too. Use it for a table whose times mean nothing to the stream, such as a database's snapshot.
+///
+///     orders.join(flow.table<std::string, product>("products"), add_name).to("named");
+///     ms::load_first(flow, "products");
+///
+/// The application refuses to start unless the topic meets another input before any repartition topic.
+MOLDAU_API void load_first(topology& in, std::string topic);
+inline void load_first(builder& flow, std::string topic) {
+  load_first(*flow.graph(), std::move(topic));
+}
+
+/// Totals of one join of a stream with a table, in one instance since its start.
+struct join_counts {
+  /// Records that looked for a row.
+  std::uint64_t lookups = 0;
+  /// Records that found none.
+  std::uint64_t misses = 0;
+};
+
+/// By the name of the join's step. Any thread may call it; the numbers are updated once a second.
+[[nodiscard]] MOLDAU_API std::map<std::string, join_counts> join_metrics(const application& of);
+
+/// The series of `application_metrics::to_prometheus`, and those of `join_metrics`.
+[[nodiscard]] MOLDAU_API std::string to_prometheus(const application& of);
+
+}  // namespace moldau::streams
