@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "data/json_detection.hpp"
 #include "moldau/connect/connector.hpp"
 #include "records/schema_resolver.hpp"
 #include "records/simple_forms.hpp"
@@ -21,9 +22,8 @@ data::json_number_rules number_rules(data::json_fractions fractions) {
 }
 
 bool begins_like_document(std::string_view text) {
-  data::json_cursor in(text);
-  in.take_text("\xef\xbb\xbf");
-  return in.peek() == '{' || in.peek() == '[';
+  const char first = data::first_json_character(text);
+  return first == '{' || first == '[';
 }
 
 decoded as_text_or_bytes(bytes_view bytes, std::string note = {}) {
@@ -83,17 +83,9 @@ result<decoded> reader::detect(const record_view& record, bytes_view bytes) {
 }
 
 result<decoded> reader::detect_json(std::string_view text) {
-  if (envelopes_.has_last_schema(text)) {
-    if (auto opened = envelopes_.read(text); opened && *opened && (*opened)->schema) {
-      return decoded{.form = form::envelope, .content = **std::move(opened)};
-    }
-  }
-  auto json = json_.parse(text);
-  if (!json) return as_text_or_bytes(as_bytes(text), std::move(json.error().message));
-  if (!data::is_envelope(*json)) return decoded{.form = form::json, .content = {.value = *std::move(json)}};
-  if ((*json)["schema"].is_null()) return decoded{.form = form::envelope, .content = {.value = (*json)["payload"]}};
-  MOLDAU_TRY_ASSIGN(auto opened, envelopes_.read(text));
-  return decoded{.form = form::envelope, .content = std::move(opened).value()};
+  MOLDAU_TRY_ASSIGN(data::detected_json found, data::detect_json(text, json_, envelopes_));
+  if (!found.content) return as_text_or_bytes(as_bytes(text), std::move(found.syntax_error));
+  return decoded{.form = found.is_envelope ? form::envelope : form::json, .content = *std::move(found.content)};
 }
 
 result<decoded> reader::read_registered(form wanted, const record_view& record) {

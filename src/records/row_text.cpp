@@ -2,7 +2,7 @@
 
 #include <vector>
 
-#include "data/change_event.hpp"
+#include "data/documents.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
 
@@ -11,11 +11,11 @@ namespace moldau::records {
 using connect::value;
 
 value readable_row(const connect::typed_value& content) {
-  const auto change = data::read_row(content);
-  if (!change || !data::is_change_event(content.value)) return data::to_readable(content.schema, content.value);
+  const auto change = data::read_readable_row(content);
+  if (!change || content.value.is_null()) return data::to_readable(content.schema, content.value);
   if (change->operation == data::row_operation::truncate) return value::map({{"__truncated", true}});
-  value row = data::to_readable(change->row.schema, change->row.value);
-  if (change->operation != data::row_operation::remove) return row;
+  const value& row = change->row.value;
+  if (change->operation != data::row_operation::remove || content.value.find("__deleted") != nullptr) return row;
   // The marker comes first, so that a list that cuts the row off still shows it.
   std::vector<value::entry> entries = {{"__deleted", true}};
   for (std::size_t i = 0; i < row.map_size(); ++i) {
