@@ -92,6 +92,10 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   const std::string topic = with_.plan.input_of(partition.topic).value().topic;
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
   if (with_.plan.parts().topics_loaded_first.contains(topic)) first_queues_.push_back(&queues_.at(partition));
+  if (const auto& tables = with_.plan.parts().repartitioned_tables; tables.contains(topic)) {
+    first_queues_.push_back(&queues_.at(partition));
+    queues_.at(partition).load = {.origin = tables.at(topic)};
+  }
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
   offset_metadata times = read_offset_metadata(start.metadata);
   const auto unlimited_time = times.operators.extract(partition_time_key());
@@ -199,7 +203,7 @@ task_queue* live_task::choose_queue() {
   if (!has_records()) return nullptr;
   for (task_queue* queue : first_queues_) {
     if (queue->buffered() > 0) return queue;
-    if (!queue->has_passed_initial_end()) return nullptr;
+    if (queue->load || !queue->has_passed_initial_end()) return nullptr;
   }
   const rt::duration idle_max = std::chrono::milliseconds(with_.options.task_idle_max_ms);
   for (auto& [partition, queue] : queues_) {

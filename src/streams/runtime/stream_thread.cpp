@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "streams/runtime/failures.hpp"
+#include "streams/runtime/table_loader.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -162,6 +163,7 @@ rt::task<void> stream_thread::close_clients(bool has_failed) {
 rt::task<result<void>> stream_thread::work() {
   last_poll_ = last_commit_ = last_save_ = last_purge_ = last_upkeep_ = last_in_group_ = with_.home.now();
   processed_at_upkeep_ = with_.counts.records.processed;
+  table_loader tables(with_, tasks_, *consumer_, *admin_);
   bool is_busy = false;
   while (!stopping_.stop_requested()) {
     MOLDAU_CO_TRY(co_await read(is_busy));
@@ -170,6 +172,7 @@ rt::task<result<void>> stream_thread::work() {
     MOLDAU_CO_TRY(co_await open_tasks());
     MOLDAU_CO_TRY(co_await restorer_->read(is_busy ? milliseconds(0) : idle_wait()));
     MOLDAU_CO_TRY(co_await start_restored());
+    if (tables.is_due()) co_await tables.check(assignment_number_);
     MOLDAU_CO_TRY_ASSIGN(is_busy, co_await process());
     if (!is_busy) co_await find_ends();
     if (!is_busy) co_await skip_markers();

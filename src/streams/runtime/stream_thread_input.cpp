@@ -158,7 +158,9 @@ rt::task<void> stream_thread::confirm_ends() {
 }
 
 rt::task<void> stream_thread::skip_markers() {
-  if (!with_.is_exactly_once() || with_.home.now() < next_marker_check_) co_return;
+  // `table_loader` waits until the commits have passed the markers too.
+  const bool is_needed = with_.is_exactly_once() || !with_.plan.parts().repartitioned_tables.empty();
+  if (!is_needed || with_.home.now() < next_marker_check_) co_return;
   // A busy partition gets past its markers with its next record.
   const auto is_idle = [](const task_queue& queue) { return queue.buffered() == 0 && queue.is_at_end(); };
   const std::chrono::milliseconds timeout(

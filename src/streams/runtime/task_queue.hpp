@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "moldau/client/consumer.hpp"
@@ -14,6 +16,15 @@
 #include "streams/runtime/task.hpp"
 
 namespace moldau::streams {
+
+/// The progress of `table_loader` with one partition of a repartition topic.
+struct table_load {
+  /// The table's own topic, and its ends when they were first requested.
+  std::string origin;
+  std::map<topic_partition, offset> origin_ends = {};
+  /// The end of this partition once those were committed.
+  std::optional<offset> end = {};
+};
 
 /// A partition that a task reads: the records that were fetched and aren't processed yet.
 class task_queue {
@@ -82,6 +93,8 @@ class task_queue {
   /// Set by the task that adds the queue.
   std::optional<partition_check> placement = {};
   std::optional<key_check> keys = {};
+  /// The other inputs of the task wait while this is set.
+  std::optional<table_load> load = {};
 
  private:
   task::input& from_;

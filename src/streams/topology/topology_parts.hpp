@@ -140,6 +140,8 @@ struct topology_parts {
   /// The stores in which records wait for their batch.
   std::set<std::string> batch_stores;
   std::map<std::string, internal_topic, std::less<>> internal_topics;
+  /// The repartition topics of tables that are loaded first, each with the topic that fills it: see `table_loader`.
+  std::map<std::string, std::string, std::less<>> repartitioned_tables;
   std::vector<std::vector<std::string>> copartitioned;
   std::vector<global_store_spec> globals;
   std::vector<std::string> mistakes;

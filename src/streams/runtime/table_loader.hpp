@@ -1,0 +1,47 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "moldau/client/admin.hpp"
+#include "moldau/client/consumer.hpp"
+#include "rt/task.hpp"
+#include "streams/runtime/task_set.hpp"
+#include "streams/runtime/thread_services.hpp"
+
+namespace moldau::streams {
+
+/// `load_first` for a table behind a repartition topic. At the start, that topic's end says nothing, because the tasks
+/// that fill it may not have begun. So a task's other inputs wait for two things, in this order:
+///
+/// 1. The group has committed the table's own topic as far as it reached when the task started.
+/// 2. The task has fetched the repartition topic as far as it reached after that commit.
+class table_loader {
+ public:
+  table_loader(thread_services& with, task_set& tasks, client::consumer& member, client::admin& admin)
+      : with_(with), tasks_(tasks), member_(member), admin_(admin) {}
+
+  [[nodiscard]] bool is_due() const {
+    return !with_.plan.parts().repartitioned_tables.empty() && with_.home.now() >= next_check_;
+  }
+  /// Ends each `task_queue::load` that is complete. Call it on the thread's loop, when all polled records are queued.
+  rt::task<void> check(std::uint64_t assignment_number);
+
+ private:
+  /// Other tasks wait for these commits, also in other instances.
+  void hurry_commits(bool is_awaited);
+  rt::task<result<void>> advance(std::string origin, std::vector<task_queue*> queues);
+  rt::task<result<void>> find_committed(std::string origin, std::vector<task_queue*> queues);
+
+  thread_services& with_;
+  task_set& tasks_;
+  client::consumer& member_;
+  client::admin& admin_;
+  std::uint64_t assignment_number_ = 0;
+  rt::time_point next_check_;
+  rt::time_point next_warning_;
+  rt::time_point hurry_until_;
+};
+
+}  // namespace moldau::streams
