@@ -109,8 +109,8 @@ install(DIRECTORY include/moldau/testing DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}
 # It stands on the client's library too, and needs RocksDB. The driver for users' tests is in it, for it runs the very tasks
 # that applications do.
 moldau_shared_library(streams
-  OBJECTS streams topology_driver
-  DEPS config wire rt bytes base
+  OBJECTS streams streams_rows topology_driver
+  DEPS config data wire rt bytes base
   NAMESPACE moldau::streams moldau::streams_testing
   LINKS client
   DESCRIPTION "Stream processing on Kafka topics, with state that survives")
@@ -121,7 +121,7 @@ install(DIRECTORY include/moldau/streams include/moldau/streams_testing
 # The registry's client and the serdes. Its Protobuf serde is a header, so it doesn't need libprotobuf.
 moldau_shared_library(schema
   OBJECTS schema_client
-  DEPS schema data security http wire rt bytes base
+  DEPS schema_mapping schema data security http wire rt bytes base
   NAMESPACE moldau::schema
   LINKS client
   DESCRIPTION "A schema registry's client, and serdes for Avro and Protobuf")

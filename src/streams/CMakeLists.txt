@@ -5,3 +5,4 @@ moldau_library(streams DEPS client config wire rt SOURCES ${parts} SYSTEM PkgCon
                COLD topology/ query/ runtime/
                HOT runtime/change_format runtime/global_state runtime/live_task runtime/restorer runtime/sender
                    runtime/session_guard runtime/stream_thread runtime/task.cpp runtime/task_node runtime/task_queue)
+add_subdirectory(rows)

@@ -24,7 +24,7 @@ add_subdirectory(upgrade)
 
 # The guide's programs link the shared library, as users' programs do. A sanitized build has only the archives.
 if(MOLDAU_SANITIZE)
-  set(example_libraries moldau_topology_driver moldau_client_factory)
+  set(example_libraries moldau_streams_rows moldau_topology_driver moldau_client_factory)
 else()
   set(example_libraries moldau_streams_shared moldau_core)
 endif()

@@ -1,1 +1,1 @@
-moldau_library(schema_client DEPS schema client security http COLD registry_client)
+moldau_library(schema_client DEPS schema schema_mapping client security http COLD registry_client)

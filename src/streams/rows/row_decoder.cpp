@@ -1,0 +1,131 @@
+#include "streams/rows/row_decoder.hpp"
+
+#include <vector>
+
+#include "data/base64.hpp"
+#include "data/documents.hpp"
+#include "data/json.hpp"
+#include "data/json_detection.hpp"
+#include "data/logical_types.hpp"
+#include "moldau/connect/connector.hpp"
+
+namespace moldau::streams {
+namespace {
+
+using connect::bad_data;
+using connect::value;
+using connect::value_kind;
+
+bool has_schema_id(bytes_view data) {
+  constexpr std::size_t prefix_bytes = 5;
+  return data.size() >= prefix_bytes && data[0] == std::byte{0};
+}
+
+/// PostgreSQL doesn't log a large value that an update left unchanged, so change data capture sends a placeholder.
+bool is_placeholder(const value& column) {
+  if (column.items().size() == 1) return is_placeholder(column.items()[0]);
+  const std::string_view text = as_text(column.bytes());
+  return text == "__debezium_unavailable_value" || text == "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==";
+}
+
+/// Reading a missing column fails, whereas a placeholder would pass for the column's value.
+value without_placeholders(const value& row) {
+  std::vector<value::entry> kept;
+  kept.reserve(row.map_size());
+  for (std::size_t i = 0; i < row.map_size(); ++i) {
+    if (!is_placeholder(row.map_value(i))) kept.emplace_back(row.map_key(i), row.map_value(i));
+  }
+  return kept.size() == row.map_size() ? row : value::map(kept);
+}
+
+/// MongoDB's sources write a key, or its only field, as the text of Extended JSON.
+value open_key(const value& key) {
+  return data::simplify_extended_json(data::open_document({.value = key}).value);
+}
+
+value to_text_key(const value& key) {
+  if (key.map_size() <= 1) {
+    value only = key.map_size() == 1 ? key.map_value(0) : key;
+    if (only.text().starts_with(R"({"$)")) only = open_key(only);
+    return only.is_null() ? only : value(column_text(only));
+  }
+  std::vector<value> columns;
+  columns.reserve(key.map_size());
+  for (std::size_t i = 0; i < key.map_size(); ++i) {
+    columns.push_back(key.map_value(i).is_null() ? value() : value(column_text(key.map_value(i))));
+  }
+  return data::to_json(value::array(columns));
+}
+
+}  // namespace
+
+std::string column_text(const value& column) {
+  if (column.kind() == value_kind::string) return std::string(column.text());
+  if (column.kind() != value_kind::bytes) return data::to_json(column);
+  std::string out;
+  data::append_base64(out, column.bytes());
+  return out;
+}
+
+result<std::optional<bytes_view>> row_decoder::decode(std::optional<bytes_view> from) {
+  value plain;
+  if (from) {
+    MOLDAU_TRY_ASSIGN(plain, how_.part == row_part::value ? read_row(*from) : read_key(*from));
+  }
+  if (plain.is_null() && how_.needs_key) {
+    return bad_data(
+        "a table's record needs a key, and this one has none. Give the source connector the transform ValueToKey, or "
+        "read the topic as a stream and call select_key and to_table");
+  }
+  if (plain.is_null()) return std::nullopt;
+  text_.clear();
+  if (how_.part == row_part::text_key) {
+    text_ = plain.text();
+  } else {
+    MOLDAU_TRY(data::append_json(text_, plain));
+  }
+  return as_bytes(text_);
+}
+
+result<connect::typed_value> row_decoder::read_content(bytes_view from) {
+  if (has_schema_id(from)) {
+    if (!how_.registry) {
+      return bad_data(
+          "the data is binary, and seems to begin with a schema id. For Avro, set the rows' option registry");
+    }
+    MOLDAU_TRY_ASSIGN(const std::string json, how_.registry(from));
+    MOLDAU_TRY_ASSIGN(value parsed, json_.parse(json));
+    return connect::typed_value{.value = std::move(parsed)};
+  }
+  const std::string_view text = as_text(from);
+  if (how_.part == row_part::json_key || data::first_json_character(text) == '{') {
+    MOLDAU_TRY_ASSIGN(data::detected_json found, data::detect_json(text, json_, envelopes_));
+    if (found.content) return *std::move(found.content);
+    if (how_.part != row_part::text_key) return bad_data(std::move(found.syntax_error));
+  }
+  return connect::typed_value{.value = text};
+}
+
+result<value> row_decoder::read_row(bytes_view from) {
+  MOLDAU_TRY_ASSIGN(const connect::typed_value content, read_content(from));
+  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_readable_row(content));
+  if (change.operation == data::row_operation::remove) return value();
+  if (change.operation == data::row_operation::truncate) {
+    return bad_data(
+        "the record says that its table was truncated, and Streams can't delete all rows at once. To keep the rows, "
+        "skip the record with on_read_error");
+  }
+  const value& row = change.row.value;
+  if (row.kind() != value_kind::map) {
+    return bad_data("the value has no columns, so it isn't a row. For a CSV file, set format=csv in its source");
+  }
+  return without_placeholders(row);
+}
+
+result<value> row_decoder::read_key(bytes_view from) {
+  MOLDAU_TRY_ASSIGN(const connect::typed_value content, read_content(from));
+  const value key = open_key(data::to_readable(content.schema, content.value));
+  return how_.part == row_part::text_key ? to_text_key(key) : key;
+}
+
+}  // namespace moldau::streams
