@@ -7,6 +7,7 @@
 
 #include "moldau/client/producer.hpp"
 #include "moldau/streams/query_service.hpp"
+#include "moldau/streams/table_joins.hpp"
 #include "python/binding/builder.hpp"
 #include "python/binding/event_queue.hpp"
 
@@ -129,8 +130,8 @@ object metrics_of_application(const instance_ptr& instance) {
   for (const streams::task_metrics& task : all.tasks) append(tasks, make_str(task.id));
   const object standbys = make_list();
   for (const streams::standby_metrics& standby : all.standbys) append(standbys, make_str(standby.id));
-  for (const object& more :
-       {make_int(all.lag()), tasks, standbys, make_bool(all.is_balanced), make_message(all.to_prometheus())}) {
+  const auto series = call_application(instance, [](streams::application& of) { return streams::to_prometheus(of); });
+  for (const object& more : {make_int(all.lag()), tasks, standbys, make_bool(all.is_balanced), make_message(series)}) {
     append(out, more);
   }
   return out;

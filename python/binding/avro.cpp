@@ -1,6 +1,7 @@
 #include <set>
 
 #include "moldau/connect/decimal.hpp"
+#include "moldau/schema/avro_as_json.hpp"
 #include "moldau/schema/avro_serde.hpp"
 #include "python/binding/bind.hpp"
 #include "python/binding/json_text.hpp"
@@ -11,11 +12,18 @@ namespace {
 
 using connect::value_kind;
 
+using schema_prefixes = std::set<std::string, std::less<>>;
+
 struct avro_codec {
   schema::generic_avro_serde serde;
   /// The serde asks the registry only for its first write, and for the first read of each id. Guarded by the GIL.
   bool has_written = false;
-  std::set<std::string, std::less<>> known_prefixes = {};
+  schema_prefixes known_prefixes = {};
+};
+
+struct avro_json_codec {
+  std::function<result<std::string>(bytes_view)> read;
+  schema_prefixes known_prefixes = {};
 };
 
 object avro_to_python(const connect::value& from) {
@@ -96,14 +104,28 @@ process_ptr<avro_codec> make_avro(const process_ptr<schema::registry_client>& re
       *registry, {.text = schema_text}, {.subject = subject, .auto_register = auto_register}))});
 }
 
-object read_avro(const process_ptr<avro_codec>& with, const object& bytes) {
+template <typename Read>
+auto read_registered(schema_prefixes& known, const object& bytes, const Read& read) {
   constexpr std::size_t prefix_bytes = 5;
   const std::string_view content = bytes.text();
   const std::string_view prefix = content.substr(0, prefix_bytes);
-  const bool is_new = !with->known_prefixes.contains(prefix);
-  const connect::value value = call_avro_serde(is_new, [&] { return with->serde.read(as_bytes(content)); });
-  if (is_new) with->known_prefixes.emplace(prefix);
-  return avro_to_python(value);
+  const bool is_new = !known.contains(prefix);
+  auto out = call_avro_serde(is_new, [&] { return read(as_bytes(content)); });
+  if (is_new) known.emplace(prefix);
+  return out;
+}
+
+object read_avro(const process_ptr<avro_codec>& with, const object& bytes) {
+  return avro_to_python(
+      read_registered(with->known_prefixes, bytes, [&](bytes_view data) { return with->serde.read(data); }));
+}
+
+process_ptr<avro_json_codec> make_avro_json_reader(const process_ptr<schema::registry_client>& registry) {
+  return process_ptr<avro_json_codec>(new avro_json_codec{schema::avro_as_json(*registry)});
+}
+
+object read_avro_json(const process_ptr<avro_json_codec>& with, const object& bytes) {
+  return make_bytes(read_registered(with->known_prefixes, bytes, with->read));
 }
 
 object write_avro(const process_ptr<avro_codec>& with, const object& given) {
@@ -120,6 +142,8 @@ void bind_avro(module_functions& to) {
   to.add<make_registry>("registry");
   to.add<make_avro>("avro");
   to.add<read_avro>("read_avro");
+  to.add<make_avro_json_reader>("avro_json_reader");
+  to.add<read_avro_json>("read_avro_json");
   to.add<write_avro>("write_avro");
 }
 

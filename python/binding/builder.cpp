@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <mutex>
 
+#include "moldau/streams/table_joins.hpp"
+#include "streams/rows/row_sources.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::python {
@@ -180,14 +182,38 @@ function_ptr make_function(const python_topology& in, const object& callable, bo
                                                        .operand = operand});
 }
 
-std::int64_t event_time_ms(const step_function& time_of, const codec& keys, const codec& values,
-                           const record_view& record, std::int64_t partition_time_ms) {
-  // A deletion has no value to take the time from. Its own timestamp may be far ahead, and would close windows.
-  if (!record.value && !time_of.takes_nulls) return std::max<std::int64_t>(partition_time_ms, 0);
-  datum key;
-  datum value;
-  if (record.key && time_of.takes_key) keys.read(as_text(*record.key), key);
-  if (record.value) values.read(as_text(*record.value), value);
+/// Reads a key or a value outside its source node, on any thread.
+class shared_record_reader {
+ public:
+  explicit shared_record_reader(codec_ptr with) : with_(std::move(with)) {}
+
+  datum read(std::optional<bytes_view> from) {
+    // The lock isn't held while reading, which may wait for the GIL.
+    std::unique_ptr<streams::row_decoder> decoder = with_->options().plain_rows ? take_decoder() : nullptr;
+    datum out;
+    with_->read_record(from, decoder, out);
+    if (decoder) {
+      const std::lock_guard held(mutex_);
+      idle_decoders_.push_back(std::move(decoder));
+    }
+    return out;
+  }
+
+ private:
+  std::unique_ptr<streams::row_decoder> take_decoder() {
+    const std::lock_guard held(mutex_);
+    if (idle_decoders_.empty()) return nullptr;
+    std::unique_ptr<streams::row_decoder> out = std::move(idle_decoders_.back());
+    idle_decoders_.pop_back();
+    return out;
+  }
+
+  codec_ptr with_;
+  std::mutex mutex_;
+  std::vector<std::unique_ptr<streams::row_decoder>> idle_decoders_;
+};
+
+std::int64_t event_time_ms(const step_function& time_of, const datum& key, const datum& value) {
   const datum time = time_of.map(streams::pointer_to(key), streams::pointer_to(value));
   const std::optional<std::string_view> json = time.plain_json();
   if (json && json->find_first_not_of("0123456789") == std::string_view::npos) return int64_of(time);
@@ -201,10 +227,14 @@ streams::source_spec make_source(const std::vector<std::string>& topics, const s
                                  bool keeps_deletion_time) {
   streams::source_spec out{.topics = topics, .key = keys, .value = values, .pattern = pattern};
   if (time_of) {
-    out.timestamp_of = [time_of = *time_of, keys, values, keeps_deletion_time](const record_view& record,
-                                                                               std::int64_t partition_time_ms) {
-      if (keeps_deletion_time && !record.value) return record.timestamp_ms;
-      return event_time_ms(*time_of, *keys, *values, record, partition_time_ms);
+    out.timestamp_of = [time_of = *time_of, key_reader = std::make_shared<shared_record_reader>(keys),
+                        value_reader = std::make_shared<shared_record_reader>(values),
+                        keeps_deletion_time](const record_view& record, std::int64_t partition_time_ms) {
+      const datum value = value_reader->read(record.value);
+      if (value.is_null() && keeps_deletion_time) return record.timestamp_ms;
+      // A deletion has no value to take the time from. Its own timestamp may be far ahead, and would close windows.
+      if (value.is_null() && !time_of->takes_nulls) return std::max<std::int64_t>(partition_time_ms, 0);
+      return event_time_ms(*time_of, time_of->takes_key ? key_reader->read(record.key) : datum(), value);
     };
   }
   if (reset) {
@@ -215,13 +245,26 @@ streams::source_spec make_source(const std::vector<std::string>& topics, const s
   return out;
 }
 
+std::optional<streams::row_topic> as_row_topic(const streams::source_spec& source) {
+  const codec_ptr& keys = static_cast<const codec&>(*source.key).options().plain_rows;
+  const codec_ptr& values = static_cast<const codec&>(*source.value).options().plain_rows;
+  if (!values) return std::nullopt;
+  return streams::row_topic{.topic = source, .key = keys ? keys : source.key, .value = values};
+}
+
 streams::flow_position source_stream(const python_topology& in, const streams::source_spec& source,
                                      const std::string& name) {
+  if (const auto rows = as_row_topic(source)) return streams::add_row_stream(in.graph, *rows, name);
   return streams::read_stream(in.graph, source, name, &typeid(datum));
 }
 
 streams::table_position source_table(const python_topology& in, const streams::source_spec& source, bool is_global,
-                                     const streams::store_options& options) {
+                                     const streams::store_options& options, std::optional<bool> load_first) {
+  if (auto rows = as_row_topic(source)) {
+    rows->load_first = load_first;
+    return (is_global ? streams::add_global_row_table : streams::add_row_table)(in.graph, *rows, options);
+  }
+  if (load_first.value_or(false)) streams::load_first(*in.graph, source.topics.front());
   return (is_global ? streams::read_global_table : streams::read_table)(in.graph, source, options);
 }
 

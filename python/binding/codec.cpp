@@ -75,18 +75,18 @@ class codec_room final : public streams::value_of<datum> {
 
   result<void> read(std::optional<bytes_view> from) override {
     has_value_ = false;
-    if (!from) return {};
     try {
-      with_.read(as_text(*from), *held_);
+      with_.read_record(from, decoder_, *held_);
     } catch (const streams::record_refused& refused) {
       return fail(refused.code(), refused.what());
     }
-    has_value_ = true;
+    has_value_ = !held_->is_null();
     return {};
   }
 
  private:
   const codec& with_;
+  std::unique_ptr<streams::row_decoder> decoder_;
 };
 
 codec_ptr make_codec(std::int64_t kind, const std::optional<object>& after_read,
@@ -110,9 +110,27 @@ codec_ptr make_reencoding_codec(const codec_ptr& like, const object& on_rewrite)
   return std::make_shared<codec>(std::move(options));
 }
 
-codec_ptr make_completing_codec(const codec_ptr& like) {
+codec_ptr make_completing_codec(const codec_ptr& like, const object& complete) {
   codec_options options = like->options();
-  options.completes_values = true;
+  options.complete = complete;
+  return std::make_shared<codec>(std::move(options));
+}
+
+codec_ptr make_text_codec(const object& to_text) {
+  return std::make_shared<codec>(codec_options{.kind = codec_kind::text, .to_text = to_text});
+}
+
+codec_ptr make_row_codec(const codec_ptr& plain, std::int64_t part, bool needs_key,
+                         const std::optional<object>& read_avro) {
+  codec_options options = plain->options();
+  options.plain_rows = plain;
+  options.rows = {.part = static_cast<streams::row_part>(part), .needs_key = needs_key};
+  if (read_avro) {
+    options.rows.registry = [read = std::make_shared<object>(*read_avro)](bytes_view data) -> result<std::string> {
+      const with_gil held;
+      return std::string((*read)(make_bytes(as_text(data))).text());
+    };
+  }
   return std::make_shared<codec>(std::move(options));
 }
 
@@ -280,11 +298,24 @@ void codec::read(std::string_view bytes, datum& into) const {
   if (!has_functions()) return;
   const with_gil held;
   into.value = decode(bytes);
-  if (!options_.completes_values) return;
+  if (!options_.complete) return;
   try {
-    into.bytes = encode_object(options_.before_write(into.value));
+    into.bytes = encode_object(options_.complete(read_json(bytes, false), into.value));
   } catch (const streams::record_refused&) {
     // A value that can't be written may still be read.
+  }
+}
+
+void codec::read_record(std::optional<bytes_view> from, std::unique_ptr<streams::row_decoder>& decoder,
+                        datum& into) const {
+  if (options_.plain_rows) {
+    if (!decoder) decoder = std::make_unique<streams::row_decoder>(options_.rows);
+    from = value_or_throw(decoder->decode(from));
+  }
+  if (from) {
+    (options_.plain_rows ? *options_.plain_rows : *this).read(as_text(*from), into);
+  } else if (!into.is_null()) {
+    into = datum();
   }
 }
 
@@ -354,6 +385,7 @@ std::optional<std::string> codec::convert_without_python(const datum& value) con
   if (has_functions() || value.format->has_functions()) return std::nullopt;
   if (value.format->is_json() && kind() == codec_kind::text) {
     if (const auto text = plain_string(value.bytes)) return std::string(*text);
+    if (options_.to_text && is_canonical_scalar(value.bytes)) return value.bytes;
   } else if (value.format->is_json() && kind() == codec_kind::int64) {
     if (const auto number = json_int64(value.bytes)) return int64_bytes(*number);
   } else if (is_json() && value.format->kind() == codec_kind::int64) {
@@ -386,6 +418,7 @@ std::string codec::encode_object(const object& value) const {
     expect(PyFloat_Check(raw), "FLOAT64", "float");
     return int64_bytes(std::bit_cast<std::int64_t>(PyFloat_AsDouble(raw)));
   }
+  if (options_.to_text && !PyUnicode_Check(raw)) return std::string(options_.to_text(value).text());
   if (kind() == codec_kind::text) expect(PyUnicode_Check(raw), "TEXT", "str");
   if (kind() == codec_kind::bytes) expect(PyBytes_Check(raw), "BYTES", "bytes");
   return std::string(value.text());
@@ -396,6 +429,8 @@ void bind_codecs(module_functions& to) {
   to.add<make_window_codec>("window_codec");
   to.add<make_reencoding_codec>("reencoding_codec");
   to.add<make_completing_codec>("completing_codec");
+  to.add<make_text_codec>("text_codec");
+  to.add<make_row_codec>("row_codec");
   to.add<make_identifying_codec>("identifying_codec");
   to.add<make_codec_with_members>("codec_with_members");
   to.add<encode_for_python>("encode");

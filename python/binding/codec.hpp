@@ -11,6 +11,7 @@
 
 #include "moldau/streams/values.hpp"
 #include "python/binding/object.hpp"
+#include "streams/rows/row_decoder.hpp"
 #include "streams/topology/interpreter_hooks.hpp"
 
 namespace moldau::python {
@@ -78,8 +79,14 @@ struct codec_options {
   object before_write = {};
   /// Of JSON: as for `write_json`.
   object convert = {};
-  /// `after_read` may add members that differ each time, so the value is encoded again when it is read.
-  bool completes_values = false;
+  /// Of text: turns an object of another type into a str.
+  object to_text = {};
+  /// Of JSON whose `after_read` may add members that differ each time. It takes the plain value and the result of
+  /// `after_read`, and returns the plain value with those members.
+  object complete = {};
+  /// Of a source of rows: its records are decoded in this way, and then read by `plain_rows`.
+  streams::row_decoding rows = {};
+  std::shared_ptr<const codec> plain_rows = {};
   /// Of windows.
   std::shared_ptr<const codec> inner = {};
   std::int64_t window_size_ms = 0;
@@ -121,6 +128,8 @@ class codec final : public streams::any_serde {
 
   /// These throw `streams::record_refused`.
   void read(std::string_view bytes, datum& into) const;
+  /// Reads a source's key or value. The caller keeps `decoder` for the next record, since it caches schemas.
+  void read_record(std::optional<bytes_view> from, std::unique_ptr<streams::row_decoder>& decoder, datum& into) const;
   [[nodiscard]] std::string encode(const datum& value) const;
   /// Of bytes that `read` has accepted. Needs the GIL.
   [[nodiscard]] object decode(std::string_view bytes) const;

@@ -100,12 +100,15 @@ streams::flow_position add_python_processor(const streams::flow_position& from, 
       from, "KSTREAM-" + kind + "-", name, [start] { return std::make_unique<python_processor>(start); }, stores);
 }
 
+/// With `key_codec`, the key is given as bytes.
 void forward_record(const context_token& token, bool keeps_key, const object& key, const object& value,
-                    std::optional<std::int64_t> timestamp_ms, const std::optional<text_headers>& headers) {
+                    std::optional<std::int64_t> timestamp_ms, const std::optional<text_headers>& headers,
+                    const std::optional<codec_ptr>& key_codec) {
   streams::context& node = node_of(token);
   const streams::untyped_record* const in = current_call.record;
   if (keeps_key && in == nullptr) throw std::logic_error("process_values forwards only in process: use process()");
-  const datum new_key(key);
+  datum new_key(key);
+  if (key_codec && !key.is_none()) (*key_codec)->read(key.text(), new_key);
   const datum new_value(value);
   streams::untyped_record out{.key = keeps_key ? in->key : streams::pointer_to(new_key),
                               .value = streams::pointer_to(new_value),
@@ -122,6 +125,14 @@ void forward_record(const context_token& token, bool keeps_key, const object& ke
   // Functions further down must not use this context.
   const call_scope scope({});
   node.forward(out);
+}
+
+/// The current record's key or value. Bytes that this codec has read are copied, so it needn't be able to write them.
+object encode_current(const context_token& token, bool is_key, const codec_ptr& with) {
+  static_cast<void>(node_of(token));
+  if (current_call.record == nullptr) throw std::logic_error("there is no current record");
+  const void* const part = is_key ? current_call.record->key : current_call.record->value;
+  return part == nullptr ? none() : make_bytes(with->encode(datum_at(part)));
 }
 
 /// Runs `work` for a record that a processor has kept in a store. A failure goes to the error policy as that record's.
@@ -221,6 +232,7 @@ object scan_rows(const context_token& token, const std::string& store, const std
 void bind_processors(module_functions& to) {
   to.add<add_python_processor>("process");
   to.add<forward_record>("forward");
+  to.add<encode_current>("encode_current");
   to.add<run_for_stored>("run_for_stored");
   to.add<schedule_punctuation>("schedule");
   to.add<hold_processor_records>("hold_records");

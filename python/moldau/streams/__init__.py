@@ -27,16 +27,17 @@ from ._options import (JoinWindows, Store, Suppression, Windows, hopping, sessio
 from ._processors import Context, KeyValueStore, Processor, Punctuation, VersionedStore
 from ._queries import PartitionHosts, StoreReader
 from ._records import Record, RecordDetails, Windowed
+from ._rows import ROWS, Rows
 from ._serdes import BYTES, FLOAT64, INT64, JSON, TEXT, Custom, Json, Serde
 from ._stream import OTHERWISE, Stream
 from ._support import DELETE
 from ._table import GlobalTable, Table
 
 __all__ = [
-    "BYTES", "DELETE", "FLOAT64", "INT64", "JSON", "OTHERWISE", "TEXT", "Application", "Avro", "Builder",
+    "BYTES", "DELETE", "FLOAT64", "INT64", "JSON", "OTHERWISE", "ROWS", "TEXT", "Application", "Avro", "Builder",
     "CogroupedStream", "Condition", "Context", "Custom", "FailedRecord", "Field", "GlobalTable", "GroupedStream",
     "GroupedTable", "JoinWindows", "Json", "KeyValueStore", "Metrics", "OnError", "OtherInstance", "PartitionHosts",
-    "Processor", "Punctuation", "Record", "RecordDetails", "RestoreProgress", "SchemaRegistry", "Serde", "Store",
+    "Processor", "Punctuation", "Record", "RecordDetails", "RestoreProgress", "Rows", "SchemaRegistry", "Serde", "Store",
     "StoreReader", "Stream", "StreamsError", "Suppression", "Table", "TopologyDriver", "TryAgain", "Unavailable",
     "VersionedStore", "Windowed", "Windows", "field", "hopping", "sessions", "sliding", "tumbling", "unlimited",
     "until_time_limit", "until_window_closes", "within",

@@ -40,7 +40,7 @@ def check_members_kept(written: Any, read: Any, aliases: set[str]) -> None:
         for name, each in written.items():
             if name in read:
                 check_members_kept(each, read[name], aliases)
-            elif name not in aliases:
+            elif name not in aliases and each is not None:
                 raise refuse_loss(dict, f"its member {name}", "Avro")
     elif isinstance(written, list) and isinstance(read, list):
         for each, resolved in zip(written, read):

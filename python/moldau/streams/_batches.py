@@ -18,9 +18,11 @@ from typing import Any, NamedTuple
 
 from .. import _native
 from ._graph import Formats
+from ._keys import KeySerde
 from ._options import to_ms
 from ._processors import Processor
 from ._records import Headers, Record
+from ._serdes import WindowedKeys
 
 # A batch waits up to a tenth longer than it should.
 _CHECKS_PER_WAIT = 10
@@ -67,6 +69,8 @@ class Batcher(Processor):
         self._rule = rule
         self._store_name = store
         self._formats = formats
+        # A key with several encodings is written anew, because the stores of later steps have it in that form.
+        self._copies_keys = not isinstance(formats.key, (KeySerde, WindowedKeys))
         self._waiting: list[_Waiting] = []
         self._keys: set[bytes | None] = set()
         self._due_ms = 0
@@ -84,7 +88,9 @@ class Batcher(Processor):
         _native.on_stop(self.context._handle, self._run)
 
     def process(self, record: Record) -> None:
-        key, value = self._formats.key.encode(record.key), self._formats.value.encode(record.value)
+        handle, keys = self.context._handle, self._formats.key
+        key = _native.encode_current(handle, True, keys._codec) if self._copies_keys else keys.encode(record.key)
+        value = _native.encode_current(handle, False, self._formats.value._codec)
         if self._rule.has_distinct_keys and key is not None and key in self._keys:
             self._run()
         number = self._waiting[-1].number + 1 if self._waiting else 0
@@ -138,8 +144,9 @@ class Batcher(Processor):
     def _forward(self, waiting: _Waiting, result: Any) -> None:
         if isinstance(result, Failure):
             raise result.exception.with_traceback(result.traceback)
-        self.context.forward(self._formats.key.decode(waiting.key), result, timestamp_ms=waiting.timestamp_ms,
-                             headers=waiting.headers)
+        keys = self._formats.key
+        key, codec = (waiting.key, keys._codec) if self._copies_keys else (keys.decode(waiting.key), None)
+        _native.forward(self.context._handle, False, key, result, waiting.timestamp_ms, waiting.headers, codec)
 
 
 def compute_batch(change: Callable[[list[Any]], Iterable[Any]], records: list[Record]) -> list[Any]:

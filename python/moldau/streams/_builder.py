@@ -4,18 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from datetime import timedelta
-from typing import Any, Literal, overload
+from typing import Any, Literal, Union, overload
 
 from .. import _native
 from ._graph import Formats, Function, Graph
 from ._options import Store, as_store, to_ms
-from ._serdes import JSON, TEXT, SerdeLike, as_serde
+from ._rows import ROW_KEYS, RowPart, Rows
+from ._serdes import JSON, TEXT, Json, SerdeLike, as_serde
 from ._stream import Stream
 from ._table import GlobalTable, Table
 from ._types import K, V
 
 OffsetReset = Literal["earliest", "latest", "none", None]
 DeletionTime = Literal["partition", "record", None]
+Typed = Union[type[V], Rows[V]]
 
 
 class Builder:
@@ -33,10 +35,10 @@ class Builder:
         self._settings: dict[tuple[str, ...], tuple[Formats, OffsetReset, Function | None]] = {}
 
     @overload
-    def stream(self, topics: str | Sequence[str], *, key: type[K], value: type[V], nulls: Literal[False] = False,
+    def stream(self, topics: str | Sequence[str], *, key: type[K], value: Typed[V], nulls: Literal[False] = False,
                timestamp_of: Function | None = None, offset_reset: OffsetReset = None, name: str = "") -> Stream[K, V]: ...
     @overload
-    def stream(self, topics: str | Sequence[str], *, key: SerdeLike = None, value: type[V], nulls: Literal[False] = False,
+    def stream(self, topics: str | Sequence[str], *, key: SerdeLike = None, value: Typed[V], nulls: Literal[False] = False,
                timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
                name: str = "") -> Stream[Any, V]: ...
     @overload
@@ -57,11 +59,11 @@ class Builder:
         return Stream(self._graph, _native.read_stream(self._graph.native, source, name), formats, nulls)
 
     @overload
-    def stream_matching(self, pattern: str, *, key: type[K], value: type[V], nulls: Literal[False] = False,
+    def stream_matching(self, pattern: str, *, key: type[K], value: Typed[V], nulls: Literal[False] = False,
                         timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
                         name: str = "") -> Stream[K, V]: ...
     @overload
-    def stream_matching(self, pattern: str, *, key: SerdeLike = None, value: type[V], nulls: Literal[False] = False,
+    def stream_matching(self, pattern: str, *, key: SerdeLike = None, value: Typed[V], nulls: Literal[False] = False,
                         timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
                         name: str = "") -> Stream[Any, V]: ...
     @overload
@@ -77,25 +79,28 @@ class Builder:
         return Stream(self._graph, _native.read_stream(self._graph.native, source, name), formats, nulls)
 
     @overload
-    def table(self, topic: str, store: Store | str = "", *, key: type[K], value: type[V],
+    def table(self, topic: str, store: Store | str = "", *, key: type[K], value: Typed[V],
               timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
-              deletion_time: DeletionTime = None) -> Table[K, V]: ...
+              deletion_time: DeletionTime = None, load_first: bool | None = None) -> Table[K, V]: ...
     @overload
-    def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: type[V],
+    def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: Typed[V],
               timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
-              deletion_time: DeletionTime = None) -> Table[Any, V]: ...
+              deletion_time: DeletionTime = None, load_first: bool | None = None) -> Table[Any, V]: ...
     @overload
     def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: SerdeLike = None,
               timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
-              deletion_time: DeletionTime = None) -> Table: ...
+              deletion_time: DeletionTime = None, load_first: bool | None = None) -> Table: ...
 
     def table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None, value: SerdeLike = None,
               timestamp_of: Function | None = None, offset_reset: OffsetReset = None,
-              deletion_time: DeletionTime = None) -> Table:
+              deletion_time: DeletionTime = None, load_first: bool | None = None) -> Table:
         """Reads a topic as a table: each record replaces its key's row, and a null value deletes it.
 
         `timestamp_of` can't read a deletion's time. It gets the highest time of its "partition", by default, or the
         timestamp of its "record".
+
+        With `load_first`, the streams that join the table wait until it is loaded, whatever the timestamps say. That is
+        the default for `Rows` without `timestamp_of` or a history.
         """
         if deletion_time not in ("partition", "record", None):
             raise ValueError(f"deletion_time is 'partition' or 'record', not {deletion_time!r}")
@@ -105,15 +110,15 @@ class Builder:
             _native.warn(self._graph.native, f"a deletion in {topic} takes effect at the time of its partition's latest "
                          "row: confirm that with deletion_time='partition', or use its own timestamp with 'record'")
         formats = self._formats(key, value)
-        source = self._source([topic], "", formats, timestamp_of, offset_reset, deletion_time=deletion_time)
-        rows = _native.read_table(self._graph.native, source, False, self._graph.store(store, formats))
+        source = self._source([topic], "", formats, timestamp_of, offset_reset, deletion_time=deletion_time, is_table=True)
+        rows = _native.read_table(self._graph.native, source, False, self._graph.store(store, formats), load_first)
         return Table(self._graph, rows, formats)
 
     @overload
-    def global_table(self, topic: str, store: Store | str = "", *, key: type[K], value: type[V]) -> GlobalTable[K, V]: ...
+    def global_table(self, topic: str, store: Store | str = "", *, key: type[K], value: Typed[V]) -> GlobalTable[K, V]: ...
     @overload
     def global_table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None,
-                     value: type[V]) -> GlobalTable[Any, V]: ...
+                     value: Typed[V]) -> GlobalTable[Any, V]: ...
     @overload
     def global_table(self, topic: str, store: Store | str = "", *, key: SerdeLike = None,
                      value: SerdeLike = None) -> GlobalTable: ...
@@ -122,9 +127,9 @@ class Builder:
                      value: SerdeLike = None) -> GlobalTable:
         """Reads a table that every instance holds in full, for joins by any key."""
         formats = self._formats(key, value)
-        source = self._source([topic], "", formats, None, None)
+        source = self._source([topic], "", formats, None, None, is_table=True)
         return GlobalTable(self._graph, _native.read_table(self._graph.native, source, True,
-                                                           self._graph.store(store, formats)))
+                                                           self._graph.store(store, formats), None))
 
     def add_store(self, store: Store | str, *, key: SerdeLike = None, value: SerdeLike = None) -> None:
         """Adds a key-value store for processors. With a `history` it is versioned."""
@@ -164,10 +169,14 @@ class Builder:
         return _native.describe(self._graph.native, True)
 
     def _formats(self, key: SerdeLike, value: SerdeLike) -> Formats:
-        return Formats(as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value))
+        keys, values = as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value)
+        if isinstance(keys, Rows):
+            raise TypeError("Rows is a serde of values, and reads their keys too: leave key= out, or use key=JSON")
+        return Formats(ROW_KEYS if keys is TEXT and isinstance(values, Rows) else keys, values)
 
     def _source(self, topics: list[str], pattern: str, formats: Formats, timestamp_of: Function | None,
-                offset_reset: OffsetReset, nulls: bool = False, deletion_time: DeletionTime = None) -> _native.Source:
+                offset_reset: OffsetReset, nulls: bool = False, deletion_time: DeletionTime = None,
+                is_table: bool = False) -> _native.Source:
         if offset_reset not in ("earliest", "latest", "none", None):
             raise ValueError(f"offset_reset is 'earliest', 'latest' or 'none', not {offset_reset!r}")
         # The engine reads a topic once, with the settings that came first.
@@ -179,5 +188,9 @@ class Builder:
             self._graph.patterns[pattern] = formats
         time_of = None if timestamp_of is None else self._graph.function(timestamp_of, nulls=nulls)
         keys = self._graph.keys(formats.key)
-        return _native.source(topics, pattern, keys._codec, formats.value._codec, time_of, offset_reset,
-                              deletion_time == "record")
+        key_codec, value_codec = keys._codec, formats.value._codec
+        if isinstance(rows := formats.value, Rows):
+            value_codec = rows._decoding(rows, RowPart.VALUE)
+            if keys is ROW_KEYS or isinstance(formats.key, Json):
+                key_codec = rows._decoding(keys, RowPart.TEXT_KEY if keys is ROW_KEYS else RowPart.JSON_KEY, is_table)
+        return _native.source(topics, pattern, key_codec, value_codec, time_of, offset_reset, deletion_time == "record")

@@ -11,12 +11,13 @@ import math
 import types
 import typing
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, NamedTuple
 
-from ._forms import input_name, is_model, is_named_tuple, refuse_loss
+from ._annotations import has_pydantic_metadata, record_class, root_model_of, type_hints
+from ._forms import input_name, input_names, is_model, is_named_tuple, lost_members, refuse_loss
 from ._models import output_form, read_model, read_stored_model, stored_form
 from ._numbers import JsonNumber, exact, from_numpy
 
@@ -100,30 +101,32 @@ class Converters(dict[object, Converter]):
     """The converters that are known so far, for one use.
 
     `is_lossless`: reading refuses members and digits that it would drop. `is_output`: written values needn't come back.
-    `is_key`: equal values get the same members.
+    `is_key`: equal values get the same members. `reads_cells`: empty text is None, unless the type takes it.
     """
 
     def __init__(self, *, is_json: bool = True, is_lossless: bool = False, is_output: bool = False,
-                 is_key: bool = False) -> None:
+                 is_key: bool = False, reads_cells: bool = False) -> None:
         super().__init__(_SIMPLE)
         self.is_json = is_json
         self.is_lossless = is_lossless
         self.is_output = is_output
         self.is_key = is_key
+        self.reads_cells = reads_cells
         if is_lossless:
             self[float] = Converter(_read_stored_float, _write_float)
 
 
 def _check_members(kind: type, plain: dict[str, Any], members: dict[str, Converter]) -> None:
-    if not plain.keys() <= members.keys():
-        raise refuse_loss(kind, f"its member {min(plain.keys() - members.keys())}")
+    if not plain.keys() <= members.keys() and (lost := lost_members(plain, members)):
+        raise refuse_loss(kind, f"its member {min(lost)}")
 
 
 def _both(make: Callable[[Convert], Convert], inner: Converter) -> Converter:
     return Converter(make(inner.read), make(inner.write))
 
 
-def _of_dataclass(kind: type, known: Converters) -> Converter:
+def _of_dataclass(annotation: Any, known: Converters) -> Converter:
+    kind = record_class(annotation)
     members: dict[str, Converter] = {}
     late = [each.name for each in dataclasses.fields(kind) if not each.init]
     has_post_init = hasattr(kind, "__post_init__")
@@ -131,11 +134,12 @@ def _of_dataclass(kind: type, known: Converters) -> Converter:
     # A dataclass of pydantic takes a member only under its alias.
     aliases = {name: alias for name, field in getattr(kind, "__pydantic_fields__", {}).items()
                if (alias := input_name(name, field)) != name}
-    aliased = {alias: name for name, alias in aliases.items()}
+    aliased = {alias: name for name, field in getattr(kind, "__pydantic_fields__", {}).items()
+               for alias in input_names(field)}
 
     def read(plain: Any) -> Any:
         _expect(plain, dict)
-        if aliases:
+        if aliased:
             plain = {aliased.get(name, name): each for name, each in plain.items()}
         if known.is_lossless:
             _check_members(kind, plain, members)
@@ -164,10 +168,10 @@ def _of_dataclass(kind: type, known: Converters) -> Converter:
                                 f"{before!r:.40} to {after!r:.40}: make that change in a step")
 
     # Before its members, which may be of this type again.
-    known[kind] = Converter(read, write)
-    hints = typing.get_type_hints(kind)
+    known[annotation] = Converter(read, write)
+    hints = type_hints(annotation)
     members.update({each.name: converter_of(hints[each.name], known) for each in dataclasses.fields(kind)})
-    return known[kind]
+    return known[annotation]
 
 
 def _is_typed_dict(kind: Any) -> bool:
@@ -177,6 +181,7 @@ def _is_typed_dict(kind: Any) -> bool:
 
 def _member_names(kind: Any) -> set[str] | None:
     """None for a type that isn't a record."""
+    kind = record_class(kind)
     if isinstance(kind, type) and dataclasses.is_dataclass(kind):
         return {each.name for each in dataclasses.fields(kind)}
     if is_model(kind):
@@ -276,9 +281,32 @@ def _of_scalars(kinds: list[type]) -> Converter:
     return Converter(read, write)
 
 
-def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]], is_output: bool) -> Converter:
+class _Alternative(NamedTuple):
+    converter: Converter
+    members: frozenset[str] = frozenset()
+    # The values of its members that are a Literal.
+    tags: tuple[tuple[str, list[Any]], ...] = ()
+
+    def claims(self, plain: Any, other: _Alternative) -> bool:
+        """Whether the object has members of this record that the other one would drop, and no tag rules it out."""
+        if not other.members or not isinstance(plain, dict):
+            return False
+        present = {name for name, each in plain.items() if each is not None}
+        is_ruled_out = any(name in other.members and name in plain and plain[name] not in allowed
+                           for name, allowed in self.tags)
+        return not is_ruled_out and self.members & present > other.members & present
+
+
+def _alternative_of(kind: Any, known: Converters) -> _Alternative:
+    hints = _member_hints(kind) if is_record_type(kind) else {}
+    tags = tuple((name, [getattr(each, "value", each) for each in typing.get_args(hint)])
+                 for name, hint in hints.items() if typing.get_origin(hint) is typing.Literal)
+    return _Alternative(converter_of(kind, known), frozenset(hints), tags)
+
+
+def _of_alternatives(kind: Any, alternatives: list[_Alternative], is_output: bool) -> Converter:
     """JSON doesn't name the type. So of the records that accept an object, the one with the most of its members wins."""
-    def first_accepting(functions: list[Convert], value: Any) -> Any:
+    def first_accepting(functions: Iterable[Convert], value: Any) -> Any:
         reasons = []
         for function in functions:
             try:
@@ -289,11 +317,13 @@ def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]], 
 
     def read(plain: Any) -> Any:
         names = plain.keys() if isinstance(plain, dict) else set()
-        ranked = sorted(alternatives, key=lambda each: (-len(each[0] & names), len(each[0] - names)))
-        return first_accepting([converter.read for _, converter in ranked], plain)
+        ranked = sorted(alternatives, key=lambda each: (-len(each.members & names), len(each.members - names)))
+        # A bad record of a larger type must not pass for a smaller one.
+        return first_accepting((each.converter.read for index, each in enumerate(ranked)
+                                if not any(failed.claims(plain, each) for failed in ranked[:index])), plain)
 
     def write(value: Any) -> Any:
-        plain = first_accepting([converter.write for _, converter in alternatives], value)
+        plain = first_accepting([each.converter.write for each in alternatives], value)
         if is_output and is_model(type(value)):
             return plain
         if isinstance(plain, (dict, list)) and type(again := read(plain)) is not type(value):
@@ -302,6 +332,15 @@ def _of_alternatives(kind: Any, alternatives: list[tuple[set[str], Converter]], 
         return plain
 
     return Converter(read, write)
+
+
+def _read_optional_cell(read: Convert, cell: Any) -> Any:
+    try:
+        return read(cell)
+    except (TypeError, ValueError, ArithmeticError):
+        if cell != "":
+            raise
+        return None
 
 
 def _of_union(kind: Any, known: Converters) -> Converter:
@@ -313,13 +352,15 @@ def _of_union(kind: Any, known: Converters) -> Converter:
     elif not others:
         present = _of_scalars(scalars)
     elif all(is_record_type(each) or (typing.get_origin(each) or each) in (list, dict) for each in others):
-        alternatives = [(_member_names(each) or set(), converter_of(each, known)) for each in others]
-        present = _of_alternatives(kind, alternatives + ([(set(), _of_scalars(scalars))] if scalars else []),
+        alternatives = [_alternative_of(each, known) for each in others]
+        present = _of_alternatives(kind, alternatives + ([_Alternative(_of_scalars(scalars))] if scalars else []),
                                    known.is_output)
     else:
-        raise _unsupported(kind)
+        return _through_pydantic(kind, known)
     if type(None) not in typing.get_args(kind):
         return present
+    if known.reads_cells and str not in kinds:
+        present = Converter(functools.partial(_read_optional_cell, present.read), present.write)
     return _both(lambda function: lambda value: None if value is None else function(value), present)
 
 
@@ -341,15 +382,19 @@ def _of_integer_map(item: Converter) -> Converter:
         lambda items: {f"{_expect(key, int):d}": item.write(each) for key, each in _expect(items, dict).items()})
 
 
-def _unsupported(kind: Any) -> TypeError:
-    return TypeError(f"{kind!r} has no plain form that reads back unchanged: use another type, or a Custom serde")
+def _through_pydantic(kind: Any, known: Converters) -> Converter:
+    """For the annotations that only pydantic knows. Its checks run as for a model's only field."""
+    model = root_model_of(kind)
+    root = _of_model(model, known)
+    return Converter(lambda plain: root.read(plain).root, lambda value: root.write(model.model_construct(value)))
 
 
 def converter_of(kind: Any, known: Converters) -> Converter:
     """Raises TypeError for a type whose values wouldn't come back unchanged."""
-    if typing.get_origin(kind) is None and kind in known:
+    is_dataclass = isinstance(record_class(kind), type) and dataclasses.is_dataclass(record_class(kind))
+    if (is_dataclass or typing.get_origin(kind) is None) and kind in known:
         return known[kind]
-    if isinstance(kind, type) and dataclasses.is_dataclass(kind):
+    if is_dataclass:
         return _of_dataclass(kind, known)
     if is_model(kind):
         return _of_model(kind, known)
@@ -361,7 +406,7 @@ def converter_of(kind: Any, known: Converters) -> Converter:
         return Converter(kind, lambda member: _expect(member, kind).value)
     origin, arguments = typing.get_origin(kind) or kind, typing.get_args(kind)
     if origin is typing.Annotated:
-        return converter_of(arguments[0], known)
+        return _through_pydantic(kind, known) if has_pydantic_metadata(kind) else converter_of(arguments[0], known)
     if hasattr(kind, "__supertype__"):
         return converter_of(kind.__supertype__, known)
     if origin is typing.Literal and all(type(each) in (str, int, bool, type(None)) for each in arguments):
@@ -382,7 +427,7 @@ def converter_of(kind: Any, known: Converters) -> Converter:
         item = converter_of(arguments[0] if arguments else Any, known)
         return Converter(lambda items: origin(map(item.read, _expect(items, list))),
                          lambda items: [item.write(each) for each in _expect(items, origin)])
-    raise _unsupported(kind)
+    return _through_pydantic(kind, known)
 
 
 def tuple_restorer(kind: Any) -> Convert:
@@ -402,8 +447,14 @@ def tuple_restorer(kind: Any) -> Convert:
 def _member_hints(kind: Any) -> dict[str, Any]:
     if is_model(kind):
         return {each.alias or name: each.annotation for name, each in kind.model_fields.items()}
-    hints = typing.get_type_hints(kind)
+    hints = type_hints(kind)
     return {name: hints.get(name) for name in _member_names(kind) or ()}
+
+
+def _fields_of(kind: Any) -> Any:
+    kind = record_class(kind)
+    return getattr(kind, "model_fields", None) or getattr(kind, "__pydantic_fields__", None) or getattr(
+        kind, "__dataclass_fields__", {})
 
 
 def describe_members(kind: Any, outer: tuple[Any, ...] = ()) -> str:
@@ -422,11 +473,14 @@ def type_members(kind: Any, *, are_kept: bool, outer: tuple[Any, ...] = ()) -> l
     if not is_record_type(kind):
         return [path for each in typing.get_args(kind) for path in type_members(each, are_kept=are_kept, outer=outer)]
     paths = []
+    fields = _fields_of(kind) if are_kept else {}
+    former = {each.alias or name: input_names(each) for name, each in fields.items() if hasattr(each, "alias")}
     for name, hint in sorted(_member_hints(kind).items()) if kind not in outer else ():
         inner = type_members(hint, are_kept=are_kept, outer=(*outer, kind))
         kinds = (hint, *typing.get_args(hint))
         has_digits = Decimal in kinds or (are_kept and float not in kinds)
-        paths += [name, *(f"{name}.{each}" for each in inner), *([f"{name} digits"] if has_digits else [])]
+        for alias in dict.fromkeys((name, *former.get(name, ()))):
+            paths += [alias, *(f"{alias}.{each}" for each in inner), *([f"{alias} digits"] if has_digits else [])]
     return paths
 
 
@@ -436,10 +490,8 @@ def has_changing_defaults(kind: Any, outer: tuple[Any, ...] = ()) -> bool:
         return any(has_changing_defaults(each, outer) for each in typing.get_args(kind))
     if kind in outer:
         return False
-    fields = getattr(kind, "model_fields", None) or getattr(kind, "__pydantic_fields__", None) or getattr(
-        kind, "__dataclass_fields__", {})
     constant = (None, dataclasses.MISSING, list, dict, set, tuple, frozenset)
-    return (any(each.default_factory not in constant for each in fields.values())
+    return (any(each.default_factory not in constant for each in _fields_of(kind).values())
             or any(has_changing_defaults(hint, (*outer, kind)) for hint in _member_hints(kind).values()))
 
 

@@ -26,10 +26,15 @@ def find_named_tuple(member: str, length: int) -> type | None:
     return None
 
 
-def input_name(name: str, field: Any) -> str:
-    """The name under which pydantic reads a model's field."""
+def input_names(field: Any) -> list[str]:
+    """The aliases under which pydantic reads a model's field."""
     choices = getattr(field.validation_alias, "choices", [field.validation_alias])
-    return next((each for each in choices if isinstance(each, str)), name)
+    return [each for each in choices if isinstance(each, str)]
+
+
+def input_name(name: str, field: Any) -> str:
+    """The name under which a model's field is stored."""
+    return next(iter(input_names(field)), name)
 
 
 def members_of(value: Any) -> Mapping[str, Any]:
@@ -39,7 +44,8 @@ def members_of(value: Any) -> Mapping[str, Any]:
     if is_model(type(value)):
         members = dict(value)
         for name, field in type(value).model_fields.items():
-            members[input_name(name, field)] = members[field.serialization_alias or name] = getattr(value, name)
+            for alias in (*input_names(field), field.serialization_alias or name):
+                members[alias] = getattr(value, name)
         return members
     if dataclasses.is_dataclass(value):
         return {each.name: getattr(value, each.name) for each in dataclasses.fields(value)}
@@ -52,11 +58,29 @@ def rebuild(value: Any, plain: Any, change: Callable[[Any, Any], Any]) -> Any:
         return rebuild(value.root, plain, change)
     if isinstance(plain, dict):
         members = members_of(value)
+        if isinstance(value, Mapping) and len(value) == len(plain) and not isinstance(next(iter(value), ""), (str, int)):
+            # Keys such as dates are text in JSON, but they keep their order.
+            members = dict(zip(plain, value.values()))
         plain = {name: rebuild(members.get(name, each), each, change) for name, each in plain.items()}
     elif isinstance(plain, (list, tuple)):
         has_same_items = isinstance(value, (list, tuple, set, frozenset)) and len(value) == len(plain)
         plain = [rebuild(item, each, change) for item, each in zip(value if has_same_items else plain, plain)]
     return change(value, plain)
+
+
+def with_missing_members(plain: Any, written: Any) -> Any:
+    """`plain` with the members, at any depth, that only `written` has."""
+    if isinstance(plain, dict) and isinstance(written, dict):
+        return plain | {name: with_missing_members(plain[name], each) if name in plain else each
+                        for name, each in written.items()}
+    if isinstance(plain, list) and isinstance(written, list) and len(plain) == len(written):
+        return list(map(with_missing_members, plain, written))
+    return plain
+
+
+def lost_members(plain: Mapping[str, Any], kept: Mapping[str, Any]) -> set[str]:
+    """A null doesn't count, so that a program can go back to its type from before an optional member."""
+    return {name for name in plain.keys() - kept.keys() if plain[name] is not None}
 
 
 def refuse_loss(kind: type, loss: str, serde: str = "Json") -> TypeError:

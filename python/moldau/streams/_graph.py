@@ -10,7 +10,8 @@ from .. import _native
 from ._fields import NativeStep, Operation
 from ._keys import KeySerde
 from ._options import Store, as_store
-from ._serdes import Serde, WindowedKeys
+from ._rows import ROW_KEYS
+from ._serdes import TEXT, Serde, WindowedKeys
 
 Function = Callable[..., Any]
 INNER, LEFT, OUTER = range(3)
@@ -63,6 +64,10 @@ class Graph:
         if serde not in self._key_serdes:
             self._key_serdes[serde] = KeySerde(self.native, serde)
         return self._key_serdes[serde]
+
+    def default_key(self, before: Serde) -> Serde:
+        """For a step that gives records a new key. The keys of rows stay text, whichever column they come from."""
+        return ROW_KEYS if before is ROW_KEYS and self.defaults.key is TEXT else self.defaults.key
 
     def function(self, function: Function, arguments: int = 1, *, nulls: bool = False,
                  may_take_key: bool = True) -> _native.Function:

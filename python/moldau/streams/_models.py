@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
-from ._forms import input_name, is_model, members_of, rebuild, refuse_loss
+from ._forms import input_name, is_model, lost_members, members_of, rebuild, refuse_loss
 from ._numbers import JsonNumber, exact, from_numpy
 
 # As `Kind.JSON`.
@@ -39,7 +39,7 @@ def _check_part(value: Any, part: Any) -> Any:
     if isinstance(value, float) and isinstance(part, (Decimal, int)) and part not in (value, exact(value)):
         raise refuse_loss(float, f"digits of {part}")
     if isinstance(part, dict) and (is_model(type(value)) or dataclasses.is_dataclass(value)):
-        unknown = part.keys() - members_of(value).keys()
+        unknown = lost_members(part, members_of(value))
         # A serializer of the model may write other members.
         if unknown and is_model(type(value)):
             unknown -= output_form(value).keys()

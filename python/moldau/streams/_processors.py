@@ -110,11 +110,11 @@ class Context:
         """
         if self._keeps_key:
             raise TypeError("a processor of process_values can't choose the key: call forward_value")
-        _native.forward(self._handle, False, key, value, timestamp_ms, headers)
+        _native.forward(self._handle, False, key, value, timestamp_ms, headers, None)
 
     def forward_value(self, value: object, *, timestamp_ms: int | None = None, headers: Headers | None = None) -> None:
         """As `forward`, with the current record's key."""
-        _native.forward(self._handle, True, None, value, timestamp_ms, headers)
+        _native.forward(self._handle, True, None, value, timestamp_ms, headers, None)
 
     def store(self, name: str) -> KeyValueStore:
         """A store that was named to `Stream.process`, or a global table's store, which is read-only."""

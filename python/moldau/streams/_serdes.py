@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import dataclasses
 import enum
@@ -14,10 +15,11 @@ from typing import Any, Union
 
 from .. import _native
 from . import _support  # noqa: F401 (the native module needs it)
-from ._dataclasses import (Convert, Converters, converter_of, has_changing_defaults, is_record_type, is_union, plain_form,
-                           tuple_restorer, type_members)
+from ._annotations import is_annotation, is_hashable
+from ._dataclasses import (Convert, Converter, Converters, converter_of, has_changing_defaults, plain_form, tuple_restorer,
+                           type_members)
 from ._dropped_members import DroppedMembers
-from ._forms import is_model, is_named_tuple
+from ._forms import is_model, is_named_tuple, with_missing_members
 from ._numbers import from_numpy
 
 
@@ -37,6 +39,16 @@ def _refuse_other_type(value: object) -> Any:
         return number
     raise TypeError(f"plain JSON wouldn't give a {type(value).__name__} back: give this step a serde with key= or value=, "
                     "such as a dataclass or Json(set[str])")
+
+
+def _complete(converter: Converter, plain: Any, value: Any) -> Any:
+    """Adds the defaults that reading has chosen, and keeps the members that the type doesn't know."""
+    written = converter.write(value)
+    merged = with_missing_members(plain, written)
+    with contextlib.suppress(TypeError, ValueError):
+        if merged in (plain, written) or converter.read(merged) == value:
+            return merged
+    return written
 
 
 class Serde:
@@ -92,23 +104,27 @@ class Json(Serde):
         self._of = of
         self._kind = Kind.JSON_FLOATS if floats else Kind.JSON
         self._for_state = self if of is None or allow_loss else None
-        super().__init__(self._kind, *(() if of is None else converter_of(of, Converters())))
-        if has_changing_defaults(of):
-            self._codec = _native.completing_codec(self._codec)
+        converter = None if of is None else converter_of(of, self._converters())
+        super().__init__(self._kind, *(converter or ()))
+        if converter and has_changing_defaults(of):
+            self._codec = _native.completing_codec(self._codec, functools.partial(_complete, converter))
         if self._for_state is None:
             self._codec = _native.codec_with_members(self._codec, type_members(of, are_kept=False),
                                                      type_members(of, are_kept=True))
 
+    def _converters(self, **use: bool) -> Converters:
+        return Converters(**use)
+
     def _output_codec(self) -> _native.Codec:
         if self._of is None:
             return _native.codec(self._kind, None, None, plain_form)
-        return _native.codec(self._kind, *converter_of(self._of, Converters(is_output=True)), _refuse_other_type)
+        return _native.codec(self._kind, *converter_of(self._of, self._converters(is_output=True)), _refuse_other_type)
 
     def _lossless(self) -> Serde:
         if self._for_state is None:
             own = self._for_state = copy.copy(self)
             own._for_state = own
-            Serde.__init__(own, self._kind, *converter_of(self._of, Converters(is_lossless=True)))
+            Serde.__init__(own, self._kind, *converter_of(self._of, self._converters(is_lossless=True)))
         return self._for_state
 
     def _writes_like(self, other: Serde) -> bool:
@@ -155,8 +171,8 @@ FLOAT64._write_key = lambda key: key + 0.0 if isinstance(key, float) else key
 JSON = Json()
 JSON_FLOATS = Json(floats=True)
 
-SerdeLike = Union[Serde, type, types.UnionType, types.GenericAlias, None]
-"""A dataclass, pydantic model, NamedTuple, TypedDict, union or type such as `list[Order]` stands for `Json(that_type)`.
+SerdeLike = Union[Serde, type, types.UnionType, types.GenericAlias, "typing._SpecialForm", None]
+"""A dataclass, a pydantic model or any other annotation, such as `list[Order]`, stands for `Json(that_type)`.
 
 None stands for the default.
 """
@@ -172,9 +188,13 @@ def as_serde(given: SerdeLike, default: Serde) -> Serde:
         return default
     if isinstance(given, Serde):
         return given
-    if is_record_type(given) or is_union(given) or isinstance(given, types.GenericAlias):
-        return _json_of(given)
-    raise TypeError(f"a serde is a dataclass or a similar class, a union, or a Serde, such as TEXT or JSON, not {given!r}")
+    if given is str or given is bytes:
+        raise TypeError(f"{given.__name__} could mean two formats: use the serde TEXT or BYTES, or Json(str) for JSON")
+    if isinstance(given, type) and issubclass(given, Serde):
+        raise TypeError(f"a serde is an object, not a class: call {given.__name__}(...)")
+    if not is_annotation(given):
+        raise TypeError(f"a serde is a dataclass or another type, or a Serde, such as TEXT or JSON, not {given!r}")
+    return _json_of(typing.cast(Any, given)) if is_hashable(given) else Json(given)
 
 
 def _implies_serde(kind: object, default: Serde) -> bool:

@@ -15,7 +15,8 @@ from ._grouped import GroupedStream
 from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
-from ._serdes import BYTES, INT64, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, reads_floats, result_serde
+from ._rows import ROW_KEYS
+from ._serdes import BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, reads_floats, result_serde
 from ._stateful import StatefulMapper
 from ._support import Delete
 from ._table import GlobalTable, Table
@@ -162,7 +163,7 @@ class Stream(Generic[K, V]):
 
     def select_key(self, choose: Function, *, key: SerdeLike = None, name: str = "") -> Stream:
         """Gives each record the key that `choose` returns."""
-        formats = Formats(result_serde(choose, key, self._graph.defaults.key), self._formats.value)
+        formats = Formats(result_serde(choose, key, self._graph.default_key(self._formats.key)), self._formats.value)
         return self._next(self._step("KEY-SELECT", choose, name), formats, changes_key=True)
 
     @overload
@@ -321,7 +322,8 @@ class Stream(Generic[K, V]):
         return _native.stream_step(self._at, kind, self._graph.function(function, nulls=self._nulls), name)
 
     def _new_formats(self, key: SerdeLike, value: SerdeLike) -> Formats:
-        return Formats(as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value))
+        return Formats(as_serde(key, self._graph.default_key(self._formats.key)),
+                       as_serde(value, self._graph.defaults.value))
 
     def _result_formats(self, function: Function, value: SerdeLike) -> Formats:
         return Formats(self._formats.key, result_serde(function, value, self._graph.defaults.value))
@@ -370,6 +372,9 @@ class Stream(Generic[K, V]):
     def _join(self, kind: int, other: Stream | Table | GlobalTable, make: Function, windows: JoinWindows | None,
               on: Function | None, grace: timedelta | None, value: SerdeLike, name: str, store: str) -> Stream:
         self._graph.check_same(other._graph)
+        if isinstance(other, Table) and other._formats.key is ROW_KEYS and self._formats.key is TEXT:
+            with_row_keys = self._next(self._at, Formats(ROW_KEYS, self._formats.value))
+            return with_row_keys._join(kind, other, make, windows, on, grace, value, name, store)
         joiner = self._graph.function(make, 2)
         if isinstance(other, Stream) and isinstance(windows, JoinWindows) and on is None and grace is None:
             self._graph.warn_of_keys(self._formats.key)

@@ -67,7 +67,8 @@ class Table(Generic[K, V]):
     def group_by(self, choose: Function, *, key: SerdeLike = None, value: SerdeLike = None, name: str = "") -> GroupedTable:
         """Regroups the rows: `choose` returns a pair of the new key and value."""
         from ._grouped import GroupedTable
-        formats = Formats(as_serde(key, self._graph.defaults.key), as_serde(value, self._graph.defaults.value))
+        formats = Formats(as_serde(key, self._graph.default_key(self._formats.key)),
+                          as_serde(value, self._graph.defaults.value))
         keys = self._graph.keys(formats.key)._codec
         at = _native.regroup(self._rows, self._graph.function(choose), keys, name)
         return GroupedTable(self._graph, _native.with_codecs(at, keys, formats.value._codec, False), formats)

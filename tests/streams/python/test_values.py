@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Literal, NewType
+from unittest import mock
 
 import moldau.streams as ms
 
@@ -81,7 +82,8 @@ class Serdes(unittest.TestCase):
                                     (ms.Json(Item), b"{}", "price"), (ms.Json(list[int]), b"[1.5]", "expected int")):
             with self.subTest(reason), self.assertRaisesRegex(Exception, reason):
                 serde.decode(data)
-        self.assertRaisesRegex(TypeError, "no plain form", ms.Json, dict[float, str])
+        with mock.patch.dict("sys.modules", pydantic=None):
+            self.assertRaisesRegex(TypeError, "no plain form", ms.Json, dict[float, str])
 
     def test_numbers_have_javas_bytes(self):
         self.assertEqual(ms.INT64.encode(-2), bytes.fromhex("fffffffffffffffe"))
@@ -104,7 +106,8 @@ class Serdes(unittest.TestCase):
                 for value in bad:
                     self.assertRaises((TypeError, ValueError), serde.encode, [value])
                     self.assertRaises((TypeError, ValueError), serde.decode, ms.JSON.encode([value]))
-        self.assertRaisesRegex(TypeError, "no plain form", ms.Json, str | datetime)
+        with mock.patch.dict("sys.modules", pydantic=None):
+            self.assertRaisesRegex(TypeError, "no plain form", ms.Json, str | datetime)
 
     def test_a_float_member_refuses_numbers_that_it_cannot_hold(self):
         serde = ms.Json(float)

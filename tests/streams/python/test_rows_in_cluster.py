@@ -1,0 +1,79 @@
+"""Tables that are loaded before their streams, and input in Avro."""
+
+import json
+from datetime import timedelta
+
+import moldau.streams as ms
+from cluster_case import ClusterCase
+from testbed.ports import free_port
+from testbed.waiting import wait_until
+
+ROWS = 300
+
+
+class LoadFirst(ClusterCase):
+    def copy_in_transactions(self, topic):
+        flow = ms.Builder()
+        flow.stream(topic).to(copy := self.topic("copy", 3))
+        with ms.Application(flow, copy, self.cluster.bootstrap_servers, guarantee="exactly_once", state_dir=self.folder):
+            wait_until("the copy is whole", lambda: len(self.read(copy)) == ROWS)
+        return copy
+
+    def check_join(self, key_of, table_options, partitions, instances=1, has_markers=False, **options):
+        products = self.topic("products", partitions)
+        self.write({"product": str(number)} for number in reversed(range(ROWS)))
+        self.tool("-X", "batch.size=300", "produce", products, "-K", "|",
+                  stdin="".join(f'{key_of(number)}|{{"id":{number}}}\n' for number in range(ROWS)))
+        if has_markers:
+            products = self.copy_in_transactions(products)
+        flow = ms.Builder()
+        orders = flow.stream(self.input).select_key(ms.field("product"))
+        orders.left_join(flow.table(products, **table_options), lambda _, row: row["id"] if row else -1).to(self.output)
+        for number in range(instances):
+            # The table takes many fetches, and the stream only one.
+            self.enterContext(ms.Application(flow, self.name, self.cluster.bootstrap_servers, **options,
+                                             state_dir=self.folder / str(number),
+                                             properties={"max.partition.fetch.bytes": "1"}))
+        wait_until("every order has a result", lambda: len(self.read()) >= ROWS)
+        self.assertEqual(sorted(self.read()), list(range(ROWS)))
+
+    def test_a_plain_table_on_request(self):
+        self.check_join(str, {"load_first": True}, 3)
+
+    def test_a_captured_table_by_default(self):
+        self.check_join(lambda number: json.dumps({"id": number}), {"value": ms.ROWS}, 3)
+
+    def test_a_captured_table_whose_topic_ends_with_transaction_markers(self):
+        self.check_join(lambda number: json.dumps({"id": number}), {"value": ms.ROWS}, 1, has_markers=True)
+
+    def test_a_captured_table_in_two_instances_with_transactions(self):
+        self.check_join(lambda number: json.dumps({"id": number}), {"value": ms.ROWS}, 4, 2, guarantee="exactly_once")
+
+
+class AvroInput(ClusterCase):
+    SCHEMA = {"type": "record", "name": "Row", "fields": [{"name": "day", "type": {"type": "int", "logicalType": "date"}}]}
+
+    def setUp(self):
+        super().setUp()
+        self.registry = ms.SchemaRegistry(self.cluster.schema_registry_url)
+        self.data = ms.Avro(self.registry, self.SCHEMA, subject="rows").encode({"day": 1})
+        self.flow = ms.Builder()
+
+    def test_rows_have_their_logical_types(self):
+        self.flow.table("in", "rows", value=ms.Rows(registry=self.registry))
+        driver = ms.TopologyDriver(self.flow)
+        driver.send_bytes("in", self.data, self.data)
+        self.assertEqual(driver.table("rows"), {"1970-01-02": {"day": "1970-01-02"}})
+
+    def test_no_row_is_skipped_while_the_registry_is_down(self):
+        absent = ms.SchemaRegistry(f"http://127.0.0.1:{free_port()}", {"max.retries": "0"})
+        self.flow.stream("in", value=ms.Rows(registry=absent)).to("out")
+        with self.assertRaisesRegex(ms.StreamsError, "registry"):
+            ms.TopologyDriver(self.flow, on_error=ms.OnError.SKIP).send_bytes("in", None, self.data)
+
+    def test_a_batch_takes_a_serde_that_only_reads(self):
+        avro = ms.Avro(self.registry)
+        self.flow.stream("in", key=avro, value=avro).map_batches(list, size=1, wait=timedelta(hours=1)).to("out")
+        driver = ms.TopologyDriver(self.flow)
+        driver.send_bytes("in", self.data, self.data)
+        self.assertEqual(driver.take("out", key=ms.BYTES)[0][:2], (self.data, {"day": 1}))
