@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "config.hpp"
@@ -19,6 +20,8 @@ struct change {
   const schema* row_type = nullptr;
   /// The old row of an envelope's update, if it has one.
   const value* previous = nullptr;
+  /// The later records of the same poll, which help to choose a new table's columns.
+  std::span<const connect::record> following = {};
 };
 
 /// Without upserts, every value is a row. Errors: `bad_data`.

@@ -115,18 +115,19 @@ result<void> sink_task::write(std::span<const connect::record> records) {
     if (replays_->is_replaying()) {
       MOLDAU_TRY(replays_->confirm_before({one.original_topic, one.original_partition}, one.original_offset));
     }
-    MOLDAU_TRY(write(one));
+    MOLDAU_TRY(write(one, {&one + 1, records.data() + records.size()}));
     MOLDAU_TRY(replays_->confirm(one));
   }
   return commit_if_due();
 }
 
-result<void> sink_task::write(const connect::record& one) {
+result<void> sink_task::write(const connect::record& one, std::span<const connect::record> following) {
   const auto tables = router_->tables_of(one);
   if (!tables) return context_->report(one, tables.error());
   if (tables->empty()) return {};
-  const auto what = read_change(one, options_);
+  auto what = read_change(one, options_);
   if (!what) return context_->report(one, what.error());
+  what->following = following;
   for (const std::string& name : *tables) {
     table_writer& writer = writers_.try_emplace(name, services_, options_, *replays_, name).first->second;
     const bool is_new_batch = writer.held_bytes() == 0;

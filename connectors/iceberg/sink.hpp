@@ -32,7 +32,7 @@ class sink_task final : public connect::sink_task {
  private:
   void note_offsets(std::span<const connect::record> records);
   result<void> write(std::span<const connect::record> records);
-  result<void> write(const connect::record& one);
+  result<void> write(const connect::record& one, std::span<const connect::record> following);
   result<void> free_memory();
   result<void> commit_tables();
   /// Commits if the interval has passed, and otherwise asks to be called again.

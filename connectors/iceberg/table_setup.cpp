@@ -70,6 +70,28 @@ std::unexpected<error> refuse_partition_name(const std::string& name) {
   return bad_data("The field " + name + " has the name of one of the table's partition fields. Rename the field");
 }
 
+/// Without a schema, one row shows neither the type of a null, nor whether 12 is followed by 11.5. So the later rows
+/// with the same fields count too.
+void fit_following_rows(table_schema& columns, const sink_options& options, const connect::record& first,
+                        const change& what) {
+  if (*what.row_type || !options.route_field.empty()) return;
+  for (const connect::record& one : what.following) {
+    const auto later = read_change(one, options);
+    if (one.topic != first.topic || !later || later->is_delete || *later->row_type) continue;
+    bool has_known_fields = later->row->map_size() > 0;
+    for (std::size_t i = 0; i < later->row->map_size(); ++i) {
+      has_known_fields &= what.row->find(later->row->map_key(i).text()) != nullptr;
+    }
+    table_schema wider = columns;
+    if (!has_known_fields || !evolve_schema(wider, {}, *later->row, options.rules)) continue;
+    row_encoder encoder(wider.root, options.rules);
+    std::string row;
+    std::set<std::string> paths;
+    const bool fits = encoder.encode({}, *later->row, row) && encoder.encode({}, *what.row, row);
+    if (fits && check_column_paths(wider.root, "", paths)) columns = wider;
+  }
+}
+
 result<void> create_table_for(const table_client& table, const sink_options& options, const connect::record& first,
                               const change& what) {
   const table_options& own = options.of_table(table.name);
@@ -80,6 +102,7 @@ result<void> create_table_for(const table_client& table, const sink_options& opt
   table_schema columns{.root = *root};
   columns.root.is_required = true;
   type_partition_columns(columns.root, own.partition_by, what, options.rules.ignores_case);
+  fit_following_rows(columns, options, first, what);
   std::int32_t last_id = 0;
   assign_ids(columns.root, last_id);
   if (options.upserts || !own.id_columns.empty()) {

@@ -57,6 +57,17 @@ TEST_F(IcebergSink, OffsetsAreSafeOnlyOnceTheSnapshotHasThem) {
   EXPECT_EQ(lake->tables["db.t"].snapshots.back()["summary"]["moldau.connect.offsets.sink"].text(), R"({"t":{"0":1}})");
 }
 
+TEST_F(IcebergSink, ANewTableFitsAllRowsOfTheFirstPoll) {
+  start({});
+  std::vector<connect::record> poll;
+  for (const char* row : {R"({"n":12,"s":null})", R"({"n":"bad","s":1})", R"({"n":11.5,"s":"a"})"}) {
+    poll.push_back(record_at(0, next_offset++, json(row), {}));
+  }
+  ASSERT_TRUE(running->task.put(poll));
+  EXPECT_EQ(refusals().size(), 1);
+  EXPECT_EQ(committed().size(), 2);
+}
+
 TEST_F(IcebergSink, EnvelopesInsertUpdateAndDelete) {
   start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-partition-by", "v"}});
   const auto event = [&](const std::string& rest, int id) {
