@@ -65,6 +65,19 @@ result<std::string> version_of(const record& one, const search_options& options)
   return bad_data("The header " + options.version_header + " has no whole number of 0 or more");
 }
 
+/// The default format of a date field takes the milliseconds of some times near 1970, such as -86400000, for a year.
+bool looks_like_year(const value& one) {
+  if (one.kind() != value_kind::date && one.kind() != value_kind::timestamp) return false;
+  const std::int64_t ms = one.integer() * (one.kind() == value_kind::date ? 86'400'000 : 1);
+  return ms > -10'000'000'000 && ms < 10'000 && (ms <= -1000 || ms >= 1000);
+}
+
+/// ISO 8601 for a date field with the default format.
+value to_unambiguous_time(const value& one, const value& mapping) {
+  if (mapping["type"].text() != "date" || !mapping["format"].is_null()) return one;
+  return data::to_readable(one.kind() == value_kind::date ? schema::date() : schema::timestamp(), one);
+}
+
 /// Writes one of Debezium's dates or timestamps in a form that a field with this `format` reads.
 value to_date_format(const schema& type, const value& one, std::string_view format) {
   const bool needs_ms = format.contains("epoch_millis") && !format.contains("date_optional_time");
@@ -88,6 +101,9 @@ value with_dates(const schema& type, const value& one, const value& mapping) {
   }
   std::vector<value> items(one.items().begin(), one.items().end());
   for (std::size_t i = 0; i < items.size(); ++i) {
+    if (looks_like_year(items[i])) {
+      items[i] = to_unambiguous_time(items[i], one.type() ? mapping["properties"][one.type().field_name(i)] : mapping);
+    }
     const schema part = one.type() ? one.type().field_type(i) : type ? type.items() : type;
     if (items[i].items().empty() && !is_calendar_type(part)) continue;
     items[i] = with_dates(part, items[i], one.type() ? mapping["properties"][one.type().field_name(i)] : mapping);

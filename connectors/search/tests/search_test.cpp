@@ -349,6 +349,14 @@ TEST_F(SearchSink, ASkippedRecordHoldsItsOffsetUntilTheNewerOneArrives) {
   EXPECT_TRUE(put(1, "a", "old").contains("Set document.versions=none"));
 }
 
+TEST(SearchDocuments, MillisecondsThatLookLikeAYearAreWrittenAsText) {
+  const schema type = schema::structure().field("a", schema::date()).field("b", schema::date());
+  const value row = value::structure(type, {value::date(-1), value::date(1)});
+  const value mapping = data::parse_json(mapping_for(type)).value();
+  const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
+  EXPECT_TRUE(lines.contains(R"({"a":"1969-12-31","b":86400000})")) << lines;
+}
+
 TEST(SearchDocuments, DebeziumsDatesFollowTheExistingMapping) {
   const schema day = schema::int32().named("io.debezium.time.Date");
   const value row = value::structure(schema::structure().field("a", day).field("b", day), {1, 1});
