@@ -24,6 +24,7 @@ PRINTED = {
     "hourly_balances": "prague 380\n",
     "store_queries": "tea: 12\ncoffee: 7\nmilk: 3\n",
     "order_invoices": "o1 Anna: tea\no1 Anna Novak: tea\no1 deleted\n",
+    "order_countries": '{"country":"CZ","total":7.50}\n',
     "priced_orders": "tea 500\ntea 600\n",
     "clicks_test": "passed\n",
     "idle_carts": "anna idle\n",

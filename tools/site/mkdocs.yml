@@ -95,6 +95,8 @@ nav:
       - guide/streams/queries.md
       - guide/streams/testing.md
       - guide/streams/python.md
+      - guide/streams/rows.md
+      - guide/streams/pipeline.md
       - guide/streams/running.md
   - Connect:
       - guide/connect/index.md
