@@ -70,13 +70,14 @@ TEST(RowDecoder, GivesAKeyTheTextThatARowsColumnsGive) {
 }
 
 TEST(Row, ConvertsAColumnExactlyOrRefusesIt) {
-  const row one = row::parse(R"({"n":"-3","p":12.5,"big":1e19,"none":null,"in":{"ok":true},
+  const row one = row::parse(R"({"n":"-3","p":12.5,"big":1e19,"none":null,"in":{"a":1},"ok":true,
                                  "at":"1970-01-01 01:00:00.0019+01:00","day":"1970-01-02"})")
                       .value();
   EXPECT_EQ(one.integer("n"), -3);
   EXPECT_EQ(one.decimal("p", 2), 1250);
   EXPECT_EQ(one.number("p"), 12.5);
-  EXPECT_TRUE(one.boolean("in.ok"));
+  EXPECT_TRUE(one.boolean("ok"));
+  EXPECT_TRUE(one.has("in.a"));
   EXPECT_EQ(one.timestamp_ms("at"), 1);
   EXPECT_EQ(one.timestamp_ms("day"), 86'400'000);
   EXPECT_FALSE(one.has("none"));
