@@ -140,6 +140,8 @@ struct topology_parts {
   /// The stores in which records wait for their batch.
   std::set<std::string> batch_stores;
   std::map<std::string, internal_topic, std::less<>> internal_topics;
+  /// The repartition topics of tables that are loaded first, each with the topic that fills it: see `table_loader`.
+  std::map<std::string, std::string, std::less<>> repartitioned_tables;
   std::vector<std::vector<std::string>> copartitioned;
   std::vector<global_store_spec> globals;
   std::vector<std::string> mistakes;
@@ -150,6 +152,8 @@ struct topology_parts {
   std::optional<std::int64_t> watermark_idle_ms;
   std::optional<std::int64_t> wall_clock_delay_ms;
   std::string late_topic;
+  /// The arguments of `load_first`.
+  std::set<std::string> topics_loaded_first;
   /// Null in a C++ program.
   std::shared_ptr<interpreter_hooks> interpreter;
 
