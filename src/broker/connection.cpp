@@ -49,6 +49,7 @@ constexpr double request_seconds_max = 30;
 constexpr auto silence_after_memory_wait = std::chrono::milliseconds(100);
 
 constexpr std::size_t frame_length_bytes = 4;
+constexpr std::size_t kept_client_id_bytes = 256;
 
 /// A connection keeps the list of a write for the next one, up to this length.
 constexpr std::size_t kept_chunks_max = 32;
@@ -130,8 +131,13 @@ rt::task<void> connection::run() {
 }
 
 rt::task<void> connection::serve(std::unique_ptr<request> what, slot& place) {
+  using wire::protocol::api_key;
+  const auto key = static_cast<api_key>(what->api_key);
+  if (const auto id = what->client_id.substr(0, kept_client_id_bytes); id != client_id_) client_id_ = id;
+  if (key == api_key::produce) produced_.add(place.request_bytes, last_active_);
   answer done = co_await (guard_ != nullptr ? guard_->handle(*what) : handler_.handle(*what));
   if (what->is_abandoned) done = answer::close_connection();
+  if (key == api_key::fetch || key == api_key::share_fetch) fetched_.add(done.frame.size_bytes, last_active_);
   note_login();
   what->settle_order();
   const memory_budget::share held = what->memory;

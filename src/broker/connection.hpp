@@ -9,6 +9,7 @@
 
 #include "broker/memory_budget.hpp"
 #include "broker/pool_allocator.hpp"
+#include "broker/reports/byte_rate.hpp"
 #include "broker/request.hpp"
 #include "broker/request_handler.hpp"
 #include "rt/event.hpp"
@@ -50,6 +51,11 @@ class connection : public std::enable_shared_from_this<connection> {
   /// should be ready, and yet none have come for a moment.
   [[nodiscard]] bool is_silent_after_memory_wait() const;
   [[nodiscard]] const peer_info& peer() const { return peer_; }
+  /// Of the latest request; a long one is cut.
+  [[nodiscard]] const std::string& client_id() const { return client_id_; }
+  /// The sizes of produce requests, and of fetch responses.
+  [[nodiscard]] const byte_rate& produced() const { return produced_; }
+  [[nodiscard]] const byte_rate& fetched() const { return fetched_; }
 
  private:
   struct slot {
@@ -109,6 +115,9 @@ class connection : public std::enable_shared_from_this<connection> {
   rt::event progressed_;
   rt::gate running_;
   rt::time_point last_active_;
+  std::string client_id_;
+  byte_rate produced_{last_active_};
+  byte_rate fetched_{last_active_};
   bool writing_ = false;
   /// Of all answers, when that was last looked at.
   std::uint64_t arrived_bytes_ = 0;

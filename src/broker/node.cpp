@@ -29,6 +29,7 @@
 #include "broker/replication/directory_mover.hpp"
 #include "broker/replication/partition_roles.hpp"
 #include "broker/replication/throttle.hpp"
+#include "broker/reports/node_reporter.hpp"
 #include "broker/wiring/broker_watch.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "broker/wiring/controller_channel.hpp"
@@ -256,6 +257,7 @@ rt::task<result<void>> node::start_broker() {
   mover_ = std::make_unique<directory_mover>(*this, *reporter_);
   producer_ids_ = std::make_unique<producer_ids>(main_world(), [this] { return rollback_->allocate_producer_ids(); });
   warn_of_ineffective_properties(static_config(), view(), log_);
+  if (const auto ignored = describe_ignored_acls(view()); !ignored.empty()) log_.warn("{}", ignored);
   // The image holds this broker's own registration, and so everything that was committed before it.
   publisher_->note_acls_loaded();
   co_return co_await ports_->accept_clients();

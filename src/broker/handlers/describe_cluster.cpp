@@ -3,6 +3,7 @@
 #include "broker/access/authorize.hpp"
 #include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
+#include "broker/reports/node_reporter.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
@@ -88,6 +89,11 @@ rt::task<describe_cluster_response> answer_describe_cluster(shard& at, request& 
   if (message.include_cluster_authorized_operations && out.error_code == errc::none) {
     out.cluster_authorized_operations = authorized_cluster_operations(at, what);
   }
+  const auto query = wire::find_node_field<wire::node_query>(message.unknown_tags);
+  if (!query || out.error_code != errc::none) co_return out;
+  const auto report = co_await report_node(at, what, *query);
+  if (report)
+    out.unknown_tags.push_back({.tag = wire::node_report_tag, .data = what.arena.store(as_bytes(report->encode()))});
   co_return out;
 }
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "balance/plan.hpp"
+#include "broker/reports/space_forecast.hpp"
 #include "rt/file.hpp"
 #include "rt/host_disks.hpp"
 #include "storage/inode_reserve.hpp"
@@ -61,6 +62,7 @@ struct disk_monitor::directory_state {
   std::shared_ptr<traffic> bytes = std::make_shared<traffic>();
   std::int64_t total_bytes = 0;
   std::int64_t usable_bytes = unknown_free_bytes;
+  space_forecast forecast;
   rt::file_system_info file_system;
   /// Nothing while there are enough.
   std::optional<std::uint64_t> scarce_inodes;
@@ -172,6 +174,7 @@ rt::task<void> disk_monitor::measure(directory_state& one) {
   };
   one.total_bytes = is_known ? bounded(space->total_bytes) : 0;
   one.usable_bytes = is_known ? bounded(space->usable_bytes) : unknown_free_bytes;
+  if (is_known) one.forecast.add(one.usable_bytes, world_.now());
   const std::int64_t configured = std::min(options_.reserve_bytes(), unknown_free_bytes);
   one.reserve = configured >= 0 ? configured : balance::default_write_reserve(one.total_bytes);
   // XFS counts the inodes that its free blocks could hold, so a lack of bytes is named first.
@@ -287,6 +290,22 @@ std::string disk_monitor::describe_inode_shortage(std::size_t directory) const {
 std::string disk_monitor::describe_quota(std::size_t directory) const {
   const directory_state& of = *directories_.at(directory);
   return of.is_full && !of.file_system.quota.empty() ? quota_sentence(of.path, of.file_system.quota) : std::string();
+}
+
+std::vector<std::string> disk_monitor::describe_low_space() const {
+  std::vector<std::string> out;
+  for (const auto& one : directories_) {
+    if (one->total_bytes == 0) continue;
+    const std::int64_t room = one->usable_bytes - one->reserve;
+    const auto hours = one->forecast.hours_to_fill(room);
+    const bool fills_soon = room > 0 && hours && *hours < 24;
+    if (!fills_soon && one->usable_bytes >= one->total_bytes / 10 && room >= one->reserve / 2) continue;
+    std::string text = fmt::format("{} has only {} of {} free", one->path, balance::format_bytes(one->usable_bytes),
+                                   balance::format_bytes(one->total_bytes));
+    if (fills_soon) text += fmt::format(", and will be full in about {:.1f} hours at its present growth", *hours);
+    out.push_back(text + ". Lower a topic's retention, or enlarge the disk");
+  }
+  return out;
 }
 
 bool disk_monitor::is_half_empty(std::size_t directory) const {

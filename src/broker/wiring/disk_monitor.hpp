@@ -83,6 +83,8 @@ class disk_monitor {
   [[nodiscard]] std::string describe_inode_shortage(std::size_t directory) const;
   /// A sentence while a directory with a user or group quota is full; else empty.
   [[nodiscard]] std::string describe_quota(std::size_t directory) const;
+  /// A sentence for each directory that has little space, or will be full within a day.
+  [[nodiscard]] std::vector<std::string> describe_low_space() const;
 
  private:
   struct traffic;

@@ -140,6 +140,27 @@ rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> admin::imp
   co_return out;
 }
 
+async<wire::node_report> report_node(admin& with, broker_id through, wire::node_query query) {
+  const auto& body = admin::impl::behind(with);
+  return body->home().start<wire::node_report>(
+      [self = body, through, query](call_token call) { return self->report_node(std::move(call), through, query); });
+}
+
+rt::task<result<wire::node_report>> admin::impl::report_node(call_token call, broker_id through,
+                                                             wire::node_query query) {
+  const auto self = shared_from_this();
+  if (!cluster_->view().nodes().contains(through)) MOLDAU_CO_TRY(co_await learn_brokers(call));
+  const std::string field = query.encode();
+  describe_cluster_request request;
+  request.unknown_tags.push_back({.tag = wire::node_report_tag, .data = as_bytes(field)});
+  MOLDAU_CO_TRY_ASSIGN(const connection_ptr to, co_await cluster_->broker(through));
+  MOLDAU_CO_TRY_ASSIGN(const auto answer, co_await to->call<describe_cluster_response>(request));
+  auto report = wire::find_node_field<wire::node_report>(answer->unknown_tags);
+  if (report) co_return *std::move(report);
+  co_return fail(errc::unsupported_version,
+                 "it is Apache Kafka or an older moldau, or this user lacks Describe on the cluster");
+}
+
 async<outcomes<broker_id, std::vector<log_dir_report>>> report_log_dirs(admin& with, std::vector<broker_id> of) {
   const auto& body = admin::impl::behind(with);
   return body->home().start<outcomes<broker_id, std::vector<log_dir_report>>>(

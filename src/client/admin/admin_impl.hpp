@@ -12,6 +12,7 @@
 
 #include "client/admin/admin_share_backlogs.hpp"
 #include "client/admin/log_dir_reports.hpp"
+#include "client/admin/node_reports.hpp"
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/concurrently.hpp"
@@ -124,6 +125,7 @@ class admin::impl : public std::enable_shared_from_this<admin::impl> {
                                                           bool validate_only);
   rt::task<result<outcomes<broker_id, std::vector<described_log_dir>>>> describe_log_dirs(call_token call,
                                                                                           std::vector<broker_id> of);
+  rt::task<result<wire::node_report>> report_node(call_token call, broker_id through, wire::node_query query);
   rt::task<result<outcomes<broker_id, std::vector<log_dir_report>>>> report_log_dirs(call_token call,
                                                                                      std::vector<broker_id> of);
 
