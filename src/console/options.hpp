@@ -70,6 +70,7 @@ struct login_options {
 struct quorum_rules {
   std::function<bool(const client::described_quorum&, const client::quorum_replica&)> is_running = {};
   std::function<std::vector<std::string>(const client::described_quorum&)> problems = {};
+  std::function<std::int64_t(const client::described_quorum&)> spare_voters = {};
 };
 
 /// A console with named clusters serves each of them below this path.

@@ -87,6 +87,7 @@ json overview_view(const cluster_sample& cluster, const graph& pipeline) {
       {"partitions", cluster.partitions},
       {"offline_partitions", cluster.offline_partitions},
       {"under_replicated_partitions", cluster.under_replicated_partitions},
+      {"risks", cluster.risks},
       {"graph_nodes", pipeline.nodes.size()}};
   add_problems(cluster, pipeline, out);
   add_lags(pipeline, out);

@@ -64,6 +64,8 @@ struct group_position {
   /// Since when the partition has had lag without a new commit, and its end offset then.
   std::int64_t waiting_since_ms = 0;
   count end_offset_then = {};
+  /// The group reads the topic, but has neither a commit nor a member here, so all records count as lag.
+  bool is_unread = false;
 };
 
 /// A group's progress in one topic.
@@ -136,6 +138,8 @@ struct cluster_sample {
   sentences node_warnings = {};
   /// The user's operations on the cluster.
   std::vector<client::acl_operation> allowed = {};
+  /// The early warnings of `moldau cluster health`.
+  sentences risks = {};
 };
 
 struct connector_sample {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/admin/log_dir_reports.hpp"
 #include "console/trends.hpp"
 
 namespace moldau::console {
@@ -12,8 +13,9 @@ namespace {
 
 constexpr std::size_t concurrent_commit_reads = 64;
 constexpr std::int64_t disk_free_percent_min = 5;
+constexpr std::int64_t risks_interval_ms = 30'000;
 
-using log_dirs = client::outcomes<broker_id, std::vector<client::described_log_dir>>;
+using log_dirs = client::outcomes<broker_id, std::vector<client::log_dir_report>>;
 
 bool is_silence(const error& why) {
   return why.code == errc::timed_out || why.code == errc::request_timed_out || why.code == errc::network_exception;
@@ -45,9 +47,12 @@ void add_brokers(cluster_sample& out, const client::described_cluster& cluster) 
   }
 }
 
-void add_disk(cluster_sample& out, broker_id broker, const client::described_log_dir& directory) {
+void add_disk(cluster_sample& out, broker_id broker, const client::log_dir_report& directory) {
   node_sample& node = out.nodes.at(broker);
   disk_sample disk{.path = directory.path};
+  for (const std::string& text : directory.status.problems) node.problems.push_back(text);
+  for (const std::string& text : directory.status.warnings)
+    out.risks.push_back(fmt::format("node {}: {}", broker.value(), text));
   if (directory.state != errc::none) {
     disk.error = name(directory.state);
     node.problems.push_back(fmt::format("The disk {} is offline.", disk.path));
@@ -87,7 +92,7 @@ void add_disks(cluster_sample& out, const result<log_dirs>& all) {
   if (!all) return warn_missing(out, "disks", all.error());
   for (const auto& [broker, directories] : *all) {
     if (directories) {
-      for (const client::described_log_dir& directory : *directories) add_disk(out, broker, directory);
+      for (const client::log_dir_report& directory : *directories) add_disk(out, broker, directory);
     } else if (is_silence(directories.error())) {
       out.nodes.at(broker).state = "down";
       out.nodes.at(broker).problems.push_back("The broker doesn't respond: " + directories.error().message);
@@ -166,6 +171,20 @@ void add_description(group_sample& group, client::described_group description) {
   group.description = std::move(description);
 }
 
+void add_unread_partitions(cluster_sample& out) {
+  for (auto& [id, group] : out.groups) {
+    if (group.kind == group_kind::share || !group.has_offsets) continue;
+    for (auto& [name, input] : group.inputs) {
+      const auto topic = out.topics.find(name);
+      if (topic == out.topics.end()) continue;
+      for (const auto& [number, partition] : topic->second.partitions) {
+        if (partition.end_offset && partition.end_offset == partition.start_offset) continue;
+        input.partitions.try_emplace(number, group_position{.is_unread = true});
+      }
+    }
+  }
+}
+
 }  // namespace
 
 cluster_sampler::cluster_sampler(const options& chosen, std::function<std::int64_t()> now_ms, client::admin brokers,
@@ -205,16 +224,18 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   MOLDAU_TRY(read_topics(out));
   // Without names the call would go to all brokers.
   auto disks = running.empty() ? async<log_dirs>(log_dirs())
-               : may_describe  ? admin_.describe_log_dirs(std::move(running))
+               : may_describe  ? client::report_log_dirs(admin_, std::move(running))
                                : denied;
   read_groups(out);
   // Commits come before end offsets, so that no lag is negative.
   read_commits(out);
   read_share_offsets(out);
   read_offsets(out);
+  add_unread_partitions(out);
   read_transactions(out);
 
-  add_quorum(out, quorum.get());
+  const auto described_quorum = quorum.get();
+  add_quorum(out, described_quorum);
   if (const auto moving = moves.get()) {
     for (const auto& [partition, replicas] : *moving) out.moves[partition] = {.replicas = replicas};
   } else {
@@ -222,6 +243,7 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   }
   add_disks(out, disks.get());
   check_partitions(out);
+  if (may_describe) add_risks(out, described_quorum);
   for (const auto& [group, topics] : options_.outputs) {
     if (out.groups.contains(group)) out.groups[group].outputs.insert(topics.begin(), topics.end());
   }
@@ -405,6 +427,36 @@ void cluster_sampler::add_quorum(cluster_sample& out, const result<client::descr
     if (!node.is_broker) node.state = "down";
     node.problems.emplace_back("The voter is down or cut off from the quorum's leader.");
   }
+}
+
+void cluster_sampler::add_risks(cluster_sample& out, const result<client::described_quorum>& quorum) {
+  cluster_outline outline;
+  for (const auto& [id, node] : out.nodes) {
+    if (node.state != "up") continue;
+    if (node.is_broker) outline.brokers.push_back(id);
+    if (node.is_voter) outline.running_voters.push_back(id);
+    for (const disk_sample& disk : node.disks) {
+      if (disk.total_bytes) outline.disks.push_back({id, disk.path, *disk.usable_bytes, *disk.total_bytes});
+    }
+  }
+  if (quorum) {
+    outline.voters = quorum->voters.size();
+    outline.spare_voters = options_.quorum.spare_voters(*quorum);
+  }
+  if (out.taken_ms >= risks_due_ms_ || outline.brokers != risks_outline_.brokers ||
+      outline.spare_voters != risks_outline_.spare_voters) {
+    // Other users are likely to be denied the topics' settings, and the brokers would log each denial.
+    if (!options_.login.is_used() || std::ranges::count(out.allowed, client::acl_operation::describe_configs) > 0) {
+      for (const auto& [name, topic] : out.topics) {
+        for (const auto& [id, partition] : topic.partitions) outline.add_partition(name, partition.placement);
+      }
+    }
+    risks_ = find_risks(admin_, outline);
+    risks_outline_ = std::move(outline);
+    risks_due_ms_ = now_ms_() + risks_interval_ms;
+  }
+  out.risks.insert(out.risks.end(), risks_.warnings.begin(), risks_.warnings.end());
+  for (const std::string& text : risks_.unknown) out.node_warnings.push_back("Not checked: " + text);
 }
 
 }  // namespace moldau::console

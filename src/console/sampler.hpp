@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "console/options.hpp"
+#include "console/risks.hpp"
 #include "console/sample.hpp"
 
 namespace moldau::console {
@@ -30,12 +31,17 @@ class cluster_sampler {
   void read_offsets(cluster_sample& out);
   void read_transactions(cluster_sample& out);
   void add_quorum(cluster_sample& out, const result<client::described_quorum>& quorum) const;
+  void add_risks(cluster_sample& out, const result<client::described_quorum>& quorum);
 
   const options& options_;
   std::function<std::int64_t()> now_ms_;
   client::admin admin_;
   /// Has its own connections: a broker holds a request for a missing controller, and all requests behind it.
   client::admin controller_admin_;
+  /// These take many requests, so several samples share them while the nodes stay as they were.
+  cluster_risks risks_;
+  cluster_outline risks_outline_;
+  std::int64_t risks_due_ms_ = 0;
 };
 
 }  // namespace moldau::console

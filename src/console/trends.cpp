@@ -39,6 +39,7 @@ void measure_topic(topic_sample& now, const topic_sample& before, std::int64_t e
 }
 
 bool is_stalled(const group_position& position, bool has_members, std::int64_t now_ms) {
+  if (position.is_unread) return false;
   const std::int64_t waited_ms = now_ms - position.waiting_since_ms;
   // Without a commit the position is unknown, but records that have arrived since must lie ahead of it.
   if (!position.committed) return position.end_offset > position.end_offset_then && waited_ms >= stall_timeout_ms;
@@ -57,6 +58,8 @@ void measure_position(group_position& now, const group_position& before, const p
   } else if (now.end_offset && now.committed) {
     // Deleted records no longer wait.
     now.lag = std::max<std::int64_t>(*now.end_offset - std::max(*now.committed, partition.start_offset.value_or(0)), 0);
+  } else if (now.is_unread) {
+    now.lag = growth(now.end_offset, partition.start_offset);
   } else if (now.end_offset && now.end_offset == partition.start_offset) {
     now.lag = 0;
   }

@@ -1,16 +1,51 @@
+import os
+import subprocess
+
 from testbed.cases import WithBroker
+from testbed.waiting import wait_until
 
 
 class Cluster(WithBroker):
     def test_describe(self):
         found = self.ok("--output", "json", "cluster", "describe").json
         self.assertEqual(len(found["id"]), 22)
+        self.assertIn(found["brokers"][0].pop("release"), self.ok("--version").out.split())
         self.assertEqual(found["brokers"], [{"id": 1, "host": "127.0.0.1", "port": self.broker.port, "rack": None,
                                              "fenced": False}])
         self.assertIn("alive, controller", self.ok("cluster", "describe").out)
 
     def test_an_address_may_begin_with_a_listeners_name(self):
         self.assertIn("alive", self.ok("-b", f"PLAINTEXT://{self.broker.bootstrap}", "cluster", "describe").out)
+
+    def test_strict_health_passes_a_single_node(self):
+        done = self.tool("--output", "json", "cluster", "health", "--strict")
+        # The machine's own disk may deserve a warning.
+        self.assertEqual([text for text in done.json["warnings"] if str(self.broker.data) not in text], [])
+        self.assertEqual(done.code, 1 if done.json["warnings"] else 0)
+
+    def test_clients_lists_the_busiest_writer_first(self):
+        self.ok("topic", "create", "busy")
+        for name, words in (("slow", "perf produce -t busy --duration 5m --throughput 20 --record-size 10"),
+                            ("torrent", "perf produce -t busy --duration 5m --throughput 20 --record-size 10K"),
+                            ("reader", "consume busy")):
+            client = subprocess.Popen([os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "-X", f"client.id={name}",
+                                       *words.split()], stdout=subprocess.DEVNULL)
+            self.addCleanup(client.wait)
+            self.addCleanup(client.kill)
+
+        def ranking():
+            return [(one["client_id"], one["written_bytes_per_second"] > 0, one["read_bytes_per_second"] > 0)
+                    for one in self.ok("--output", "json", "cluster", "clients").json["clients"][:3]]
+
+        wait_until("the clients are ranked",
+                   lambda: ranking() == [("torrent", True, False), ("slow", True, False), ("reader", False, True)])
+
+    def test_log_level_changes_at_run_time(self):
+        (_, before), = self.ok("cluster", "log-level").rows
+        self.addCleanup(self.ok, "cluster", "log-level", before)
+        self.assertEqual(self.ok("cluster", "log-level", "DEBUG", "--node", 1).rows, [["1", "debug"]])
+        self.assertEqual(self.ok("--output", "json", "cluster", "log-level").json, [{"broker": 1, "level": "debug"}])
+        self.assertIn("node 7 isn't a running broker", self.fails(2, "cluster", "log-level", "info", "--node", 7).err)
 
     def test_quorum(self):
         found = self.ok("--output", "json", "cluster", "quorum").json

@@ -24,6 +24,7 @@ class Configs(WithBroker):
         self.addCleanup(self.ok, "config", "delete", "cluster", "-", "log.retention.bytes")
         done = self.ok("config", "set", "cluster", "-", f"log.retention.bytes={2 ** 50}")
         self.assertIn("topics that use this default", done.err)
+        self.assertEqual(self.ok("config", "set", "cluster", "-", "log.retention.bytes=2048T").err, "")
 
     def test_lists_grow_and_shrink(self):
         self.ok("topic", "create", "listed")

@@ -36,12 +36,17 @@ ANSWERS = {
     "How do I create a topic with six partitions?": ("moldau topic list", r"invoices +6 "),
     "How do I keep records for 30 days?": ("moldau config describe topic invoices", rf"retention\.ms\W+{30 * 86_400_000}"),
     "Which partitions and settings does a topic have?": r"(?s)(?=.*PARTITION).*retention\.ms=",
+    "How large is a topic?": r"size [1-9]\d* B\n",
     "How do I empty a topic?": ("moldau consume orders -e", r"\A\Z"),
     "Which schema does a topic have?": '"cents"',
     "Will the registry accept my changed schema?": r"\Acompatible",
     "Why has a connector stopped?": r"(?s)FAILED.*can't be read as JSON",
     "How do I restart a connector's failed tasks?": ("moldau consume events -c 1", "repaired"),
     "Is the cluster healthy?": r"\bhealthy",
+    "May I stop a node?": r"\Anode 1 must not stop\n- the quorum",
+    "Which release does each node run?": r"RELEASE\n1 .* \d+\.\d+\.\d+\n",
+    "Who is connected, and who writes most?": r"(?s)WRITES.*User:ANONYMOUS",
+    "How do I get a more detailed log?": ("moldau cluster log-level", r"1 +info"),
     "How full are the disks?": r"/broker/",
     "How do I make a backup?": ("moldau restore backups -t prices --as old && moldau consume old -e -f %k", r"cake\Z"),
 }
@@ -95,7 +100,8 @@ class EverydayQuestions(FaultTest):
         for question, answer in ANSWERS.items():
             with self.subTest(question):
                 command, = re.findall(r"^    (.+)", sections[question], re.MULTILINE)
-                printed = self.shell(command)
+                # The answer for a single node is no.
+                printed = self.shell(f"! {command}" if "may-stop" in command else command)
                 if isinstance(answer, str):
                     self.assertRegex(printed, answer)
                 else:

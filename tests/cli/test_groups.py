@@ -28,7 +28,7 @@ class Groups(WithBroker):
 
     def test_lists_groups_with_their_states(self):
         self.read_all()
-        self.assertIn([self.name, "Empty", "classic", "consumer"], self.ok("group", "list").rows)
+        self.assertIn([self.name, "Empty", "classic", "consumer", "0"], self.ok("group", "list").rows)
 
     def test_a_name_in_brackets_is_not_a_list(self):
         bracketed = f"[{self.name},other]"
@@ -38,6 +38,15 @@ class Groups(WithBroker):
         groups = [row[0] for row in self.ok("group", "list").rows]
         self.assertIn(self.name, groups)
         self.assertNotIn(bracketed, groups)
+
+    def test_lag_includes_partitions_without_a_commit(self):
+        self.ok("group", "reset", self.name, "-t", f"{self.name}:1", "--to", 0, "--execute")
+        self.ok("topic", "delete-records", self.name, "0:1")
+        self.assertIn([self.name, "Empty", "classic", "-", "3"], self.ok("group", "list").rows)
+        self.assertIn([self.name, "0", "-", "3", "2", "-", "-"], self.ok("group", "describe", self.name).rows)
+        group, = self.ok("--output", "json", "group", "describe", self.name).json
+        self.assertEqual(group["lag"], 3)
+        self.assertEqual(group["uncommitted_partitions"], [{"topic": self.name, "partition": 0, "lag": 2}])
 
     def test_describes_lag(self):
         self.read_all()
@@ -55,7 +64,7 @@ class Groups(WithBroker):
         self.assertIn("share.auto.offset.reset", self.fails(2, *share, "-o", "beginning").err)
         self.ok("config", "set", "group", self.name, "share.auto.offset.reset=earliest")
         self.assertEqual(sorted(self.ok(*share, "-c", 4).lines), ["a", "b", "c", "x"])
-        self.assertIn([self.name, "Empty", "share", "share"], self.ok("group", "list").rows)
+        self.assertIn([self.name, "Empty", "share", "share", "0"], self.ok("group", "list").rows)
         # Kafka's stored start offset trails the last acknowledgement; its lag doesn't.
         self.assertEqual({partition: lag for partition, (_, lag) in progress().items()}, {0: 0, 1: 0})
         self.ok("group", "reset", self.name, "-t", f"{self.name}:0", "--to", 1, "--execute")
@@ -128,7 +137,7 @@ class Groups(WithBroker):
             describe = ("--output", "json", "group", "describe", self.name)
             found = poll(lambda: self.tool(*describe), lambda one: held(one) == [1, 1], 30)
             self.assertEqual(held(found), [1, 1])
-            self.assertIn([self.name, "Stable", "classic", "consumer"], self.ok("group", "list").rows)
+            self.assertIn([self.name, "Stable", "classic", "consumer"], [row[:4] for row in self.ok("group", "list").rows])
             rows = [line.split() for line in self.ok("group", "describe", self.name, "--members").lines[2:]]
             self.assertEqual(sorted(row[3] for row in rows), [self.name + "-0", self.name + "-1"])
             self.assertEqual(sorted(row[0] for row in rows), sorted(m["id"] for m in found.json[0]["members"]))

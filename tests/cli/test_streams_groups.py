@@ -21,7 +21,7 @@ class StreamsGroups(FaultTest):
         join_streams_group(self.broker.port, "app", "thread", ["orders", "prices"])
 
     def test_shows_the_members_partitions_and_their_lag(self):
-        self.assertEqual(self.tool(self.broker, "group", "list").rows, [["app", "Stable", "streams", "streams"]])
+        self.assertEqual(self.tool(self.broker, "group", "list").rows, [["app", "Stable", "streams", "streams", "2"]])
         group, = self.tool(self.broker, "--output", "json", "group", "describe", "app").json
         self.assertEqual([(one["topic"], one["partition"], one["lag"], one["member"]) for one in group["partitions"]],
                          [("orders", 0, None, "thread"), ("orders", 1, 2, "thread"), ("prices", 0, None, "thread")])

@@ -93,6 +93,23 @@ class Topics(WithBroker):
         self.ok("produce", "padded", "-p", "09", stdin="a\n")
         self.assertEqual(self.ok("consume", "padded", "-e", "-f", "%p\\n").lines, ["9"])
 
+    def test_alter_skips_a_reached_partition_count_and_takes_units(self):
+        self.ok("topic", "create", "reached", "-p", 2, "-c", "retention.bytes=10G")
+        self.assertEqual(self.ok("topic", "alter", "reached", "-p", 2, "-c", "retention.ms=7d").lines,
+                         ["reached has 2 partitions already", "configured reached"])
+        self.assertEqual(self.ok("--output", "json", "topic", "alter", "reached", "-p", 2).json,
+                         [{"topic": "reached", "ok": True}])
+        topic, = self.ok("--output", "json", "topic", "describe", "reached").json
+        self.assertEqual(topic["configs"], {"retention.bytes": str(10 << 30), "retention.ms": str(7 * 86_400_000)})
+
+    def test_describe_shows_sizes(self):
+        self.ok("topic", "create", "sized", "-p", 2)
+        for partition in (0, 1):
+            self.ok("produce", "sized", "-p", partition, stdin="x" * 2048 * (partition + 1) + "\n")
+        topic, = self.ok("--timeout", "15s", "--output", "json", "topic", "describe", "sized").json
+        self.assertEqual([one["size_bytes"] // 1024 for one in (topic, *topic["partitions"])], [6, 2, 4])
+        self.assertRegex(self.ok("--timeout", "15s", "topic", "describe", "sized").out, r"(?s)size 6.1 KiB\n.* - +4.1 KiB\n")
+
     def test_partitions_grow_and_never_shrink(self):
         self.ok("topic", "create", "grows", "-p", 1)
         self.assertEqual(self.ok("topic", "alter", "grows", "-p", 4, "--dry-run").lines, ["would alter grows"])

@@ -3,6 +3,7 @@ set(common PROGRAM ENVIRONMENT MOLDAU_FAULT_LOAD=$<TARGET_FILE:fault_load> TIMEO
 foreach(suite nodes listeners start_nodes copied_access failover guide members memory metrics mirror_isolation recovery secure)
   moldau_test(cluster.${suite} KIND faults UNITTEST test_${suite} ${common})
 endforeach()
+moldau_test(cluster.routine KIND faults UNITTEST test_routine ${common})
 moldau_test(cluster.audit KIND faults SLOW UNITTEST test_audit ${common})
 moldau_test(cluster.guards KIND faults SLOW UNITTEST test_guards ${common})
 moldau_test(cluster.kerberos KIND faults SLOW UNITTEST test_kerberos PACKAGES test_kerberos ${common})
@@ -20,6 +21,7 @@ moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients
 # It downloads MinIO.
 moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})
 
+moldau_test_program(node_report SOURCES reports/node_report_test.cpp DEPS moldau_rt)
 moldau_test_program(copy_planner SOURCES copy/planner_test.cpp DEPS moldau_copy moldau_broker moldau_client_factory)
 
 # Backups and restores of simulated clusters. MOLDAU_SIM_SEEDS sets the seeds of the model test.

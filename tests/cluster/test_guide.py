@@ -66,6 +66,7 @@ class Guide(ClusterTest):
     def test_start_kill_replace_and_add(self):
         self.follow("Three nodes")
         self.follow("Check the cluster")
+        self.follow("Stop a node")
         self.running["node3.properties"].kill()
         self.running["node3.properties"].wait()
         self.follow("When a node dies")

@@ -48,12 +48,17 @@ class Listeners(ClusterTest):
         nodes = self.nodes()
         self.start_all(nodes)
         self.create_topic(nodes[0], "orders", "-p", 3)
-        before = self.tool(nodes[0], "topic", "describe", "orders").out
+
+        def placement():
+            topic, = self.tool(nodes[0], "--output", "json", "topic", "describe", "orders").json
+            return [{**partition, "size_bytes": None} for partition in topic["partitions"]]
+
+        before = placement()
         ports = dict(zip((1, 2, 3), self.spare_ports))
         for node in nodes:
             self.change(node, *listeners_of(node, NEW=ports[node.number]))
         self.until("the listener is advertised", lambda: all(brokers_at(port) == ports for port in ports.values()))
-        self.assertEqual(self.tool(nodes[0], "topic", "describe", "orders").out, before)
+        self.assertEqual(placement(), before)
         self.assertEqual(run("produce", "orders", stdin="first\n", bootstrap=f"127.0.0.1:{ports[1]}").code, 0)
 
         nodes[1].restart(hard=True)

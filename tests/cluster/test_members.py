@@ -67,7 +67,7 @@ class Members(ClusterTest):
 
         self.assertIn("update-features kraft.version=1", self.refusal(first, "remove-voter", 3))
         self.tool(first, "cluster", "update-features", "kraft.version=1")
-        self.tool(second, "cluster", "remove-voter", 3)
+        self.assertIn("2 voters and no spare voter", self.tool(second, "cluster", "remove-voter", 3).err)
         self.assertEqual(self.voter_ids(first), [1, 2])
         self.tool(second, "cluster", "add-voter", 3)
         self.assertEqual(self.voter_ids(first), [1, 2, 3])

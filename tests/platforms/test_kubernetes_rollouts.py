@@ -213,7 +213,7 @@ class Rollouts(release.Release):
         self.assert_succeeded(self.kubectl("rollout", "restart", "statefulset/kafka"))
         self.wait("that broker is replaced", lambda: self.uids().get("kafka-2") not in (None, before["kafka-2"]))
         self.wait("it looks ready", lambda: pretend_in_sync() and self.ready() == BROKERS)
-        self.wait_for_status("can't spare kafka-1: orders-0 has the replicas")
+        self.wait_for_status("can't spare kafka-1: these partitions have too few other replicas in sync")
         self.assertEqual([name for name in BROKERS if self.uids()[name] != before[name]], ["kafka-2"])
         self.admin("config delete cluster - follower.replication.throttled.rate leader.replication.throttled.rate")
         self.wait_for_rollout()
@@ -238,7 +238,7 @@ class Rollouts(release.Release):
         self.assert_succeeded(self.change({"allowBlockedWrites": True}, "--wait"))
         self.assertFalse(self.uids().items() & before.items())
         self.assertRegex(self.kubectl("logs", "deployment/kafka-rollout").stdout,
-                         r"until kafka-0 is back, .* min.insync.replicas: single, strict\. ")
+                         r"until kafka-0 is back, .* one replica: single, and .* min.insync.replicas: strict\.")
 
     def test_a_node_certificate_is_replaced_after_it_has_expired(self):
         # The installation must end before that.

@@ -12,6 +12,7 @@
 #include "cli/parser/suggest.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "cli/text/units.hpp"
 #include "config/broker_config.hpp"
 #include "config/definition.hpp"
 #include "moldau/client/admin.hpp"
@@ -168,7 +169,7 @@ int config_set(const context& in, const config_arguments& told) {
   for (const auto& [list, what] : {std::pair{&told.values, client::config_change::operation::set},
                                    std::pair{&told.append, client::config_change::operation::append},
                                    std::pair{&told.subtract, client::config_change::operation::subtract}}) {
-    const auto pairs = parse_pairs(*list);
+    const auto pairs = parse_properties_with_units(*list);
     if (!pairs) return report(pairs.error());
     for (const auto& [key, value] : *pairs) changes.push_back({.name = key, .what = what, .value = value});
   }

@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "cli/admin/group_progress.hpp"
 #include "cli/admin/share_group.hpp"
 #include "cli/commands.hpp"
 #include "cli/io/io.hpp"
@@ -24,62 +25,6 @@ using offsets_by_partition = std::map<topic_partition, offset>;
 result<client::admin> connect_admin(const context& in) {
   MOLDAU_TRY_ASSIGN(auto options, in.client_options());
   return client::admin::make(std::move(options));
-}
-
-/// One row of what a group has read and what is left.
-struct progress_row {
-  topic_partition partition;
-  std::optional<offset> committed;
-  std::optional<offset> end;
-  const client::group_member_info* member = nullptr;
-
-  [[nodiscard]] std::optional<std::int64_t> lag() const {
-    if (!committed || !end) return std::nullopt;
-    return std::max<std::int64_t>(0, *end - *committed);
-  }
-};
-
-result<std::vector<progress_row>> progress_of(client::admin& admin, const client::described_group& group) {
-  MOLDAU_TRY_ASSIGN(const auto committed, admin.group_offsets(group.id).get());
-  std::map<topic_partition, progress_row> rows;
-  for (const auto& [partition, at] : committed) rows[partition] = {.partition = partition, .committed = at.offset};
-  for (const auto& member : group.members) {
-    for (const topic_partition& partition : member.assignment) {
-      rows[partition].partition = partition;
-      rows[partition].member = &member;
-    }
-  }
-  std::map<topic_partition, client::offset_spec> ends;
-  std::vector<std::string> topics;
-  for (const auto& [partition, row] : rows) {
-    ends[partition] = client::offset_spec::latest();
-    if (topics.empty() || topics.back() != partition.topic) topics.push_back(partition.topic);
-  }
-  const auto note_missing = [](const topic_partition& of, std::string_view why) {
-    io::note(fmt::format("the end of partition {} of '{}' isn't known: {}", of.partition.value(), of.topic, why));
-  };
-  // A request for a partition without a leader would hold the others back until the timeout.
-  MOLDAU_TRY_ASSIGN(const auto described, admin.describe_topics(std::move(topics)).get());
-  for (const auto& [name, topic] : described) {
-    if (!topic) continue;
-    for (const auto& p : topic->partitions) {
-      const topic_partition partition{name, p.id};
-      if (p.leader == no_broker && ends.erase(partition) > 0) note_missing(partition, "it has no leader");
-    }
-  }
-  if (!ends.empty()) {
-    MOLDAU_TRY_ASSIGN(const auto listed, admin.list_offsets(std::move(ends)).get());
-    for (const auto& [partition, at] : listed) {
-      if (at) {
-        rows[partition].end = at->offset;
-      } else if (at.error().code != errc::unknown_topic_or_partition) {
-        note_missing(partition, at.error().message);
-      }
-    }
-  }
-  std::vector<progress_row> out;
-  for (auto& [partition, row] : rows) out.push_back(std::move(row));
-  return out;
 }
 
 template <typename T>
@@ -124,12 +69,20 @@ json group_json(const client::described_group& group, const std::vector<progress
     out["members"].push_back(std::move(shown));
   }
   const auto number = [](const std::optional<offset>& at) { return at ? json(at->value()) : json(nullptr); };
+  const auto count = [](const std::optional<std::int64_t>& lag) { return lag ? json(*lag) : json(nullptr); };
+  out["lag"] = count(total_lag(rows));
+  out["uncommitted_partitions"] = json::array();
   for (const progress_row& row : rows) {
+    if (!row.committed) {
+      out["uncommitted_partitions"].push_back(
+          {{"topic", row.partition.topic}, {"partition", row.partition.partition.value()}, {"lag", count(row.lag())}});
+      if (row.member == nullptr) continue;
+    }
     out["partitions"].push_back({{"topic", row.partition.topic},
                                  {"partition", row.partition.partition.value()},
                                  {"committed", number(row.committed)},
                                  {"end", number(row.end)},
-                                 {"lag", row.lag() ? json(*row.lag()) : json(nullptr)},
+                                 {"lag", row.committed ? count(row.lag()) : json(nullptr)},
                                  {"member", row.member ? json(row.member->id) : json(nullptr)}});
   }
   // As `find_listed` gives it.
@@ -172,6 +125,8 @@ void print_group(const client::described_group& group, const std::vector<progres
              row.member ? row.member->host : "-"});
   }
   fmt::print("{}", out.to_text());
+  if (std::ranges::any_of(rows, [](const progress_row& row) { return !row.committed && row.lag() > 0; }))
+    io::note("in a partition without a commit, all records count as lag");
 }
 
 /// A coordinator that lacks a group's protocol lists the group, but a request to describe it says that it doesn't
@@ -294,18 +249,25 @@ int group_list(const context& in) {
   }
   if (!has_any && code != exit_ok) return code;
   const auto groups = std::views::values(by_id);
+  const auto lags = read_group_lags(*admin, by_id);
   if (in.output == output_form::json) {
     json out = json::array();
     for (const auto& group : groups) {
       out.push_back(
           {{"group", group.id}, {"state", group.state}, {"protocol_type", group.protocol_type}, {"type", group.type}});
+      const auto lag = lags.find(group.id);
+      out.back()["lag"] = lag != lags.end() && lag->second ? json(*lag->second) : json(nullptr);
     }
     print_json(out);
     return code;
   }
-  table out({"GROUP", "STATE", "TYPE", "PROTOCOL"});
+  table out({"GROUP", "STATE", "TYPE", "PROTOCOL", "LAG"});
   for (const auto& group : groups) {
-    out.add({group.id, group.state, group.type.empty() ? "classic" : group.type, group.protocol_type});
+    std::string lag = "-";
+    if (const auto found = lags.find(group.id); found != lags.end())
+      lag = found->second ? std::to_string(*found->second) : "unknown";
+    out.add({group.id, group.state, group.type.empty() ? "classic" : group.type,
+             group.protocol_type.empty() ? "-" : group.protocol_type, lag});
   }
   fmt::print("{}", out.to_text());
   return code;

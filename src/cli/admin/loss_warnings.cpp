@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <set>
 #include <utility>
 
 #include "cli/admin/redrive_progress.hpp"
@@ -10,6 +12,7 @@
 #include "config/definition.hpp"
 #include "console/service_topics.hpp"
 #include "console/setting_effects.hpp"
+#include "moldau/connect/config.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -22,23 +25,68 @@ std::string topic_property_behind(const std::string& broker_property) {
   return {};
 }
 
-std::vector<std::string> broker_warnings(const std::vector<client::config_change>& changes) {
+/// The defaults that a broker with these properties gives to the changed topic properties.
+std::vector<client::config_entry> present_defaults(const std::vector<client::config_entry>& of_broker,
+                                                   const std::vector<client::config_change>& changes) {
+  std::vector<client::config_entry> out;
+  for (const client::config_change& change : changes) {
+    // The value that a removal uncovers isn't known here.
+    if (change.what != client::config_change::operation::set) continue;
+    for (const std::string_view name : config::topic_synonyms(change.name)) {
+      const auto found = std::ranges::find(of_broker, name, &client::config_entry::name);
+      if (found == of_broker.end() || !found->value) continue;
+      out.push_back({.name = change.name, .value = found->value});
+      const double unit_ms = name.ends_with(".hours") ? 3'600'000 : name.ends_with(".minutes") ? 60'000 : 0;
+      const auto count = moldau::connect::detail::parse<double>(*found->value);
+      if (count && unit_ms > 0) out.back().value = fmt::format("{}", *count * unit_ms);
+      break;
+    }
+  }
+  return out;
+}
+
+/// The properties of each broker that a change of `of` affects; empty ones for a broker that doesn't tell.
+std::vector<std::vector<client::config_entry>> affected_broker_settings(client::admin& admin,
+                                                                        const client::config_resource& of) {
+  std::vector<client::config_resource> brokers;
+  if (!of.name.empty()) {
+    brokers.push_back(of);
+  } else if (const auto cluster = admin.describe_cluster().get()) {
+    for (const client::cluster_node& node : cluster->nodes) {
+      if (!node.is_fenced) brokers.push_back({of.type, std::to_string(node.id.value())});
+    }
+  }
+  std::vector<std::vector<client::config_entry>> out;
+  if (const auto described = admin.describe_configs(std::move(brokers)).within(std::chrono::seconds(3)).get()) {
+    for (const auto& [broker, entries] : *described)
+      out.push_back(entries.value_or(std::vector<client::config_entry>()));
+  }
+  if (out.empty()) out.emplace_back();
+  return out;
+}
+
+std::vector<std::string> broker_warnings(client::admin& admin, const client::config_resource& of,
+                                         const std::vector<client::config_change>& changes) {
   std::vector<client::config_change> of_topics;
   for (const client::config_change& one : changes) {
     if (std::string name = topic_property_behind(one.name); !name.empty())
       of_topics.push_back({std::move(name), one.what, one.value});
   }
-  // Each topic has its own other settings, so this assumes the worst.
-  std::vector<std::string> out = console::describe_losses({}, of_topics);
-  for (std::string& one : out) one = "for the topics that use this default: " + one;
-  return out;
+  if (console::describe_losses({}, of_topics).empty()) return {};
+  std::set<std::string> out;
+  for (const auto& settings : affected_broker_settings(admin, of)) {
+    // Each topic has its own other settings, so this assumes the worst of those.
+    for (const std::string& one : console::describe_losses(present_defaults(settings, of_topics), of_topics))
+      out.insert("for the topics that use this default: " + one);
+  }
+  return {out.begin(), out.end()};
 }
 
 }  // namespace
 
 std::vector<std::string> config_warnings(const context& in, client::admin& admin, const client::config_resource& of,
                                          const std::vector<client::config_change>& changes) {
-  if (of.type == client::resource_type::broker) return broker_warnings(changes);
+  if (of.type == client::resource_type::broker) return broker_warnings(admin, of, changes);
   if (of.type != client::resource_type::topic || console::describe_losses({}, changes).empty()) return {};
   std::vector<std::string> out = console::describe_losses(console::try_topic_settings(admin, of.name), changes);
   if (out.empty()) return out;

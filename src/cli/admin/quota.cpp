@@ -10,6 +10,7 @@
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "cli/text/units.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -94,7 +95,7 @@ int quota_set(const context& in, const quota_arguments& told) {
   const client::quota_entity entity = quota_entity_from(told);
   if (entity.empty()) return report_usage(no_quota_entity);
   if (told.user && told.user->starts_with("User:")) return report_usage("--user takes the name without 'User:'");
-  const auto pairs = parse_pairs(told.quotas);
+  const auto pairs = parse_properties_with_units(told.quotas);
   if (!pairs) return report(pairs.error());
   client::quota_changes changes;
   for (const auto& [key, text] : *pairs) {

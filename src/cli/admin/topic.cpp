@@ -7,11 +7,13 @@
 #include "cli/admin/loss_warnings.hpp"
 #include "cli/admin/propagation.hpp"
 #include "cli/admin/removals.hpp"
+#include "cli/admin/topic_sizes.hpp"
 #include "cli/commands.hpp"
 #include "cli/io/io.hpp"
 #include "cli/parser/suggest.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "cli/text/units.hpp"
 #include "config/definition.hpp"
 #include "moldau/client/admin.hpp"
 
@@ -27,7 +29,12 @@ result<client::admin> connect(const context& in) {
 std::string ids(const std::vector<broker_id>& of) {
   std::string out;
   for (const broker_id id : of) out += (out.empty() ? "" : ",") + std::to_string(id.value());
-  return out;
+  return out.empty() ? "-" : out;
+}
+
+void add_size(json& to, const stored_size& size) {
+  to["size_bytes"] = size.local_bytes ? json(*size.local_bytes) : json(nullptr);
+  if (size.remote_bytes) to["remote_bytes"] = *size.remote_bytes;
 }
 
 /// One line a topic; the exit code.
@@ -58,21 +65,24 @@ std::vector<std::string> changed_topics(const client::outcomes<std::string>& all
 }
 
 /// What was set for each of these topics itself, asked for many at a time: a far cluster takes long for each question.
-std::map<std::string, std::vector<client::config_entry>> own_configs(client::admin& admin,
-                                                                     const std::vector<std::string>& names) {
+client::outcomes<std::string, std::vector<client::config_entry>> own_configs(client::admin& admin,
+                                                                             const std::vector<std::string>& names) {
   constexpr std::size_t at_once = 100;
-  std::map<std::string, std::vector<client::config_entry>> out;
+  client::outcomes<std::string, std::vector<client::config_entry>> out;
   for (std::size_t from = 0; from < names.size(); from += at_once) {
     std::vector<client::config_resource> resources;
     for (std::size_t i = from; i < std::min(from + at_once, names.size()); ++i) {
       resources.push_back({client::resource_type::topic, names[i]});
     }
     auto described = admin.describe_configs(std::move(resources)).get();
-    if (!described) break;
+    if (!described) {
+      for (std::size_t i = from; i < names.size(); ++i) out[names[i]] = std::unexpected(described.error());
+      break;
+    }
     for (auto& [resource, entries] : *described) {
-      if (!entries) continue;
-      std::erase_if(*entries, [](const auto& entry) { return entry.source != client::config_source::topic; });
-      out[resource.name] = *std::move(entries);
+      if (entries)
+        std::erase_if(*entries, [](const auto& entry) { return entry.source != client::config_source::topic; });
+      out[resource.name] = std::move(entries);
     }
   }
   return out;
@@ -140,7 +150,7 @@ int topic_list(const context& in, const topic_arguments& told) {
 }
 
 int topic_create(const context& in, const topic_arguments& told) {
-  const auto configs = parse_pairs(told.configs);
+  const auto configs = parse_properties_with_units(told.configs);
   if (!configs) return report(configs.error());
   auto admin = connect(in);
   if (!admin) return report(admin.error());
@@ -222,6 +232,7 @@ int topic_describe(const context& in, const topic_arguments& told) {
     if (outcome) there.push_back(name);
   }
   auto all_configs = own_configs(*admin, there);
+  auto sizes = read_partition_sizes(in, *admin, *found);
   int code = exit_ok;
   json shown = json::array();
   for (const auto& [name, outcome] : *found) {
@@ -230,10 +241,13 @@ int topic_describe(const context& in, const topic_arguments& told) {
       if (outcome.error().code == errc::unknown_topic_or_partition) suggest_topic(*admin, name);
       continue;
     }
-    const std::vector<client::config_entry>& configs = all_configs[name];
+    const auto& read_configs = all_configs[name];
+    const auto configs = read_configs.value_or(std::vector<client::config_entry>());
+    stored_size total{.local_bytes = 0};
+    for (const auto& p : outcome->partitions) total.add(sizes[{name, p.id}]);
     if (in.output == output_form::json) {
       json topic = {{"name", name}, {"id", outcome->id.to_string()}, {"internal", outcome->is_internal}};
-      topic["configs"] = json::object();
+      topic["configs"] = read_configs ? json::object() : json(nullptr);
       for (const auto& entry : configs) topic["configs"][entry.name] = entry.value ? json(*entry.value) : json(nullptr);
       topic["partitions"] = json::array();
       for (const auto& p : outcome->partitions) {
@@ -248,19 +262,23 @@ int topic_describe(const context& in, const topic_arguments& told) {
                                        {"replicas", numbers(p.replicas)},
                                        {"in_sync_replicas", numbers(p.in_sync_replicas)},
                                        {"offline_replicas", numbers(p.offline_replicas)}});
+        add_size(topic["partitions"].back(), sizes[{name, p.id}]);
       }
+      add_size(topic, total);
+      if (!read_configs) topic["configs_error"] = moldau::name(read_configs.error().code);
       shown.push_back(std::move(topic));
       continue;
     }
-    fmt::print("{}  id {}  {}{}\n", printable(name), outcome->id.to_string(),
-               counted(outcome->partitions.size(), "partition", "partitions"),
-               outcome->is_internal ? "  internal" : "");
+    fmt::print("{}  id {}  {}{}  size {}\n", printable(name), outcome->id.to_string(),
+               counted(outcome->partitions.size(), "partition", "partitions"), outcome->is_internal ? "  internal" : "",
+               total.to_text());
+    if (!read_configs) fmt::print("  properties unknown: {}\n", printable(read_configs.error().message));
     for (const auto& entry : configs) fmt::print("  {}={}\n", entry.name, printable(entry.value.value_or("")));
-    table out({"  PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "OFFLINE"});
+    table out({"  PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "OFFLINE", "SIZE"});
     for (const auto& p : outcome->partitions) {
       out.add({fmt::format("  {}", p.id.value()), p.leader == no_broker ? "none" : std::to_string(p.leader.value()),
                std::to_string(p.leader_epoch.value()), ids(p.replicas), ids(p.in_sync_replicas),
-               ids(p.offline_replicas)});
+               ids(p.offline_replicas), sizes[{name, p.id}].to_text()});
     }
     fmt::print("{}", out.to_text());
   }
@@ -272,7 +290,7 @@ int topic_alter(const context& in, const topic_arguments& told) {
   if (!told.partitions && told.configs.empty() && told.removed_configs.empty()) {
     return report_usage("nothing to alter: give --partitions, --config or --delete-config");
   }
-  const auto configs = parse_pairs(told.configs);
+  const auto configs = parse_properties_with_units(told.configs);
   if (!configs) return report(configs.error());
   auto admin = connect(in);
   if (!admin) return report(admin.error());
@@ -299,8 +317,17 @@ int topic_alter(const context& in, const topic_arguments& told) {
   std::map<std::string, client::new_partitions> totals;
   if (told.partitions) {
     for (const std::string& name : told.names) totals[name] = {.total = *told.partitions, .assignments = {}};
+    const auto present = admin->describe_topics(told.names).get();
+    if (!present) return report(in, present.error(), "adding partitions");
+    for (const auto& [name, topic] : *present) {
+      if (!topic || std::ssize(topic->partitions) != *told.partitions) continue;
+      totals.erase(name);
+      all[name] = {};
+      if (in.output == output_form::table)
+        fmt::print("{} has {} already\n", name, counted(topic->partitions.size(), "partition", "partitions"));
+    }
   }
-  if (told.partitions && !changes.empty() && !told.validate_only) {
+  if (!totals.empty() && !changes.empty() && !told.validate_only) {
     // Partitions can't be removed again, so a topic gets either both changes or none.
     auto checked = admin->create_partitions(totals, true).get();
     if (!checked) return report(in, checked.error(), "adding partitions");

@@ -11,6 +11,7 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
+#include "console/risks.hpp"
 #include "moldau/client/admin.hpp"
 
 namespace moldau::cli {
@@ -28,25 +29,47 @@ int cluster_describe(const context& in) {
         "moldau: warning: the metadata quorum has no leader, so brokers shown as alive may be down: see 'moldau "
         "cluster health'\n");
   }
+  std::vector<broker_id> running;
+  for (const auto& node : found->nodes) {
+    if (!node.is_fenced) running.push_back(node.id);
+  }
+  const auto reports =
+      console::read_node_reports(*admin, running, quorum ? running_voters(*quorum) : std::vector<broker_id>());
+  const auto release_of = [&](broker_id id) {
+    return reports.contains(id) && reports.at(id) ? std::optional(reports.at(id)->release) : std::nullopt;
+  };
+  std::vector<broker_id> dedicated;
+  for (const auto& voter : quorum.value_or(client::described_quorum()).voters) {
+    if (std::ranges::count(found->nodes, voter.id, &client::cluster_node::id) == 0) dedicated.push_back(voter.id);
+  }
   if (in.output == output_form::json) {
+    const auto release_json = [&](broker_id id) { return release_of(id) ? json(*release_of(id)) : json(nullptr); };
     json out = {{"id", found->id}, {"controller", controller.value()}, {"brokers", json::array()}};
     for (const auto& node : found->nodes) {
       out["brokers"].push_back({{"id", node.id.value()},
                                 {"host", node.host},
                                 {"port", node.port},
                                 {"rack", node.rack ? json(*node.rack) : json(nullptr)},
-                                {"fenced", node.is_fenced}});
+                                {"fenced", node.is_fenced},
+                                {"release", release_json(node.id)}});
     }
+    out["dedicated_controllers"] = quorum ? json::array() : json(nullptr);
+    for (const broker_id id : dedicated)
+      out["dedicated_controllers"].push_back({{"id", id.value()}, {"release", release_json(id)}});
     print_json(out);
     return exit_ok;
   }
   fmt::print("cluster {}\n", found->id);
-  table out({"BROKER", "HOST", "PORT", "RACK", "STATE"});
+  table out({"BROKER", "HOST", "PORT", "RACK", "STATE", "RELEASE"});
   for (const auto& node : found->nodes) {
     out.add({std::to_string(node.id.value()), node.host, std::to_string(node.port), node.rack.value_or("-"),
-             std::string(node.is_fenced ? "fenced" : "alive") + (node.id == controller ? ", controller" : "")});
+             std::string(node.is_fenced ? "fenced" : "alive") + (node.id == controller ? ", controller" : ""),
+             release_of(node.id).value_or("unknown")});
   }
   fmt::print("{}", out.to_text());
+  // Scripts take each row of the table for a broker.
+  for (const broker_id id : dedicated)
+    fmt::print("voter {}  release {}\n", id.value(), printable(release_of(id).value_or("unknown")));
   return exit_ok;
 }
 

@@ -19,12 +19,13 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "client/admin/log_dir_reports.hpp"
+#include "console/risks.hpp"
 
 namespace moldau::cli {
 namespace {
 
-/// The text names this many partitions of a kind; JSON has all.
-constexpr std::size_t unhealthy_partitions_shown = 10;
+using console::name_some;
+
 /// A broker that has died but isn't fenced yet must not hold up the report.
 constexpr auto disk_probe_timeout = std::chrono::seconds(3);
 
@@ -40,21 +41,17 @@ struct health_report {
   std::vector<std::string> problems;
   /// Risks that don't make the cluster unhealthy.
   std::vector<std::string> warnings;
+  std::vector<std::string> unknown;
+  console::cluster_outline outline;
 };
-
-std::string name_some(const std::vector<std::string>& partitions) {
-  std::string out;
-  for (std::size_t i = 0; i < partitions.size(); ++i) {
-    if (i == unhealthy_partitions_shown) return fmt::format("{} and {} more", out, partitions.size() - i);
-    out += (i == 0 ? "" : ", ") + partitions[i];
-  }
-  return out;
-}
 
 result<void> check_quorum_health(const context& in, health_report& out) {
   auto quorum = probe_quorum(in);
   if (quorum) {
     out.problems = quorum_problems(*quorum);
+    out.outline.voters = quorum->voters.size();
+    out.outline.spare_voters = spare_voters(*quorum);
+    out.outline.running_voters = running_voters(*quorum);
     out.quorum = *std::move(quorum);
   } else if (is_leaderless(quorum.error())) {
     out.problems.emplace_back(
@@ -86,6 +83,7 @@ result<void> check_partition_health(client::admin& admin, health_report& out) {
     }
     for (const client::described_partition& partition : topic->partitions) {
       ++out.partitions;
+      out.outline.add_partition(name, partition);
       if (partition.replicas.size() == 1) ++out.single_replica_partitions;
       const auto move = moving.find({name, partition.id});
       const std::size_t adding = move == moving.end() ? 0 : move->second.adding.size();
@@ -131,6 +129,8 @@ void add_directory_findings(broker_id broker, const client::log_dir_report& dire
         fmt::format("broker {}: the log directory {} is offline. Repair or replace its disk, and restart the broker",
                     broker.value(), directory.path));
   }
+  if (directory.total_bytes > 0)
+    out.outline.disks.push_back({broker, directory.path, directory.usable_bytes, directory.total_bytes});
   for (const std::string& text : directory.status.problems)
     out.problems.push_back(fmt::format("broker {}: {}", broker.value(), text));
   for (const std::string& text : directory.status.warnings)
@@ -171,6 +171,8 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
           "broker {} didn't respond within {} s. Check that it runs, and that its advertised address can be "
           "reached from here",
           probe.broker.value(), disk_probe_timeout.count()));
+    } else {
+      out.outline.brokers.push_back(probe.broker);
     }
     if (!directories || directories->empty() || !directories->begin()->second) continue;
     add_tiering_problem(probe.broker, *directories->begin()->second, out.problems);
@@ -211,6 +213,9 @@ result<health_report> check_health(const context& in) {
   }
   MOLDAU_TRY(check_partition_health(admin, out));
   check_disk_health(admin, cluster.nodes, out);
+  console::cluster_risks risks = console::find_risks(admin, out.outline);
+  out.warnings.insert(out.warnings.end(), risks.warnings.begin(), risks.warnings.end());
+  out.unknown = std::move(risks.unknown);
   return out;
 }
 
@@ -230,7 +235,8 @@ void print_health_json(const health_report& health) {
               {"offline_partitions", health.offline},
               {"under_replicated_partitions", health.under_replicated},
               {"problems", health.problems},
-              {"warnings", health.warnings}});
+              {"warnings", health.warnings},
+              {"unknown", health.unknown}});
 }
 
 void print_health_text(const health_report& health) {
@@ -250,11 +256,12 @@ void print_health_text(const health_report& health) {
   }
   for (const std::string& problem : health.problems) fmt::print("- {}\n", printable(problem));
   for (const std::string& warning : health.warnings) fmt::print("warning: {}\n", printable(warning));
+  for (const std::string& text : health.unknown) fmt::print("unknown: {}\n", printable(text));
 }
 
 }  // namespace
 
-int cluster_health(const context& in) {
+int cluster_health(const context& in, bool is_strict) {
   const auto health = check_health(in);
   if (!health) return report(in, health.error(), "checking the cluster");
   if (in.output == output_form::json) {
@@ -262,7 +269,7 @@ int cluster_health(const context& in) {
   } else {
     print_health_text(*health);
   }
-  return health->problems.empty() ? exit_ok : exit_failed;
+  return health->problems.empty() && (!is_strict || health->warnings.empty()) ? exit_ok : exit_failed;
 }
 
 }  // namespace moldau::cli

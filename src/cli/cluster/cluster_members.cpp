@@ -5,10 +5,12 @@
 #include <charconv>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "cli/cluster/cluster_commands.hpp"
 #include "cli/cluster/cluster_state.hpp"
+#include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 
@@ -33,6 +35,16 @@ result<client::voter_listener> parse_voter_listener(std::string_view text) {
 const client::quorum_replica* find_voter(const client::described_quorum& quorum, broker_id id) {
   const auto found = std::ranges::find(quorum.voters, id, &client::quorum_replica::id);
   return found == quorum.voters.end() ? nullptr : &*found;
+}
+
+void warn_if_no_spare_voter(std::size_t voters, std::int64_t working) {
+  if (voters == 0 || std::cmp_greater(working, voters / 2 + 1)) return;
+  io::note(fmt::format("warning: this leaves the quorum with {} and no spare voter: one more failure stops it",
+                       counted(voters, "voter", "voters")));
+}
+
+std::int64_t working_voters_without(const client::described_quorum& quorum, broker_id id) {
+  return std::ranges::count_if(quorum.voters, [&](const auto& one) { return one.id != id && can_vote(quorum, one); });
 }
 
 /// Goes by the voters as they are afterwards: a request that was repeated at a new leader fails though it took effect.
@@ -84,6 +96,7 @@ int cluster_add_voter(const context& in, const cluster_arguments& told) {
                                           "comes first",
                                           told.node)});
   }
+  warn_if_no_spare_voter(quorum->voters.size() + 1, working_voters_without(*quorum, id) + 1);
   const auto done = admin->add_voter(id, observer->directory, std::move(listeners)).get();
   return report_voter_change(in, *admin, done, id, true);
 }
@@ -99,6 +112,7 @@ int cluster_remove_voter(const context& in, const cluster_arguments& told) {
     return report({.code = errc::voter_not_found,
                    .message = fmt::format("node {} isn't a voter: see 'moldau cluster quorum'", told.node)});
   }
+  warn_if_no_spare_voter(quorum->voters.size() - 1, working_voters_without(*quorum, id));
   return report_voter_change(in, *admin, admin->remove_voter(id, voter->directory).get(), id, false);
 }
 

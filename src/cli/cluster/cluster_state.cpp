@@ -36,6 +36,21 @@ result<client::admin> connect_to_cluster(const context& in) {
   return client::admin::make(std::move(options));
 }
 
+result<std::vector<broker_id>> choose_brokers(client::admin& admin, const std::vector<std::int32_t>& named) {
+  MOLDAU_TRY_ASSIGN(const auto cluster, admin.describe_cluster().get());
+  std::vector<broker_id> out;
+  for (const client::cluster_node& node : cluster.nodes) {
+    if (!node.is_fenced && (named.empty() || std::ranges::count(named, node.id.value()) > 0)) out.push_back(node.id);
+  }
+  for (const std::int32_t id : named) {
+    if (std::ranges::count(out, broker_id(id)) > 0) continue;
+    return fail(errc::invalid_argument,
+                fmt::format("node {} isn't a running broker: see 'moldau cluster describe'", id));
+  }
+  std::ranges::sort(out);
+  return out;
+}
+
 result<client::described_quorum> probe_quorum(const context& in) {
   MOLDAU_TRY_ASSIGN(auto options, in.client_options());
   options.api_timeout_ms = std::min(options.api_timeout_ms, quorum_probe_timeout_ms);
@@ -52,6 +67,18 @@ bool is_leaderless(const error& why) {
 
 bool is_running(const client::described_quorum& quorum, const client::quorum_replica& replica) {
   return is_recent(quorum, replica.last_fetch_ms);
+}
+
+bool can_vote(const client::described_quorum& quorum, const client::quorum_replica& voter) {
+  return is_recent(quorum, voter.last_caught_up_ms) && !is_replaced(quorum, voter);
+}
+
+std::vector<broker_id> running_voters(const client::described_quorum& quorum) {
+  std::vector<broker_id> out;
+  for (const client::quorum_replica& voter : quorum.voters) {
+    if (is_running(quorum, voter)) out.push_back(voter.id);
+  }
+  return out;
 }
 
 std::vector<std::string> quorum_problems(const client::described_quorum& quorum) {
@@ -72,9 +99,7 @@ std::vector<std::string> quorum_problems(const client::described_quorum& quorum)
 }
 
 std::int64_t spare_voters(const client::described_quorum& quorum) {
-  const auto running = std::ranges::count_if(quorum.voters, [&](const auto& voter) {
-    return is_recent(quorum, voter.last_caught_up_ms) && !is_replaced(quorum, voter);
-  });
+  const auto running = std::ranges::count_if(quorum.voters, [&](const auto& voter) { return can_vote(quorum, voter); });
   return std::max<std::int64_t>(running - (std::ssize(quorum.voters) / 2 + 1), 0);
 }
 

@@ -2,16 +2,19 @@
 
 #include <CLI/CLI.hpp>
 
+#include "cli/cluster/stop_check.hpp"
 #include "cli/log/log_replay.hpp"
 #include "cli/log/log_strays.hpp"
 #include "cli/parser/completion.hpp"
 #include "cli/parser/tree.hpp"
 #include "cli/services/console_command.hpp"
 #include "cli/sql/sql_command.hpp"
+#include "cli/text/units.hpp"
 
 namespace moldau::cli {
 
 void tree::add_commands() {
+  app_.get_option("--timeout")->transform(to_milliseconds_text);
   add_start();
   add_demo();
   const auto console = std::make_shared<console_arguments>();
@@ -65,7 +68,7 @@ void tree::add_topic() {
   remove.add_flag("--if-exists", topic_.if_exists, "Succeed if the topic doesn't exist");
   remove.add_flag("--internal", topic_.internal, "Internal topics too");
 
-  CLI::App& describe = add(topic, "describe", "Partitions, leaders, replicas and properties",
+  CLI::App& describe = add(topic, "describe", "Partitions, leaders, replicas, sizes and properties",
                            [this] { return topic_describe(context_, topic_); });
   describe.add_option("name", topic_.names, "Topics; by default all");
   describe.add_flag("--internal", topic_.internal, "Internal topics too");
@@ -86,7 +89,7 @@ void tree::add_topic() {
 
 void tree::add_group() {
   CLI::App& group = add_folder("group", "Consumer and share groups: members, lag, offsets");
-  add(group, "list", "Names and states of all groups", [this] { return group_list(context_); });
+  add(group, "list", "Names, states and lag of all groups", [this] { return group_list(context_); });
 
   CLI::App& describe = add(group, "describe", "Committed offsets, lag and members of groups",
                            [this] { return group_describe(context_, group_); });
@@ -175,10 +178,12 @@ void tree::add_config() {
 void tree::add_cluster() {
   CLI::App& cluster =
       add_folder("cluster", "Brokers, partition reassignment, controller quorum, features, log directories");
-  add(cluster, "describe", "Brokers and the controller", [this] { return cluster_describe(context_); });
+  add(cluster, "describe", "Brokers, the controller, and each node's release",
+      [this] { return cluster_describe(context_); });
   add(cluster, "quorum", "The controllers' quorum and its replicas' lag", [this] { return cluster_quorum(context_); });
-  add(cluster, "health", "Check quorum, brokers and partitions; exits with 1 if any is unhealthy",
-      [this] { return cluster_health(context_); });
+  add(cluster, "health", "Check quorum, brokers and partitions; exits with 1 if any is unhealthy", [this] {
+    return cluster_health(context_, cluster_.is_strict);
+  }).add_flag("--strict", cluster_.is_strict, "Exit with 1 for a warning too");
   CLI::App& elect =
       add(cluster, "elect", "Run a preferred leader election", [this] { return cluster_elect(context_, cluster_); });
   elect.add_option("topic", cluster_.topics, "By default all");
@@ -192,6 +197,28 @@ void tree::add_cluster() {
     command.add_option("node", cluster_.node, "Its node.id")->required()->check(CLI::NonNegativeNumber);
     return command;
   };
+  CLI::App& stop = of_node(
+      "may-stop", "Check that the quorum and all writes survive a node's stop; exits with 1 if not", &cluster_may_stop);
+  stop.add_option("--wait", cluster_.wait_s, "Wait up to this long until they do: seconds, or a time like 10m")
+      ->transform(to_seconds_text)
+      ->check(CLI::Range(0, 31'536'000).description(""))
+      ->type_name("TIME");
+  repeated(
+      stop.add_option("--allow", cluster_.allowed_outages,
+                      "Accept an outage that waiting can't avoid: of topics with one replica, of topics with no more "
+                      "replicas than min.insync.replicas, or of a quorum with fewer than three voters"))
+      ->check(CLI::IsMember({outage::single_replica, outage::blocked_writes, outage::quorum}));
+  stop.add_flag("--strict", cluster_.is_strict, "Require all other voters, and all replicas of the node's partitions");
+  const auto add_broker_choice = [this](CLI::App& to) {
+    repeated(to.add_option("--node", cluster_.brokers, "Only this broker; by default all that run"));
+  };
+  add_broker_choice(add(cluster, "clients", "Connected clients and their traffic, the busiest writer first",
+                        [this] { return cluster_clients(context_, cluster_); }));
+  CLI::App& level = add(cluster, "log-level", "Show the brokers' log level, or change it until their next start",
+                        [this] { return cluster_log_level(context_, cluster_); });
+  level.add_option("level", cluster_.log_level, "The new level")
+      ->check(CLI::IsMember({"error", "warn", "info", "debug", "trace"}, CLI::ignore_case));
+  add_broker_choice(level);
   of_node("unregister", "Unregister a broker that was shut down permanently", &cluster_unregister);
   repeated(
       of_node("add-voter", "Add a running controller to the quorum as a voter", &cluster_add_voter)
@@ -236,8 +263,11 @@ void tree::add_perf() {
   const auto load = [this](CLI::App& to) {
     to.add_option("-t,--topic", perf_.topics, "Topic")->required()->expected(1);
     to.add_option("-n,--records", perf_.records, "Number of records")->check(positive_count());
-    to.add_option("--duration", perf_.duration, "Stop after this many seconds")->check(positive());
+    to.add_option("--duration", perf_.duration, "Stop after this many seconds")
+        ->transform(to_seconds_text)
+        ->check(positive());
     to.add_option("--record-size", perf_.record_size, "Bytes of a record's value")
+        ->transform(to_bytes_text)
         ->check(CLI::Range(std::size_t{0}, std::size_t{1} << 30U))
         ->capture_default_str();
     to.add_option("-z,--codec", perf_.codec, "Compression codec")
@@ -267,11 +297,14 @@ void tree::add_perf() {
                           [this] { return perf_consume(context_, perf_); });
   repeated(consume.add_option("-t,--topic", perf_.topics, "Topics"))->required();
   consume.add_option("-n,--records", perf_.records, "Number of records")->check(positive_count());
-  consume.add_option("--duration", perf_.duration, "Stop after this many seconds")->check(positive());
+  consume.add_option("--duration", perf_.duration, "Stop after this many seconds")
+      ->transform(to_seconds_text)
+      ->check(positive());
   consume.add_option("--warm-up", perf_.warm_up, "Warm-up records to exclude from the results")->check(count());
   consume.add_option("-g,--group", perf_.group, "Read as a member of this group");
   consume.add_flag("--from-end", perf_.from_end, "Read only new records");
   consume.add_option("--idle", perf_.idle_ms, "Give up after this many ms without a record")
+      ->transform(to_milliseconds_text)
       ->check(positive_count())
       ->capture_default_str();
 

@@ -6,6 +6,7 @@
 
 #include "cli/mirror/mirror_commands.hpp"
 #include "cli/parser/tree.hpp"
+#include "cli/text/units.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -84,10 +85,12 @@ void tree::add_mirror() {
       ->check(CLI::IsMember({"none", "gzip", "snappy", "lz4", "zstd"}));
   add_connection_options(app);
   app.add_option("--commit-interval", mirror_.commit_ms, "Interval between offset commits, in ms")
+      ->transform(to_milliseconds_text)
       ->check(positive_count())
       ->capture_default_str();
   app.add_option("--refresh-interval", mirror_.refresh_ms,
                  "Interval between checks for new topics and partitions, in ms; 10000 with --keep-offsets")
+      ->transform(to_milliseconds_text)
       ->check(positive_count())
       ->capture_default_str();
   app.add_flag("--no-groups", more->leaves_groups_out, "With --keep-offsets: leave the groups' offsets out");
@@ -100,6 +103,7 @@ void tree::add_mirror() {
                           "expression"));
   app.add_flag("--no-acls", more->leaves_acls_out, "With --keep-offsets: leave the ACLs out");
   app.add_option("--rate-limit", more->bytes_per_second, "With --keep-offsets: the most bytes to copy per second")
+      ->transform(to_bytes_text)
       ->check(positive_count());
   app.add_option("--metrics-listener", more->metrics_listener, "With --keep-offsets: host:port for /metrics");
 
@@ -132,6 +136,7 @@ void tree::add_mirror() {
                 "Keep the groups' newest offsets, even if a blocked partition may lack their results")
       ->needs(force);
   promote.add_option("--wait", more->wait_s, "How long to wait for a lag of zero, in seconds")
+      ->transform(to_seconds_text)
       ->check(CLI::Range(std::int64_t{0}, std::int64_t{31'536'000}))
       ->capture_default_str();
   CLI::App& rejoin = add_command(

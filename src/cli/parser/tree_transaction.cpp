@@ -4,6 +4,7 @@
 
 #include "cli/admin/transaction_commands.hpp"
 #include "cli/parser/tree.hpp"
+#include "cli/text/units.hpp"
 
 namespace moldau::cli {
 
@@ -17,6 +18,7 @@ void tree::add_transaction() {
                            "CompleteAbort"));
   repeated(list.add_option("--producer-id", told->producer_ids, "Only with this producer id"));
   list.add_option("--longer-than-ms", told->longer_than_ms, "Only transactions that began more than this many ms ago")
+      ->transform(to_milliseconds_text)
       ->check(CLI::NonNegativeNumber);
   list.add_option("--pattern", told->pattern, "Only ids that match this regular expression");
 
@@ -31,6 +33,7 @@ void tree::add_transaction() {
   CLI::Option* searched = find.add_option("-t,--topic", told->topic, "Only in this topic");
   find.add_option("-p,--partition", told->partition, "Only in this partition")->needs(searched);
   find.add_option("--idle-ms", told->idle_ms, "Only those without a record for this many ms")
+      ->transform(to_milliseconds_text)
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
 

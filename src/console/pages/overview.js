@@ -9,7 +9,7 @@ import { useResource } from "./poll.js";
 import { h, html, useRef } from "./preact.js";
 import { href, setParameters } from "./router.js";
 import { table } from "./table.js";
-import { badge, card, loaded, nameLink, pageHeader, placeholder, problemList, searchBox, stats, userText } from "./widgets.js";
+import { badge, card, loaded, nameLink, notice, pageHeader, placeholder, problemList, searchBox, stats, userText } from "./widgets.js";
 
 // A pipeline up to this size is drawn whole, and a part is cut to it.
 const MAX_NODES = 20;
@@ -109,6 +109,7 @@ function overviewView(overview, parameters, focus) {
       ...problems.map(({ text, node }) => (node ? html`${nodeLink(node)}: ${visible(text)}` : text)),
       ...(omitted_problems > 0 ? [`${plural(omitted_problems, "further problem")}: see the topics, groups and connectors.`] : []),
     ]),
+    notice("warning", "Early warnings", overview.risks),
     stats([
       ["Nodes up", `${nodes_up} of ${nodes}`, nodes_up < nodes],
       ["Partitions in sync", `${count(partitions - unhealthy)} of ${count(partitions)}`, unhealthy > 0],

@@ -54,6 +54,7 @@ export interface Overview {
   warnings: string[];
   problems: { text: string; node: NodeReference | null }[];
   omitted_problems: number;
+  risks: string[];
   lagging: number;
   unknown_lags: number;
   lags: { reader: NodeReference; topic: string; lag: Count; rate: Count }[];

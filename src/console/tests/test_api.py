@@ -166,6 +166,12 @@ class OneNode(unittest.TestCase):
         self.assertEqual((node["id"], node["state"], node["is_voter"]), (1, "up", True))
         self.assertGreater(node["disks"][0]["total_bytes"], node["disks"][0]["size_bytes"])
 
+    def test_lag_includes_a_partition_that_the_group_has_never_read(self) -> None:
+        self.tool("topic", "create", "halves", "-p", 2)
+        self.tool("produce", "halves", "-p", 1, stdin="a\nb\n")
+        self.tool("group", "reset", "partial", "--topic", "halves:0", "--to", "earliest", "--execute")
+        self.console.until("group", lambda it: it["lag"] == 2, name="partial")
+
     def test_share_groups_have_members_and_lag(self) -> None:
         self.tool("topic", "create", "jobs", "-p", 1)
         self.tool("produce", "jobs", stdin="a\nb\nc\n")
@@ -497,6 +503,7 @@ class ThreeNodes(ClusterTest):
         seen = console.until("nodes", lambda it: (it["offline_partitions"], it["under_replicated_partitions"],
                                                   it["nodes"][2]["state"]) == (1, 1, "fenced"))
         self.assertTrue(seen["nodes"][2]["problems"])
+        console.until("overview", lambda it: "no spare voter" in str(it["risks"]))
         console.until("topic", lambda it: it["problems"] == ["1 partition is offline."] and it["records"] is None,
                       name="single")
         self.until("a page names the partition that it leaves out",

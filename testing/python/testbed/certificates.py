@@ -8,6 +8,7 @@ Java reads `pkcs12` as a key store (type PKCS12, password PASSWORD) and `authori
 """
 
 import subprocess
+import time
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -50,3 +51,18 @@ class Authority:
                 "-name", name, "-passout", f"pass:{PASSWORD}", "-out", made.pkcs12)
         made.pem.write_text(made.key.read_text() + made.certificate.read_text())
         return made
+
+    def issue_aged(self, name: str, subject: str, days_ago: float, days_left: float) -> Path:
+        """Returns the file with the key and a certificate whose validity began in the past."""
+        made = self.issue(name, subject)
+        index, config = self.folder / f"{name}.index", self.folder / f"{name}.cnf"
+        index.touch()
+        config.write_text(f"[ca]\ndefault_ca=own\n[own]\ndatabase={index}\nserial={index}.serial\ndefault_md=sha256\n"
+                          "copy_extensions=copy\npolicy=names\n[names]\ncommonName=supplied\n")
+        start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86_400))
+                      for days in (-days_ago, days_left))
+        openssl("ca", "-batch", "-notext", "-rand_serial", "-config", config, "-outdir", self.folder,
+                "-cert", self.certificate, "-keyfile", self.key, "-in", self.folder / f"{name}.csr",
+                "-startdate", start, "-enddate", end, "-out", made.certificate)
+        made.pem.write_text(made.key.read_text() + made.certificate.read_text())
+        return made.pem

@@ -87,40 +87,43 @@ replace_stopped_node() {
   done
 }
 
-# blocked_topics ID PARTITIONS LEAST_REPLICAS: lists the topics that refuse writes with acks=all while this node is away.
-blocked_topics() {
-  awk -v id=",$1," -v least="$3" -v usual="$MIN_INSYNC_REPLICAS" '/^[^ ]/ { topic = $1; needed = usual }
-    match($0, /[ ,]min\.insync\.replicas=[0-9]+/) { needed = substr($0, RSTART + 21, RLENGTH - 21) }
-    /^ +[0-9]+ / && index("," $5 ",", id) && (count = split($4, replicas, ",")) <= needed + 0 && count >= least &&
-      !seen[topic]++ { printf "%s%s", listed++ ? ", " : "", topic }' <<<"$2"
-}
-
-# find_obstacle ID QUORUM PARTITIONS: prints why the cluster can't spare this node.
+# find_obstacle ID: prints why the cluster can't spare this node. Only for images of 0.6, which lack `cluster may-stop`.
 find_obstacle() {
-  local topics
-  awk -v id="$1" '$2 ~ /^(leader|follower)$/ && $1 != id && / down / { print "voter " $1 " is down"; exit }' <<<"$2"
+  moldau cluster quorum |
+    awk -v id="$1" '$2 ~ /^(leader|follower)$/ && $1 != id && / down / { print "voter " $1 " is down" }' || return
   # The columns are partition, leader, epoch, replicas and in-sync replicas.
-  awk -v id=",$1," '/^[^ ]/ { topic = $1 }
-    /^ +[0-9]+ / && index("," $5 ",", id) && split($5, in_sync, ",") < split($4, replicas, ",") {
-      print topic "-" $1 " has the replicas " $4 ", but only " $5 " in sync"; exit
-    }' <<<"$3"
-  # Nobody expects a topic with one replica to outlast its broker.
-  topics=$(blocked_topics "$1" "$3" 2)
-  [[ -z $topics || $ALLOW_BLOCKED_WRITES == true ]] ||
-    echo "these topics would refuse writes with acks=all, because they have no more replicas than min.insync.replicas:" \
-      "$topics. Add replicas with 'moldau cluster replicate', lower that property, or set the value allowBlockedWrites"
+  moldau topic describe --internal | awk -v id=",$1," -v usual="$MIN_INSYNC_REPLICAS" -v allowed="$ALLOW_BLOCKED_WRITES" '
+    /^[^ ]/ { topic = $1; needed = usual }
+    match($0, /[ ,]min\.insync\.replicas=[0-9]+/) { needed = substr($0, RSTART + 21, RLENGTH - 21) }
+    /^ +[0-9]+ / && index("," $5 ",", id) {
+      count = split($4, replicas, ",")
+      if (split($5, in_sync, ",") < count) found = topic "-" $1 " has the replicas " $4 ", but only " $5 " in sync"
+      else if (count > 1 && count <= needed + 0 && allowed != "true")
+        found = topic " would refuse writes with acks=all. Add replicas, or set the value allowBlockedWrites"
+    }
+    END { if (found) print found }'
 }
 
-# warn_of_outage POD PARTITIONS
-warn_of_outage() {
-  local topics
-  topics=$(blocked_topics "$(node_column "$1" 2)" "$2" 1)
-  [ -z "$topics" ] || echo "moldau: warning: these topics refuse writes with acks=all until $1 is back, because they" \
-    "have no more replicas than min.insync.replicas: $topics. 'moldau cluster replicate' adds replicas."
+# may_stop ID: prints the obstacles and fails, or prints the warnings.
+may_stop() {
+  # Nobody expects a topic with one replica, or a quorum without three voters, to outlast a restart.
+  local verdict allowed=(--allow single-replica --allow quorum)
+  if [[ $(moldau cluster --help) != *may-stop* ]]; then
+    verdict=$(find_obstacle "$1") && [ -z "$verdict" ] && return
+    echo "$verdict"
+    return 1
+  fi
+  if [ "$ALLOW_BLOCKED_WRITES" = true ]; then allowed+=(--allow blocked-writes); fi
+  if verdict=$(moldau cluster may-stop "$1" --strict "${allowed[@]}"); then
+    sed -n 's/^warning: //p' <<<"$verdict"
+  else
+    sed -n 's/--allow blocked-writes/the value allowBlockedWrites/; s/^- //p' <<<"${verdict:-- the check has failed}"
+    return 1
+  fi
 }
 
 replace_serving_node() {
-  local unready candidates quorum partitions pod obstacle
+  local unready candidates pod findings
   unready=$(find_nodes '.*' 'unready|starting|down|replacing')
   candidates=$(find_nodes outdated "$([ -z "$unready" ] && echo ready || echo unready)")
   if [[ -n $unready && $unready != "$candidates" || $unready == *$'\n'* ]]; then
@@ -128,15 +131,12 @@ replace_serving_node() {
   fi
   [ -n "$candidates" ] || return 0
   if [ "$(wc -l <"$nodes")" = 1 ]; then replace_pod "$candidates"; fi
-  quorum=$(moldau cluster quorum)
-  partitions=$(moldau topic describe --internal)
   for pod in $candidates; do
-    obstacle=$(find_obstacle "$(node_column "$pod" 2)" "$quorum" "$partitions")
-    if [ -z "$obstacle" ]; then
-      warn_of_outage "$pod" "$partitions"
+    if findings=$(may_stop "$(node_column "$pod" 2)"); then
+      [ -z "$findings" ] || echo "moldau: warning: until $pod is back, ${findings//$'\n'/, and }."
       replace_pod "$pod"
     fi
-    echo "moldau: the cluster can't spare $pod: ${obstacle//$'\n'/, and }." >&2
+    echo "moldau: the cluster can't spare $pod: ${findings//$'\n'/, and }." >&2
   done
   return 1
 }

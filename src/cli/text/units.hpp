@@ -1,0 +1,24 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "moldau/core/result.hpp"
+
+/// Turns sizes such as "10G" and times such as "7d" into plain numbers. Any other text, and an amount that no 64-bit
+/// integer holds exactly, is returned unchanged, for the reader of the number to refuse.
+namespace moldau::cli {
+
+/// K, M, G and T are powers of 1024, in either case, and may end in B or iB.
+[[nodiscard]] std::string to_bytes_text(const std::string& text);
+/// The units are ms, s, m, h, d and w.
+[[nodiscard]] std::string to_milliseconds_text(const std::string& text);
+[[nodiscard]] std::string to_seconds_text(const std::string& text);
+
+/// As `parse_pairs`, for properties of topics, brokers and groups, and for quotas. A property's name tells its unit.
+[[nodiscard]] result<std::map<std::string, std::string>> parse_properties_with_units(
+    const std::vector<std::string>& pairs);
+
+}  // namespace moldau::cli
