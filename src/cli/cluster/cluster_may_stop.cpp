@@ -23,6 +23,8 @@ namespace {
 /// Nodes fetch the metadata log twice a second.
 constexpr std::int64_t next_fetch_timeout_ns = 3'000'000'000;
 constexpr std::int64_t next_fetch_poll_ns = 100'000'000;
+/// The leader holds a fetch for up to half a second, and may record it again when it responds.
+constexpr std::int64_t held_fetch_ms = 750;
 constexpr std::int64_t stop_check_pause_ns = 1'000'000'000;
 
 std::set<broker_id> fetched_after(const client::described_quorum& quorum, std::int64_t since_ms) {
@@ -30,7 +32,7 @@ std::set<broker_id> fetched_after(const client::described_quorum& quorum, std::i
   for (const auto* replicas : {&quorum.voters, &quorum.observers}) {
     for (const client::quorum_replica& one : *replicas) {
       // Kafka before 3.3 tells no times.
-      if (since_ms < 0 || one.last_fetch_ms > since_ms) out.insert(one.id);
+      if (since_ms < 0 || one.last_fetch_ms > since_ms + held_fetch_ms) out.insert(one.id);
     }
   }
   return out;
