@@ -41,7 +41,8 @@ class Routine(ClusterTest):
         second.kill()
         self.assertEqual(self.cluster(first, "may-stop", first.number).code, 1)
         self.await_output(f"voters are down or catching up: {second.number}\n"
-                          "- these partitions have too few other replicas in sync: orders-0", first, "may-stop", first.number)
+                          "- these partitions have too few other replicas in sync: orders-0",
+                          first, "may-stop", first.number)
         self.await_output("warning: the quorum has no spare voter", first, "health")
         waiting = subprocess.Popen([os.environ["MOLDAU_BIN"], "-b", first.bootstrap, "cluster", "may-stop",
                                     str(first.number), "--wait", "1m"], stdout=subprocess.PIPE, stderr=subprocess.PIPE)
@@ -69,7 +70,8 @@ class Routine(ClusterTest):
         self.create_topic(first, "single", "-r", 1, "-p", 2)
         refused = self.cluster(first, "may-stop", 1, "--wait", "1d", "--output", "json")
         self.assertEqual((refused.code, refused.json["may_stop"]), (1, False))
-        self.assertRegex(refused.out, r"(?s)--allow quorum.*: single\..*--allow single-replica.*: tight\..*--allow blocked-")
+        self.assertRegex(refused.out,
+                         r"(?s)--allow quorum.*: single\..*--allow single-replica.*: tight\..*--allow blocked-")
         self.assertRegex(self.chart_check(first, "false"), r"(?s): tight\..*the value allowBlockedWrites.*refused")
         self.until("the chart goes on", lambda: "refused" not in self.chart_check(first, "true"))
 
@@ -94,8 +96,8 @@ class Routine(ClusterTest):
         added = self.broker_only(3).start()
         self.until("its log warns", lambda: "this node has no authorizer" in added.log_text())
         self.await_output("warning: node 3: the cluster has ACLs, but this node has no authorizer", broker, "health")
-        self.await_output(f"authorizer.class.name is not set on node 3, but '{ACLS['authorizer.class.name']}' on nodes 1, 2",
-                          broker, "health")
+        self.await_output(f"authorizer.class.name is not set on node 3, but '{ACLS['authorizer.class.name']}' "
+                          "on nodes 1, 2", broker, "health")
 
     def test_health_warns_of_a_certificate_until_it_is_renewed_and_of_a_disk_near_its_reserve(self):
         authority = Authority(self.folder)
@@ -108,7 +110,8 @@ class Routine(ClusterTest):
                             "moldau.log.reserve.bytes": shutil.disk_usage(self.folder).free * 9 // 10}
         node.write_config()
         node.start()
-        self.await_output("warning: node 1: the certificate 'CN=node' of the listener SSL expires in 10 days", node, "health")
+        self.await_output("warning: node 1: the certificate 'CN=node' of the listener SSL expires in 10 days",
+                          node, "health")
         self.await_output(f"warning: node 1: {node.data} has only ", node, "health")
         self.tool(node, "config", "set", "broker", 1,
                   f"listener.name.ssl.ssl.keystore.location={authority.issue('new', '/CN=node').pem}")
