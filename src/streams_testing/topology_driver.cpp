@@ -10,7 +10,6 @@
 #include "streams/runtime/key_check.hpp"
 #include "streams/runtime/task.hpp"
 #include "streams/state/big_endian.hpp"
-#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams_testing {
 namespace {
@@ -66,6 +65,8 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
 
   void restart() {
     for (const auto& each : tasks_) operator_times_[each->id().subtopology] = each->times_of_operators();
+    store_limit_ms_ = INT64_MAX;
+    for (const auto& each : tasks_) store_limit_ms_ = std::min(store_limit_ms_, each->store_limit_ms());
     key_checks_.clear();
     tasks_.clear();
     globals_.clear();
@@ -80,9 +81,8 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     if (reader_of(topic) == nullptr) {
       throw std::invalid_argument(fmt::format("the topology doesn't read the topic {}", topic));
     }
-    idle_ms_ = 0;
     waiting_.push_back({.topic = std::string(topic), .record = std::move(record)});
-    process_waiting();
+    process_all();
   }
 
   std::vector<topic_record> take(std::string_view topic) {
@@ -99,19 +99,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   void advance(std::chrono::milliseconds by) {
     wall_clock_ms_ += by.count();
     for (const auto& each : tasks_) finish_round(*each);
-    process_waiting();
-    const streams::topology_parts& parts = flow_->parts();
-    idle_ms_ += by.count();
-    if (!parts.wall_clock_delay_ms || idle_ms_ < parts.watermark_idle_ms) return;
-    if (std::ranges::any_of(tasks_, [](const auto& each) { return each->held_from_ms().has_value(); })) return;
-    for (const auto& each : tasks_) {
-      const streams::subtopology& nodes = groups_.at(static_cast<std::size_t>(each->id().subtopology));
-      const std::int64_t closed_ms = wall_clock_ms_ - streams::wall_clock_lag_ms(parts, nodes);
-      while (each->announce_watermark(closed_ms)) {
-      }
-      finish_round(*each);
-      process_waiting();
-    }
+    process_all();
   }
 
   streams::state_store& store(std::string_view name) {
@@ -135,6 +123,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
       }
     }
     settle_outputs();
+    for (const auto& each : tasks_) update_watermarks(*each);
   }
 
   void add_task(std::int32_t group) {
@@ -195,12 +184,6 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   /// What follows each record: the clocks, and the changelogs of stores that write at commits.
   void finish_round(task& of) {
     of.punctuate();
-    if (of.has_released_records()) {
-      while (of.announce_watermark(-1)) {
-      }
-      store_limit_ms_ = INT64_MAX;
-      for (const auto& each : tasks_) hold_watermark(each->held_from_ms().value_or(INT64_MAX));
-    }
     of.before_commit();
     throw_failure(of);
     settle_outputs();
@@ -231,6 +214,47 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     return next;
   }
 
+  /// No input is waited for, since a test sends each record when it wants it processed.
+  [[nodiscard]] streams::watermark watermark_of(const std::string& topic) {
+    const streams::topology_parts& parts = flow_->parts();
+    streams::watermark out;
+    if (parts.is_internal(topic)) {
+      for (const auto& writer : tasks_) {
+        for (const std::string& name : groups_.at(static_cast<std::size_t>(writer->id().subtopology)).nodes) {
+          if (parts.at(name).sink.topic == topic) out.add_input(writer->watermark_of(parts.at(name)));
+        }
+      }
+    } else if (parts.wall_clock_delay_ms && wall_clock_ms_ - active_at_ms_.at(topic) >= parts.watermark_idle_ms) {
+      out.reached_ms = std::max<std::int64_t>(wall_clock_ms_ - *parts.wall_clock_delay_ms, -1);
+    }
+    return out;
+  }
+
+  void update_watermarks(task& of) {
+    if (!flow_->parts().watermark_idle_ms && !of.has_released_records()) return;
+    for (const auto& [topic, reader] : readers_) active_at_ms_.try_emplace(topic, options_.start_ms);
+    for (const auto& [topic, time_ms] : active_at_ms_) {
+      if (reader_of(topic) == &of) of.find_input(topic)->mark = watermark_of(topic);
+    }
+    of.update_watermarks();
+  }
+
+  /// A watermark passes an internal topic only after the records that wait there.
+  void process_all() {
+    process_waiting();
+    for (bool has_news = true; std::exchange(has_news, false);) {
+      for (const auto& each : tasks_) {
+        update_watermarks(*each);
+        if (!each->has_new_watermarks()) continue;
+        while (each->announce_watermark()) {
+        }
+        finish_round(*each);
+        process_waiting();
+        has_news = true;
+      }
+    }
+  }
+
   void process_waiting() {
     while (!waiting_.empty()) {
       const auto next = next_waiting();
@@ -244,6 +268,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
                                .headers = headers};
       keep_changes(taken.topic, taken.record);
       task& reader = *reader_of(taken.topic);
+      active_at_ms_[taken.topic] = wall_clock_ms_;
       check_key(reader, taken.topic, record);
       reader.process(taken.topic, partition_id(0), record);
       finish_round(reader);
@@ -291,12 +316,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     streams::rows_in_memory& rows = rows_.emplace_back();
     streams::change_log* log = &no_log_;
     if (store.logged && store.source_topic.empty()) log = &logs_.emplace_back(sent_, changelog_of(store));
-    return {.rows = rows, .log = *log, .latest_committed_time_ms = &store_limit_ms_, .watermark_ms = &store_limit_ms_};
-  }
-  bool hold_watermark(std::int64_t held_from_ms) override {
-    if (!flow_->parts().watermark_idle_ms) return false;
-    store_limit_ms_ = std::min(store_limit_ms_, held_from_ms);
-    return true;
+    return {.rows = rows, .log = *log, .latest_committed_time_ms = &store_limit_ms_};
   }
   streams::state_store* global_store(std::string_view name) override {
     for (task* each : globals_) {
@@ -324,9 +344,9 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   std::shared_ptr<streams::topology> flow_;
   topology_driver_options options_;
   std::int64_t wall_clock_ms_;
-  /// How far the wall clock has moved since the last input.
-  std::int64_t idle_ms_ = 0;
-  /// With watermarks, the stores keep the windows of records that are held back.
+  /// The wall clock's time of each topic's last record.
+  std::map<std::string, std::int64_t> active_at_ms_;
+  /// A restore keeps the windows of records that are held back.
   std::int64_t store_limit_ms_ = INT64_MAX;
   std::vector<streams::subtopology> groups_;
   std::deque<streams::rows_in_memory> rows_;

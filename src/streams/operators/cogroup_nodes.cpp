@@ -7,6 +7,7 @@
 #include "base/assert.hpp"
 #include "streams/operators/join_sides.hpp"
 #include "streams/operators/key_agreement.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -45,6 +46,7 @@ std::string add_cogroup_nodes(const std::vector<cogroup_input>& inputs, const st
     aggregators.push_back(name_with("COGROUPKSTREAM-AGGREGATE-", fmt::format("-cogroup-agg-{}", i)));
     in.add_processor(aggregators.back(), check_key_bytes(supplier_of(i), parents), {parents[i].node}, {store});
   }
+  share_watermark(in.parts(), aggregators);
   std::string merge = name_with("COGROUPKSTREAM-MERGE-", "-cogroup-merge");
   in.add_processor(merge, detail::supply([](const untyped_record& record, context& here) { here.forward(record); }),
                    std::move(aggregators));

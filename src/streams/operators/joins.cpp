@@ -329,6 +329,7 @@ flow_position join_streams(const flow_position& left, const flow_position& right
   };
   add_side(names.left, names.left_keeper, names.right_store, join_side::left);
   add_side(names.right, names.right_keeper, names.left_store, join_side::right);
+  share_watermark(in.parts(), {names.left, names.right});
   in.add_processor(names.merge,
                    detail::supply([](const untyped_record& record, context& here) { here.forward(record); }),
                    {names.left, names.right});

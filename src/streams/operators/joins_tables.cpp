@@ -276,8 +276,10 @@ flow_position join_table(const flow_position& left, const table_position& right,
         buffer_before(std::move(make), {.store = buffer, .grace_ms = grace->time_ms, .key = at.key, .value = at.value});
   }
   in.add_processor(node, check_key_bytes(std::move(make), {at, right.at}), {at.node}, std::move(stores));
-  if (const auto added = in.parts().nodes.find(node); grace && added != in.parts().nodes.end()) {
-    added->second.result_delay_ms = grace->time_ms;
+  if (const auto added = in.parts().nodes.find(node); added != in.parts().nodes.end()) {
+    added->second.joined_table = right.at.node;
+    added->second.has_join_buffer = grace.has_value();
+    if (grace) added->second.result_delay_ms = grace->time_ms;
   }
   if (may_miss) want_null_keys(in, node);
   return {.in = left.in, .node = node, .key = left.key};

@@ -65,13 +65,13 @@ class operator_context : public context {
   virtual const stored_record* set_stored_record(const stored_record* record) = 0;
   /// An operator's time must not pass this, because earlier records may still come. It may go back.
   [[nodiscard]] virtual std::int64_t watermark_ms() const = 0;
-  /// For `init`. `listener` is called between two records when the watermark may have moved. If windows close by the
-  /// wall clock, it gets the time of a record that it should take as seen, and otherwise -1.
+  /// For `init`. `listener` is called between two records when the watermark may have moved. It gets the time that the
+  /// node's inputs have reached, which it should take as seen; -1 without watermarks.
   ///
   /// It moves its time only as far as the first results that are due, and returns true if it has stopped short or
   /// paused. It is then called again before the next record, perhaps after a commit.
   virtual void on_watermark(std::function<bool(std::int64_t seen_ms)> listener) = 0;
-  /// The node holds records back, and this is their lowest timestamp. The task's watermarks don't pass it.
+  /// The node holds records back, and this is their lowest timestamp. Later nodes' times don't pass it.
   virtual void hold_records(std::optional<std::int64_t> earliest_ms) = 0;
   /// For `init` of an operator whose results leave later than their timestamps. While any wait, it keeps the lowest
   /// timestamp that a result may yet have there. The watermarks of later nodes don't pass it. Null without watermarks.
@@ -83,7 +83,8 @@ class operator_context : public context {
   [[nodiscard]] virtual join_counts* counts_of_join() = 0;
   /// Of the regrouped table's aggregate in this store. Valid as long as the node.
   [[nodiscard]] virtual group_emptiness& emptiness_of(std::string_view store) = 0;
-  /// For `init`. `release` is called before the last commit of an application that is closed.
+  /// For `init`. `release` is called when held records must leave: before the task's last commit in this
+  /// instance, or before another input would overtake them.
   virtual void on_stop(std::function<void()> release) = 0;
   /// As `punctuation_timestamp_ms`, for the wall clock.
   [[nodiscard]] virtual std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) = 0;

@@ -14,6 +14,9 @@
 namespace moldau::streams {
 namespace {
 
+/// In a backlog, the watermarks move this often, so that the stores can expire their rows.
+constexpr std::uint64_t records_per_watermark = 4'096;
+
 bool has_stores_on_disk(const thread_services& with, task_id task) {
   return std::ranges::any_of(with.plan.stores_of(task), [](const store_spec* store) { return !store->in_memory; });
 }
@@ -31,7 +34,6 @@ result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& 
   out->formats_ = formats_of(with.plan.parts(), with.plan.stores_of(id));
   add_store_placements(with, id, out->formats_);
   add_written_topics(with.plan, id, out->formats_);
-  if (with.plan.parts().watermark_idle_ms) out->watermarks_.emplace(with, id);
   if (has_stores_on_disk(with, id)) {
     MOLDAU_TRY_ASSIGN(out->storage_, with.storage.open(id, with.caches, [self = out.get()](const error& why) {
       self->fail_storage(why);
@@ -46,6 +48,7 @@ result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& 
     return fail(errc::invalid_argument,
                 fmt::format("the processors of task {} can't be made: {}", to_string(id), current_exception_text()));
   }
+  if (with.plan.parts().watermark_idle_ms) out->watermarks_.emplace(with, *out->core_);
   if (out->storage_failure_) out->core_->fail(*out->storage_failure_);
   return out;
 }
@@ -63,10 +66,9 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
   row_map& rows = store.in_memory ? in_memory_[store.name] : storage_->rows_of(store);
   rows_[store.name] = &rows;
   std::string topic = with_.plan.changelog_of(store);
-  const std::int64_t* const watermark = watermarks_ ? &watermarks_->store_limit_ms() : nullptr;
   if (topic.empty()) {
     if (!store.in_memory) defers_saving_ = false;
-    return {.rows = rows, .log = no_log_, .watermark_ms = watermark};
+    return {.rows = rows, .log = no_log_};
   }
   logged_store& log = logs_[store.name];
   log.changelog = {std::move(topic), partition_id(task.partition)};
@@ -84,8 +86,7 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
           .position = log.checkpoint.position,
           .committed_time_ms = committed_time_ms_,
           .logs_from_rows = logs_from_rows,
-          .latest_committed_time_ms = &log.restore_time_max_ms,
-          .watermark_ms = watermark};
+          .latest_committed_time_ms = &log.restore_time_max_ms};
 }
 
 void live_task::add_input(const topic_partition& partition, const client::committed_offset& start, offset end) {
@@ -93,6 +94,7 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
   if (with_.plan.parts().topics_loaded_first.contains(topic)) first_queues_.push_back(&queues_.at(partition));
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
+  if (watermarks_) queues_.at(partition).progress = &watermarks_->add_input(topic);
   offset_metadata times = read_offset_metadata(start.metadata);
   const auto unlimited_time = times.operators.extract(partition_time_key());
   queues_.at(partition).placement.emplace(with_, id(), *core_->find_input(topic), times.formats, formats_);
@@ -178,8 +180,8 @@ void live_task::start() {
   MOLDAU_ASSERT(is_restored());
   checkpoint();
   storage_->set_restoring(false);
+  if (watermarks_) watermarks_->update();
   if (!failure()) core_->start();
-  if (watermarks_) closing_seen_ms_ = watermarks_->raise_limit(*core_, false, processed_);
 }
 
 bool live_task::has_records() const {
@@ -206,7 +208,7 @@ task_queue* live_task::choose_queue() {
     const record_view* head = queue.head();
     if (head != nullptr) {
       queue.empty_since.reset();
-      const std::int64_t time = core_->time_of(queue.from(), *head);
+      const std::int64_t time = head_time_ms(queue);
       if (oldest == nullptr || time < oldest_ms) {
         oldest = &queue;
         oldest_ms = time;
@@ -219,6 +221,26 @@ task_queue* live_task::choose_queue() {
         if (now - *queue.empty_since < idle_max) return nullptr;
       }
     }
+  }
+  return watermarks_ && oldest != nullptr && waits_for_table(*oldest) ? choose_table_feeder() : oldest;
+}
+
+std::int64_t live_task::head_time_ms(const task_queue& queue) const {
+  const record_view& head = *queue.head();
+  return !head.value && is_watermark(head) ? -1 : core_->time_of(queue.from(), head);
+}
+
+bool live_task::waits_for_table(task_queue& queue) {
+  if (queue.progress->awaited_topics.empty() || is_watermark(*queue.head())) return false;
+  return watermarks_->must_wait(*queue.progress, head_time_ms(queue));
+}
+
+/// While the oldest record waits, only the inputs that can end such a wait may overtake it.
+task_queue* live_task::choose_table_feeder() {
+  task_queue* oldest = nullptr;
+  for (auto& [partition, queue] : queues_) {
+    if (queue.buffered() == 0 || !queue.progress->feeds_awaited_table || waits_for_table(queue)) continue;
+    if (oldest == nullptr || head_time_ms(queue) < head_time_ms(*oldest)) oldest = &queue;
   }
   return oldest;
 }
@@ -236,8 +258,7 @@ bool live_task::process_next() {
     return true;
   }
   if (!check_key(*queue)) return false;
-  if (watermarks_) watermarks_->note_record(processed_);
-  ++processed_;
+  if (watermarks_) watermarks_->note_record(*queue->progress);
   output_.set_source(&queue->head_batch(), queue->head());
   core_->process(queue->from(), queue->partition().partition, *queue->head());
   output_.set_source(nullptr, nullptr);
@@ -245,6 +266,7 @@ bool live_task::process_next() {
   queue->pop();
   ++with_.counts.records.processed;
   core_->punctuate();
+  if (watermarks_ && ++processed_ % records_per_watermark == 0) watermarks_->update();
   return true;
 }
 
@@ -264,7 +286,7 @@ bool live_task::check_key(task_queue& of) {
 
 void live_task::take_watermark(task_queue& from) {
   if (watermarks_) {
-    if (result<void> taken = watermarks_->receive(*core_, from.from().topic, *from.head()); !taken) {
+    if (result<void> taken = watermarks_->receive(*from.progress, *from.head()); !taken) {
       return core_->fail(std::move(taken).error());
     }
   }
@@ -273,15 +295,18 @@ void live_task::take_watermark(task_queue& from) {
 }
 
 void live_task::follow_watermarks() {
-  if (closing_seen_ms_) return;
-  closing_seen_ms_ = watermarks_->raise_limit(*core_, is_caught_up(), processed_);
-  if (closing_seen_ms_) close_next_windows();
+  if (watermarks_) {
+    watermarks_->update();
+  } else {
+    core_->update_watermarks();
+  }
+  if (core_->has_new_watermarks()) close_next_windows();
 }
 
 void live_task::close_next_windows() {
   const operator_times before = core_->times_of_operators();
   const bool was_paused = core_->has_due_results();
-  if (!core_->announce_watermark(closing_seen_ms_.value_or(-1))) closing_seen_ms_.reset();
+  core_->announce_watermark();
   // The closed windows must be committed with their results.
   if (was_paused || core_->times_of_operators() != before) commit_all_partitions();
 }
@@ -291,8 +316,9 @@ void live_task::commit_all_partitions() {
 }
 
 void live_task::tick_watermarks(rt::time_point now) {
+  if (core_->has_released_records() && !failure()) follow_watermarks();
   if (!watermarks_ || failure()) return;
-  if (is_caught_up()) watermarks_->note_caught_up(*core_, processed_);
+  if (is_caught_up()) watermarks_->note_caught_up();
   if (!watermarks_->is_due(now)) return;
   follow_watermarks();
   send_watermarks();
@@ -300,21 +326,17 @@ void live_task::tick_watermarks(rt::time_point now) {
 
 void live_task::send_watermarks() {
   if (failure()) return;
-  if (result<void> sent = watermarks_->send_marks(*core_, has_due_results(), output_); !sent) {
+  if (result<void> sent = watermarks_->send_marks(output_); !sent) {
     core_->fail(std::move(sent).error());
   }
 }
 
 void live_task::note_lags(const std::map<topic_partition, std::int64_t>& lags, std::int64_t wall_ms) {
-  const auto is_read = [&](const auto& each) {
-    // The watermarks of a repartition topic tell its writers' times.
-    if (with_.plan.parts().is_internal(with_.plan.input_of(each.first.topic)->topic)) return true;
-    const auto lag = lags.find(each.first);
-    return lag != lags.end() && lag->second == 0 && each.second.buffered() == 0;
-  };
-  const auto has_lag = [&](const auto& each) { return lags.contains(each.first) && lags.at(each.first) > 0; };
-  if (std::ranges::all_of(queues_, is_read)) watermarks_->confirm_input_read(wall_ms);
-  watermarks_->note_unread_input(std::ranges::any_of(queues_, has_lag));
+  for (const auto& [partition, queue] : queues_) {
+    if (!is_quiet(queue)) continue;
+    const auto lag = lags.find(partition);
+    watermarks_->note_lag(*queue.progress, lag == lags.end() ? std::nullopt : std::optional(lag->second), wall_ms);
+  }
 }
 
 void live_task::release_held_records() {
@@ -388,7 +410,7 @@ void live_task::before_commit() {
   if (core_->has_due_results()) commit_all_partitions();
   // The caches may not be empty again before the next commit.
   if (had_cached_results) send_watermarks();
-  if (note_waiting_records(with_.plan.parts(), core_->held_from_ms().has_value(), formats_)) commit_all_partitions();
+  if (note_waiting_records(with_.plan.parts(), core_->holds_records(), formats_)) commit_all_partitions();
   const operator_times& times = core_->times_of_operators();
   // Twice as many always fit.
   constexpr std::size_t few_operators = 100;
@@ -413,7 +435,7 @@ encoded_offset_metadata live_task::encode_metadata(const task_queue& queue) cons
     if (!log.is_input) note_changelog_end(name, log.checkpoint.position - markers, formats);
   }
   const std::int64_t time_ms = queue.from().time_ms;
-  const std::int64_t limit_ms = std::min(watermarks_ ? watermarks_->store_limit_ms() : INT64_MAX, core_->due_from_ms());
+  const std::int64_t limit_ms = core_->store_limit_ms();
   if (time_ms <= limit_ms) return write_offset_metadata(time_ms, core_->times_of_operators(), formats);
   // A restore expires rows by the committed time.
   operator_times times = core_->times_of_operators();

@@ -83,13 +83,15 @@ class live_task final : task_surroundings {
   bool process_next();
   /// Between two records: sends the watermarks that are due, and lets the wall clock close windows.
   void tick_watermarks(rt::time_point now);
+  /// With watermarks: whether the partition is idle if the brokers have no more of it.
+  [[nodiscard]] bool is_quiet(const task_queue& queue) const {
+    return queue.buffered() == 0 && watermarks_->is_quiet(*queue.progress);
+  }
   /// With watermarks. `lags` were requested from the brokers at this time of the wall clock, and include the records
   /// of open transactions.
   void note_lags(const std::map<topic_partition, std::int64_t>& lags, std::int64_t wall_ms);
   /// As `task::release_held_records`.
   void release_held_records();
-  /// Whether records are buffered, though the next one can't be chosen.
-  [[nodiscard]] bool is_waiting() { return choose_queue() == nullptr && has_records(); }
   /// Whether it has processed all that its partitions hold.
   [[nodiscard]] bool is_caught_up() const;
   /// As `task::before_commit`. Also fails the task if its operators' times don't fit in a commit.
@@ -139,13 +141,6 @@ class live_task final : task_surroundings {
   [[nodiscard]] join_counts* counts_of_join(const std::string& node) override { return &with_.counts.joins[node]; }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return with_.home.wall_ms(); }
   [[nodiscard]] std::int64_t time_max_ms() const override { return plausible_time_max_ms; }
-  [[nodiscard]] std::int64_t watermark_ms() const override {
-    return watermarks_ ? watermarks_->limit_ms() : task_surroundings::watermark_ms();
-  }
-  bool hold_watermark(std::int64_t held_from_ms) override {
-    if (watermarks_) watermarks_->hold_stores(held_from_ms);
-    return watermarks_.has_value();
-  }
   [[nodiscard]] record_cache_budget* record_caches() override {
     return with_.record_caches.max_bytes > 0 ? &with_.record_caches : nullptr;
   }
@@ -153,6 +148,9 @@ class live_task final : task_surroundings {
   [[nodiscard]] burst_timer* bursts() override { return &with_.bursts; }
 
   [[nodiscard]] task_queue* choose_queue();
+  [[nodiscard]] bool waits_for_table(task_queue& queue);
+  [[nodiscard]] task_queue* choose_table_feeder();
+  [[nodiscard]] std::int64_t head_time_ms(const task_queue& queue) const;
   /// Returns false if the queue's next record must not be processed.
   [[nodiscard]] bool check_key(task_queue& of);
   void take_watermark(task_queue& from);
@@ -161,7 +159,7 @@ class live_task final : task_surroundings {
   void send_watermarks();
   void commit_all_partitions();
   [[nodiscard]] bool has_records() const;
-  [[nodiscard]] bool has_due_results() const { return closing_seen_ms_ || core_->has_due_results(); }
+  [[nodiscard]] bool has_due_results() const { return core_->has_new_watermarks() || core_->has_due_results(); }
   [[nodiscard]] encoded_offset_metadata encode_metadata(const task_queue& queue) const;
   [[nodiscard]] std::string metadata_of(const task_queue& queue) const;
   void fail_storage(const error& why);
@@ -186,11 +184,9 @@ class live_task final : task_surroundings {
   std::vector<task_queue*> first_queues_;
   store_formats formats_;
   std::optional<watermarks> watermarks_;
-  /// The argument of `task::announce_watermark`, while it has more to do.
-  std::optional<std::int64_t> closing_seen_ms_;
   /// The task takes no more records, and fails with this once it has been committed.
   std::optional<error> refusal_;
-  /// Without watermarks.
+  /// Counted only with watermarks.
   std::uint64_t processed_ = 0;
   bool has_earlier_run_ = false;
   bool has_dropped_ = false;

@@ -122,7 +122,7 @@ rt::task<result<void>> stream_thread::run() {
 rt::task<result<void>> stream_thread::finish_batches() {
   const std::vector<task_slot*> slots = tasks_.in_state(task_state::running);
   for (const task_slot* slot : slots) {
-    if (slot->state() != task_state::running || !slot->task().core().held_from_ms()) continue;
+    if (slot->state() != task_state::running || !slot->task().core().holds_records()) continue;
     if (!session_->is_safe(with_.home.now())) co_await session_->refresh();
     if (!session_->is_safe(with_.home.now())) break;
     slot->task().release_held_records();

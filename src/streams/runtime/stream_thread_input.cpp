@@ -128,32 +128,29 @@ rt::task<void> stream_thread::find_ends() {
 
 rt::task<void> stream_thread::confirm_ends() {
   constexpr std::chrono::seconds interval{1};
-  const topology_parts& parts = with_.plan.parts();
-  const bool hides_records = with_.clients.main_consumer.isolation == client::isolation::read_committed;
-  if (!parts.watermark_idle_ms || (!parts.wall_clock_delay_ms && !hides_records)) co_return;
-  if (with_.home.now() < next_end_check_) co_return;
+  if (!with_.plan.parts().watermark_idle_ms || with_.home.now() < next_end_check_) co_return;
   const std::int64_t wall_ms = with_.home.wall_ms();
-  std::map<topic_partition, client::offset_spec> drained;
+  std::map<topic_partition, client::offset_spec> quiet;
   for (const task_slot* slot : tasks_.in_state(task_state::running)) {
     for (const auto& [partition, queue] : slot->task().queues()) {
-      if (queue.buffered() > 0 || parts.is_internal(with_.plan.input_of(partition.topic)->topic)) continue;
-      drained[partition] = client::offset_spec::latest();
+      if (slot->task().is_quiet(queue)) quiet[partition] = client::offset_spec::latest();
     }
   }
+  if (quiet.empty()) co_return;
+  // The consumer's own end lies before the first open transaction.
+  const auto ends =
+      co_await admin_->list_offsets(std::move(quiet), client::isolation::read_uncommitted).within(interval);
+  next_end_check_ = with_.home.now() + interval;
   std::map<topic_partition, std::int64_t> lags;
-  if (!drained.empty()) {
-    // The consumer's own end lies before the first open transaction.
-    const auto ends =
-        co_await admin_->list_offsets(std::move(drained), client::isolation::read_uncommitted).within(interval);
-    next_end_check_ = with_.home.now() + interval;
-    if (!ends) co_return;
+  if (ends) {
     for (const auto& each : *ends) {
       if (!each.second || with_.home.now() >= next_end_check_) continue;
       const auto position = co_await consumer_->position(each.first).within(interval);
       if (position) lags[each.first] = std::max<std::int64_t>(each.second->offset.value() - position->value(), 0);
     }
   }
-  next_end_check_ = with_.home.now() + interval;
+  // A broker that doesn't answer must not take half of the thread's time.
+  next_end_check_ = with_.home.now() + (ends ? interval : 5 * interval);
   for (const task_slot* slot : tasks_.in_state(task_state::running)) slot->task().note_lags(lags, wall_ms);
 }
 

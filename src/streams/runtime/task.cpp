@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
 
 #include "base/assert.hpp"
 #include "streams/runtime/failures.hpp"
@@ -11,13 +10,14 @@
 #include "streams/runtime/task_node.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
+#include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams {
 namespace {
 
 /// No store's name has a space.
-std::string sink_clock_name(const std::string& topic) {
-  return topic + " written";
+std::string forwarded_clock_name(const node_spec& processor) {
+  return processor.name + " forwarded";
 }
 
 /// Its time is `result_bursts::due_from_ms`.
@@ -39,6 +39,7 @@ task::task(task_id id, const topology_parts& parts, const subtopology& nodes, ta
       interpreter_(parts.interpreter.get()),
       burst_timer_(around.bursts()),
       bursts_([this] { return burst_timer_ != nullptr && burst_timer_->must_pause(!deferred_.empty()); }),
+      watermarks_(parts, nodes),
       late_topic_(parts.late_topic) {
   std::map<std::string_view, task_node*> by_name;
   for (const std::string& name : nodes.nodes) {
@@ -47,6 +48,7 @@ task::task(task_id id, const topology_parts& parts, const subtopology& nodes, ta
       if (stores_.contains(store) || around_.global_store(store) != nullptr) continue;
       const store_spec& what = parts.stores.find(store)->second;
       store_parts storage = around_.parts_of(id_, what);
+      storage.watermark_ms = watermarks_.limit_of_store(store);
       storage.due_from_ms = &bursts_.due_from_ms();
       stores_.emplace(store, what.make(storage));
     }
@@ -57,6 +59,8 @@ task::task(task_id id, const topology_parts& parts, const subtopology& nodes, ta
         inputs_.emplace(topic, input{source.get(), around.topic_in_cluster(topic)});
       if (spec.pattern) pattern_sources_.push_back(source.get());
       made = std::move(source);
+    } else if (spec.is_user_processor && parts.watermark_idle_ms) {
+      made = std::make_unique<timed_processor_node>(*this, spec);
     } else if (spec.kind == node_kind::processor) {
       made = std::make_unique<processor_node>(*this, spec);
       record_cache_budget* const budget = around_.record_caches();
@@ -89,13 +93,14 @@ void task::start() {
     auto* const versioned = dynamic_cast<versioned_store*>(store.get());
     if (versioned != nullptr) versioned->use_clock(nodes_.front()->time_of_operator(name).time_ms);
   }
-  for (auto& [topic, progress] : progress_) {
-    if (parts_.watermark_idle_ms && parts_.is_internal(topic))
-      progress.time_ms = time_named(sink_clock_name(topic)).time_ms;
+  for (const auto& node : nodes_) {
+    if (!parts_.watermark_idle_ms || !node->spec().is_user_processor) continue;
+    watermarks_.of(node->spec().name).forwarded_ms = time_named(forwarded_clock_name(node->spec())).time_ms;
   }
   release_joined_windows(committed_times_);
   bursts_.hold(due_from_ms_in(committed_times_));
   for (const auto& node : nodes_) node->start_once();
+  watermarks_.update_stores();
   end_step();
 }
 
@@ -174,6 +179,8 @@ const node_spec& task::source_of(const input& from) {
 }
 
 void task::process(input& from, partition_id partition, const record_view& record) {
+  if (holds_records()) [[unlikely]]
+    release_overtaken_records(from);
   if (failure_) return;
   topic_ = from.topic;
   partition_ = partition;
@@ -214,53 +221,85 @@ void task::punctuate() {
   std::erase_if(timers_, [](const auto& each) { return each->is_cancelled; });
 }
 
-bool task::announce_watermark(std::int64_t seen_ms) {
+void task::update_watermarks(std::int64_t idle_before_ms) {
+  if (parts_.watermark_idle_ms) {
+    for (const auto& [topic, from] : inputs_) watermarks_.of(source_of(from).name).in = {};
+    for (const auto& [topic, from] : inputs_) {
+      watermark& source = watermarks_.of(source_of(from).name).in;
+      source.add_input(from.mark);
+      source.add_input({.reached_ms = from.time_ms});
+    }
+  }
+  has_new_watermarks_ |= watermarks_.update(around_.wall_clock_ms(), idle_before_ms);
+  has_new_watermarks_ |= std::exchange(has_released_records_, false);
+}
+
+bool task::announce_watermark() {
   // A foreign-key join behind final results needs the partition.
   const record_view none{.offset = no_offset};
   topic_ = {};
   partition_ = partition_id(id_.partition);
   record_ = &none;
   may_be_replayed_ = false;
-  if (std::exchange(has_released_records_, false)) {
-    for (const auto& node : nodes_) node->lift_hold();
-    for (const auto& [position, earliest_ms] : held_from_ms_) nodes_[position]->hold_descendants(earliest_ms);
-  }
   bool has_more = false;
   // A later node must not move its time past the results that an earlier one has yet to send.
   for (std::size_t i = 0; i < watermark_listeners_.size() && !failure_ && !has_more; ++i) {
     try {
-      has_more = watermark_listeners_[i].call(seen_ms);
+      has_more = watermark_listeners_[i].call(watermark_listeners_[i].node->in.time_ms());
     } catch (...) {
-      refuse_exception(failed_step::process, watermark_listeners_[i].node);
+      refuse_exception(failed_step::process, watermark_listeners_[i].node->spec->name);
     }
     run_deferred();
   }
   end_step();
   record_ = nullptr;
-  return !failure_ && (has_more || !bursts_.release());
+  has_new_watermarks_ = !failure_ && (has_more || !bursts_.release());
+  if (!has_new_watermarks_) watermarks_.update_stores();
+  return has_new_watermarks_;
+}
+
+watermark task::watermark_of(const node_spec& node) const {
+  const node_watermark& own = watermarks_.of(node.name);
+  watermark out = own.in;
+  out.hold_at(std::min(own.held_ms(), due_from_ms()));
+  return out;
+}
+
+const node_spec* task::find_node_behind_idle_results() const {
+  for (const auto& node : nodes_) {
+    const node_watermark& own = watermarks_.of(node->spec().name);
+    const bool has_other_writers = parts_.is_internal(node->spec().sink.topic);
+    if (own.in.is_idle && !has_other_writers) continue;
+    const auto is_stuck = [](const node_watermark* input) {
+      return input->in.is_idle && input->held_ms() != watermark::unlimited_ms;
+    };
+    if (!is_stuck(&own) && std::ranges::none_of(own.inputs, is_stuck)) continue;
+    if (feeds_event_time_windows(parts_, node->spec().name)) return &node->spec();
+  }
+  return nullptr;
+}
+
+void task::release_records_of(const stop_listener& listener) {
+  if (failure_) return;
+  try {
+    listener.call();
+  } catch (...) {
+    refuse_exception(failed_step::process, listener.node->name);
+  }
+  end_step();
 }
 
 void task::release_held_records() {
-  for (std::size_t i = 0; i < stop_listeners_.size() && !failure_; ++i) {
-    try {
-      stop_listeners_[i].call();
-    } catch (...) {
-      refuse_exception(failed_step::process, stop_listeners_[i].node);
-    }
-    end_step();
+  for (const stop_listener& each : stop_listeners_) release_records_of(each);
+}
+
+/// A table without versions has no time that could be held back, so the order of the records must stay.
+void task::release_overtaken_records(const input& from) {
+  const auto [overtaken, is_new] = overtaken_nodes_.try_emplace(from.source);
+  if (is_new) overtaken->second = nodes_overtaken_by(parts_, source_of(from));
+  for (const stop_listener& each : stop_listeners_) {
+    if (overtaken->second.contains(each.node)) release_records_of(each);
   }
-}
-
-std::optional<std::int64_t> task::held_from_ms() const {
-  if (held_from_ms_.empty()) return std::nullopt;
-  return std::ranges::min(held_from_ms_ | std::views::values);
-}
-
-std::optional<std::int64_t> task::results_held_before(std::string_view node) const {
-  const auto found = std::ranges::find_if(nodes_, [&](const auto& each) { return each->spec().name == node; });
-  MOLDAU_ASSERT(found != nodes_.end());
-  const std::int64_t held_ms = std::min((*found)->results_held_ms(), due_from_ms());
-  return held_ms == INT64_MAX ? std::nullopt : std::optional(held_ms);
 }
 
 bool task::has_cached_results() const {
@@ -279,9 +318,9 @@ void task::note_due_results() {
 
 void task::before_commit() {
   for (const auto& node : nodes_) node->flush_cache();
-  for (const auto& [topic, progress] : progress_) {
-    if (parts_.watermark_idle_ms && parts_.is_internal(topic))
-      time_named(sink_clock_name(topic)).time_ms = progress.time_ms;
+  for (const auto& node : nodes_) {
+    if (!parts_.watermark_idle_ms || !node->spec().is_user_processor) continue;
+    time_named(forwarded_clock_name(node->spec())).time_ms = watermarks_.of(node->spec().name).forwarded_ms;
   }
   note_due_results();
   release_joined_windows(operator_times_);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -7,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +19,7 @@
 #include "moldau/streams/errors.hpp"
 #include "streams/operators/operator_time.hpp"
 #include "streams/runtime/burst_timer.hpp"
+#include "streams/runtime/operator_watermarks.hpp"
 #include "streams/state/storage.hpp"
 #include "streams/topology/task_id.hpp"
 #include "streams/topology/topology_parts.hpp"
@@ -82,10 +85,6 @@ class task_surroundings {
   [[nodiscard]] virtual std::int64_t wall_clock_ms() const = 0;
   /// A timestamp extractor that returns more than this has failed.
   [[nodiscard]] virtual std::int64_t time_max_ms() const { return std::numeric_limits<std::int64_t>::max(); }
-  /// As `operator_context::watermark_ms`.
-  [[nodiscard]] virtual std::int64_t watermark_ms() const { return std::numeric_limits<std::int64_t>::max(); }
-  /// A node holds a record with this timestamp back. Returns false if there are no watermarks that could overtake it.
-  virtual bool hold_watermark(std::int64_t /*held_from_ms*/) { return false; }
   /// Null: there are no record caches.
   [[nodiscard]] virtual record_cache_budget* record_caches() { return nullptr; }
   /// Null: operators never pause between their results.
@@ -109,14 +108,8 @@ class task {
     std::int64_t time_ms = -1;
     /// An earlier run may have processed the records below this offset without committing them.
     moldau::offset replay_end = no_offset;
-  };
-
-  /// The records that the task has written to one topic.
-  struct sink_progress {
-    /// With watermarks, it is committed for internal topics.
-    std::int64_t time_ms = -1;
-    /// Since the task's start. A punctuation's records count only if they move the time.
-    std::uint64_t records = 0;
+    /// The caller sets it before `update_watermarks`. It has reached `time_ms` in any case.
+    watermark mark = {};
   };
 
   task(task_id id, const topology_parts& parts, const subtopology& nodes, task_surroundings& around);
@@ -147,26 +140,36 @@ class task {
   [[nodiscard]] static const node_spec& source_of(const input& from);
   /// Calls the punctuations that are due, unless results are paused.
   void punctuate();
+  /// Passes the inputs' watermarks on to the nodes. The argument is that of `operator_watermarks::update`.
+  void update_watermarks(std::int64_t idle_before_ms = INT64_MAX);
+  /// Whether an update has changed anything that `announce_watermark` has yet to finish.
+  [[nodiscard]] bool has_new_watermarks() const { return has_new_watermarks_; }
   /// Calls the listeners of `operator_context::on_watermark`. Returns true if it must be called again before the next
   /// record.
-  [[nodiscard]] bool announce_watermark(std::int64_t seen_ms);
+  bool announce_watermark();
+  /// Of the records that reach the node, those that earlier nodes hold back included.
+  [[nodiscard]] watermark watermark_of(const node_spec& node) const;
+  /// A node whose other inputs wait for results that only new records of an idle input can release; null if none does.
+  [[nodiscard]] const node_spec* find_node_behind_idle_results() const;
+  /// No store's clock has passed this.
+  [[nodiscard]] std::int64_t store_limit_ms() const {
+    return std::min(watermarks_.lowest_store_limit_ms(), due_from_ms());
+  }
   /// Whether an operator has paused, also before a restart. `announce_watermark` must precede the next record then.
   [[nodiscard]] bool has_due_results() const { return due_from_ms() != INT64_MAX; }
   /// As `result_bursts::due_from_ms`.
   [[nodiscard]] std::int64_t due_from_ms() const { return bursts_.due_from_ms(); }
   /// Calls the listeners of `operator_context::on_stop`.
   void release_held_records();
-  /// The lowest timestamp of `operator_context::hold_records`; none if no node holds any.
-  [[nodiscard]] std::optional<std::int64_t> held_from_ms() const;
-  /// Whether records that were held have left. The nodes behind them wait for `announce_watermark`.
+  /// As `operator_context::hold_records`, for any node.
+  [[nodiscard]] bool holds_records() const { return holding_nodes_ > 0; }
+  /// Whether records that were held have left. The nodes behind them wait for `update_watermarks`.
   [[nodiscard]] bool has_released_records() const { return has_released_records_; }
-  /// The lowest `operator_context::hold_for_results` before a node.
-  [[nodiscard]] std::optional<std::int64_t> results_held_before(std::string_view node) const;
   [[nodiscard]] bool has_cached_results() const;
   /// Lets the stores that joins read expire the windows that no operator awaits by these committed times.
   void release_joined_windows(const operator_times& committed);
-  /// By the topology's name of a topic that the task writes.
-  [[nodiscard]] const sink_progress& progress_of(const std::string& topic) const { return progress_.at(topic); }
+  /// The highest timestamp that each topic has got since the task's start, or -1. By the topology's names.
+  [[nodiscard]] const std::map<std::string, std::int64_t>& written_times_ms() const { return written_times_ms_; }
   /// Empties the record caches, and lets the stores write what they kept back from their changelogs.
   void before_commit();
 
@@ -188,14 +191,15 @@ class task {
  private:
   friend class task_node;
   class processor_node;
+  class timed_processor_node;
   class sink_node;
   struct timer;
   struct watermark_listener {
-    std::string_view node;
+    const node_watermark* node;
     std::function<bool(std::int64_t)> call;
   };
   struct stop_listener {
-    std::string_view node;
+    const node_spec* node;
     std::function<void()> call;
   };
 
@@ -208,6 +212,9 @@ class task {
   /// The same for the exception that is being handled.
   [[nodiscard]] bool may_skip_exception(failed_step at) const;
   [[nodiscard]] result<std::int64_t> extract_time(const input& from, const record_view& record) const;
+  void release_records_of(const stop_listener& listener);
+  /// Before a record of this input.
+  void release_overtaken_records(const input& from);
   void run_deferred();
   void end_step();
   /// Adds the times that a restart needs to resume paused results, or removes them.
@@ -222,14 +229,17 @@ class task {
   interpreter_hooks* interpreter_;
   burst_timer* burst_timer_;
   result_bursts bursts_;
+  operator_watermarks watermarks_;
+  bool has_new_watermarks_ = false;
   std::map<std::string, std::unique_ptr<state_store>, std::less<>> stores_;
   std::map<std::string, std::unique_ptr<state_store>> global_views_;
   std::string late_topic_;
-  std::map<std::string, sink_progress> progress_;
+  std::map<std::string, std::int64_t> written_times_ms_;
   std::vector<watermark_listener> watermark_listeners_;
   std::vector<stop_listener> stop_listeners_;
-  /// By the node's position, as `operator_context::hold_records`.
-  std::map<std::size_t, std::int64_t> held_from_ms_;
+  std::size_t holding_nodes_ = 0;
+  /// As `nodes_overtaken_by`, for the sources that have needed it.
+  std::map<const source_node*, std::set<const node_spec*>> overtaken_nodes_;
   bool has_released_records_ = false;
   /// By the store's name, as `operator_context::hold_for_results`.
   std::map<std::string, std::optional<std::int64_t>> result_holds_;

@@ -40,40 +40,28 @@ void task_node::forget_time_of_operator(std::string_view store) {
 
 result_burst& task_node::burst_of(std::string_view store) {
   result_burst& burst = task_.bursts_.of(store);
-  pass_result_hold(burst.held_from_ms());
+  watermark_.hold_followers(burst.held_from_ms());
   return burst;
 }
 
 void task_node::hold_records(std::optional<std::int64_t> earliest_ms) {
+  const bool has_held = std::exchange(held_from_ms_, earliest_ms).has_value();
+  if (has_held) --task_.holding_nodes_;
   if (!earliest_ms) {
-    task_.has_released_records_ |= task_.held_from_ms_.erase(position_) > 0;
+    task_.has_released_records_ |= has_held;
     return;
   }
-  task_.held_from_ms_[position_] = *earliest_ms;
-  if (task_.around_.hold_watermark(*earliest_ms)) hold_descendants(*earliest_ms);
+  ++task_.holding_nodes_;
+  // Without watermarks, only the records of another path can move a node's time past the held ones.
+  watermark_.hold_followers(held_from_ms_, task_.parts_.watermark_idle_ms.has_value());
+  task_.watermarks_.update_stores();
 }
 
 std::optional<std::int64_t>* task_node::hold_for_results(std::string_view store) {
   if (!task_.parts_.watermark_idle_ms) return nullptr;
   std::optional<std::int64_t>& hold = task_.result_holds_[std::string(store)];
-  pass_result_hold(hold);
+  watermark_.hold_followers(hold);
   return &hold;
-}
-
-void task_node::pass_result_hold(const std::optional<std::int64_t>& hold) {
-  for (task_node* child : children_) {
-    if (std::ranges::count(child->result_holds_, &hold) > 0) continue;
-    child->result_holds_.push_back(&hold);
-    child->pass_result_hold(hold);
-  }
-}
-
-void task_node::hold_descendants(std::int64_t time_ms) {
-  for (task_node* child : children_) {
-    if (child->held_at_ms_ <= time_ms) continue;
-    child->held_at_ms_ = time_ms;
-    child->hold_descendants(time_ms);
-  }
 }
 
 std::int64_t task_node::timestamp_for_wall_clock(std::int64_t now_ms) {
@@ -305,8 +293,7 @@ result<void> task::sink_node::send(const untyped_record& in) {
     append_change({.value = out.value, .old_value = old_value}, change_);
     out.value = change_;
   }
-  if (task_.record_ != nullptr || task_.stored_ != nullptr || in.timestamp_ms > progress_.time_ms) ++progress_.records;
-  progress_.time_ms = std::max(progress_.time_ms, in.timestamp_ms);
+  written_ms_ = std::max(written_ms_, in.timestamp_ms);
   if (topic_of_) {
     std::optional<bytes_view> partition_key;
     if (spec.partition_key_of) {

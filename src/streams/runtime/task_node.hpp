@@ -11,7 +11,8 @@ namespace moldau::streams {
 /// A node at work, and what its processor sees of the task.
 class task_node : public operator_context {
  public:
-  task_node(task& of, const node_spec& spec) : task_(of), spec_(spec), position_(of.nodes_.size()) {}
+  task_node(task& of, const node_spec& spec)
+      : task_(of), spec_(spec), watermark_(of.watermarks_.of(spec.name)), position_(of.nodes_.size()) {}
 
   /// Takes a record from a parent.
   virtual void receive(const untyped_record& in) = 0;
@@ -21,22 +22,13 @@ class task_node : public operator_context {
   /// From now on, forwarded updates wait in a record cache.
   void cache_results(record_cache_budget& budget) { cache_ = std::make_unique<record_cache>(*spec_.results, budget); }
   void flush_cache();
-  /// Limits the watermark of the nodes behind this one.
-  void hold_descendants(std::int64_t time_ms);
-  [[nodiscard]] std::int64_t results_held_ms() const {
-    std::int64_t lowest_ms = INT64_MAX;
-    for (const std::optional<std::int64_t>* hold : result_holds_)
-      lowest_ms = std::min(lowest_ms, hold->value_or(INT64_MAX));
-    return lowest_ms;
-  }
-  void lift_hold() { held_at_ms_ = INT64_MAX; }
   [[nodiscard]] bool has_cached_results() const { return cache_ && !cache_->is_empty(); }
 
-  void forward(const untyped_record& out) final {
+  void forward(const untyped_record& out) override {
     if (cache_) return put_in_cache(out);
     for (task_node* child : children_) hand_over(*child, out);
   }
-  void forward_to(std::size_t child, const untyped_record& out) final { hand_over(*children_.at(child), out); }
+  void forward_to(std::size_t child, const untyped_record& out) override { hand_over(*children_.at(child), out); }
   state_store& find_store(std::string_view name) final;
   [[nodiscard]] operator_time& time_of_operator(std::string_view store) final { return task_.time_named(store); }
   void forget_time_of_operator(std::string_view store) final;
@@ -48,11 +40,9 @@ class task_node : public operator_context {
     task_.around_.output().set_stored_record(record);
     return std::exchange(task_.stored_, record);
   }
-  [[nodiscard]] std::int64_t watermark_ms() const final {
-    return std::min({task_.around_.watermark_ms(), held_at_ms_, results_held_ms()});
-  }
+  [[nodiscard]] std::int64_t watermark_ms() const final { return watermark_.limit_ms(); }
   void on_watermark(std::function<bool(std::int64_t seen_ms)> listener) final {
-    task_.watermark_listeners_.push_back({spec_.name, std::move(listener)});
+    task_.watermark_listeners_.push_back({&watermark_, std::move(listener)});
   }
   void hold_records(std::optional<std::int64_t> earliest_ms) final;
   [[nodiscard]] std::optional<std::int64_t>* hold_for_results(std::string_view store) final;
@@ -61,9 +51,7 @@ class task_node : public operator_context {
     return task_.emptiness_[std::string(store)];
   }
   [[nodiscard]] join_counts* counts_of_join() final { return task_.around_.counts_of_join(spec_.name); }
-  void on_stop(std::function<void()> release) final {
-    task_.stop_listeners_.push_back({spec_.name, std::move(release)});
-  }
+  void on_stop(std::function<void()> release) final { task_.stop_listeners_.push_back({&spec_, std::move(release)}); }
   [[nodiscard]] std::int64_t timestamp_for_wall_clock(std::int64_t now_ms) final;
   void drop_late(std::string_view why) final;
   void call_after_record(std::function<void()> work) final { task_.deferred_.emplace(position_, std::move(work)); }
@@ -89,6 +77,7 @@ class task_node : public operator_context {
 
   task& task_;
   const node_spec& spec_;
+  node_watermark& watermark_;
   std::vector<task_node*> children_;
 
  private:
@@ -102,17 +91,14 @@ class task_node : public operator_context {
     child.receive(out);
   }
 
-  void pass_result_hold(const std::optional<std::int64_t>& hold);
   void put_in_cache(const untyped_record& out);
   void forward_oldest_cached();
 
   /// In the task's list of nodes.
   std::size_t position_;
   bool has_started_ = false;
-  /// The lowest timestamp that an earlier node has held back since the last watermark.
-  std::int64_t held_at_ms_ = INT64_MAX;
-  /// Those of all earlier nodes, as `hold_for_results` and `burst_of`.
-  std::vector<const std::optional<std::int64_t>*> result_holds_;
+  /// As `hold_records`.
+  std::optional<std::int64_t> held_from_ms_;
   /// Empty until it is needed.
   std::optional<bool> feeds_event_time_windows_;
   std::unique_ptr<record_cache> cache_;
@@ -140,7 +126,7 @@ class task::source_node final : public task_node {
   std::vector<std::byte> rewritten_key_;
 };
 
-class task::processor_node final : public task_node {
+class task::processor_node : public task_node {
  public:
   processor_node(task& of, const node_spec& spec) : task_node(of, spec), processor_(spec.make()) {
     if (!processor_) throw record_refused("the supplier of " + spec.name + " returned no processor");
@@ -153,13 +139,35 @@ class task::processor_node final : public task_node {
   std::unique_ptr<processor> processor_;
 };
 
+/// A user's processor in a topology with watermarks.
+class task::timed_processor_node final : public processor_node {
+ public:
+  using processor_node::processor_node;
+  void forward(const untyped_record& out) override {
+    note_time(out.timestamp_ms);
+    processor_node::forward(out);
+  }
+  void forward_to(std::size_t child, const untyped_record& out) override {
+    note_time(out.timestamp_ms);
+    processor_node::forward_to(child, out);
+  }
+
+ private:
+  void note_time(std::int64_t time_ms) {
+    // A punctuation's records keep the processor active only if they move the time.
+    watermark_.has_forwarded |=
+        task_.record_ != nullptr || task_.stored_ != nullptr || time_ms > watermark_.forwarded_ms;
+    watermark_.forwarded_ms = std::max(watermark_.forwarded_ms, time_ms);
+  }
+};
+
 class task::sink_node final : public task_node {
  public:
   sink_node(task& of, const node_spec& spec)
       : task_node(of, spec),
         topic_(of.around_.topic_in_cluster(spec.sink.topic)),
         topic_of_(spec.sink.topic_of),
-        progress_(of.progress_[spec.sink.topic]) {}
+        written_ms_(of.written_times_ms_.try_emplace(spec.sink.topic, -1).first->second) {}
   void receive(const untyped_record& in) override;
 
  private:
@@ -179,7 +187,7 @@ class task::sink_node final : public task_node {
   std::string topic_;
   /// The task's own copy, for it may have state.
   std::function<std::string(const untyped_record&, const record_origin&)> topic_of_;
-  sink_progress& progress_;
+  std::int64_t& written_ms_;
   std::vector<std::byte> partition_key_;
   std::vector<std::byte> key_;
   std::vector<std::byte> value_;

@@ -15,6 +15,8 @@
 
 namespace moldau::streams {
 
+struct input_progress;
+
 /// A partition that a task reads: the records that were fetched and aren't processed yet.
 class task_queue {
  public:
@@ -68,6 +70,8 @@ class task_queue {
 
   /// Whether the brokers have nothing more, as far as is known.
   [[nodiscard]] bool is_at_end() const { return is_at_end_; }
+  /// The partition's end at the task's start.
+  [[nodiscard]] offset initial_end() const { return initial_end_; }
   /// Whether everything that the partition held at the task's start has been processed.
   [[nodiscard]] bool has_passed_initial_end() const {
     return head() == nullptr ? is_at_end_ || next_fetched_ >= initial_end_ : head()->offset >= initial_end_;
@@ -82,6 +86,8 @@ class task_queue {
   /// Set by the task that adds the queue.
   std::optional<partition_check> placement = {};
   std::optional<key_check> keys = {};
+  /// Null without watermarks.
+  input_progress* progress = nullptr;
 
  private:
   task::input& from_;

@@ -47,15 +47,12 @@ class one_task final : task_surroundings, record_output {
   std::vector<std::string> refused;
   on_error decision = on_error::fail;
   record_cache_budget caches;
-  std::int64_t watermark = INT64_MAX;
 
  private:
   record_cache_budget* record_caches() override { return caches.max_bytes > 0 ? &caches : nullptr; }
   record_output& output() override { return *this; }
   [[nodiscard]] std::string topic_in_cluster(std::string_view topic) const override { return std::string(topic); }
-  store_parts parts_of(task_id, const store_spec&) override {
-    return {.rows = rows_.emplace_back(), .log = log_, .watermark_ms = &watermark};
-  }
+  store_parts parts_of(task_id, const store_spec&) override { return {.rows = rows_.emplace_back(), .log = log_}; }
   state_store* global_store(std::string_view) override { return nullptr; }
   on_error decide(const failed_record& record) override {
     refused.push_back(record.why.message);
@@ -65,7 +62,6 @@ class one_task final : task_surroundings, record_output {
   [[nodiscard]] std::string dead_letter_topic() const override { return "dead"; }
   void count_dropped(std::string_view node, std::string_view) override { dropped.emplace_back(node); }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return 0; }
-  [[nodiscard]] std::int64_t watermark_ms() const override { return watermark; }
   result<void> send(const client::outgoing_record& record) override {
     sent.push_back({.topic = std::string(record.topic),
                     .key = record.key ? std::string(as_text(*record.key)) : "-",

@@ -59,7 +59,7 @@ class paced_task final : task_surroundings, record_output {
       ASSERT_FALSE(task_->failure()) << task_->failure()->message;
       if (!task_->has_due_results()) return;
       if (random() % 4 == 0) restart();
-      static_cast<void>(task_->announce_watermark(-1));
+      task_->announce_watermark();
     }
   }
 

@@ -15,53 +15,103 @@ bool writes_to_source(const topology_parts& parts, const node_spec& sink, const 
   return parts.is_internal(sink.sink.topic) && std::ranges::count(source.source.topics, sink.sink.topic) > 0;
 }
 
-/// Finds the longest sum of delays on any path to a node.
-class delay_search {
- public:
-  /// With `step_margin_ms`, paths cross internal topics, and each delay is longer by that much.
-  delay_search(const topology_parts& parts, std::optional<std::int64_t> step_margin_ms)
-      : parts_(parts), step_margin_ms_(step_margin_ms) {}
+using node_set = std::set<const node_spec*>;
+using node_edges = std::map<const node_spec*, node_set>;
 
-  std::int64_t delay_after(const node_spec& node) {
-    // The entry also ends the cycle of a foreign-key join.
-    const auto [known, is_new] = delays_ms_.try_emplace(&node, 0);
-    if (!is_new) return known->second;
-    std::int64_t longest_ms = 0;
-    for (const std::string& parent : node.parents) longest_ms = std::max(longest_ms, delay_after(parts_.at(parent)));
-    if (step_margin_ms_ && node.kind == node_kind::source) {
-      for (const auto& [name, sink] : parts_.nodes) {
-        if (writes_to_source(parts_, sink, node)) longest_ms = std::max(longest_ms, delay_after(sink));
-      }
-    }
-    if (node.result_delay_ms > 0) {
-      longest_ms = add_saturated(longest_ms, add_saturated(node.result_delay_ms, step_margin_ms_.value_or(0)));
-    }
-    return known->second = longest_ms;
+/// The longest sum of delays on any path to the node.
+std::int64_t delay_after(const topology_parts& parts, const node_spec& node,
+                         std::map<const node_spec*, std::int64_t>& known_ms) {
+  if (const auto known = known_ms.find(&node); known != known_ms.end()) return known->second;
+  std::int64_t longest_ms = 0;
+  for (const std::string& parent : node.parents)
+    longest_ms = std::max(longest_ms, delay_after(parts, parts.at(parent), known_ms));
+  return known_ms[&node] = add_saturated(longest_ms, node.result_delay_ms);
+}
+
+/// Follows the nodes' parents, and `more`.
+node_set search_upstream(const topology_parts& parts, const node_spec& from, const node_edges& more) {
+  node_set out;
+  for (std::vector<const node_spec*> next{&from}; !next.empty();) {
+    const node_spec* const each = next.back();
+    next.pop_back();
+    if (!out.insert(each).second) continue;
+    for (const std::string& parent : each->parents) next.push_back(&parts.at(parent));
+    if (const auto found = more.find(each); found != more.end())
+      next.insert(next.end(), found->second.begin(), found->second.end());
   }
+  return out;
+}
 
- private:
-  const topology_parts& parts_;
-  std::optional<std::int64_t> step_margin_ms_;
-  std::map<const node_spec*, std::int64_t> delays_ms_;
-};
+/// The nodes other than its parents from which each node's watermark comes.
+node_edges watermark_edges(const topology_parts& parts) {
+  node_edges out;
+  for (const auto& [name, node] : parts.nodes) {
+    if (node.has_join_buffer) out[&node].insert(&parts.at(node.joined_table));
+    if (node.kind != node_kind::source) continue;
+    for (const auto& [other, sink] : parts.nodes) {
+      if (writes_to_source(parts, sink, node)) out[&node].insert(&sink);
+    }
+  }
+  return out;
+}
+
+bool joins_table_at_once(const node_spec& node) {
+  return !node.joined_table.empty() && !node.has_join_buffer;
+}
 
 }  // namespace
 
 std::int64_t result_delay_before(const topology_parts& parts, const std::string& node) {
   // The node is missing if it is of another builder, which is a mistake.
   const auto found = parts.nodes.find(node);
-  return found == parts.nodes.end() ? 0 : delay_search(parts, std::nullopt).delay_after(found->second);
+  std::map<const node_spec*, std::int64_t> known_ms;
+  return found == parts.nodes.end() ? 0 : delay_after(parts, found->second, known_ms);
 }
 
-std::int64_t wall_clock_lag_ms(const topology_parts& parts, const subtopology& of) {
-  // An earlier task closes its windows only once it is idle.
-  delay_search search(parts, parts.watermark_idle_ms.value_or(0));
-  std::int64_t longest_ms = 0;
-  for (const std::string& name : of.nodes) {
-    const node_spec& node = parts.at(name);
-    if (node.kind == node_kind::source) longest_ms = std::max(longest_ms, search.delay_after(node));
+void share_watermark(topology_parts& parts, const std::vector<std::string>& nodes) {
+  for (const std::string& name : nodes) {
+    const auto found = parts.nodes.find(name);
+    if (found != parts.nodes.end()) std::erase(found->second.time_peers = nodes, name);
   }
-  return add_saturated(parts.wall_clock_delay_ms.value(), longest_ms);
+}
+
+std::set<const node_spec*> ancestors_of(const topology_parts& parts, const node_spec& node) {
+  return search_upstream(parts, node, {});
+}
+
+table_waits find_table_waits(const topology_parts& parts) {
+  table_waits out;
+  // Each wait becomes an edge, so that no later one closes a cycle. All instances must add them in the same order.
+  node_edges edges = watermark_edges(parts);
+  for (const auto& [name, join] : parts.nodes) {
+    if (!joins_table_at_once(join)) continue;
+    const node_set table_side = ancestors_of(parts, parts.at(join.joined_table));
+    for (const auto& [other, table] : parts.nodes) {
+      if (table.kind != node_kind::source || !table_side.contains(&table)) continue;
+      if (table.source.topics.empty() || !parts.is_internal(table.source.topics.front())) continue;
+      const node_set feeders = search_upstream(parts, table, edges);
+      if (std::ranges::any_of(feeders, [](const node_spec* each) { return each->result_delay_ms > 0; })) continue;
+      for (const node_spec* stream : ancestors_of(parts, join)) {
+        if (stream->kind != node_kind::source || feeders.contains(stream)) continue;
+        edges[stream].insert(&table);
+        out.topics[stream].insert(table.source.topics.front());
+        out.feeders.insert(feeders.begin(), feeders.end());
+      }
+    }
+  }
+  return out;
+}
+
+std::set<const node_spec*> nodes_overtaken_by(const topology_parts& parts, const node_spec& source) {
+  node_set out;
+  for (const auto& [name, join] : parts.nodes) {
+    if (!joins_table_at_once(join)) continue;
+    node_set sides = ancestors_of(parts, join);
+    sides.merge(ancestors_of(parts, parts.at(join.joined_table)));
+    if (sides.contains(&source)) out.merge(sides);
+  }
+  std::erase_if(out, [&](const node_spec* each) { return ancestors_of(parts, *each).contains(&source); });
+  return out;
 }
 
 bool feeds_event_time_windows(const topology_parts& parts, const std::string& node) {

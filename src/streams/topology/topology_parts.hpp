@@ -77,6 +77,11 @@ struct node_spec {
   bool closes_windows = false;
   /// How far the timestamps of the node's results may lag behind its time.
   std::int64_t result_delay_ms = 0;
+  /// The other sides of its join of streams, or of its cogroup. All of them have one watermark.
+  std::vector<std::string> time_peers = {};
+  /// Of a stream's join with a table: the table's node, and whether the records wait for a grace period.
+  std::string joined_table = {};
+  bool has_join_buffer = false;
   /// A processor of the program, which may forward any timestamp.
   bool is_user_processor = false;
   /// A table's `filter` or `map_values`, which forwards each update at once.
