@@ -104,7 +104,6 @@ struct group_arguments {
 int group_list(const context& in);
 int group_describe(const context& in, const group_arguments& told);
 int group_delete(const context& in, const group_arguments& told);
-int group_reset(const context& in, const group_arguments& told);
 int group_delete_offsets(const context& in, const group_arguments& told);
 int group_jobs(const context& in, const group_arguments& told);
 int group_redrive(const context& in, const group_arguments& told);

@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "cli/admin/group_reset.hpp"
 #include "cli/admin/share_group.hpp"
 #include "cli/commands.hpp"
 #include "cli/io/io.hpp"
@@ -371,7 +372,7 @@ int group_delete(const context& in, const group_arguments& told) {
   return code;
 }
 
-int group_reset(const context& in, const group_arguments& told) {
+int group_reset(const context& in, const group_arguments& told, const streams_group_arguments& streams) {
   auto admin = connect_admin(in);
   if (!admin) return report(admin.error());
   const std::string& id = told.names.front();
@@ -396,13 +397,13 @@ int group_reset(const context& in, const group_arguments& told) {
     io::note(fmt::format("partition {} of '{}' is left out: it has no committed offset to count from",
                          partition.partition.value(), partition.topic));
   }
+  auto offsets = plan_reset_commits(told, streams, *committed, *to);
+  if (!offsets) return report(in, offsets.error());
   int code = exit_ok;
   std::set<topic_partition> failed;
   if (told.execute) {
-    std::map<topic_partition, client::committed_offset> offsets;
-    for (const auto& [partition, at] : *to) offsets[partition] = {.offset = at, .metadata = {}};
     const auto done = *is_share ? admin->alter_share_group_offsets(id, *to).get()
-                                : admin->alter_group_offsets(id, std::move(offsets)).get();
+                                : admin->alter_group_offsets(id, *std::move(offsets)).get();
     if (!done) return report(in, done.error(), id);
     for (const auto& [partition, outcome] : *done) {
       if (outcome) continue;
@@ -413,7 +414,7 @@ int group_reset(const context& in, const group_arguments& told) {
       code = report(outcome.error(), id);
       failed.insert(partition);
     }
-    if (failed.size() == to->size() && in.output == output_form::table) return code;
+    if (failed.size() >= to->size() && in.output == output_form::table) return code;
   }
   json shown = json::array();
   table out({"TOPIC", "PARTITION", *is_share ? "START" : "COMMITTED", told.execute ? "RESET TO" : "WOULD RESET TO"});

@@ -1,7 +1,10 @@
 #include <fmt/format.h>
 
+#include <memory>
+
 #include <CLI/CLI.hpp>
 
+#include "cli/admin/group_reset.hpp"
 #include "cli/log/log_replay.hpp"
 #include "cli/log/log_strays.hpp"
 #include "cli/parser/completion.hpp"
@@ -97,8 +100,9 @@ void tree::add_group() {
       add(group, "delete", "Delete groups that have no members", [this] { return group_delete(context_, group_); });
   remove.add_option("name", group_.names, "Groups")->required();
 
+  const auto streams = std::make_shared<streams_group_arguments>();
   CLI::App& reset = add(group, "reset", "Reset a group's offsets; without --execute, only show the changes",
-                        [this] { return group_reset(context_, group_); });
+                        [this, streams] { return group_reset(context_, group_, *streams); });
   reset.add_option("name", group_.names, "Group")->required()->expected(1);
   reset
       .add_option("--to", group_.to,
@@ -107,6 +111,10 @@ void tree::add_group() {
   repeated(reset.add_option("-t,--topic", group_.topics,
                             "topic, or topic:partition[,partition]; by default all that have a committed offset"));
   reset.add_flag("--share", group_.share, "If the group doesn't exist yet, create it as a share group");
+  reset.add_option("--stream-time", streams->stream_time,
+                   "Set a Streams application's time back to this one, after a timestamp from the future");
+  reset.add_flag("--accept-state-loss", streams->accepts_state_loss,
+                 "Let a Streams application go on although its changelogs have lost rows");
   reset.add_flag("--execute", group_.execute, "Apply the changes");
 
   CLI::App& offsets = add(group, "delete-offsets", "Delete a group's offsets of some topics",
