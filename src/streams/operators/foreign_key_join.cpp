@@ -271,7 +271,7 @@ class response_resolver final : public processor {
     if ((is_retry || is_current) && !retried_keys_.empty()) retried_keys_.erase(key_text(in));
     if (is_current) return resolve(in, hash.has_value(), response);
 
-    here().drop("it is a stale response: the left row has changed since it subscribed");
+    // The left row has changed since it subscribed. Its next response follows, so no record is lost.
     if (hash) check_row_is_stable(in.key, *hash);
     if (join_.kind == join_kind::inner && (is_retry || !response.right_value)) {
       retry(in, hash, std::max(in.timestamp_ms, row_ms));

@@ -32,18 +32,39 @@ bool may_be_abandoned(const std::string& topic, const application_plan& plan) {
          std::ranges::any_of(endings, [&](std::string_view each) { return topic.ends_with(each); });
 }
 
-/// The hashes of the names of the internal topics that were written or read, and that the plan lacks.
-std::set<std::uint32_t> abandoned_topic_hashes(const group_commits& commits, const application_plan& plan) {
+/// The hashes of the names of the internal topics that were written or read.
+std::set<std::uint32_t> used_topic_hashes(const group_commits& commits, const application_plan& plan) {
   std::set<std::uint32_t> out;
   for (const auto& [partition, commit] : commits) {
-    if (may_be_abandoned(partition.topic, plan)) out.insert(operator_key(partition.topic));
+    if (may_be_abandoned(partition.topic, plan) || plan.inputs.contains(partition.topic))
+      out.insert(operator_key(partition.topic));
     const store_formats formats = read_offset_metadata(commit.metadata).formats;
     for (std::size_t number = 0; formats.contains(written_topic_key(number)); ++number) {
       out.insert(formats.at(written_topic_key(number)));
     }
   }
+  return out;
+}
+
+/// Those of them that the plan lacks.
+std::set<std::uint32_t> abandoned_topic_hashes(const group_commits& commits, const application_plan& plan) {
+  std::set<std::uint32_t> out = used_topic_hashes(commits, plan);
   for (const auto& [topic, input] : plan.inputs) out.erase(operator_key(topic));
   return out;
+}
+
+/// Whether the topic is named after an aggregate that the program no longer has. Nothing needs its records then,
+/// unless a new topic has taken its place.
+bool fed_removed_store(std::string_view topic, const std::vector<client::listed_topic>& all,
+                       const group_commits& commits, const application_plan& plan) {
+  constexpr std::string_view ending = "-repartition";
+  if (!topic.ends_with(ending)) return false;
+  const std::string changelog = fmt::format("{}-changelog", topic.substr(0, topic.size() - ending.size()));
+  const std::set<std::uint32_t> used = used_topic_hashes(commits, plan);
+  return std::ranges::count(all, changelog, &client::listed_topic::name) > 0 &&
+         std::ranges::none_of(plan.internal_topics, [&](const planned_topic& each) {
+           return each.is_changelog ? each.name == changelog : !used.contains(operator_key(each.name));
+         });
 }
 
 rt::task<result<partition_offsets>> list_abandoned_ends(client::admin& admin,
@@ -109,6 +130,7 @@ rt::task<result<abandoned_records>> find_abandoned_records(client::admin& admin,
   std::map<topic_partition, client::offset_spec> partitions;
   for (const client::listed_topic& topic : topics) {
     if (!may_be_abandoned(topic.name, plan) || !hashes.contains(operator_key(topic.name))) continue;
+    if (fed_removed_store(topic.name, topics, commits, plan)) continue;
     for (std::int32_t number = 0; std::cmp_less(number, topic.partitions); ++number) {
       partitions[{topic.name, partition_id(number)}] = client::offset_spec::latest();
     }

@@ -113,10 +113,26 @@ result<void> check_changelog_ends(const application_plan& plan, task_id task, co
                       : fmt::format("ends at offset {}, but had reached {} at the last commit", end, needed);
     return fail(errc::offset_out_of_range,
                 fmt::format("store {0} has lost rows: its changelog {1}-{2} {3}. Stop all instances. Then `moldau "
-                            "streams reset {4}` starts over, and `moldau group reset {4} --to +0` accepts the loss",
+                            "streams reset {4} --execute` starts over, and `moldau group reset {4} --to +0 "
+                            "--accept-state-loss --execute` accepts the loss",
                             store->name, topic, task.partition, finding, plan.application_id));
   }
   return {};
+}
+
+void warn_of_lost_starts(const thread_services& with, live_task& task, const changelog_map& changelogs,
+                         const store_formats& committed) {
+  for (const auto& [name, store] : task.logged_stores()) {
+    const std::int64_t begin = changelogs.at(store.changelog).begin;
+    if (store.checkpoint.position > 0 || begin == 0 || store.is_input) continue;
+    // Retention deletes the windows that have expired, but the latest ones were still needed.
+    const std::int64_t end = committed_changelog_end(name, committed);
+    if (store.expires && (end == 0 || begin < end)) continue;
+    with.warn(
+        "store {} may lack rows, because {}-{} has lost its records before offset {}. If the input still has them, "
+        "stop all instances and run `moldau streams reset {} --execute`",
+        name, store.changelog.topic, store.changelog.partition.value(), begin, with.plan.application_id);
+  }
 }
 
 result<std::optional<std::string>> plan_restore(live_task& task, const changelog_map& changelogs,

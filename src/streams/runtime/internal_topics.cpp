@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "streams/runtime/abandoned_topics.hpp"
+#include "streams/runtime/new_stores.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/store_formats.hpp"
 #include "streams/runtime/stored_keys.hpp"
@@ -184,15 +185,31 @@ rt::task<result<void>> check_partitions(client::admin& admin, const application_
     if (now->second > topic.partitions && !plan.patterns.empty()) continue;
     co_return moldau::fail(
         errc::invalid_partitions,
-        fmt::format("topic {} has {} partitions and the application needs {}, because the topics that it reads have "
-                    "changed and keys have moved: give the application a new id, or run `moldau streams reset {}`",
-                    topic.name, now->second, topic.partitions, plan.application_id));
+        fmt::format(
+            "topic {} has {} partitions and the application needs {}, because the topics that it reads have "
+            "changed and keys have moved: give the application a new id, or run `moldau streams reset {} --execute`",
+            topic.name, now->second, topic.partitions, plan.application_id));
   }
   co_return result<void>();
 }
 
-rt::task<void> warn_of_missing_outputs(client::admin& admin, const application_plan& plan,
-                                       const application_options& options) {
+/// They serve only a warning, so the application needs no right to read them.
+rt::task<void> find_output_retentions(client::admin& admin, application_plan& plan, partition_numbers outputs) {
+  std::vector<client::config_resource> resources;
+  for (const auto& [topic, partitions] : outputs) resources.push_back({.name = topic});
+  const auto described = co_await admin.describe_configs(std::move(resources)).within(std::chrono::seconds(10));
+  if (!described) co_return;
+  for (const auto& [topic, entries] : *described) {
+    if (!entries) continue;
+    std::map<std::string, std::string> settings;
+    for (const client::config_entry& each : *entries) settings[each.name] = each.value.value_or("");
+    if (!settings["cleanup.policy"].contains("delete") || settings["message.timestamp.type"] == "LogAppendTime")
+      continue;
+    if (const auto ms = parse_retention_ms(settings["retention.ms"])) plan.output_retentions_ms[topic.name] = *ms;
+  }
+}
+
+rt::task<void> inspect_outputs(client::admin& admin, application_plan& plan, const application_options& options) {
   std::set<std::string> outputs;
   for (const auto& [name, node] : plan.parts().nodes) {
     if (node.kind != node_kind::sink || node.sink.topic.empty()) continue;
@@ -206,6 +223,7 @@ rt::task<void> warn_of_missing_outputs(client::admin& admin, const application_p
     options.client.log(client::log_severity::warn,
                        fmt::format("topic {} doesn't exist: nothing is committed while records wait for it", topic));
   }
+  if (found && !found->empty()) co_await find_output_retentions(admin, plan, *found);
 }
 
 void warn_of_older_regroups(const application_plan& plan, const application_options& options,
@@ -221,7 +239,7 @@ void warn_of_older_regroups(const application_plan& plan, const application_opti
         client::log_severity::warn,
         fmt::format("store {} regroups a table, and has rows of release 0.5 or earlier. They may be wrong "
                     "if that table is an aggregate, is suppressed, or joins two tables with a common "
-                    "source: run `moldau streams reset {}` then",
+                    "source: run `moldau streams reset {} --execute` then",
                     store.name, plan.application_id));
   }
 }
@@ -237,10 +255,23 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
   // An instance may start while the group has no coordinator.
   if (!commits) co_return result<void>();
   warn_of_older_regroups(plan, options, *commits);
+  result<void> batches;
   for (const auto& [partition, commit] : *commits) {
-    MOLDAU_CO_TRY(
-        check_formats(plan.parts(), stores, read_offset_metadata(commit.metadata).formats, plan.application_id));
+    const store_formats formats = read_offset_metadata(commit.metadata).formats;
+    MOLDAU_CO_TRY(check_formats(plan.parts(), stores, formats, plan.application_id));
+    if (batches) batches = check_waiting_records(plan.parts(), formats);
   }
+  if (!batches) {
+    // Running instances finish their batches before they give up their tasks.
+    const std::string& id = plan.application_id;
+    const auto groups = co_await admin.describe_groups(std::vector{id}).within(timeout);
+    if (!groups || !groups->at(id) || groups->at(id)->members.empty()) co_return batches;
+  }
+  if (commits->empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const partition_numbers found, co_await partitions_now(admin, internal_names(plan)));
+  std::set<std::string> existing;
+  for (const auto& [topic, partitions] : found) existing.insert(topic);
+  warn_of_new_stores(plan, options, *commits, existing);
   co_return result<void>();
 }
 
@@ -262,10 +293,11 @@ rt::task<result<void>> choose_key_form(client::admin& admin, const application_p
   if (was_canonical && !is_canonical.has_value()) MOLDAU_CO_TRY(co_await check_stored_keys(admin, reading, plan));
   MOLDAU_CO_TRY(interpreter->choose_key_form(is_canonical));
   if (was_canonical && !interpreter->uses_canonical_keys()) {
-    options.client.log(client::log_severity::warn,
-                       fmt::format("the application's state is of release 0.5, so keys are equal only if their bytes "
-                                   "are: confirm that with canonical_keys=False, or run `moldau streams reset {}`",
-                                   plan.application_id));
+    options.client.log(
+        client::log_severity::warn,
+        fmt::format("the application's state is of release 0.5, so keys are equal only if their bytes "
+                    "are: confirm that with canonical_keys=False, or run `moldau streams reset {} --execute`",
+                    plan.application_id));
   }
   co_return result<void>();
 }
@@ -299,7 +331,7 @@ rt::task<result<application_plan>> prepare_topics(client::admin& admin, std::sha
   MOLDAU_CO_TRY(created);
   MOLDAU_CO_TRY(co_await check_partitions(admin, plan, std::stop_token()));
   MOLDAU_CO_TRY(co_await raise_retentions(admin, plan, options));
-  co_await warn_of_missing_outputs(admin, plan, options);
+  co_await inspect_outputs(admin, plan, options);
   co_return plan;
 }
 

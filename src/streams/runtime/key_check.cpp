@@ -113,7 +113,7 @@ split_key key_check::describe_split(const key_user& user, bool is_misplaced) con
           .is_misplaced = is_misplaced,
           .message = fmt::format("{} {} for equal keys, because {} has them with other bytes {}{}", user.name,
                                  user.is_aggregate ? "would get two rows" : "may miss rows", from_.topic, remedy,
-                                 user.is_aggregate ? ", and give the store a new name" : "")};
+                                 user.is_aggregate ? ", and run `moldau streams reset APPLICATION_ID --execute`" : "")};
 }
 
 std::uint32_t key_check::refusal_key(const std::string& store) const {

@@ -8,6 +8,7 @@
 #include "streams/runtime/abandoned_topics.hpp"
 #include "streams/runtime/failures.hpp"
 #include "streams/runtime/store_formats.hpp"
+#include "streams/state/big_endian.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
 
@@ -16,6 +17,16 @@ namespace {
 
 /// In a backlog, the watermarks move this often, so that the stores can expire their rows.
 constexpr std::uint64_t records_per_watermark = 4'096;
+
+/// Retention would delete the change of an open window with an old event time at once. So its record gets the wall
+/// clock's time, and this header has the row's (int64).
+constexpr std::string_view row_time_header = "moldau.time";
+
+std::int64_t row_time_of(const record_view& change) {
+  if (change.headers.size() != 1 || change.headers.front().key != row_time_header) return change.timestamp_ms;
+  const bytes_view bytes = change.headers.front().value.value_or(bytes_view());
+  return bytes.size() == sizeof(std::int64_t) ? number_at<std::int64_t>(bytes, 0) : change.timestamp_ms;
+}
 
 bool has_stores_on_disk(const thread_services& with, task_id task) {
   return std::ranges::any_of(with.plan.stores_of(task), [](const store_spec* store) { return !store->in_memory; });
@@ -74,6 +85,7 @@ store_parts live_task::parts_of(task_id task, const store_spec& store) {
   log.changelog = {std::move(topic), partition_id(task.partition)};
   log.is_input = !store.source_topic.empty();
   log.is_in_memory = store.in_memory;
+  log.expires = store.topic_settings.contains("retention.ms");
   if (!store.in_memory) log.checkpoint = storage_->checkpoint_of(store.name).value_or(store_checkpoint());
   log.saved_position = log.checkpoint.position;
   log.restore_time_max_ms = committed_time_ms_;
@@ -105,6 +117,12 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   if (has_waiting_records(times.formats)) static_cast<void>(note_waiting_records(with_.plan.parts(), true, formats_));
   core_->add_committed_times(times.operators);
   advance_committed_times(times);
+}
+
+void live_task::note_reset(bool is_rewound) {
+  was_reset_ = true;
+  if (!is_rewound || !watermarks_) return;
+  for (const auto& [partition, queue] : queues_) queue.progress->valid_from = queue.initial_end();
 }
 
 void live_task::advance_committed_times(const offset_metadata& committed) {
@@ -142,7 +160,7 @@ void live_task::restore(const std::string& store, const client::record_batch& ba
     for (const record_view& record : batch) {
       if (record.offset.value() >= log.restore_end) break;
       if (!record.key || record.offset.value() < log.checkpoint.position) continue;
-      std::int64_t timestamp_ms = record.timestamp_ms;
+      std::int64_t timestamp_ms = log.expires ? row_time_of(record) : record.timestamp_ms;
       bytes_view key = *record.key;
       if (source != nullptr) {
         // The table never held the records that its source left out.
@@ -182,6 +200,8 @@ void live_task::start() {
   storage_->set_restoring(false);
   if (watermarks_) watermarks_->update();
   if (!failure()) core_->start();
+  // A reset must take effect only once.
+  if (was_reset_) commit_all_partitions();
 }
 
 bool live_task::has_records() const {
@@ -384,6 +404,10 @@ task_metrics live_task::metrics() const {
 }
 
 bool live_task::send_changes() {
+  const std::int64_t now_ms = with_.home.wall_ms();
+  const std::int64_t old_ms = now_ms - (with_.options.changelog_extra_retention_ms / 2);
+  std::vector<std::byte> row_time;
+  header_view header{.key = row_time_header};
   for (auto& entry : logs_) {
     logged_store& log = entry.second;
     if (log.changes == nullptr) continue;
@@ -394,6 +418,13 @@ bool live_task::send_changes() {
                                   .value = change.value,
                                   .headers = change.headers};
       if (change.timestamp_ms >= 0) out.timestamp_ms = change.timestamp_ms;
+      if (log.expires && change.timestamp_ms >= 0 && change.timestamp_ms < old_ms && change.headers.empty()) {
+        row_time.clear();
+        append_number(row_time, change.timestamp_ms);
+        header.value = bytes_view(row_time);
+        out.headers = {&header, 1};
+        out.timestamp_ms = now_ms;
+      }
       output_.send_change(out, log.checkpoint.position);
       log.has_sent = true;
       return !output_.is_blocked();

@@ -24,6 +24,8 @@ struct logged_store {
   /// The changelog is a topic that the task reads anyway, so it ends at the committed offset.
   bool is_input = false;
   bool is_in_memory = false;
+  /// Of windows and sessions: the brokers delete the changelog's records by their timestamps.
+  bool expires = false;
   /// How far the store goes, as it is saved with the rows.
   store_checkpoint checkpoint = {};
   /// The position that the disk has.
@@ -63,6 +65,8 @@ class live_task final : task_surroundings {
   void add_input(const topic_partition& partition, const client::committed_offset& start, offset end);
   /// An earlier run of the task may have processed records beyond the committed offsets.
   void expect_replay() { has_earlier_run_ = true; }
+  /// After `add_input`, if a tool has changed the commits. With `is_rewound`, it has set their times back.
+  void note_reset(bool is_rewound);
   [[nodiscard]] std::map<topic_partition, task_queue>& queues() { return queues_; }
 
   /// By the store's name.
@@ -189,6 +193,7 @@ class live_task final : task_surroundings {
   /// Counted only with watermarks.
   std::uint64_t processed_ = 0;
   bool has_earlier_run_ = false;
+  bool was_reset_ = false;
   bool has_dropped_ = false;
   /// Last, for its nodes use the rest.
   std::optional<task> core_;

@@ -13,6 +13,7 @@
 #include "bytes/murmur2.hpp"
 #include "bytes/varint.hpp"
 #include "data/base64.hpp"
+#include "data/streams_commit_notes.hpp"
 #include "streams/state/big_endian.hpp"
 
 /// The text is Base64. Its bytes begin as in Kafka Streams: version 2, the partition's time (int64) and, unless the
@@ -84,6 +85,37 @@ operator_times read_processor_entries(bytes_view from) {
   return out;
 }
 
+offset_metadata decode_metadata(std::string_view text) {
+  const std::optional<std::string> decoded = data::from_base64(text);
+  if (!decoded) return {};
+  const bytes_view all = as_bytes(*decoded);
+  if (all.size() < entry_count_at || all[0] > metadata_version) return {};
+  offset_metadata out{.partition_time_ms = number_at<std::int64_t>(all, 1)};
+  if (all.size() <= first_operator_at) return out;
+  const bytes_view rest = all.subspan(first_operator_at);
+  if (number_at<std::uint32_t>(all, entry_count_at) > 0) {
+    out.operators = read_processor_entries(rest);
+  } else if (rest[0] == packed_times_format) {
+    for (const auto& [key, time] : read_packed_times(rest.subspan(1))) {
+      if (time.time_ms > first_format_ms) {
+        out.operators[key] = time;
+      } else {
+        out.formats[key] = static_cast<std::uint32_t>(distance_ms(first_format_ms, time.time_ms));
+      }
+    }
+  }
+  return out;
+}
+
+void rewind_times(offset_metadata& of, std::int64_t to_ms) {
+  of.is_rewound = true;
+  of.partition_time_ms = std::min(of.partition_time_ms, to_ms);
+  for (auto& [key, time] : of.operators) {
+    if (time.time_ms <= to_ms) continue;
+    time = {.time_ms = to_ms, .open_from_ms = time_below(time.open_from_ms, distance_ms(time.time_ms, to_ms))};
+  }
+}
+
 }  // namespace
 
 std::uint32_t operator_key(std::string_view store) {
@@ -123,23 +155,13 @@ encoded_offset_metadata write_offset_metadata(std::int64_t partition_time_ms, co
 }
 
 offset_metadata read_offset_metadata(std::string_view text) {
-  const std::optional<std::string> decoded = data::from_base64(text);
-  if (!decoded) return {};
-  const bytes_view all = as_bytes(*decoded);
-  if (all.size() < entry_count_at || all[0] > metadata_version) return {};
-  offset_metadata out{.partition_time_ms = number_at<std::int64_t>(all, 1)};
-  if (all.size() <= first_operator_at) return out;
-  const bytes_view rest = all.subspan(first_operator_at);
-  if (number_at<std::uint32_t>(all, entry_count_at) > 0) {
-    out.operators = read_processor_entries(rest);
-  } else if (rest[0] == packed_times_format) {
-    for (const auto& [key, time] : read_packed_times(rest.subspan(1))) {
-      if (time.time_ms > first_format_ms) {
-        out.operators[key] = time;
-      } else {
-        out.formats[key] = static_cast<std::uint32_t>(distance_ms(first_format_ms, time.time_ms));
-      }
-    }
+  offset_metadata out = decode_metadata(text.substr(0, text.find(' ')));
+  out.accepts_state_loss = text.contains(data::state_loss_note);
+  // The last reset counts, so that a wrong time can be corrected.
+  if (const std::size_t at = text.rfind(data::stream_time_note); at != std::string_view::npos) {
+    std::int64_t time_ms = -1;
+    std::from_chars(text.data() + at + data::stream_time_note.size(), text.data() + text.size(), time_ms);
+    rewind_times(out, std::max<std::int64_t>(time_ms, 0));
   }
   return out;
 }

@@ -18,6 +18,9 @@ struct offset_metadata {
   std::int64_t partition_time_ms = -1;
   operator_times operators = {};
   store_formats formats = {};
+  /// From data/streams_commit_notes.hpp. The times above have been set back already.
+  bool is_rewound = false;
+  bool accepts_state_loss = false;
 
   friend bool operator==(const offset_metadata&, const offset_metadata&) = default;
 };

@@ -115,8 +115,8 @@ result<void> check_store_placements(const thread_services& with, const std::stri
     return fail(
         errc::invalid_argument,
         fmt::format("the keys of store {} could reach other partitions than their rows are in, because of another "
-                    "partitioner or repartition topic: undo the change, give the store a new name, or run "
-                    "`moldau streams reset {}`",
+                    "partitioner or repartition topic: undo the change, or stop all instances and run "
+                    "`moldau streams reset {} --execute`",
                     name, with.plan.application_id));
   }
   return {};

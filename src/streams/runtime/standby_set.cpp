@@ -219,6 +219,7 @@ result<void> standby_set::open(task_id id, standby& entry, const changelog_map& 
     limit = std::max(limit, begin);
   }
   const std::int64_t now_ms = with_.home.wall_ms();
+  warn_of_lost_starts(with_, *task, changelogs, {});
   MOLDAU_TRY_ASSIGN(const std::optional<std::string> stale,
                     plan_restore(*task, changelogs, committed, now_ms, with_.options.state_age_max_ms));
   if (stale) {

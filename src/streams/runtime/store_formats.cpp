@@ -250,6 +250,10 @@ bool has_canonical_keys(const store_formats& committed) {
   return committed.contains(canonical_keys_key());
 }
 
+bool mentions_store(const store_formats& committed, const store_spec& store) {
+  return committed.contains(format_key(store));
+}
+
 bool is_older_commit_of(const topology_parts& parts, const store_spec& store, const store_formats& committed) {
   return parts.contents.contains(store.name) && committed.contains(format_key(store)) &&
          !committed.contains(contents_key(store));
@@ -283,20 +287,25 @@ bool has_lost_changelog(std::string_view store, const store_formats& committed) 
   return committed.contains(lost_changelog_key(store));
 }
 
-result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
-                           const store_formats& committed, std::string_view application_id) {
+result<void> check_waiting_records(const topology_parts& parts, const store_formats& committed) {
   if (has_waiting_records(committed) && committed.at(waiting_records_key()) != batch_steps_number(parts)) {
     return fail(errc::invalid_argument,
                 "records wait in a batch of the program's last run, and its batch steps have changed since: run it "
                 "with the former steps and close it, which finishes the batches");
   }
+  return {};
+}
+
+result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
+                           const store_formats& committed, std::string_view application_id) {
   for (const store_spec* store : stores) {
     if (!has_format(*store)) continue;
     const std::string change = describe_store_change(parts, *store, committed);
     if (change.empty()) continue;
-    return fail(errc::invalid_argument,
-                fmt::format("store {} {}: undo the change, give the store a new name, or run `moldau streams reset {}`",
-                            store->name, change, application_id));
+    return fail(
+        errc::invalid_argument,
+        fmt::format("store {} {}: undo the change, or stop all instances and run `moldau streams reset {} --execute`",
+                    store->name, change, application_id));
   }
   return {};
 }

@@ -22,6 +22,8 @@ namespace moldau::streams {
 /// Whether a commit was made with `interpreter_hooks::uses_canonical_keys`.
 [[nodiscard]] bool has_canonical_keys(const store_formats& committed);
 
+[[nodiscard]] bool mentions_store(const store_formats& committed, const store_spec& store);
+
 /// Whether the commit is of release 0.5 or earlier, and names the store.
 [[nodiscard]] bool is_older_commit_of(const topology_parts& parts, const store_spec& store,
                                       const store_formats& committed);
@@ -40,8 +42,11 @@ void note_changelog_end(std::string_view store, std::int64_t end, store_formats&
 void note_lost_changelog(std::string_view store, store_formats& to_commit);
 [[nodiscard]] bool has_lost_changelog(std::string_view store, const store_formats& committed);
 
+/// Errors: `errc::invalid_argument` if records wait in batch steps that have changed.
+[[nodiscard]] result<void> check_waiting_records(const topology_parts& parts, const store_formats& committed);
+
 /// A store that `committed` doesn't mention passes. Errors: `errc::invalid_argument` with the first store that has
-/// changed, or if records wait in batch steps that have.
+/// changed.
 [[nodiscard]] result<void> check_formats(const topology_parts& parts, const std::vector<const store_spec*>& stores,
                                          const store_formats& committed, std::string_view application_id);
 

@@ -49,10 +49,12 @@ result<void> check_stored_batch(const application_plan& plan, const store_spec& 
   const interpreter_batch entered(plan.parts().interpreter.get());
   for (const record_view& record : batch) {
     if (!record.key || !has_other_key_form(plan.parts(), store, *record.key)) continue;
-    return fail(errc::invalid_argument,
-                fmt::format("store {} has keys in another form than the program writes, so it wouldn't find its rows: "
-                            "for the state of release 0.5, set canonical_keys=False; or run `moldau streams reset {}`",
-                            store.name, plan.application_id));
+    return fail(
+        errc::invalid_argument,
+        fmt::format(
+            "store {} has keys in another form than the program writes, so it wouldn't find its rows: "
+            "for the state of release 0.5, set canonical_keys=False; or run `moldau streams reset {} --execute`",
+            store.name, plan.application_id));
   }
   return {};
 }

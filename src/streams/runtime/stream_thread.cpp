@@ -205,6 +205,8 @@ rt::task<result<void>> stream_thread::apply_events() {
       tasks_.remove(event.partitions);
       member_since_.reset();
     } else if (event.what == group_event::kind::revoking) {
+      // The next owner may run a version of the program with other batch steps.
+      MOLDAU_CO_TRY(co_await finish_batches());
       MOLDAU_CO_TRY(co_await commit(commit_scope::all_tasks));
       tasks_.remove(event.partitions);
       event.done->set({});

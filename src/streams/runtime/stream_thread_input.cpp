@@ -104,8 +104,11 @@ result<void> stream_thread::enqueue(client::record_batch batch) {
     if (reset == client::offset_reset::none) {
       return fail(errc::offset_out_of_range, what + ", and auto.offset.reset is none");
     }
-    if (is_trimmed && reset != client::offset_reset::earliest) {
-      // The opener finds the same gap, and applies the policy.
+    // A log that was truncated goes on where it differs, as in any consumer.
+    const bool starts_over = !is_trimmed && batch.records().front().offset <= batch.log_start_offset();
+    if ((is_trimmed || starts_over) && reset != client::offset_reset::earliest) {
+      // The opener applies the policy.
+      if (starts_over) opener_->note_went_back(partition);
       tasks_.restart(*slot);
       return {};
     }

@@ -40,6 +40,19 @@ void warn_of_join_misses(const thread_services& with) {
   }
 }
 
+void warn_of_expired_results(const thread_services& with, task& of) {
+  for (const auto& [topic, time_ms] : of.take_written_times_ms()) {
+    const auto retention = with.plan.output_retentions_ms.find(topic);
+    if (time_ms < 0 || retention == with.plan.output_retentions_ms.end()) continue;
+    const std::int64_t age_ms = with.home.wall_ms() - time_ms;
+    if (age_ms <= retention->second || !with.held->placements().is_new_warning("retention of " + topic)) continue;
+    with.warn(
+        "the results in {0} have timestamps from {1} ms ago, and its retention.ms is {2}, so the brokers may delete "
+        "them within minutes: `moldau topic alter {0} -c retention.ms=-1` keeps them",
+        topic, age_ms, retention->second);
+  }
+}
+
 }  // namespace
 
 void stream_thread::do_upkeep() {
@@ -49,6 +62,8 @@ void stream_thread::do_upkeep() {
   publish_metrics();
   warn_if_stuck();
   warn_of_join_misses(with_);
+  for (const task_slot* slot : tasks_.in_state(task_state::running))
+    warn_of_expired_results(with_, slot->task().core());
   warn_of_other_topology();
   delete_unused_state();
   sender_->refresh_partitions();

@@ -302,6 +302,12 @@ void task::release_overtaken_records(const input& from) {
   }
 }
 
+std::map<std::string, std::int64_t> task::take_written_times_ms() {
+  std::map<std::string, std::int64_t> out;
+  for (auto& [topic, time_ms] : written_times_ms_) out[topic] = std::exchange(time_ms, -1);
+  return out;
+}
+
 bool task::has_cached_results() const {
   return std::ranges::any_of(nodes_, &task_node::has_cached_results);
 }

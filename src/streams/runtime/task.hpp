@@ -168,8 +168,8 @@ class task {
   [[nodiscard]] bool has_cached_results() const;
   /// Lets the stores that joins read expire the windows that no operator awaits by these committed times.
   void release_joined_windows(const operator_times& committed);
-  /// The highest timestamp that each topic has got since the task's start, or -1. By the topology's names.
-  [[nodiscard]] const std::map<std::string, std::int64_t>& written_times_ms() const { return written_times_ms_; }
+  /// The highest timestamp that each topic has got since the last call, or -1. By the topology's names.
+  [[nodiscard]] std::map<std::string, std::int64_t> take_written_times_ms();
   /// Empties the record caches, and lets the stores write what they kept back from their changelogs.
   void before_commit();
 

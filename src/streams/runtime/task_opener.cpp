@@ -144,27 +144,49 @@ rt::task<result<task_opener::cluster_facts>> task_opener::inspect(const std::vec
   co_return out;
 }
 
+rt::task<result<void>> task_opener::find_inputs_that_went_back(const cluster_facts& facts) {
+  std::map<topic_partition, client::offset_spec> suspects;
+  for (const auto& [partition, start] : facts.starts) {
+    if (start.offset > facts.input_ends.at(partition)) suspects[partition] = client::offset_spec::latest();
+  }
+  if (suspects.empty()) co_return result<void>();
+  // The consumer's own end lies before the first open transaction.
+  MOLDAU_CO_TRY_ASSIGN(
+      const auto ends,
+      co_await clients_.admin.list_offsets(std::move(suspects), client::isolation::read_uncommitted).stopped_by(stop_));
+  for (const auto& [partition, end] : ends) {
+    if (!end) co_return std::unexpected(end.error());
+    // The consumer goes to the start by itself, and first looks for the point at which a truncated log differs.
+    if (reset_of(partition) == client::offset_reset::earliest) continue;
+    if (end->offset < facts.starts.at(partition).offset) note_went_back(partition);
+  }
+  co_return result<void>();
+}
+
 rt::task<result<void>> task_opener::find_starts(std::vector<topic_partition> inputs, cluster_facts& into) {
   client::consumer& member = clients_.member;
   MOLDAU_CO_TRY_ASSIGN(into.starts, co_await member.committed(inputs).stopped_by(stop_));
   MOLDAU_CO_TRY_ASSIGN(const auto begins, co_await member.beginning_offsets(inputs).stopped_by(stop_));
   MOLDAU_CO_TRY_ASSIGN(into.input_ends, co_await member.end_offsets(inputs).stopped_by(stop_));
+  MOLDAU_CO_TRY(co_await find_inputs_that_went_back(into));
   std::map<topic_partition, client::committed_offset> chosen;
   for (const topic_partition& partition : inputs) {
     const offset begin = begins.at(partition);
     const auto [start, is_new] = into.starts.try_emplace(partition);
     const offset committed = start->second.offset;
-    if (!is_new && committed >= begin) continue;
+    const bool went_back = went_back_.erase(partition) > 0;
+    if (!is_new && committed >= begin && !went_back) continue;
     const client::offset_reset reset = reset_of(partition);
-    const std::string reason =
-        fmt::format("{}-{} {}", partition.topic, partition.partition.value(),
-                    is_new ? "has no committed offset"
-                           : fmt::format("begins at offset {}, so the records from offset {} on were deleted unread",
-                                         begin.value(), committed.value()));
+    const std::string reason = fmt::format(
+        "{}-{} {}", partition.topic, partition.partition.value(),
+        is_new      ? "has no committed offset"
+        : went_back ? fmt::format("no longer reaches offset {}", committed.value())
+                    : fmt::format("begins at offset {}, so the records from offset {} on were deleted unread",
+                                  begin.value(), committed.value()));
     if (reset == client::offset_reset::none) {
       co_return fail(errc::offset_out_of_range, reason + ", and auto.offset.reset is none");
     }
-    if (!is_new) with_.warn("{}", reason);
+    if (!is_new) with_.warn("{}; it goes on where auto.offset.reset says", reason);
     if (is_new) into.unread.insert(partition);
     start->second.leader_epoch = no_leader_epoch;
     start->second.offset = reset == client::offset_reset::earliest ? begin : into.input_ends.at(partition);
@@ -184,14 +206,43 @@ rt::task<result<void>> task_opener::find_starts(std::vector<topic_partition> inp
   co_return result<void>();
 }
 
+std::optional<std::string> task_opener::reopen_windows(live_task& task, const changelog_map& changelogs) const {
+  // Rebuilding would empty a store without a changelog.
+  const bool can_rebuild = task.logged_stores().size() == with_.plan.stores_of(task.id()).size();
+  for (const auto& [name, store] : task.logged_stores()) {
+    const changelog_facts& changelog = changelogs.at(store.changelog);
+    if (!store.expires || changelog.begin == changelog.end) continue;
+    if (can_rebuild && store.checkpoint.position > 0)
+      return fmt::format("store {} needs its closed windows again", name);
+    with_.warn(
+        "a reset of the group's offsets has set back the time of task {}: closed windows of store {} reopen, and "
+        "may send their final results again",
+        to_string(task.id()), name);
+  }
+  return std::nullopt;
+}
+
 result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
   std::int64_t committed_time_ms = -1;
+  store_formats formats;
+  bool accepts_loss = false;
+  // Other tools erase the metadata when they set offsets.
+  bool is_rewound =
+      std::ranges::all_of(slot.partitions,
+                          [&](const auto& each) { return facts.starts.at(each.first).metadata.empty(); }) &&
+      !std::ranges::all_of(slot.partitions, [&](const auto& each) { return facts.unread.contains(each.first); });
   for (const auto& [partition, is_paused] : slot.partitions) {
     const offset_metadata times = read_offset_metadata(facts.starts.at(partition).metadata);
     committed_time_ms = std::max(committed_time_ms, times.partition_time_ms);
     MOLDAU_TRY(
         check_formats(with_.plan.parts(), with_.plan.stores_of(slot.id()), times.formats, with_.plan.application_id));
     MOLDAU_TRY(check_store_placements(with_, partition.topic, times.formats));
+    MOLDAU_TRY(check_waiting_records(with_.plan.parts(), times.formats));
+    // A quiet partition's commit names earlier ends of the changelogs.
+    for (const auto& [key, number] : times.formats) formats[key] = std::max(formats[key], number);
+    is_rewound |= times.is_rewound;
+    accepts_loss |= times.accepts_state_loss;
+    if (times.accepts_state_loss) continue;
     if (auto whole = check_changelog_ends(with_.plan, slot.id(), facts.changelogs, times.formats); !whole) {
       // With acks=1, a commit may be ahead of the changelog's followers for a while.
       if (with_.clients.producer.acks == client::acks::all) return whole;
@@ -206,6 +257,11 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
     MOLDAU_TRY_ASSIGN(opened, std::move(outcome));
   }
   live_task& task = is_promotion ? *slot.standby() : *opened;
+  if (const auto why = is_rewound ? reopen_windows(task, facts.changelogs) : std::nullopt) {
+    opened.reset();
+    return tasks_.rebuild(slot, *why);
+  }
+  warn_of_lost_starts(with_, task, facts.changelogs, formats);
   const result<std::optional<std::string>> stale = plan_restore(
       task, facts.changelogs, facts.starts, with_.home.wall_ms(), is_promotion ? -1 : with_.options.state_age_max_ms);
   if (!stale || stale->has_value()) {
@@ -216,6 +272,7 @@ result<void> task_opener::open(task_slot& slot, const cluster_facts& facts) {
     task.add_input(partition, facts.starts.at(partition), facts.input_ends.at(partition));
     if (!facts.unread.contains(partition) && tracks_replays(partition)) task.expect_replay();
   }
+  if (is_rewound || accepts_loss) task.note_reset(is_rewound);
   tasks_.clear_stall(slot.id(), stalled_step::open);
   if (is_promotion) {
     tasks_.promote(slot);

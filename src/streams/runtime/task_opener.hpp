@@ -44,6 +44,8 @@ class task_opener {
   rt::task<result<void>> open_assigned();
   /// Where a partition begins without a committed offset, or if the records at that offset are gone.
   [[nodiscard]] client::offset_reset reset_of(const topic_partition& partition) const;
+  /// The partition no longer reaches its offset, so `reset_of` applies when its task opens again.
+  void note_went_back(const topic_partition& partition) { went_back_.insert(partition); }
 
  private:
   /// The brokers' side of the tasks that are being opened.
@@ -62,14 +64,18 @@ class task_opener {
   /// Instances of an earlier version may have gone on writing since the start. Errors: the tasks have to wait.
   rt::task<result<void>> check_abandoned_topics();
   rt::task<result<cluster_facts>> inspect(const std::vector<task_slot*>& slots);
+  rt::task<result<void>> find_inputs_that_went_back(const cluster_facts& facts);
   rt::task<result<void>> find_starts(std::vector<topic_partition> inputs, cluster_facts& into);
   result<void> open(task_slot& slot, const cluster_facts& facts);
+  /// After the task's time was set back. Returns why its stores must be rebuilt, if they must.
+  [[nodiscard]] std::optional<std::string> reopen_windows(live_task& task, const changelog_map& changelogs) const;
   result<void> retry_later(const std::vector<task_slot*>& slots, const error& why);
 
   thread_services& with_;
   task_set& tasks_;
   clients clients_;
   std::stop_token stop_;
+  std::set<topic_partition> went_back_;
 };
 
 }  // namespace moldau::streams

@@ -194,7 +194,7 @@ class versioned_rows final : public versioned_store {
   [[noreturn]] void refuse_format() const {
     throw std::runtime_error(
         fmt::format("store {} is versioned, but its rows were written without history_ms or by Kafka Streams: run "
-                    "`moldau streams reset`",
+                    "`moldau streams reset APPLICATION_ID --execute`",
                     name_));
   }
 

@@ -51,6 +51,8 @@ struct application_plan {
   std::map<std::string, std::int32_t, std::less<>> matched_topics;
   /// The commits mentioned internal topics of an earlier version of the program, or couldn't be read.
   bool may_have_abandoned_topics = false;
+  /// Of the users' topics that the sinks write, and whose records expire by their own timestamps.
+  std::map<std::string, std::int64_t> output_retentions_ms;
 
   [[nodiscard]] const topology_parts& parts() const { return of->parts(); }
   [[nodiscard]] std::string topic_in_cluster(std::string_view topic) const;
