@@ -136,15 +136,15 @@ class Builder:
         _native.add_store(self._graph.native, options, self._graph.keys(formats.key)._codec, formats.value._codec, True)
 
     def use_watermarks(self, idle: timedelta = timedelta(seconds=10)) -> None:
-        """Behind a repartition topic, a window closes only once every task that writes the topic has passed it.
+        """A window closes once all its inputs have passed it, and a join waits for both its sides.
 
-        Otherwise the fastest task closes it, and a backlog's other records are late. A task that has caught up and has
-        written nothing for `idle` isn't waited for. This also applies to `suppress` and to joins of streams.
+        Otherwise the fastest input closes it, and a backlog's other records are late. A partition that has been read to its
+        end and has had no record for `idle` isn't waited for.
         """
         _native.use_watermarks(self._graph.native, to_ms(idle))
 
     def close_windows_by_wall_clock(self, delay: timedelta) -> None:
-        """After `use_watermarks`: idle tasks close windows as if a record had come that is `delay` older than now."""
+        """After `use_watermarks`: idle inputs close windows as if a record had come that is `delay` older than now."""
         _native.close_by_wall_clock(self._graph.native, to_ms(delay))
 
     def send_late_records_to(self, topic: str) -> None:
