@@ -1,6 +1,8 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <stop_token>
 #include <string>
@@ -13,6 +15,8 @@
 namespace moldau::sql {
 
 class catalog;
+class column_buffer;
+struct column;
 
 struct statement {
   std::string text;
@@ -36,6 +40,27 @@ class result_sink {
   [[nodiscard]] virtual result<void> finish() = 0;
 };
 
+struct result_column {
+  std::string name;
+  /// The nearest of Connect's types. It is optional.
+  connect::schema schema;
+};
+/// A result's values by column, as a sink gets them that doesn't want text.
+using result_batch = std::vector<std::vector<connect::value>>;
+
+/// A query that is planned once, and runs on many batches. Its engine must outlive it.
+class prepared_query {
+ public:
+  /// The batch's name in the query. Its columns are `col1`, `col2` and so on.
+  static constexpr std::string_view table_name = "moldau_batch";
+  static constexpr std::size_t rows_max = 2048;
+
+  virtual ~prepared_query() = default;
+  [[nodiscard]] virtual std::span<const result_column> outputs() const = 0;
+  /// It stops once the result has more rows than the batch.
+  [[nodiscard]] virtual result<result_batch> run(std::span<const column_buffer> inputs) = 0;
+};
+
 /// A DuckDB in memory, with a catalog's tables. It never installs or loads extensions. For one thread at a time.
 ///
 /// Errors: `invalid_request` with DuckDB's message, `cancelled`, and those of the catalog and the sink.
@@ -50,13 +75,25 @@ class engine {
   /// Call it just before the statement runs, because earlier statements can change the meaning of its names.
   [[nodiscard]] virtual result<statement> parse(const std::string& text) = 0;
   [[nodiscard]] virtual result<void> run(const std::string& text, result_sink& sink, const std::stop_token& stop) = 0;
+  /// The text of a constant expression's value.
+  [[nodiscard]] virtual result<std::string> evaluate(const std::string& expression) = 0;
+  [[nodiscard]] virtual result<std::unique_ptr<prepared_query>> prepare(const std::string& text,
+                                                                        std::span<const column> inputs) = 0;
+};
+
+/// A locked engine has no files or network, its settings can't be changed, and `parse` accepts only queries.
+struct engine_lock {
+  /// A single function call can take more.
+  std::uint64_t memory_bytes = 0;
+  int threads = 1;
 };
 
 struct engine_options {
-  /// It must outlive the engine.
+  /// It must outlive the engine. Only `parse` needs it.
   catalog* tables = nullptr;
   /// A private folder for the data that doesn't fit in memory.
   std::string spill_folder = {};
+  std::optional<engine_lock> lock = {};
 };
 
 /// Loads the engine's library at the first call. Errors: `invalid_config` if it isn't installed.

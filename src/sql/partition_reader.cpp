@@ -19,6 +19,11 @@ result<const record_view*> partition_reader::next() {
     }
   }
   const record_view& record = batches_.front().records()[index_++];
+  if (const auto holds_secrets = context_.options().holds_secrets; holds_secrets != nullptr && holds_secrets(record)) {
+    return fail(
+        errc::topic_authorization_failed,
+        fmt::format("'{}' can't be queried here, because its records may hold secrets", unread_.partition.topic));
+  }
   return record.offset < unread_.end ? &record : nullptr;
 }
 

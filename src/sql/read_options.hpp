@@ -25,6 +25,8 @@ struct read_options {
   /// Both are called from any thread, one call at a time. Progress is counted in offsets.
   std::function<void(std::uint64_t done, std::uint64_t total)> on_progress = [](std::uint64_t, std::uint64_t) {};
   std::function<void(std::string_view)> on_warning = [](std::string_view) {};
+  /// A record for which it returns true fails the query. It may be null.
+  bool (*holds_secrets)(const record_view&) = nullptr;
 };
 
 }  // namespace moldau::sql

@@ -27,16 +27,6 @@ connect::value bytes_or_null(const std::optional<bytes_view>& bytes) {
   return bytes ? connect::value::bytes(*bytes) : connect::value();
 }
 
-/// The last of two headers with one name wins, as with Kafka's `lastHeader`.
-connect::value header_map(std::span<const header_view> headers) {
-  std::vector<connect::value::entry> entries;
-  for (const header_view& header : headers) {
-    std::erase_if(entries, [&](const auto& entry) { return entry.first.text() == header.key; });
-    entries.emplace_back(header.key, bytes_or_null(header.value));
-  }
-  return connect::value::map(entries);
-}
-
 connect::value stored_record(const record_view& record) {
   std::vector<connect::value> headers;
   for (const header_view& header : record.headers)
@@ -45,13 +35,6 @@ connect::value stored_record(const record_view& record) {
                               {"key", bytes_or_null(record.key)},
                               {"value", bytes_or_null(record.value)},
                               {"headers", connect::value::array(headers)}});
-}
-
-connect::value operation_name(data::row_operation operation, const record_view& record) {
-  static constexpr std::array names = {"", "snapshot", "insert", "update", "delete", "truncate"};
-  static_assert(names.size() == static_cast<std::size_t>(data::row_operation::truncate) + 1);
-  if (operation == data::row_operation::none) return {};
-  return record.value ? names.at(static_cast<std::size_t>(operation)) : "tombstone";
 }
 
 std::string shorten(std::string text) {
@@ -90,6 +73,22 @@ result<void> check_available(const records::cell& from, const column& wanted) {
 }
 
 }  // namespace
+
+connect::value header_map(std::span<const header_view> headers) {
+  std::vector<connect::value::entry> entries;
+  for (const header_view& header : headers) {
+    std::erase_if(entries, [&](const auto& entry) { return entry.first.text() == header.key; });
+    entries.emplace_back(header.key, bytes_or_null(header.value));
+  }
+  return connect::value::map(entries);
+}
+
+connect::value operation_name(data::row_operation operation, const record_view& record) {
+  static constexpr std::array names = {"", "snapshot", "insert", "update", "delete", "truncate"};
+  static_assert(names.size() == static_cast<std::size_t>(data::row_operation::truncate) + 1);
+  if (operation == data::row_operation::none) return {};
+  return record.value ? names.at(static_cast<std::size_t>(operation)) : "tombstone";
+}
 
 row_decoder::row_decoder(const topic_layout& layout, row_options options)
     : layout_(layout),

@@ -9,6 +9,11 @@
 
 namespace moldau::sql {
 
+/// The last of two headers with one name wins, as with Kafka's `lastHeader`.
+[[nodiscard]] connect::value header_map(std::span<const header_view> headers);
+/// The value of the column `_operation`.
+[[nodiscard]] connect::value operation_name(data::row_operation operation, const record_view& record);
+
 struct row_options {
   /// Indexes of the layout's columns.
   std::vector<std::size_t> columns = {};

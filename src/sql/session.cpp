@@ -42,11 +42,12 @@ session::session(read_options options)
 session::session(session&&) noexcept = default;
 session::~session() = default;
 
-result<session> session::open(read_options options, const std::string& spill_folder) {
+result<session> session::open(read_options options, engine_options of_engine) {
   MOLDAU_TRY(records::parse_form(options.key_type));
   MOLDAU_TRY(records::parse_form(options.value_type));
   session out(std::move(options));
-  MOLDAU_TRY_ASSIGN(out.engine_, open_engine({.tables = out.topics_.get(), .spill_folder = spill_folder}));
+  of_engine.tables = out.topics_.get();
+  MOLDAU_TRY_ASSIGN(out.engine_, open_engine(of_engine));
   return out;
 }
 
@@ -59,8 +60,10 @@ result<statement> session::parse(const std::string& text, const std::stop_token&
 
 result<void> session::execute(const std::string& text, result_sink& sink, const std::stop_token& stop) {
   if (stop.stop_requested()) return fail(errc::cancelled);
-  if (const auto done = engine_->run(text, sink, stop); !done) return add_remedy(done.error(), !seen_columns().empty());
-  return topics_->finish_statement();
+  const auto done = engine_->run(text, sink, stop);
+  // A sink that has had enough still uses its rows.
+  if (done || done.error().code == errc::closed) MOLDAU_TRY(topics_->finish_statement());
+  return done ? done : add_remedy(done.error(), !seen_columns().empty());
 }
 
 result<void> session::run(const statement& one, result_sink& sink, const std::stop_token& stop) {

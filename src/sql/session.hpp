@@ -23,7 +23,7 @@ class topic_catalog;
 class session {
  public:
   /// It connects to the cluster only when a statement needs it. Errors: those of `open_engine`.
-  [[nodiscard]] static result<session> open(read_options options, const std::string& spill_folder);
+  [[nodiscard]] static result<session> open(read_options options, engine_options of_engine);
   session(session&&) noexcept;
   ~session();
 

@@ -30,6 +30,7 @@ def parse_lines(text):
 
 class SqlTest(unittest.TestCase):
     maxDiff = 3000
+    has_tiering = False
 
     @classmethod
     def setUpClass(cls):
@@ -37,8 +38,12 @@ class SqlTest(unittest.TestCase):
         *ports, registry_port = free_ports(3)
         cls.registry = f"http://127.0.0.1:{registry_port}"
         properties = {"num.partitions": "1", "log.cleaner.backoff.ms": "100"}
+        (cls.folder / "tier").mkdir()
+        tiering = {"remote.log.storage.system.enable": "true", "moldau.tiering.url": cls.folder / "tier",
+                   "remote.log.manager.task.interval.ms": "100", "log.retention.check.interval.ms": "100",
+                   "log.initial.task.delay.ms": "0", "log.retention.ms": "-1"} if cls.has_tiering else {}
         cls.broker = cls.enterClassContext(Node("moldau", cls.folder / "moldau", {
-            **properties, "moldau.schema.registry.listener": cls.registry, "moldau.cores": "1"}, ports))
+            **properties, **tiering, "moldau.schema.registry.listener": cls.registry, "moldau.cores": "1"}, ports))
         wait_until("the registry answers", lambda: run("schema", "list", "--schema-registry", cls.registry).code == 0, 60)
         if KIND == "kafka":
             cls.broker = cls.enterClassContext(Node("kafka", cls.folder / "kafka", properties))

@@ -1,6 +1,8 @@
 """`moldau sql --into`."""
 
 import json
+import re
+import subprocess
 from decimal import Decimal
 
 from sql_cases import SqlTest, parse_lines
@@ -50,6 +52,43 @@ class Into(SqlTest):
         (self.folder / "late.jsonl").write_text('{"n":1}\n' * 30000 + '{"n":11.5}\n')
         for name in ("late.csv", "late.jsonl", "lat*.csv"):
             self.assertEqual(self.rows(f"SELECT sum(n) FROM '{name}'"), [(Decimal("30011.5"),)])
+
+    def test_read_csv_keeps_values_and_honours_its_options(self):
+        (self.folder / "titled.csv").write_text("Report\nn;day;price\n" + "1;01/02/2024;1,50\n" * 30000 + "11.5;;\n")
+        query = "SELECT sum(t.n), max(day), max(price) FROM READ_CSV('titled.csv', skip = 1, delim = ';') t"
+        self.assertEqual(self.rows(query), [(Decimal("30011.5"), "01/02/2024", "1,50")])
+        self.assertIn("skip =", self.refusal("FROM read_csv_auto('titled.csv')"))
+        query = "FROM read_csv('titled.csv', skip = 1, dateformat = '%m/%d/%Y', decimal_separator = ','{}) LIMIT 1"
+        self.assertIn("types =", self.refusal(query.format("")))
+        self.assertEqual(self.rows(query.format(", types = {'day': 'DATE', 'price': 'DECIMAL(18,2)'}")),
+                         [("1", "2024-01-02", Decimal("1.50"))])
+        self.assertEqual(self.sql("--output", "csv", "FROM read_csv('/dev/stdin')", stdin="n\n1e3\n")[0], "n\n1e3\n")
+
+    def test_a_file_without_a_header_keeps_its_first_row(self):
+        (self.folder / "bare.csv").write_text("1,ada\n2,bo\n")
+        self.assertEqual(self.rows("FROM 'bare.csv'"), [(1, "ada"), (2, "bo")])
+        (self.folder / "bare.csv").write_text("1.5,ada\n2,bo\n")
+        for source in ("'bare.csv'", "read_csv('bare.csv')"):
+            self.assertIn("header = false", self.refusal(f"FROM {source}"))
+        self.assertEqual(self.rows("""FROM read_csv('bare.csv', header = false, names = ['id', 'name']);
+                                      FROM read_csv('bare.csv', header = true)"""), [(1.5, "ada"), (2, "bo"), (2, "bo")])
+
+    def test_json_files_keep_every_digit_and_letter(self):
+        line = ('{"price":12345678901234567.89,"id":123456789012345678901234567890,"in":{"tax":[0.10]},'
+                '"uuid":"A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11","clock":"1:02:03"}\n')
+        (self.folder / "exact.json").write_text(f"[{line}]")
+        script = """FROM 'exact.json'; FROM read_json(['exact.json'], format = 'array'); FROM read_ndjson('/dev/stdin');
+                    CREATE MACRO m(path) AS TABLE FROM read_json(path); FROM m('exact.json');
+                    SELECT filename FROM read_json('exact.json', filename = true)"""
+        self.assertEqual(self.sql("--output", "json", script, stdin=line)[0], line * 4 + '{"filename":"exact.json"}\n')
+
+    def test_the_remedy_for_windows_1252_works(self):
+        (self.folder / "my excel.csv").write_bytes("Straße;Preis\r\nMüller;5 €\r\n".encode("cp1252"))
+        for source in ("'my excel.csv'", "read_csv('my excel.csv', encoding = 'latin-1')",
+                       "read_csv('my excel.csv', encoding = 'windows-1252', skip = 0, all_varchar = true)"):
+            remedy = re.search("iconv .*", self.refusal(f"FROM {source}"))[0]
+            subprocess.run(remedy, shell=True, cwd=self.folder, check=True)
+        self.assertEqual(self.rows("SELECT Straße, Preis FROM 'converted.csv'"), [("Müller", "5 €")])
 
     def test_a_pattern_keeps_the_columns_of_all_files(self):
         (self.folder / "part1.csv").write_text("a,b\n1,x\n,w\n")

@@ -12,6 +12,7 @@ from confluent_kafka.serialization import MessageField, SerializationContext
 
 import row_formats
 from sql_cases import SqlTest, parse_lines, plain_duckdb
+from testbed.cases import KIND
 from testbed.waiting import wait_until
 
 QUERIES = int(os.environ.get("MOLDAU_SQL_QUERIES", "16"))
@@ -104,6 +105,8 @@ def random_query(random, number):
 
 
 class Queries(SqlTest):
+    has_tiering = True
+
     def fill(self, topic, encoding, random):
         """Leaves compacted records, aborted transactions, tombstones, times out of order and an open transaction."""
         self.tool(
@@ -188,7 +191,14 @@ class Queries(SqlTest):
             CREATE MACRO latest(t) AS TABLE FROM query_table(t)
                 QUALIFY row_number() OVER (PARTITION BY _key ORDER BY _offset DESC) = 1 AND NOT is_removed""")
 
-    def compare(self, topic, encoding):
+    def move_to_tier(self, topic):
+        """Leaves only the newest segments on the broker's disk."""
+        self.tool("topic", "alter", topic, "-c", "remote.storage.enable=true", "-c", "local.retention.bytes=1")
+        wait_until("the older segments are only in the tier", lambda: all(
+            int(file.stem) > 40 for file in self.broker.data.glob(f"{topic}-*/*.log")), 60)
+        self.assertTrue(any(topic in str(file) for file in (self.folder / "tier").rglob("*.log")))
+
+    def compare(self, topic, encoding, is_tiered=False):
         random = Random(topic + os.environ.get("MOLDAU_SQL_SEED", ""))
         self.fill(topic, encoding, random)
         queries = [
@@ -198,6 +208,9 @@ class Queries(SqlTest):
         ]
         queries = [f"FROM ({query}) ORDER BY ALL" for query in queries]
         reference = self.load_reference(topic, encoding)
+        # Apache Kafka comes without a remote store.
+        if is_tiered and KIND != "kafka":
+            self.move_to_tier(topic)
         out, err = self.sql("--output", "json", stdin="".join(f"{query}; SELECT 0 AS done;\n" for query in queries))
         self.assertEqual(err, "")
         filled = 0
@@ -210,6 +223,9 @@ class Queries(SqlTest):
 
     def test_plain_json(self):
         self.compare("plain", row_formats.PlainJson())
+
+    def test_tiered_segments(self):
+        self.compare("tiered", row_formats.PlainJson(), is_tiered=True)
 
     def test_envelopes(self):
         self.compare("envelopes", row_formats.Envelope())

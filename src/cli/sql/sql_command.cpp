@@ -120,7 +120,8 @@ class sql_runner {
     note_silence(options.consumer.client, in_.timeout_ms);
     note_silence(producer_.client, in_.timeout_ms);
     MOLDAU_TRY_ASSIGN(options.registry, open_registry(in_));
-    MOLDAU_TRY_ASSIGN(sql::session opened, sql::session::open(std::move(options), spill_folder_.path()));
+    MOLDAU_TRY_ASSIGN(sql::session opened,
+                      sql::session::open(std::move(options), {.spill_folder = spill_folder_.path()}));
     session_.emplace(std::move(opened));
     return {};
   }

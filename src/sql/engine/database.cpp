@@ -3,6 +3,8 @@
 #include <optional>
 
 #include "sql/engine.hpp"
+#include "sql/engine/file_calls.hpp"
+#include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
 #include "sql/engine/vectors.hpp"
@@ -23,30 +25,28 @@ constexpr const char* settings[] = {
     "ATTACH ':memory:' AS memory",
     "USE memory",
     "SET GLOBAL TimeZone = 'UTC'",
-    ("SET allowed_configs = ['TimeZone', 'memory_limit', 'threads', 'temp_directory', 'max_temp_directory_size', "
-     "'preserve_insertion_order']"),
-    "SET lock_configuration = true",
 };
-
-std::vector<std::string> read_column_names(const owned_result& answer) {
-  const owned<duckdb_v2_schema_handle, duckdb_v2_schema_destroy> schema(get(duckdb_v2_result_get_schema, answer));
-  unique_names names;
-  std::vector<std::string> out;
-  for (std::size_t i = 0; i < get(duckdb_v2_schema_get_count, schema); ++i) {
-    duckdb_v2_str name{};
-    std::ignore = get(duckdb_v2_schema_get_field, schema, i, &name);
-    out.push_back(names.add(std::string(view(name))));
-  }
-  return out;
-}
 
 class database final : public engine {
  public:
   explicit database(const engine_options& options) : context_{.tables = options.tables} {
-    execute("SET temp_directory = " + quote_text(options.spill_folder));
+    // A locked engine could still read and write its spill folder.
+    execute("SET temp_directory = " + quote_text(options.lock ? "" : options.spill_folder));
     for (const char* const setting : settings) execute(setting);
+    if (options.lock) {
+      execute(fmt::format("SET memory_limit = '{}B'", options.lock->memory_bytes));
+      execute(fmt::format("SET threads = {}", options.lock->threads));
+      execute("SET enable_external_access = false");
+    } else {
+      execute(
+          "SET allowed_configs = ['TimeZone', 'memory_limit', 'threads', 'temp_directory', 'max_temp_directory_size', "
+          "'preserve_insertion_order']");
+    }
+    execute("SET lock_configuration = true");
+    context_.is_locked = options.lock.has_value();
+    context_.instance = instance_;
     context_.file_connection = file_connection_;
-    register_table_functions(connection_, context_);
+    if (options.tables != nullptr) register_table_functions(connection_, context_);
   }
 
   bool is_complete(std::string_view text) override {
@@ -64,18 +64,35 @@ class database final : public engine {
   result<statement> parse(const std::string& text) override {
     statement out;
     MOLDAU_TRY(catch_errors([&] { out = inspect_statement(connection_, *context_.tables, text); }));
+    if (context_.is_locked && !out.is_query)
+      return fail(errc::invalid_request, "only queries can run here, such as SELECT, DESCRIBE and SHOW TABLES");
+    return out;
+  }
+
+  result<std::string> evaluate(const std::string& expression) override {
+    std::string out;
+    MOLDAU_TRY(catch_errors([&] { out = query_text(connection_, "SELECT " + expression).text(); }));
+    return out;
+  }
+
+  result<std::unique_ptr<prepared_query>> prepare(const std::string& text, std::span<const column> inputs) override {
+    std::unique_ptr<prepared_query> out;
+    MOLDAU_TRY(catch_errors([&] { out = prepare_query(connection_, text, inputs); }));
     return out;
   }
 
   result<void> run(const std::string& text, result_sink& sink, const std::stop_token& stop) override {
+    context_.stop = stop;
     auto done = catch_errors([&] {
       const std::stop_callback interrupt_files(stop,
                                                [&] { duckdb_v2_connection_interrupt(file_connection_, nullptr); });
-      const owned_result answer = start_statement(connection_, text);
+      const owned_result answer =
+          start_statement(connection_, context_.is_locked ? text : rewrite_file_calls(file_connection_, text));
       // Only now, because DuckDB forgets an interrupt when a statement starts.
       const std::stop_callback interrupt(stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
       stream(answer, sink);
     });
+    context_.json_files.clear();
     const std::scoped_lock lock(context_.mutex);
     const auto failure = std::exchange(context_.failure, std::nullopt);
     if (!done && failure) return std::unexpected(*failure);

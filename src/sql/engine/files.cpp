@@ -54,7 +54,7 @@ std::vector<std::string> query_cells(duckdb_v2_connection_handle connection, con
 }
 
 /// DuckDB takes rows of different lengths for a single column. Reading them with their delimiter names the bad line.
-void check_single_column(duckdb_v2_connection_handle connection, const std::string& path, std::string_view header) {
+void check_single_column(duckdb_v2_connection_handle connection, const std::string& files, std::string_view header) {
   const std::size_t found = header.find_first_of(",;\t|");
   for (const char delimiter : found == std::string_view::npos ? ",;\t" : header.substr(found, 1)) {
     std::vector<std::string> columns;
@@ -62,7 +62,7 @@ void check_single_column(duckdb_v2_connection_handle connection, const std::stri
       columns.push_back(fmt::format("c{}: 'VARCHAR'", i));
     query_cells(connection, fmt::format("SELECT count(COLUMNS(*)) FROM read_csv({}, {}, auto_detect = false, "
                                         "delim = '{}', columns = {{{}}})",
-                                        quote_text(path), csv_dialect, delimiter, fmt::join(columns, ", ")));
+                                        files, csv_dialect, delimiter, fmt::join(columns, ", ")));
   }
   if (found != std::string_view::npos) throw error{errc::invalid_request, "its rows have different numbers of cells"};
 }
@@ -73,20 +73,35 @@ bool is_generated_name(std::string_view name) {
   return name.starts_with(prefix) && name.find_last_not_of("0123456789") == prefix.size() - 1;
 }
 
-std::string make_csv_source(const std::string& path, std::string_view more_options = "") {
-  return fmt::format("read_csv({}, {}, all_varchar = true, union_by_name = true{})", quote_text(path), csv_dialect,
-                     more_options);
+std::string make_csv_arguments(const std::string& path) {
+  return fmt::format("{}, {}, all_varchar = true, union_by_name = true", quote_text(path), csv_dialect);
 }
 
-std::vector<std::string> read_csv_names(duckdb_v2_connection_handle connection, const std::string& source) {
-  return query_cells(connection, fmt::format("SELECT column_name FROM (DESCRIBE FROM {})", source));
+std::vector<std::string> read_csv_names(duckdb_v2_connection_handle connection, const std::string& arguments) {
+  return query_cells(connection, fmt::format("SELECT column_name FROM (DESCRIBE FROM read_csv({}))", arguments));
 }
 
-void check_csv_header(duckdb_v2_connection_handle connection, const std::string& path) {
-  const auto names = read_csv_names(connection, make_csv_source(path, ", skip = 0"));
-  if (names.size() == 1) check_single_column(connection, path, names[0]);
+constexpr std::string_view missing_header = "its first line has numbers instead of names";
+
+/// DuckDB takes a first row with `2.5` above whole numbers for a header, and that row would be lost.
+bool lacks_header(const std::vector<std::string>& names, const std::vector<std::string>& types) {
+  bool has_number = false;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (types.at(i) == "VARCHAR" || types.at(i) == "BOOLEAN") continue;
+    if (names[i].find_first_not_of("0123456789-._") != std::string::npos) return false;
+    has_number = true;
+  }
+  return has_number;
+}
+
+}  // namespace
+
+void check_csv_header(duckdb_v2_connection_handle connection, const std::string& files, const std::string& arguments,
+                      bool checks_delimiter) {
+  const auto names = read_csv_names(connection, arguments + ", skip = 0");
+  if (names.size() == 1 && checks_delimiter) check_single_column(connection, files, names[0]);
   // The query itself can't have `skip = 0`, which makes a header after empty lines a row too.
-  if (names != read_csv_names(connection, make_csv_source(path))) {
+  if (names != read_csv_names(connection, arguments)) {
     throw error{errc::invalid_request, "its first line doesn't fit its other rows"};
   }
   if (names.size() > 2 && !is_generated_name(names[0]) &&
@@ -95,11 +110,12 @@ void check_csv_header(duckdb_v2_connection_handle connection, const std::string&
   }
 }
 
-std::string make_csv_query(duckdb_v2_connection_handle connection, const std::string& path) {
-  const std::string source = make_csv_source(path);
-  const auto names = read_csv_names(connection, source);
+std::string make_csv_query(duckdb_v2_connection_handle connection, const std::string& arguments, bool is_header_known) {
+  const std::string source = fmt::format("read_csv({})", arguments);
+  const auto names = read_csv_names(connection, arguments);
   const auto types = query_cells(connection, fmt::format(csv_types_query, source));
   if (types.empty()) return "FROM " + source;
+  if (!is_header_known && lacks_header(names, types)) throw error{errc::invalid_request, std::string(missing_header)};
   std::vector<std::string> columns;
   columns.reserve(names.size());
   for (std::size_t i = 0; i < names.size(); ++i) {
@@ -109,49 +125,63 @@ std::string make_csv_query(duckdb_v2_connection_handle connection, const std::st
   return fmt::format("SELECT {} FROM {}", fmt::join(columns, ", "), source);
 }
 
-/// Replaces DuckDB's list of options, most of which would drop rows or cells.
-std::string explain_csv_error(const std::string& path, std::string_view message) {
+void explain_csv_error(const std::string& files, error& why) {
+  std::string& message = why.message;
   message = message.substr(0, message.find("\n\nLINE "));
-  if (message.starts_with("IO Error") || path.contains("://")) return std::string(message);
-  if (message.contains("not utf-8 encoded")) {
-    return fmt::format(
-        "'{}' isn't in UTF-8\n  save it as \"CSV UTF-8\", or convert it, for example with "
-        "'iconv -f windows-1252 -t utf-8'",
-        path);
+  if (why.code == errc::cancelled || message.starts_with("IO Error") || message.starts_with("Binder Error") ||
+      files.contains("://")) {
+    return;
   }
-  message = message.substr(0, std::min(message.find("\nPossible "), message.find("\nThe search space")));
-  return fmt::format(
-      "'{}' can't be read as CSV: {}\n  each row needs as many cells as the first line. To skip a title "
-      "or name another dialect, write for example read_csv({}, skip = 2, all_varchar = true)",
-      path, message, quote_text(path));
+  if (message == missing_header) {
+    message = fmt::format("{0} may lack a header: {1}\n  write read_csv({0}, header = false), or header = true", files,
+                          missing_header);
+    return;
+  }
+  if (message.contains("not utf-8 encoded") || message.contains("not latin-1 encoded") ||
+      message.contains("does not support the encoding")) {
+    message = fmt::format(
+        "{0} isn't in UTF-8. Save it as \"CSV UTF-8\", or convert it and read the copy:\n"
+        "  iconv -f windows-1252 -t utf-8 {0} > converted.csv\n"
+        "  that fits Excel's CSV in Western languages; its \"Unicode Text\" needs -f utf-16",
+        files);
+    return;
+  }
+  message = fmt::format(
+      "{0} can't be read as CSV: {1}\n  each row needs as many cells as the first line, and the same line ending. To "
+      "skip a title "
+      "or name another dialect, write for example read_csv({0}, skip = 2)",
+      files, message.substr(0, std::min(message.find("\nPossible "), message.find("\nThe search space"))));
 }
 
-}  // namespace
+bool is_pipe(const std::string& path) {
+  std::error_code failed;
+  return std::filesystem::is_other(path, failed);
+}
+
+std::string make_json_source(const std::string& files, const std::string& options) {
+  return fmt::format("json_files(json_object('files', {}, 'options', {})::VARCHAR)", files, quote_text(options));
+}
 
 std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, const std::string& path) {
-  // A pipe can be read only once.
-  if (std::error_code failed; std::filesystem::is_fifo(path, failed)) return std::nullopt;
   std::filesystem::path name = fold_case(path);
   if (name.extension() == ".gz" || name.extension() == ".zst") name = name.stem();
   const std::string extension = name.extension();
   if (extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
-    // Only a format that matches nothing turns the detection of times off.
-    return fmt::format(
-        "FROM read_json({}, sample_size = -1, maximum_sample_files = -1, "
-        "dateformat = 'moldau: no date', timestampformat = 'moldau: no time')",
-        quote_text(path));
+    return "FROM " + make_json_source(quote_text(path), "");
   }
   if (extension != ".csv" && extension != ".tsv") return std::nullopt;
+  if (is_pipe(path))
+    return fmt::format("FROM read_csv({}, {}, all_varchar = true, skip = 0)", quote_text(path), csv_dialect);
   std::string current = path;
   try {
     for (const std::string& file : query_cells(connection, fmt::format("FROM glob({})", quote_text(path)))) {
       current = file;
-      check_csv_header(connection, file);
+      check_csv_header(connection, quote_text(file), make_csv_arguments(file), true);
     }
     current = path;
-    return make_csv_query(connection, path);
+    return make_csv_query(connection, make_csv_arguments(path), false);
   } catch (error& why) {
-    if (why.code != errc::cancelled) why.message = explain_csv_error(current, why.message);
+    explain_csv_error(quote_text(current), why);
     throw;
   }
 }

@@ -14,4 +14,20 @@ namespace moldau::sql::duck {
 [[nodiscard]] std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection,
                                                          const std::string& path);
 
+/// Whether the path can be read only once.
+[[nodiscard]] bool is_pipe(const std::string& path);
+
+// `files` is SQL for a path or a list of paths. `arguments` are those of a `read_csv` that gives only text.
+
+/// Refuses files of which DuckDB would drop the first rows, or take each whole line for a cell.
+void check_csv_header(duckdb_v2_connection_handle connection, const std::string& files, const std::string& arguments,
+                      bool checks_delimiter);
+/// Casts each column to a type that holds all of its cells.
+[[nodiscard]] std::string make_csv_query(duckdb_v2_connection_handle connection, const std::string& arguments,
+                                         bool is_header_known);
+/// Replaces DuckDB's list of options, most of which would drop rows or cells.
+void explain_csv_error(const std::string& files, error& why);
+/// A call of the table function for `open_json_files`. `options` is empty, or begins with a comma.
+[[nodiscard]] std::string make_json_source(const std::string& files, const std::string& options);
+
 }  // namespace moldau::sql::duck

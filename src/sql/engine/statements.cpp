@@ -13,30 +13,6 @@
 namespace moldau::sql::duck {
 namespace {
 
-/// Without comments, unless one is still open at the end.
-std::vector<std::string_view> tokenize(duckdb_v2_connection_handle connection, std::string_view text) {
-  if (!connect::is_utf8(text) || text.contains('\0')) throw error{errc::invalid_request, "the SQL isn't text in UTF-8"};
-  const owned<duckdb_v2_token_iterator_handle, duckdb_v2_token_iterator_destroy> tokens(
-      get(duckdb_v2_tokenize_sql, connection, str(text)));
-  std::vector<std::string_view> out;
-  while (true) {
-    DUCKDB_V2_TOKEN_TYPE type{};
-    idx_t start = 0;
-    const idx_t length = get(duckdb_v2_token_iterator_next, tokens, &type, &start);
-    if (type == DUCKDB_V2_TOKEN_TYPE_END_OF_INPUT) return out;
-    const std::string_view token = text.substr(start, length);
-    const bool is_open = token.starts_with("/*") && start + length == text.size() &&
-                         get(duckdb_v2_token_iterator_ends_unterminated, tokens);
-    if (type != DUCKDB_V2_TOKEN_TYPE_COMMENT || is_open) out.push_back(token);
-  }
-}
-
-owned_statement parse_statement(duckdb_v2_connection_handle connection, const std::string& text) {
-  const owned<duckdb_v2_statement_iterator_handle, duckdb_v2_statement_iterator_destroy> statements(
-      get(duckdb_v2_parse_sql, connection, text.c_str()));
-  return owned_statement(get(duckdb_v2_statement_iterator_next, statements));
-}
-
 bool is_show_tables(std::span<const std::string_view> tokens) {
   if (tokens.size() > 3) return false;
   const std::string words = fold_case(fmt::format("{}", fmt::join(tokens, " ")));
@@ -68,13 +44,6 @@ bool is_plain_star(std::span<const connect::value> selected) {
     if (!star[list].items().empty()) return false;
   }
   return star["class"].text() == "STAR" && star["expr"].is_null() && star["relation_name"].text().empty();
-}
-
-connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query) {
-  const owned_result answer = start_statement(connection, query);
-  const owned_chunk chunk(get(duckdb_v2_result_fetch_chunk, answer));
-  return read_texts(get(duckdb_v2_connection_get_factory, connection), get(duckdb_v2_data_chunk_get_vector, chunk, 0))
-      .at(0);
 }
 
 /// The session's tables and views hide those of the catalog.
@@ -121,6 +90,48 @@ statement classify(duckdb_v2_connection_handle connection, const catalog& tables
 }
 
 }  // namespace
+
+std::vector<std::string_view> tokenize(duckdb_v2_connection_handle connection, std::string_view text) {
+  if (!connect::is_utf8(text) || text.contains('\0')) throw error{errc::invalid_request, "the SQL isn't text in UTF-8"};
+  const owned<duckdb_v2_token_iterator_handle, duckdb_v2_token_iterator_destroy> tokens(
+      get(duckdb_v2_tokenize_sql, connection, str(text)));
+  std::vector<std::string_view> out;
+  while (true) {
+    DUCKDB_V2_TOKEN_TYPE type{};
+    idx_t start = 0;
+    const idx_t length = get(duckdb_v2_token_iterator_next, tokens, &type, &start);
+    if (type == DUCKDB_V2_TOKEN_TYPE_END_OF_INPUT) return out;
+    const std::string_view token = text.substr(start, length);
+    const bool is_open = token.starts_with("/*") && start + length == text.size() &&
+                         get(duckdb_v2_token_iterator_ends_unterminated, tokens);
+    if (type != DUCKDB_V2_TOKEN_TYPE_COMMENT || is_open) out.push_back(token);
+  }
+}
+
+owned_statement parse_statement(duckdb_v2_connection_handle connection, const std::string& text) {
+  const owned<duckdb_v2_statement_iterator_handle, duckdb_v2_statement_iterator_destroy> statements(
+      get(duckdb_v2_parse_sql, connection, text.c_str()));
+  return owned_statement(get(duckdb_v2_statement_iterator_next, statements));
+}
+
+connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query) {
+  const owned_result answer = start_statement(connection, query);
+  const owned_chunk chunk(get(duckdb_v2_result_fetch_chunk, answer));
+  return read_texts(get(duckdb_v2_connection_get_factory, connection), get(duckdb_v2_data_chunk_get_vector, chunk, 0))
+      .at(0);
+}
+
+std::vector<std::string> read_column_names(const owned_result& answer) {
+  const owned<duckdb_v2_schema_handle, duckdb_v2_schema_destroy> schema(get(duckdb_v2_result_get_schema, answer));
+  unique_names names;
+  std::vector<std::string> out;
+  for (std::size_t i = 0; i < get(duckdb_v2_schema_get_count, schema); ++i) {
+    duckdb_v2_str name{};
+    std::ignore = get(duckdb_v2_schema_get_field, schema, i, &name);
+    out.push_back(names.add(std::string(view(name))));
+  }
+  return out;
+}
 
 bool ends_statement(duckdb_v2_connection_handle connection, std::string_view text) {
   const auto tokens = tokenize(connection, text);

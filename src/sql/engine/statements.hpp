@@ -10,6 +10,9 @@
 /// Splits and classifies statements, with DuckDB's tokenizer and parser.
 namespace moldau::sql::duck {
 
+/// Without comments, unless one is still open at the end.
+[[nodiscard]] std::vector<std::string_view> tokenize(duckdb_v2_connection_handle connection, std::string_view text);
+[[nodiscard]] owned_statement parse_statement(duckdb_v2_connection_handle connection, const std::string& text);
 [[nodiscard]] bool ends_statement(duckdb_v2_connection_handle connection, std::string_view text);
 [[nodiscard]] std::vector<std::string> split_script(duckdb_v2_connection_handle connection, std::string_view script);
 
@@ -19,5 +22,9 @@ namespace moldau::sql::duck {
 
 /// Starts one statement. It runs while its chunks are fetched.
 [[nodiscard]] owned_result start_statement(duckdb_v2_connection_handle connection, const std::string& text);
+/// The first cell of a query's result.
+[[nodiscard]] connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query);
+/// The names are all different.
+[[nodiscard]] std::vector<std::string> read_column_names(const owned_result& answer);
 
 }  // namespace moldau::sql::duck

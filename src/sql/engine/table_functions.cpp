@@ -1,9 +1,13 @@
 #include "sql/engine/table_functions.hpp"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
+#include "data/json.hpp"
 #include "sql/engine/files.hpp"
 #include "sql/engine/filters.hpp"
+#include "sql/engine/json_files.hpp"
 #include "sql/engine/vectors.hpp"
 
 namespace moldau::sql::duck {
@@ -56,11 +60,35 @@ table_request read_arguments(duckdb_v2_function_bind_info_handle info, table_vie
           .value_type = next_text()};
 }
 
+using table_opener = std::shared_ptr<const table> (*)(table_context&, duckdb_v2_function_bind_info_handle);
+
 template <table_view View>
+std::shared_ptr<const table> open_topic(table_context& context, duckdb_v2_function_bind_info_handle info) {
+  return value_or_throw(context.tables->open(read_arguments(info, View)));
+}
+
+/// `make_json_source` writes the call.
+std::shared_ptr<const table> open_json(table_context& context, duckdb_v2_function_bind_info_handle info) {
+  const owned_value argument(get(duckdb_v2_function_bind_get_arg_value, info, 0));
+  const connect::value request = value_or_throw(data::parse_json(view(get(duckdb_v2_value_get_varchar, argument))));
+  const connect::value& files = request["files"];
+  std::vector<std::string> paths;
+  bool has_pipe = false;
+  for (const connect::value& path : files.items().empty() ? std::span(&files, 1) : files.items()) {
+    paths.push_back(quote_text(path.text()));
+    has_pipe |= is_pipe(std::string(path.text()));
+  }
+  const std::string arguments = fmt::format("[{}]{}", fmt::join(paths, ", "), request["options"].text());
+  std::shared_ptr<const table>& known = context.json_files[arguments];
+  if (!known) known = open_json_files(context.instance, arguments, has_pipe, context.stop);
+  return known;
+}
+
+template <table_opener Open>
 void bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle out,
                 duckdb_v2_context_handle context, error_slot failed) {
-  run_callback(duckdb_v2_function_bind_get_user_data, info, failed, [&](catalog& tables) {
-    const auto source = value_or_throw(tables.open(read_arguments(info, View)));
+  run_callback(duckdb_v2_function_bind_get_user_data, info, failed, [&](catalog&) {
+    const auto source = Open(load_state<table_context>(duckdb_v2_function_bind_get_user_data, info), info);
     const auto factory = get(duckdb_v2_context_get_factory, context);
     for (const column& one : source->columns()) {
       call(duckdb_v2_table_function_bind_add_result_column, out, str(one.name), parse_type(factory, type_text(one)));
@@ -124,7 +152,8 @@ void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context
     for (std::size_t i = 0; i < get(duckdb_v2_qname_get_part_count, parts); ++i) {
       name.append(i == 0 ? "" : ".").append(view(get(duckdb_v2_qname_get_part, parts, i)));
     }
-    if (!tables.is_table_name(name)) {
+    const bool is_locked = load_state<table_context>(duckdb_v2_replacement_scan_get_user_data, info).is_locked;
+    if (!is_locked && !tables.is_table_name(name)) {
       resolve_file(info, name);
       return;
     }
@@ -134,7 +163,7 @@ void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context
   });
 }
 
-template <table_view View>
+template <table_view View, table_opener Open = &open_topic<View>>
 void register_function(duckdb_v2_connection_handle connection, std::string_view name, duckdb_v2_opaque context) {
   const auto factory = get(duckdb_v2_connection_get_factory, connection);
   const owned<duckdb_v2_table_function_handle, duckdb_v2_table_function_destroy> function(
@@ -155,7 +184,7 @@ void register_function(duckdb_v2_connection_handle connection, std::string_view 
   }
   call(duckdb_v2_table_function_set_user_data, function, &context);
   call(duckdb_v2_table_function_set_projection_pushdown, function, true);
-  call(duckdb_v2_table_function_set_bind_callback, function, &bind_table<View>);
+  call(duckdb_v2_table_function_set_bind_callback, function, &bind_table<Open>);
   call(duckdb_v2_table_function_set_filter_pushdown_callback, function, &push_filters);
   call(duckdb_v2_table_function_set_init_global_callback, function, &start_scan);
   call(duckdb_v2_table_function_set_init_local_callback, function, &start_reader);
@@ -170,6 +199,7 @@ void register_table_functions(duckdb_v2_connection_handle connection, table_cont
   register_function<table_view::all>(connection, "topic", borrowed);
   register_function<table_view::latest>(connection, "latest", borrowed);
   register_function<table_view::tail>(connection, "tail", borrowed);
+  if (!context.is_locked) register_function<table_view::all, &open_json>(connection, "json_files", borrowed);
   const owned<duckdb_v2_replacement_scan_handle, duckdb_v2_replacement_scan_destroy> scan(
       get(duckdb_v2_replacement_scan_create, get(duckdb_v2_connection_get_factory, connection)));
   call(duckdb_v2_replacement_scan_set_user_data, scan, &borrowed);

@@ -1,7 +1,9 @@
 #pragma once
 
+#include <map>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 
 #include "sql/engine/api.hpp"
 #include "sql/table.hpp"
@@ -10,6 +12,11 @@ namespace moldau::sql::duck {
 
 struct table_context {
   catalog* tables = nullptr;
+  bool is_locked = false;
+  duckdb_v2_instance_handle instance = nullptr;
+  std::stop_token stop = {};
+  /// Those of the running statement, which may bind them several times.
+  std::map<std::string, std::shared_ptr<const table>> json_files = {};
   /// Inspects files while the main connection binds a statement.
   duckdb_v2_connection_handle file_connection = nullptr;
   std::mutex mutex = {};
@@ -17,7 +24,8 @@ struct table_context {
   std::optional<error> failure = {};
 };
 
-/// Adds `topic`, `latest` and `tail`, and makes `FROM name` call `topic`. `context` must outlive the database.
+/// Adds `topic`, `latest`, `tail` and `json_files`, and makes `FROM name` call `topic`. `context` must outlive the
+/// database.
 void register_table_functions(duckdb_v2_connection_handle connection, table_context& context);
 
 }  // namespace moldau::sql::duck

@@ -1,0 +1,108 @@
+#include "sql/engine/file_calls.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <optional>
+#include <set>
+#include <span>
+
+#include "sql/engine/files.hpp"
+#include "sql/engine/statements.hpp"
+#include "sql/names.hpp"
+
+namespace moldau::sql::duck {
+namespace {
+
+struct file_call {
+  std::string function;
+  /// The text between the parentheses, and its first argument.
+  std::string arguments = {};
+  std::string files = {};
+  std::set<std::string> options = {};
+  std::size_t token_count = 0;
+  bool has_pipe = false;
+
+  [[nodiscard]] bool has_any(std::initializer_list<const char*> names) const {
+    return std::ranges::any_of(names, [&](const char* name) { return options.contains(name); });
+  }
+};
+
+std::optional<file_call> read_file_call(std::span<const std::string_view> tokens) {
+  file_call out{.function = fold_case(tokens[0])};
+  if (out.function.ends_with("_auto")) out.function.resize(out.function.rfind('_'));
+  const bool is_reader = out.function == "read_csv" || out.function == "read_json" || out.function == "read_ndjson";
+  if (!is_reader || tokens.size() < 4 || tokens[1] != "(" || tokens[2] == ")" || tokens[2] == ",") return std::nullopt;
+  out.has_pipe = tokens[2].starts_with('\'') && is_pipe(std::string(tokens[2].substr(1, tokens[2].size() - 2)));
+  int depth = 1;
+  for (std::size_t i = 2; i < tokens.size(); ++i) {
+    if (tokens[i] == "(" || tokens[i] == "[" || tokens[i] == "{") ++depth;
+    if (tokens[i] == ")" || tokens[i] == "]" || tokens[i] == "}") --depth;
+    if (depth == 0) {
+      out.token_count = i + 1;
+      return out;
+    }
+    if (depth == 1 && tokens[i] == ",") continue;
+    if (depth == 1 && tokens[i - 1] == ",") {
+      std::string name = fold_case(tokens[i]);
+      std::erase(name, '"');
+      out.options.insert(name);
+    }
+    out.arguments.assign(tokens[2].begin(), tokens[i].end());
+    if (out.options.empty()) out.files = out.arguments;
+  }
+  return std::nullopt;
+}
+
+std::string rewrite_csv_call(duckdb_v2_connection_handle connection, const file_call& found) {
+  const bool names_types = found.has_any({"types", "dtypes", "column_types"});
+  if (!names_types && found.has_any({"dateformat", "timestampformat", "decimal_separator", "thousands"})) {
+    throw error{errc::invalid_request,
+                "read_csv doesn't guess which columns have that format; name them, as in "
+                "types = {'day': 'DATE', 'price': 'DECIMAL(18,2)'}"};
+  }
+  std::string arguments = found.arguments;
+  if (!found.has_any({"all_varchar"})) arguments += ", all_varchar = true";
+  if (!found.has_any({"comment"})) arguments += ", comment = ''";
+  if (!found.has_any({"quote"})) arguments += R"(, quote = '"')";
+  if (found.has_pipe) return fmt::format("read_csv({}{})", arguments, found.has_any({"skip"}) ? "" : ", skip = 0");
+  try {
+    if (!found.has_any({"skip", "ignore_errors", "null_padding", "strict_mode", "store_rejects"}))
+      check_csv_header(connection, found.files, arguments, !found.has_any({"delim", "sep", "delimiter", "encoding"}));
+    if (!names_types && !found.has_any({"all_varchar"}))
+      return "(" + make_csv_query(connection, arguments, found.has_any({"header"})) + ")";
+    // A wrong encoding gets its remedy only here.
+    std::ignore = query_text(connection, fmt::format("DESCRIBE FROM read_csv({})", arguments));
+  } catch (error& why) {
+    // The arguments may be a macro's parameters. Any other mistake in them shows again when the statement runs.
+    if (why.code == errc::cancelled || found.files.starts_with('\'') || found.files.starts_with('[')) {
+      explain_csv_error(found.files, why);
+      throw;
+    }
+  }
+  return fmt::format("read_csv({})", arguments);
+}
+
+}  // namespace
+
+std::string rewrite_file_calls(duckdb_v2_connection_handle connection, std::string_view text) {
+  const auto tokens = tokenize(connection, text);
+  std::string out;
+  auto copied = text.begin();
+  for (std::size_t i = 0; i < tokens.size(); ++i) {
+    const auto found = read_file_call(std::span(tokens).subspan(i));
+    if (!found || found->has_any({"columns", "auto_type_candidates"})) continue;
+    out.append(copied, tokens[i].begin());
+    if (found->function == "read_csv") {
+      out += rewrite_csv_call(connection, *found);
+    } else {
+      out += make_json_source(found->files, found->arguments.substr(found->files.size()));
+    }
+    i += found->token_count - 1;
+    copied = tokens[i].end();
+  }
+  return out.append(copied, text.end());
+}
+
+}  // namespace moldau::sql::duck

@@ -1,0 +1,41 @@
+#pragma once
+
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "records/reader.hpp"
+#include "sql/read_options.hpp"
+#include "sql/record_query.hpp"
+
+namespace moldau::sql {
+
+struct fetched_record {
+  std::string_view topic;
+  partition_id partition;
+  const record_view* record = nullptr;
+};
+
+/// A `WHERE` clause over fetched records, with the columns of a topic's table. For one thread at a time.
+class record_condition {
+ public:
+  /// It uses the registry and the two types of `options`. Errors: those of `record_query::make`.
+  [[nodiscard]] static result<record_condition> make(std::string_view condition, const read_options& options);
+
+  /// Whether each record matches, or its own error with its place. A call costs much more than a record, so pass
+  /// all that a poll has returned. Errors: the registry's.
+  [[nodiscard]] result<std::vector<result<bool>>> test(std::span<const fetched_record> records);
+  [[nodiscard]] std::vector<std::string> take_warnings() { return query_.checker().take_warnings(); }
+
+ private:
+  record_condition(record_query query, records::reader keys, records::reader values)
+      : query_(std::move(query)), keys_(std::move(keys)), values_(std::move(values)) {}
+  [[nodiscard]] result<connect::typed_value> read_part(const fetched_record& from, record_part part);
+
+  record_query query_;
+  records::reader keys_;
+  records::reader values_;
+};
+
+}  // namespace moldau::sql
