@@ -70,6 +70,8 @@ struct consume_arguments {
   /// Each is a time, or an age such as "10m".
   std::optional<std::string> since;
   std::optional<std::string> until;
+  /// A condition in SQL.
+  std::optional<std::string> where;
   /// `record_type`s by name, or "registry".
   std::string key_type = "string";
   std::string value_type = "string";

@@ -13,6 +13,7 @@
 #include "apps/moldau/version.hpp"
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
+#include "cli/records/record_filter.hpp"
 #include "cli/records/schema_records.hpp"
 #include "cli/records/share_consume.hpp"
 #include "cli/run.hpp"
@@ -54,6 +55,10 @@ std::string advice_on_connecting(const context&) {
 
 int consume_shared(const context&, const consume_arguments&, record_text&) {
   return report({errc::invalid_config, fmt::format("consume --share {}", not_built)});
+}
+
+result<std::unique_ptr<record_filter>> open_record_filter(const context&, const consume_arguments&) {
+  return fail(errc::invalid_config, fmt::format("consume --where {}", not_built));
 }
 
 result<schema_encoder> schema_encoder::open(const context&, const std::string&, const std::string&, std::string) {

@@ -79,6 +79,10 @@ void tree::add_consume() {
   consume_app
       .add_option("--until", consume_.until, "Only records before this time, written as for --since. Implies --exit")
       ->excludes(group);
+  consume_app
+      .add_option("--where", consume_.where,
+                  "Only records that meet this SQL condition, such as \"level = 'ERROR' AND ms > 100\"")
+      ->excludes("--share");
   consume_app.add_option("-c,--count", consume_.count, "Stop after this many records")->check(count());
   consume_app.add_flag("-e,--exit", consume_.exit_at_end, "Stop at the end of all partitions");
   CLI::Option* const format = consume_app.add_option(

@@ -18,6 +18,7 @@
 #include "cli/records/consume_last.hpp"
 #include "cli/records/consume_times.hpp"
 #include "cli/records/consume_watch.hpp"
+#include "cli/records/record_filter.hpp"
 #include "cli/records/record_text.hpp"
 #include "cli/records/share_consume.hpp"
 #include "cli/text/timestamps.hpp"
@@ -74,6 +75,13 @@ class printer {
   printer(const consume_arguments& told, record_text& text, consumed_times times)
       : told_(told), text_(text), times_(times), work_("consuming", !io::is_output_seen()) {}
 
+  void set_filter(std::unique_ptr<record_filter> filter) { filter_ = std::move(filter); }
+  /// Call it before a poll's batches are printed.
+  result<void> begin_poll(const client::polled& got) {
+    return filter_ ? filter_->evaluate(got.batches) : result<void>();
+  }
+  [[nodiscard]] std::uint64_t untested_records() const { return untested_; }
+
   /// Prints a batch; false once there are as many as were asked for.
   result<bool> print(const client::record_batch& batch) {
     std::string text;
@@ -81,12 +89,15 @@ class printer {
     // Past what holds no record for a reader too, such as a transaction's marker: the group would lag behind for ever.
     next = batch.position();
     for (const record_view& record : batch) {
+      const result<bool> matches = filter_ ? filter_->take_outcome() : true;
       // Timestamps can be out of order, so a later record doesn't end the reading.
       if (!times_.contains(record.timestamp_ms)) continue;
       if (told_.count && printed_ >= *told_.count) {
         next = {.offset = record.offset, .metadata = {}};
         break;
       }
+      if (!matches && ++untested_ <= untested_notes_max) io::note(matches.error().message);
+      if (!matches.value_or(false)) continue;
       ++printed_;
       MOLDAU_TRY(text_.append(text, batch.topic(), batch.partition(), record));
     }
@@ -141,10 +152,14 @@ class printer {
   }
 
  private:
+  static constexpr std::uint64_t untested_notes_max = 10;
+
   const consume_arguments& told_;
   record_text& text_;
   consumed_times times_;
   io::progress work_;
+  std::unique_ptr<record_filter> filter_;
+  std::uint64_t untested_ = 0;
   std::uint64_t printed_ = 0;
   /// Behind what was printed since the last commit.
   std::map<topic_partition, client::committed_offset> next_;
@@ -378,6 +393,7 @@ result<void> read_on(client::consumer& consumer, const consume_arguments& told, 
   while (!interrupted) {
     MOLDAU_TRY_ASSIGN(const auto got, consumer.poll(std::chrono::milliseconds(1000)).get());
     skips.check(consumer, got);
+    MOLDAU_TRY(out.begin_poll(got));
     for (const client::record_batch& batch : got.batches) {
       MOLDAU_TRY_ASSIGN(const bool more, out.print(batch));
       if (!more) {
@@ -474,6 +490,11 @@ int consume(const context& in, const consume_arguments& told) {
     wake.call();
   });
   if (auto opened = text.open_schemas(in); !opened) return report(opened.error());
+  if (told.where) {
+    auto filter = open_record_filter(in, told);
+    if (!filter) return report(filter.error());
+    out.set_filter(*std::move(filter));
+  }
   auto consumer = client::consumer::make(*options);
   if (!consumer) return report(consumer.error());
   const waker::scope woken(wake, *consumer);
@@ -496,6 +517,11 @@ int consume(const context& in, const consume_arguments& told) {
   static_cast<void>(io::flush_out());
   // A reader such as `head` that has seen enough is no failure.
   if (!done && done.error().code != errc::closed) return report(in, done.error(), "consuming");
+  if (out.untested_records() > 0) {
+    io::note(
+        fmt::format("the condition has failed for {} of the records, which were left out", out.untested_records()));
+    return exit_failed;
+  }
   return text.has_undecoded() ? exit_failed : exit_ok;
 }
 

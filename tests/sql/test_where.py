@@ -1,0 +1,81 @@
+"""`moldau consume --where`."""
+
+import json
+import os
+import subprocess
+from random import Random
+
+from confluent_kafka.serialization import MessageField, SerializationContext
+
+import row_formats
+from sql_cases import SqlTest
+from testbed.tool import run
+
+
+class Where(SqlTest):
+    def consume(self, topic, condition, *words):
+        return run("consume", topic, "-e", "-f", "%o\\n", "--where", condition, "--schema-registry", self.registry, *words,
+                   bootstrap=self.broker.bootstrap)
+
+    def offsets(self, *words):
+        done = self.consume(*words)
+        self.assertEqual((done.code, done.err), (0, ""))
+        return [int(line) for line in done.lines]
+
+    def test_finds_the_same_records_as_a_query(self):
+        for topic, encoding in (("plain", row_formats.PlainJson()), ("changes", row_formats.ChangeEvents()),
+                                ("avro", row_formats.Avro(self.registry))):
+            random = Random(topic)
+            context = SerializationContext(topic, MessageField.VALUE, [])
+            self.send(topic, [
+                {"key": f"k{i % 7}", "headers": {"round": str(i % 3)}, "timestamp": 1000 * (i + 1),
+                 "value": encoding.encode(row_formats.random_row(random, False), context) if i % 9 else None}
+                for i in range(80)])
+            for condition in ("price * 3 > 1.005 AND (PAID OR place.zip < 4) OR tags[2] LIKE '%e%' OR id IS NULL",
+                              "_key < 'k3' AND _headers['round'] = '1' OR second(_timestamp) = 7 OR _value IS NULL"):
+                with self.subTest(topic=topic, condition=condition):
+                    expected = [offset for offset, in self.rows(f"SELECT _offset FROM {topic} WHERE {condition}")]
+                    self.assertTrue(0 < len(expected) < 80)
+                    self.assertEqual(self.offsets(topic, condition), expected)
+
+    def test_missing_fields_are_null_and_numbers_are_exact(self):
+        self.send("sparse", ['{"n": 0.1, "items": [{"sku": "a"}], "user": {"age": 7}}', '{"items": [], "user": {"x": 1}}',
+                             '{"n": 9007199254740993, "user": {}}', '{"n": 9007199254740992, "user": null}', "text", None])
+        for condition, expected in (("n * 3 = 0.3 OR n = 9007199254740993", [0, 2]), ("items[1].sku = 'a' AND n > 0", [0]),
+                                    ("user IS NOT NULL AND coalesce(user.age, 0) < 5", [1, 2]),
+                                    ("_value = 'text' AND _topic = 'sparse' AND current_date > DATE '2020-01-01'", [4]),
+                                    ("len(list_filter(items, lambda one: one.sku = 'a')) = 0", [1])):
+            with self.subTest(condition):
+                self.assertEqual(self.offsets("sparse", condition), expected)
+        self.assertIn('no record so far has the field "user.aeg"', self.consume("sparse", "user.aeg > 1").err)
+
+    def test_a_failing_record_is_named_and_hides_no_other(self):
+        values = [json.dumps({"n": str(i)}) for i in range(2500)]
+        values[7], values[2100] = '{"n": "x"}', '{"n": '
+        self.send("casts", values)
+        done = self.consume("casts", "n::INTEGER % 500 = 0")
+        self.assertEqual((done.code, done.lines), (1, ["0", "500", "1000", "1500", "2000"]))
+        self.assertRegex(done.err, r"offset 7 in partition 0.*'x'.*\n.*offset 2100 .*\n.*failed for 2 of")
+
+    def test_follows_a_topic_whose_fields_appear_later(self):
+        self.send("later", ['{"a": 1}'])
+        process = self.enterContext(subprocess.Popen(
+            [os.environ["MOLDAU_BIN"], "consume", "later", "-c", "2", "--where",
+             "(a = 1 OR b > 1.5) AND _timestamp <= now()"],
+            env=self.environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+        self.addCleanup(process.kill)
+        self.assertEqual(process.stdout.readline(), '{"a": 1}\n')
+        self.send("later", ['{"b": 1}', '{"b": 1.75}'])
+        self.assertEqual(process.communicate(timeout=60)[0], '{"b": 1.75}\n')
+
+    def test_a_group_goes_on_behind_the_last_printed_record(self):
+        self.send("grouped", [json.dumps({"n": i}) for i in range(9)])
+        self.assertEqual(self.offsets("grouped", "n % 3 = 1", "-g", "g", "-o", "beginning", "-c", 2), [1, 4])
+        self.assertEqual(self.offsets("grouped", "true", "-g", "g"), [5, 6, 7, 8])
+
+    def test_a_bad_condition_is_refused_at_the_start(self):
+        for condition, cause in (("n >", "syntax error"), ("uper(n) = 'A'", "upper"), ("true; SELECT 1", "exactly one"),
+                                 ("n IN (FROM 'own.csv')", "subqueries"), ("count(*) > 1", "aggregates")):
+            done = self.consume("absent", condition)
+            self.assertEqual(done.code, 1)
+            self.assertIn(cause, done.err)
