@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "connect/converters/auto_converter.hpp"
+#include "connect/transforms/batch_transform.hpp"
 #include "connect/transforms/surprises.hpp"
 #include "moldau/connect/drop.hpp"
 
@@ -51,6 +52,8 @@ result<transform_chain> transform_chain::make(plugins& known, const properties& 
     made.class_name = (*type)->class_name;
     made.change = (*type)->make_transform();
     made.surprises = dynamic_cast<surprise_warnings*>(made.change.get());
+    made.batches = dynamic_cast<batch_transform*>(made.change.get());
+    out.wants_batches_ |= made.batches != nullptr;
     if (const auto ready = made.change->configure(settings((*type)->definition(), own)); !ready) {
       return refuse(ready.error());
     }
@@ -90,20 +93,59 @@ result<std::optional<record>> transform_chain::link::apply(const record& in, con
   return std::nullopt;
 }
 
-result<std::optional<record>> transform_chain::apply(record in, error_handler& errors, const handled_record& original) {
-  for (link& one : links_) {
-    if (one.only_if) {
-      MOLDAU_TRY_ASSIGN(const auto holds, errors.run(stage::transformation, one.class_name, original,
-                                                     [&] { return one.only_if->test(in); }));
-      if (!holds) return std::nullopt;
-      if (*holds == one.is_negated) continue;
+result<bool> transform_chain::link::selects(chained_record& one, error_handler& errors) const {
+  if (!one.content || !only_if) return one.content.has_value();
+  MOLDAU_TRY_ASSIGN(const auto holds, errors.run(stage::transformation, class_name, one.original,
+                                                 [&] { return only_if->test(*one.content); }));
+  if (!holds) one.content.reset();
+  return holds && *holds != is_negated;
+}
+
+result<void> transform_chain::link::apply_each(std::span<chained_record> records, error_handler& errors) {
+  for (chained_record& one : records) {
+    MOLDAU_TRY_ASSIGN(const bool is_selected, selects(one, errors));
+    if (!is_selected) continue;
+    MOLDAU_TRY_ASSIGN(auto changed, errors.run(stage::transformation, class_name, one.original,
+                                               [&] { return apply(*one.content, errors.env()); }));
+    if (changed) {
+      one.content = *std::move(changed);
+    } else {
+      one.content.reset();
     }
-    MOLDAU_TRY_ASSIGN(auto changed, errors.run(stage::transformation, one.class_name, original,
-                                               [&] { return one.apply(in, errors.env()); }));
-    if (!changed || !*changed) return std::nullopt;
-    in = **std::move(changed);
   }
-  return in;
+  return {};
+}
+
+result<void> transform_chain::link::apply_batch(std::span<chained_record> records, error_handler& errors) const {
+  std::vector<chained_record*> selected;
+  std::vector<record*> contents;
+  for (chained_record& one : records) {
+    MOLDAU_TRY_ASSIGN(const bool is_selected, selects(one, errors));
+    if (!is_selected) continue;
+    selected.push_back(&one);
+    contents.push_back(&*one.content);
+  }
+  MOLDAU_TRY_ASSIGN(const auto outcomes, batches->apply_all(contents));
+  for (const std::string& warning : batches->take_warnings())
+    errors.env().say(severity::warning, fmt::format("transform '{}': {}", name, warning));
+  for (std::size_t i = 0; i < selected.size(); ++i) {
+    if (!outcomes[i])
+      MOLDAU_TRY(errors.run(stage::transformation, class_name, selected[i]->original, [&] { return outcomes[i]; }));
+    if (!outcomes[i].value_or(false)) selected[i]->content.reset();
+  }
+  return {};
+}
+
+result<void> transform_chain::apply_all(std::span<chained_record> records, error_handler& errors) {
+  for (link& one : links_)
+    MOLDAU_TRY(one.batches != nullptr ? one.apply_batch(records, errors) : one.apply_each(records, errors));
+  return {};
+}
+
+result<std::optional<record>> transform_chain::apply(record in, error_handler& errors, const handled_record& original) {
+  chained_record one{std::move(in), original};
+  MOLDAU_TRY(apply_all({&one, 1}, errors));
+  return std::move(one.content);
 }
 
 result<named_converter> make_converter(const environment& in, const std::string& role) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -12,7 +13,14 @@
 
 namespace moldau::connect {
 
+class batch_transform;
 class surprise_warnings;
+
+struct chained_record {
+  /// Nothing once it is dropped.
+  std::optional<record> content;
+  handled_record original;
+};
 
 /// `transforms=a,b` with their predicates, in that order.
 class transform_chain {
@@ -23,6 +31,9 @@ class transform_chain {
   [[nodiscard]] bool empty() const { return links_.empty(); }
   /// Nothing if the record was dropped. Errors: `error_handler::run`'s.
   [[nodiscard]] result<std::optional<record>> apply(record in, error_handler& errors, const handled_record& original);
+  /// Whether `apply_all` is much quicker than `apply` for each record.
+  [[nodiscard]] bool wants_batches() const { return wants_batches_; }
+  [[nodiscard]] result<void> apply_all(std::span<chained_record> records, error_handler& errors);
 
  private:
   struct link {
@@ -31,6 +42,8 @@ class transform_chain {
     std::unique_ptr<transform> change;
     /// The same transform, if it has such warnings.
     surprise_warnings* surprises = nullptr;
+    /// The same transform, if it takes batches.
+    batch_transform* batches = nullptr;
     std::unique_ptr<predicate> only_if;
     bool is_negated = false;
     /// Of records that the transform dropped with a reason (drop.hpp).
@@ -38,9 +51,14 @@ class transform_chain {
     executor::time_point dropped_logged_at = {};
 
     [[nodiscard]] result<std::optional<record>> apply(const record& in, const environment& env);
+    /// Whether the transform is for this record. A tolerated error of the predicate drops the record.
+    [[nodiscard]] result<bool> selects(chained_record& one, error_handler& errors) const;
+    [[nodiscard]] result<void> apply_each(std::span<chained_record> records, error_handler& errors);
+    [[nodiscard]] result<void> apply_batch(std::span<chained_record> records, error_handler& errors) const;
   };
 
   std::vector<link> links_;
+  bool wants_batches_ = false;
 };
 
 /// A converter with where its properties come from: the connector if it names one, else the worker.

@@ -242,6 +242,16 @@ result<void> sink_runner::advance(client::polled got) {
     if (std::ranges::find(recreated, partition) == recreated.end()) MOLDAU_TRY(convert(batch));
   }
   ahead_.start(*value_.by);
+  return transform_batch();
+}
+
+result<void> sink_runner::transform_batch() {
+  if (untransformed_.empty()) return {};
+  MOLDAU_TRY(chain_->apply_all(untransformed_, errors_));
+  for (chained_record& one : untransformed_) {
+    if (one.content) pending_.add(*std::move(one.content));
+  }
+  untransformed_.clear();
   return {};
 }
 
@@ -368,6 +378,10 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
     pending_.add(std::move(out));
     return {};
   }
+  if (chain_->wants_batches()) {
+    untransformed_.emplace_back(std::move(out), which);
+    return {};
+  }
   MOLDAU_TRY_ASSIGN(auto changed, chain_->apply(std::move(out), errors_, which));
   if (changed) pending_.add(*std::move(changed));
   return {};
@@ -390,6 +404,7 @@ void sink_runner::confirm_deferred() {
 }
 
 result<void> sink_runner::deliver() {
+  MOLDAU_ASSERT(untransformed_.empty());
   if (!needs_put()) return {};
   // A sink may store offsets with its data: once it has these records, the skipped ones between them never come again.
   MOLDAU_TRY(errors_.flush());

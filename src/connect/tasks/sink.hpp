@@ -50,6 +50,7 @@ class sink_runner {
   /// value, if that is converted already.
   [[nodiscard]] result<void> convert(const client::record_batch& batch, const record_view& raw, std::string_view topic,
                                      std::optional<typed_value> content);
+  [[nodiscard]] result<void> transform_batch();
   /// Has the consumer return the partition's records that were read ahead again.
   void undo_read_ahead(const topic_partition& partition);
   /// Hands over what is pending; it stays so if the task wants to try again.
@@ -94,6 +95,8 @@ class sink_runner {
   error_handler errors_;
   task_loop loop_;
   std::optional<transform_chain> chain_;
+  /// The converted records of one poll, if the chain wants batches.
+  std::vector<chained_record> untransformed_;
   named_converter key_;
   named_converter value_;
   named_converter header_;

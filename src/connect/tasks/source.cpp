@@ -267,9 +267,15 @@ result<void> source_runner::turn() {
   const abi::record_sink to{this, [](void* self, const abi::record* one) {
                               auto& runner = *static_cast<source_runner*>(self);
                               ++runner.polled_;
-                              if (runner.poll_result_) runner.poll_result_ = runner.take_record(*one);
+                              if (runner.chain_->wants_batches()) {
+                                runner.untransformed_.push_back(detail::to_record(*one));
+                              } else if (runner.poll_result_) {
+                                runner.poll_result_ = runner.take_record(*one);
+                              }
                             }};
   const auto got = task_->poll(to);
+  if (!untransformed_.empty()) poll_result_ = take_batch();
+  untransformed_.clear();
   sent_.end_group();
   task_counts& counts = *env_.counts;
   counts.read.fetch_add(polled_, std::memory_order_relaxed);
@@ -294,14 +300,26 @@ result<void> source_runner::turn() {
   return {};
 }
 
-result<void> source_runner::take_record(const abi::record& made) {
+result<void> source_runner::take_batch() {
+  const std::vector<detail::lent_record> originals(untransformed_.begin(), untransformed_.end());
+  std::vector<chained_record> records(originals.size());
+  for (std::size_t i = 0; i < records.size(); ++i) {
+    records[i].original.made = &originals[i].raw();
+    if (!is_checkpoint(originals[i].raw())) records[i].content = untransformed_[i];
+  }
+  MOLDAU_TRY(chain_->apply_all(records, errors_));
+  for (const chained_record& one : records) MOLDAU_TRY(take_record(*one.original.made, &one));
+  return {};
+}
+
+result<void> source_runner::take_record(const abi::record& made, const chained_record* transformed) {
   // What isn't sent by then was never read: its offset isn't stored.
   if (env_.wishes->is_stopping()) is_poll_cut_ = true;
   if (is_poll_cut_) return {};
-  if (!transactions_) return send(made);
+  if (!transactions_) return send(made, transformed);
   if (poll_index_ == 0) transactions_->take_requests();
   MOLDAU_TRY(transactions_->add(value::borrowed(made.source_partition), value::borrowed(made.source_offset)));
-  MOLDAU_TRY(send(made));
+  MOLDAU_TRY(send(made, transformed));
   const std::optional<transaction_end> wanted = transactions_->request_after(poll_index_++);
   return wanted && !is_poll_cut_ ? end_transaction(*wanted) : result<void>();
 }
@@ -319,16 +337,22 @@ void source_runner::store_checkpoints() {
   }
 }
 
-result<void> source_runner::send(const abi::record& made) {
-  if (made.topic.size == 0 && value::borrowed(made.key).is_null() && value::borrowed(made.content).is_null() &&
-      !value::borrowed(made.source_offset).is_null()) {
+bool source_runner::is_checkpoint(const abi::record& made) {
+  return made.topic.size == 0 && value::borrowed(made.key).is_null() && value::borrowed(made.content).is_null() &&
+         !value::borrowed(made.source_offset).is_null();
+}
+
+result<void> source_runner::send(const abi::record& made, const chained_record* transformed) {
+  if (is_checkpoint(made)) {
     sent_.add_checkpoint(value::borrowed(made.source_partition), value::borrowed(made.source_offset));
     has_checkpoints_ = true;
     --polled_;
     return {};
   }
   if (chain_->empty()) return convert_and_send(made, made);
-  MOLDAU_TRY_ASSIGN(const auto changed, chain_->apply(detail::to_record(made), errors_, {.made = &made}));
+  MOLDAU_TRY_ASSIGN(const auto changed, transformed != nullptr
+                                            ? transformed->content
+                                            : chain_->apply(detail::to_record(made), errors_, {.made = &made}));
   if (changed) return convert_and_send(detail::lent_record(*changed).raw(), made);
   drop(made);
   return {};

@@ -96,9 +96,12 @@ class source_runner {
   [[nodiscard]] result<void> turn();
   void take_report(const client::delivery_report& report);
   /// Sends a record of the current poll, and ends the transaction behind it if the task has asked for that.
-  [[nodiscard]] result<void> take_record(const abi::record& made);
+  [[nodiscard]] result<void> take_record(const abi::record& made, const chained_record* transformed = nullptr);
+  /// Transforms `untransformed_`, and then takes each record.
+  [[nodiscard]] result<void> take_batch();
+  [[nodiscard]] static bool is_checkpoint(const abi::record& made);
   /// Transforms, converts and sends a record while its task lends it: the task isn't called meanwhile.
-  [[nodiscard]] result<void> send(const abi::record& made);
+  [[nodiscard]] result<void> send(const abi::record& made, const chained_record* transformed);
   [[nodiscard]] result<void> convert_and_send(const abi::record& one, const abi::record& made);
   /// Into `headers_`. False: the record is skipped.
   [[nodiscard]] result<bool> convert_headers(const abi::record& one, const handled_record& which);
@@ -129,6 +132,8 @@ class source_runner {
   task_status status_;
   error_handler errors_;
   std::optional<transform_chain> chain_;
+  /// The records of one poll, if the chain wants batches.
+  std::vector<record> untransformed_;
   named_converter key_;
   named_converter value_;
   named_converter header_;
