@@ -9,6 +9,7 @@
 #include "connect/converters/simple_converters.hpp"
 #include "connect/transforms/fields.hpp"
 #include "connect/transforms/records.hpp"
+#include "connect/transforms/sql_transform.hpp"
 #include "connect/transforms/values.hpp"
 
 namespace moldau::connect {
@@ -116,6 +117,7 @@ void add_transforms(std::vector<plugin>& to) {
   add_pair<timestamp_converter>(to, "TimestampConverter");
   add_stock<timestamp_router>(to, "TimestampRouter");
   add_stock<value_to_key>(to, "ValueToKey");
+  to.push_back(stock_plugin<sql_transform>("moldau.connect.transforms.Sql"));
   add_stock<has_header_key>(to, "predicates.HasHeaderKey");
   add_stock<record_is_tombstone>(to, "predicates.RecordIsTombstone");
   add_stock<topic_name_matches>(to, "predicates.TopicNameMatches");

@@ -101,6 +101,7 @@ nav:
       - guide/connect/runtime.md
       - guide/connect/exactly-once.md
       - guide/connect/transforms.md
+      - guide/connect/sql-transform.md
       - guide/connect/formats.md
       - guide/connect/registry-converters.md
       - guide/connect/files.md
