@@ -8,6 +8,7 @@
 #include "archive_environment.hpp"
 #include "cli/run.hpp"
 #include "connect.hpp"
+#include "console/query_process.hpp"
 #include "demo.hpp"
 #include "image_start.hpp"
 #include "kafka_tools/run.hpp"
@@ -33,6 +34,7 @@ int main(int argc, char** argv) {
   moldau::app::set_archive_environment();
   moldau::app::prepare_process();
   limit_decompression();
+  if (argc == 2 && argv[1] == moldau::console::query_process_argument) return moldau::console::answer_query();
   moldau::rt_asio::posix_file_system files;
   const auto random = [] {
     std::random_device device;

@@ -3,7 +3,9 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <map>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -53,6 +55,8 @@ class api {
 
   void add_cluster_routes(http::server& to);
   void add_record_routes(http::server& to);
+  void add_query_routes(http::server& to);
+  [[nodiscard]] slow_request query_request(const workspace& of, const parameters& given, std::stop_token stop);
   void add_action(http::server& to, const action& one);
   void add_connect_routes(http::server& to);
   void add_connect_changes(http::server& to);
@@ -84,6 +88,9 @@ class api {
   std::size_t running_reads_ = 0;
   std::size_t running_lookups_ = 0;
   std::size_t running_changes_ = 0;
+  std::size_t running_queries_ = 0;
+  /// By the user, and by the id that the page has chosen.
+  std::multimap<std::pair<std::string, std::string>, std::stop_source> queries_;
   rt::gate sampling_;
 };
 

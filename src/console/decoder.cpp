@@ -123,6 +123,7 @@ record_decoder::record_decoder(settings chosen, const std::optional<schema::regi
 record_decoder::~record_decoder() = default;
 
 std::optional<shown_record> record_decoder::decode(partition_id partition, const record_view& record) {
+  if (settings_.accepts && !settings_.accepts(record)) return std::nullopt;
   shown_record out{.partition = partition, .offset = record.offset.value(), .timestamp_ms = record.timestamp_ms};
   bool matches = settings_.filter.empty();
   const auto decode_part = [&](std::optional<bytes_view> bytes, std::string_view format, bool is_key) {

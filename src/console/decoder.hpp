@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -73,6 +74,8 @@ class record_decoder {
     std::size_t headers_max = 32;
     bool is_for_export = false;
     bool checks_encoding = false;
+    /// A further filter; may be empty.
+    std::function<bool(const record_view&)> accepts = {};
   };
   record_decoder(settings chosen, const std::optional<schema::registry_client>& registry);
   ~record_decoder();

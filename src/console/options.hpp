@@ -72,6 +72,16 @@ struct quorum_rules {
   std::function<std::vector<std::string>(const client::described_quorum&)> problems = {};
 };
 
+/// For the child processes that run SQL.
+struct query_options {
+  /// The properties from which `options::consumer` and `options::registry` were made.
+  client::properties client = {};
+  std::optional<schema::registry_client::properties> registry = {};
+  std::int64_t timeout_ms = 60'000;
+  /// For all queries together. Default: 1 GiB, or half of the container's limit if that is less.
+  std::optional<std::int64_t> memory_mb = {};
+};
+
 /// A console with named clusters serves each of them below this path.
 inline constexpr std::string_view clusters_path = "/clusters/";
 
@@ -105,6 +115,7 @@ struct options {
   /// Gives nothing without a registry. Called on workers.
   std::function<std::optional<schema::registry_client>()> registry = [] { return std::nullopt; };
   std::string registry_url = {};
+  query_options queries = {};
 
   /// Takes a JSON object for each login and each change.
   std::function<void(const std::string&)> log = [](const std::string&) {};

@@ -24,6 +24,7 @@ class parameters {
   [[nodiscard]] static result<parameters> read(const http::request& request, const std::vector<std::string>& known);
 
   [[nodiscard]] bool has(const std::string& name) const { return texts_.contains(name); }
+  [[nodiscard]] const std::map<std::string, std::string>& all_texts() const { return texts_; }
   /// A required parameter.
   [[nodiscard]] result<std::string> text(const std::string& name) const;
   [[nodiscard]] std::string text_or(const std::string& name, std::string fallback) const;

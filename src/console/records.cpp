@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "console/number_formats.hpp"
+#include "console/record_where.hpp"
 #include "console/sample.hpp"
 #include "console/scan.hpp"
 #include "console/secrets.hpp"
@@ -27,8 +28,8 @@ constexpr std::int64_t at_end = -1;
 /// Reads ranges of one topic. It connects only when there is something to read, so an idle tail is cheap.
 class topic_reader {
  public:
-  topic_reader(client::consumer_options settings, std::string topic)
-      : settings_(std::move(settings)), topic_(std::move(topic)) {
+  topic_reader(client::consumer_options settings, std::string topic, record_where* where = nullptr)
+      : settings_(std::move(settings)), topic_(std::move(topic)), where_(where) {
     settings_.group_id.reset();
     settings_.auto_commit = false;
     settings_.allow_auto_create_topics = false;
@@ -49,6 +50,7 @@ class topic_reader {
     MOLDAU_TRY(consumer_->assign(std::move(positions)).get());
     while (!open.empty() && !handlers.should_stop()) {
       MOLDAU_TRY_ASSIGN(const client::polled polled, consumer_->poll(poll_timeout).get());
+      if (where_ != nullptr) MOLDAU_TRY(where_->evaluate(polled.batches, ranges));
       for (const client::record_batch& batch : polled.batches) {
         if (!take_batch(batch, ranges.at(batch.partition()), handlers)) return {};
       }
@@ -94,6 +96,7 @@ class topic_reader {
 
   client::consumer_options settings_;
   std::string topic_;
+  record_where* where_;
   std::optional<client::consumer> consumer_;
 };
 
@@ -309,14 +312,20 @@ result<json> record_browser::list(const parameters& given) const {
     shown.is_for_export = true;
     (start.is_forwards ? limits.kept_bytes : limits.bytes) = export_page_bytes;
   }
+  std::optional<record_where> where;
+  if (given.has("where")) {
+    where.emplace(given.text_or("where", ""), shown, options_.registry());
+    shown.accepts = [&](const record_view& record) { return where->accepts(record); };
+  }
   record_decoder decoder(std::move(shown), options_.registry());
-  topic_reader reader(options_.consumer, selection.topic);
+  topic_reader reader(options_.consumer, selection.topic, where ? &*where : nullptr);
   const range_reader read = std::bind_front(&topic_reader::read, &reader);
   const std::int64_t deadline_ms = now_ms_() + options_.consumer.client.api_timeout_ms;
   limits.is_late = [&] { return now_ms_() >= deadline_ms; };
   const auto scan = start.is_forwards ? &scan_forwards : &scan_backwards;
   MOLDAU_TRY_ASSIGN(const scan_result page, scan(selection.readable, read, decoder, limits));
   if (!decoder.warning().empty()) selection.warnings.push_back(decoder.warning());
+  if (where) where->add_warnings(selection.warnings);
   // A tail that gets records isn't stuck, and a busy topic always has an open transaction.
   if (page.records.empty() || !given.has("cursor")) selection.warn_of_open_transactions();
   return page_json(page, start, selection);

@@ -21,6 +21,16 @@ class LoginTest(SecuredTest):
         self.link(user).click()
         expect(self.page.locator(".user")).to_have_text(user)
 
+    def test_a_query_runs_with_the_token_of_single_sign_on(self) -> None:
+        self.cluster.tool("produce", "queried", stdin='{"n": 7}\n')
+        self.sign_on("viewer")
+        self.open("sql", query="SELECT n FROM queried")
+        self.button("Run").click()
+        expect(self.rows("Rows")).to_have_text(["7"])
+        self.field("Query").fill("FROM secret")
+        self.button("Run").click()
+        expect(self.page.get_by_role("alert")).to_contain_text("'secret' can't be read")
+
     def test_each_user_sees_their_own_topics_until_they_log_out(self) -> None:
         self.cluster.tool("topic", "create", "public")
         self.page.goto(self.url)

@@ -25,7 +25,7 @@ namespace {
 /// Shorter than other commands' default, so that the pages soon say that the cluster is unreachable.
 constexpr std::int64_t console_timeout_ms = 5'000;
 
-result<client::consumer_options> console_consumer(client::properties given) {
+result<client::properties> console_consumer_properties(client::properties given) {
   for (const char* name : {"group.id", "group.instance.id", "auto.offset.reset"}) {
     if (given.contains(name)) {
       return fail(errc::invalid_argument, fmt::format("the console joins no group, so it takes no {}", name));
@@ -36,7 +36,7 @@ result<client::consumer_options> console_consumer(client::properties given) {
   given.try_emplace("fetch.max.wait.ms", "10");
   given.try_emplace("fetch.max.bytes", "8388608");
   if (given["client.id"] == "moldau-cli") given["client.id"] = "moldau-console";
-  return client::consumer_options::from_properties(given);
+  return given;
 }
 
 result<security::tls::settings> read_console_tls(const std::string& path) {
@@ -79,6 +79,7 @@ result<void> add_console_registry(const context& in, console::options& to) {
   }
   MOLDAU_TRY_ASSIGN(schema::registry_client registry, schema::registry_client::make(given));
   to.registry = [registry = std::move(registry)] { return registry; };
+  to.queries.registry = given;
   to.registry_url = given.at("schema.registry.url");
   return {};
 }
@@ -113,7 +114,9 @@ result<console::options> read_console_options(const context& in, const console_a
   }
   MOLDAU_TRY_ASSIGN(client::properties of_client, in.client_properties());
   MOLDAU_TRY_ASSIGN(out.login, read_console_login(given, of_client));
-  MOLDAU_TRY_ASSIGN(out.consumer, console_consumer(of_client));
+  out.queries = {.timeout_ms = given.query_timeout_ms, .memory_mb = given.query_memory_mb};
+  MOLDAU_TRY_ASSIGN(out.queries.client, console_consumer_properties(of_client));
+  MOLDAU_TRY_ASSIGN(out.consumer, client::consumer_options::from_properties(out.queries.client));
   out.send_to_worker = console_transport({.user = given.connect_user, .tls = of_client});
   MOLDAU_TRY(add_console_registry(in, out));
   if (given.registry_gets_login) {
@@ -212,6 +215,12 @@ void add_console_options(CLI::App& to, console_arguments& given) {
                 "Browse this schema registry, and decode and encode records with it")
       ->envname("MOLDAU_SCHEMA_REGISTRY");
   add_list("--writes", given.writes, "GROUP=TOPIC: draw this output of an application in the pipeline");
+  to.add_option("--query-timeout-ms", given.query_timeout_ms, "The longest time for an SQL query")
+      ->check(CLI::Range(std::int64_t{100}, std::int64_t{3'600'000}))
+      ->capture_default_str();
+  to.add_option("--query-memory-mb", given.query_memory_mb,
+                "The memory for all SQL queries together; by default 1024, or half of a smaller container")
+      ->check(CLI::Range(std::int64_t{64}, std::int64_t{1'048'576}));
   to.add_option("--interval-ms", given.interval_ms, "The pause between two samples of the cluster")
       ->check(CLI::Range(std::int64_t{50}, std::int64_t{3'600'000}))
       ->capture_default_str();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,8 @@ struct console_arguments {
   /// GROUP=TOPIC
   std::vector<std::string> writes;
   std::int64_t interval_ms = 2'000;
+  std::int64_t query_timeout_ms = 60'000;
+  std::optional<std::int64_t> query_memory_mb;
 };
 
 void add_console_options(CLI::App& to, console_arguments& given);

@@ -20,12 +20,13 @@ import { StatusContext, pollInterval, useResource } from "./poll.js";
 import { h, html, render, useErrorBoundary, useLayoutEffect, useRef } from "./preact.js";
 import { href, useRoute } from "./router.js";
 import { SchemasPage, SubjectPage } from "./schemas.js";
+import { SqlPage } from "./sql.js";
 import { TopicPage } from "./topic.js";
 import { TopicsPage } from "./topics.js";
 import { errorMessage, pageHeader, placeholder, tag } from "./widgets.js";
 
 const STATUS_TIMEOUT_MS = 10_000;
-const SECTIONS = ["Overview", "Pipeline", "Nodes", "Topics", "Groups", "Connectors", "Schemas", "Access", "Mirror"];
+const SECTIONS = ["Overview", "Pipeline", "Nodes", "Topics", "SQL", "Groups", "Connectors", "Schemas", "Access", "Mirror"];
 
 /** @type {Map<string, { section: string, view: (props: PageProps) => Content }>} */
 const PAGES = new Map([
@@ -34,6 +35,7 @@ const PAGES = new Map([
   ["nodes", { section: "Nodes", view: NodesPage }],
   ["topics", { section: "Topics", view: TopicsPage }],
   ["topic", { section: "Topics", view: TopicPage }],
+  ["sql", { section: "SQL", view: SqlPage }],
   ["groups", { section: "Groups", view: GroupsPage }],
   ["group", { section: "Groups", view: GroupPage }],
   ["connectors", { section: "Connectors", view: ConnectorsPage }],

@@ -25,6 +25,7 @@ export function recordQuery(topic, parameters) {
     time_ms: value("time_ms"),
     offset: value("offset"),
     filter: value("filter"),
+    where: value("where")?.trim() || undefined,
     key_format: value("key_format") ?? value("format") ?? rememberedFormat(topic, "key"),
     value_format: value("value_format") ?? value("format") ?? rememberedFormat(topic, "value"),
   };
@@ -47,6 +48,7 @@ export function RecordSearch({ query, onSearch }) {
     offset: query.offset ?? "",
     partition: String(query.partition ?? ""),
     filter: query.filter ?? "",
+    where: query.where ?? "",
     key_format: query.key_format,
     value_format: query.value_format,
   });
@@ -68,11 +70,11 @@ export function RecordSearch({ query, onSearch }) {
 
   const onSubmit = (/** @type {Event} */ event) => {
     event.preventDefault();
-    const { from, time, offset, partition, filter, key_format, value_format } = draft;
+    const { from, time, offset, partition, filter, where, key_format, value_format } = draft;
     rememberFormat(query.topic, "key", key_format);
     rememberFormat(query.topic, "value", value_format);
     const time_ms = from === "time" ? String(new Date(time).getTime()) : "";
-    onSearch({ from, time_ms, offset: from === "offset" ? offset : "", partition, filter, key_format, value_format });
+    onSearch({ from, time_ms, offset: from === "offset" ? offset : "", partition, filter, where, key_format, value_format });
   };
   const byOffset = draft.from === "offset";
   return html`
@@ -87,6 +89,8 @@ export function RecordSearch({ query, onSearch }) {
       ${labelled("record-value_format", "Values as", select("value_format", SHOWN_FORMATS))}
       ${labelled("record-filter", "Filter", html`
         <input type="search" placeholder="Text in key, value or headers" spellcheck=${false} ...${bind("filter")} />`)}
+      ${labelled("record-where", "SQL condition", html`
+        <input type="search" placeholder="total > 100 AND status = 'paid'" spellcheck=${false} ...${bind("where")} />`)}
       <button key="submit" type="submit" class="primary">Search</button>
     </form>`;
 }

@@ -89,14 +89,14 @@ function RecordList({ query, tail, restart }) {
 
   const summary = [
     `${plural(records.length, "record")}, ${newestFirst ? "newest" : "oldest"} first.`,
-    query.filter && `Searched ${count(scanned)}.`,
+    (query.filter || query.where) && `Searched ${count(scanned)}.`,
     stoppedEarly && "The search stopped at its limit; load more to continue.",
   ];
   // aria-disabled keeps the keyboard focus on the button, which `disabled` would lose.
   const loadButton = (/** @type {"older" | "newer"} */ direction) =>
     !tail && last && (direction === "newer" || hasOlder) &&
     html`<button type="button" aria-disabled=${loading} onClick=${() => loading || load(direction)}>Load ${direction}</button>`;
-  const none = tail ? "Waiting for records…" : stoppedEarly ? "No match so far." : query.filter ? "No record matches." : "No records.";
+  const none = tail ? "Waiting for records…" : stoppedEarly ? "No match so far." : query.filter || query.where ? "No record matches." : "No records.";
 
   return html`
     ${error && errorMessage(tail ? `${error.message} Retrying.` : error.message)}

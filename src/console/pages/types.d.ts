@@ -213,8 +213,17 @@ export interface RecordQuery {
   cursor?: string;
   limit?: number;
   filter?: string;
+  where?: string;
   key_format: string;
   value_format: string;
+}
+
+export interface SqlResult {
+  columns: string[];
+  /** Each cell is its JSON. */
+  rows: string[][];
+  truncated: boolean;
+  warnings: string[];
 }
 
 export interface RecordPage {
@@ -339,6 +348,8 @@ export interface PostRoutes {
   login: {};
   logout: {};
   records: RecordPage;
+  sql: SqlResult;
+  "sql/cancel": { found: boolean };
   "record/produce": WrittenRecord;
   "record/resend": WrittenRecord;
   "topic/create": {};

@@ -135,3 +135,14 @@ class Server:
 
     def __exit__(self, *_: object) -> None:
         self.kill()
+
+
+def child_processes(parent: int) -> list[int]:
+    found = []
+    for file in Path("/proc").glob("[0-9]*/stat"):
+        try:
+            if int(file.read_bytes().rpartition(b")")[2].split()[1]) == parent:
+                found.append(int(file.parent.name))
+        except OSError:
+            continue  # It has ended.
+    return found

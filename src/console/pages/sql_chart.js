@@ -1,0 +1,104 @@
+// A line chart of a query's result over time.
+
+/** @import { SqlResult } from "./types.js" */
+import { html } from "./preact.js";
+import { useWidth } from "./use_width.js";
+import { userText } from "./widgets.js";
+
+const HEIGHT = 200;
+const MARGIN = { top: 12, right: 8, bottom: 26, left: 56 };
+const GRID_LINES = 4;
+const MAX_DOTS = 200;
+const COLOURS = ["accent", "bad", "good", "violet", "warning", "teal", "muted", "text"];
+const TIME = /^"(\d{4}-\d\d-\d\d)(T[\d:.]+)?(Z|[+-]\d\d:\d\d)?"$/;
+const axisFormat = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+/** @typedef {{ name: string, points: [time: number, value: number][] }} Series */
+
+/** @param {string} cell */
+export function isNumber(cell) {
+  return /^-?\d/.test(cell);
+}
+
+/** @param {string} cell */
+function parseTime(cell) {
+  const [, day, time = "T00:00", zone = "Z"] = TIME.exec(cell) ?? [];
+  return day ? Date.parse(day + time + zone) : NaN;
+}
+
+/**
+ * The first column must be a time. Each column of numbers gives a line for each combination of the other columns.
+ * @param {SqlResult} result
+ * @returns {Series[]}
+ */
+export function findSeries({ columns, rows }) {
+  const numeric = columns.map((_, index) => rows.every((row) => row[index] === "null" || isNumber(row[index] ?? "")));
+  const namesColumns = numeric.filter(Boolean).length > 1;
+  /** @type {Map<string, Map<number, number>>} */
+  const lines = new Map();
+  for (const row of rows.filter(([time]) => time !== "null")) {
+    const time = parseTime(row[0] ?? "");
+    if (Number.isNaN(time)) return [];
+    const labels = row.filter((_, index) => index > 0 && !numeric[index]).map((cell) => (cell.startsWith('"') ? JSON.parse(cell) : cell));
+    for (const [index, cell] of row.entries()) {
+      if (!numeric[index] || cell === "null") continue;
+      const name = (namesColumns || labels.length === 0 ? [...labels, columns[index]] : labels).join(" · ");
+      const points = lines.get(name) ?? new Map();
+      // Two values at one time make no line.
+      if (points.has(time) || !Number.isFinite(Number(cell))) return [];
+      lines.set(name, points.set(time, Number(cell)));
+    }
+  }
+  const series = [...lines].map(([name, points]) => ({ name, points: [...points].sort(([left], [right]) => left - right) }));
+  return series.some(({ points }) => points.length > 1) ? series : [];
+}
+
+/**
+ * @param {Series[]} series
+ * @param {number} width
+ */
+function drawing(series, width) {
+  const all = series.flatMap(({ points }) => points);
+  const extreme = (/** @type {0 | 1} */ axis, /** @type {typeof Math.min} */ choose) =>
+    all.map((point) => point[axis]).reduce((best, one) => choose(best, one));
+  const [start, end] = [extreme(0, Math.min), extreme(0, Math.max)];
+  const [least, most] = [Math.min(0, extreme(1, Math.min)), Math.max(0, extreme(1, Math.max))];
+  const rough = (most - least) / GRID_LINES || 1;
+  const power = 10 ** Math.floor(Math.log10(rough));
+  const step = power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10);
+  const first = Math.floor(least / step);
+  const steps = Math.max(Math.ceil(most / step) - first, 1);
+  const x = (/** @type {number} */ time) => MARGIN.left + ((time - start) / (end - start || 1)) * (width - MARGIN.left - MARGIN.right);
+  const y = (/** @type {number} */ value) => MARGIN.top + (1 - (value / step - first) / steps) * (HEIGHT - MARGIN.top - MARGIN.bottom);
+  const label = (/** @type {number} */ time) => `${new Date(time).toISOString().slice(0, 19).replace("T", " ").replace(/:00$/, "")} UTC`;
+
+  const grid = Array.from({ length: steps + 1 }, (_, index) => (first + index) * step).map((value) => html`
+    <line x1=${MARGIN.left} x2=${width - MARGIN.right} y1=${y(value)} y2=${y(value)} />
+    <text x=${MARGIN.left - 8} y=${y(value) + 4} text-anchor="end">${axisFormat.format(value)}</text>`);
+  const lines = series.map(({ name, points }, index) => html`
+    <g style=${{ color: `var(--${COLOURS[index]})` }}>
+      <path class="line" d="M${points.map(([time, value]) => `${x(time).toFixed(1)} ${y(value).toFixed(1)}`).join("L")}" />
+      ${points.length <= MAX_DOTS &&
+        points.map(([time, value]) => html`<circle cx=${x(time)} cy=${y(value)} r="3.5"><title>${name}: ${value} at ${label(time)}</title></circle>`)}
+    </g>`);
+  return html`
+    <svg width=${width} height=${HEIGHT} role="img" aria-label="The result from ${label(start)} to ${label(end)}">
+      ${grid}${lines}
+      <text x=${MARGIN.left} y=${HEIGHT - 6}>${label(start)}</text>
+      <text x=${width - MARGIN.right} y=${HEIGHT - 6} text-anchor="end">${label(end)}</text>
+    </svg>`;
+}
+
+/** @param {{ series: Series[] }} props */
+export function SqlChart({ series }) {
+  const { ref, width } = useWidth();
+  const shown = series.slice(0, COLOURS.length);
+  return html`
+    <div class="card-body">
+      <div class="chart sql-chart" ref=${ref}>${width > 0 && drawing(shown, width)}</div>
+      <ul class="sql-legend">
+        ${shown.map(({ name }, index) => html`<li style=${{ color: `var(--${COLOURS[index]})` }}>${userText(name)}</li>`)}
+      </ul>
+      ${series.length > shown.length && html`<p class="muted">The chart has the first ${shown.length} of ${series.length} lines.</p>`}
+    </div>`;
+}
