@@ -14,6 +14,7 @@
 #include "cli/connection_advice.hpp"
 #include "cli/parser/tree.hpp"
 #include "cli/records/retention_warning.hpp"
+#include "cli/records/record_filter.hpp"
 #include "cli/records/schema_records.hpp"
 #include "cli/records/share_consume.hpp"
 #include "cli/run.hpp"
@@ -57,6 +58,10 @@ void warn_if_expired(const context&, const std::string&, std::int64_t) {}
 
 int consume_shared(const context&, const consume_arguments&, record_text&) {
   return report({errc::invalid_config, fmt::format("consume --share {}", not_built)});
+}
+
+result<std::unique_ptr<record_filter>> open_record_filter(const context&, const consume_arguments&) {
+  return fail(errc::invalid_config, fmt::format("consume --where {}", not_built));
 }
 
 result<schema_encoder> schema_encoder::open(const context&, const std::string&, const std::string&, std::string) {
