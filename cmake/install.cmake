@@ -91,6 +91,7 @@ moldau_shared_library(client
   DEPS peer security java_pattern http rt_asio wire rt bytes base
   NAMESPACE moldau
   DESCRIPTION "Kafka client: producer, consumer, admin")
+target_sources(moldau_client_shared PRIVATE ${PROJECT_SOURCE_DIR}/src/client/shared_library/defaults.cpp)
 install(DIRECTORY include/moldau/core include/moldau/client DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/moldau
         COMPONENT client)
 install(DIRECTORY include/moldau_adapters DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)

@@ -27,6 +27,9 @@ endforeach()
 # The client calls back into its factory. GNU ld, unlike lld, resolves that only if the archives are named twice.
 target_link_libraries(moldau_client INTERFACE $<LINK_ONLY:moldau_client_factory>)
 
+# As in the shared library, a client without a log function warns on standard error.
+target_compile_definitions(moldau_client PRIVATE MOLDAU_DEFAULT_LOG)
+
 moldau_offer(client client_factory)
 if(MOLDAU_SCHEMA)
   moldau_offer(schema schema_client client_factory)

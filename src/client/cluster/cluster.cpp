@@ -9,6 +9,7 @@
 #include "base/traffic_observer.hpp"
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/security.hpp"
+#include "client/default_log.hpp"
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/time.hpp"
@@ -74,13 +75,17 @@ cluster::cluster(rt::world& world, client_options options) : world_(world), opti
     credentials_ = std::make_shared<credentials>(world_, options_);
   }
   if (options_.ignored_properties.empty()) return;
-  world_.post([take = options_.log, names = fmt::format("{}", fmt::join(options_.ignored_properties, ", "))] {
-    if (take) take(log_severity::warn, "client: these properties have no effect: " + names);
+  std::string warning =
+      fmt::format("these properties have no effect: {}", fmt::join(options_.ignored_properties, ", "));
+  log_by_default(*this, warning);
+  world_.post([take = options_.log, warning = std::move(warning)] {
+    if (take) take(log_severity::warn, "client: " + warning);
   });
 }
 
 void cluster::log(log_severity severity, std::string_view text) const {
   if (options_.log) options_.log(severity, fmt::format("client: {}", text));
+  if (severity >= log_severity::warn) log_by_default(options_, world_, text, false);
 }
 
 std::int64_t cluster::now_ms() const {
@@ -130,7 +135,7 @@ rt::task<void> cluster::refresh_brokers(std::shared_ptr<cluster> self) {
 void cluster::rebootstrap(std::string_view why) {
   ++rebootstraps_;
   unanswered_since_.reset();
-  log(log_severity::warn, fmt::format("beginning again with the bootstrap servers: {}", why));
+  log_retry(*this, fmt::format("beginning again with the bootstrap servers: {}", why));
   view_.forget_all();
   brokers_learned_at_.reset();
   drop_reason_ = why;

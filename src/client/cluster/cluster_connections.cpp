@@ -4,6 +4,7 @@
 
 #include "client/cluster/cluster.hpp"
 #include "client/cluster/security.hpp"
+#include "client/default_log.hpp"
 #include "client/time.hpp"
 #include "data/backoff.hpp"
 
@@ -186,7 +187,13 @@ void cluster::lost(link& of, error why) {
   std::erase_if(coordinators_, [&](const auto& entry) { return entry.second.second.to_string() == of.at->name; });
   brokers_learned_at_.reset();
   wants_another_broker_ = true;
-  log(peer::is_refusal(why.code) ? log_severity::error : log_severity::warn, why.message);
+  if (peer::is_refusal(why.code)) {
+    log(log_severity::error, why.message);
+  } else if (why.code == errc::timed_out) {
+    log(log_severity::warn, why.message);
+  } else {
+    log_retry(*this, why.message);
+  }
   note_error(why);
   of.last_failure = std::move(why);
 }

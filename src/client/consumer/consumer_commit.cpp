@@ -4,6 +4,7 @@
 
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/consumer_impl.hpp"
+#include "client/default_log.hpp"
 #include "wire/protocol/fetch_request.hpp"
 #include "wire/protocol/fetch_response.hpp"
 
@@ -46,6 +47,7 @@ rt::task<void> consumer::impl::auto_commit() {
   }
   if (const auto done = co_await commit(std::move(offsets)); !done) {
     cluster_->world().log().named("client").warn("positions weren't committed: {}", done.error().message);
+    log_by_default(*cluster_, "positions weren't committed: " + done.error().message, true);
   }
   auto_committing_ = false;
 }

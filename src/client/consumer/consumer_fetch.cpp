@@ -6,6 +6,7 @@
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/consumer_impl.hpp"
+#include "client/default_log.hpp"
 #include "data/backoff.hpp"
 #include "wire/protocol/fetch_request.hpp"
 
@@ -126,6 +127,9 @@ std::set<std::string> consumer::impl::leaderless() const {
 /// Fails a poll where the brokers say that a topic can't be read, and that won't pass.
 void consumer::impl::tell_of_trouble(const std::string& name) {
   const topic_view* topic = cluster_->view().topic(name);
+  if (topic != nullptr && topic->code == errc::unknown_topic_or_partition) {
+    log_by_default(*cluster_, fmt::format("there is no topic '{}': reading waits for it", name), true);
+  }
   if (topic == nullptr || topic->code == errc::none || may_retry(topic->code)) return;
   fail_with({topic->code, fmt::format("topic '{}' can't be read: {}", name, meaning(topic->code))});
 }
@@ -152,9 +156,11 @@ rt::task<void> consumer::impl::refresh_leaders() {
     if (closing_) break;
     for (const auto& [partition, state] : assigned_) {
       const partition_view* view = cluster_->view().partition(partition.topic, partition.partition);
-      if (view == nullptr || view->leader != no_broker || !logged.insert(partition).second) continue;
-      cluster_->log(log_severity::warn, fmt::format("partition {} of '{}' has no leader: reading waits for one",
-                                                    partition.partition.value(), partition.topic));
+      if (view == nullptr || view->leader != no_broker) continue;
+      log_retry(*cluster_,
+                fmt::format("partition {} of '{}' has no leader: reading waits for one", partition.partition.value(),
+                            partition.topic),
+                logged.insert(partition).second);
     }
     if (asked) check_divided_topics();
     if (leaderless().empty()) break;

@@ -5,6 +5,7 @@
 #include "client/cluster/meaning.hpp"
 #include "client/cluster/offset_calls.hpp"
 #include "client/consumer/consumer_impl.hpp"
+#include "client/default_log.hpp"
 #include "wire/protocol/offset_for_leader_epoch_request.hpp"
 #include "wire/protocol/offset_for_leader_epoch_response.hpp"
 
@@ -232,8 +233,10 @@ void consumer::impl::judge_end(const topic_partition& of, std::uint64_t round, l
     state->doubted_until.reset();
     return;
   }
-  cluster_->world().log().named("client").warn("the log of partition {} of '{}' was cut at offset {}, below {}",
-                                               of.partition.value(), of.topic, end.offset.value(), stood.value());
+  const std::string warning = fmt::format("the log of partition {} of '{}' was cut at offset {}, below {}",
+                                          of.partition.value(), of.topic, end.offset.value(), stood.value());
+  cluster_->world().log().named("client").warn("{}", warning);
+  log_by_default(*cluster_, warning);
   const bool end_is_known = end.offset >= offset(0) && end.epoch >= leader_epoch(0);
   if (options_.offset_reset == offset_reset::none) {
     state->not_before = after_ms(options_.client.retry_backoff_max_ms);

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "client/default_log.hpp"
 #include "client/time.hpp"
 #include "data/backoff.hpp"
 #include "wire/protocol/consumer_group_heartbeat_request.hpp"
@@ -279,10 +280,8 @@ rt::task<void> consumer_session::handle_refusal(error why) {
     co_return;
   }
   if (may_retry(why.code)) {
-    if (std::exchange(logged_failure_, why.message) != why.message) {
-      cluster_->log(log_severity::warn,
-                    fmt::format("group '{}': a heartbeat failed: {}", options_.group_id, why.message));
-    }
+    log_retry(*cluster_, fmt::format("group '{}': a heartbeat failed: {}", options_.group_id, why.message),
+              std::exchange(logged_failure_, why.message) != why.message);
     back_off();
     co_return;
   }

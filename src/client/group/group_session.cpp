@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/default_log.hpp"
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/time.hpp"
@@ -187,10 +188,9 @@ void group_session::fail_with(const error& why) {
 
 void group_session::unreachable(const error& why) {
   cluster_->forget_coordinator(options_.group_id);
-  if (const std::string cause = cluster_->with_cause(why).message; std::exchange(logged_failure_, cause) != cause) {
-    cluster_->log(log_severity::warn,
-                  fmt::format("group '{}': the coordinator can't be reached: {}", options_.group_id, cause));
-  }
+  const std::string cause = cluster_->with_cause(why).message;
+  log_retry(*cluster_, fmt::format("group '{}': the coordinator can't be reached: {}", options_.group_id, cause),
+            std::exchange(logged_failure_, cause) != cause);
   expire_session();
   membership_.on_unreachable(cluster_->world().now());
   if (!may_retry(why.code)) fail_with(why);

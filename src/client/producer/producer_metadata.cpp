@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/cluster/meaning.hpp"
+#include "client/default_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/producer/producer_impl.hpp"
 #include "client/time.hpp"
@@ -100,6 +101,7 @@ rt::task<void> producer::impl::look_up_topics(std::vector<producer_topic*> topic
 /// After a question for the topic: whether it is done with. Who sends to it from then on has it looked up anew.
 bool producer::impl::settle(producer_topic& topic, const result<void>& asked) {
   error why = asked ? trouble_with(topic) : asked.error();
+  if (asked && why.code != errc::none) log_by_default(*cluster_, why.message, may_retry(why.code));
   if (why.code == errc::none && !cluster_->is_closed()) {
     why = awaited_partition(topic, cluster_->view().topic(topic.name())->partitions.size(), now());
   }

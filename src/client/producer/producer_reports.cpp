@@ -4,6 +4,7 @@
 #include <chrono>
 #include <exception>
 
+#include "client/default_log.hpp"
 #include "client/guarded_log.hpp"
 #include "client/interceptors.hpp"
 #include "client/producer/producer_impl.hpp"
@@ -100,6 +101,9 @@ void producer::impl::finish(std::vector<finished_batch> finished) {
     }
     const bool is_all_awaited = done.batch->waiting.size() == done.batch->tags.size();
     const bool is_told = !options_.interceptors.empty() || (options_.on_delivery && !is_all_awaited);
+    if (done.outcome.error.code != errc::none && !is_told && !is_all_awaited) {
+      log_by_default(*cluster_, "records weren't delivered: " + done.outcome.error.message);
+    }
     if (is_told && handlers_) post_report(done);
     if (is_told && !handlers_) report(*done.batch, done.outcome);
     give_values(*done.batch, done.outcome);

@@ -4,6 +4,7 @@
 
 #include "base/release.hpp"
 #include "client/cluster/meaning.hpp"
+#include "client/default_log.hpp"
 #include "client/producer/producer_impl.hpp"
 #include "client/time.hpp"
 #include "client/transactions/producer_transactions.hpp"
@@ -353,10 +354,11 @@ void producer::impl::note_outcome(const partition_lane& lane, const error& why) 
   if (!may_retry(why.code) || cluster_->is_closed()) return;
   std::string cause = fmt::format("{} ({})", why.message, name(why.code));
   std::string& last = last_errors_[&lane];
-  if (last == cause) return;
+  const bool is_new = last != cause;
   last = std::move(cause);
-  cluster_->log(log_severity::warn, fmt::format("sending to partition {} of '{}' failed: {}", lane.partition().value(),
-                                                lane.topic(), last));
+  log_retry(*cluster_,
+            fmt::format("sending to partition {} of '{}' failed: {}", lane.partition().value(), lane.topic(), last),
+            is_new);
 }
 
 void producer::impl::give_outcome(batch_ptr batch, batch_outcome outcome, std::vector<finished_batch>& finished) {

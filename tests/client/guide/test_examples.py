@@ -2,6 +2,7 @@
 
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -70,6 +71,16 @@ class Examples(unittest.TestCase):
         self.assertIn("did you mean linger.ms?", lines[1])
         self.assertIn("UNKNOWN_TOPIC_OR_PARTITION", lines[2])
         self.assertEqual(lines[3], "closed")
+
+    def test_a_client_without_a_log_function_says_that_it_finds_no_broker(self):
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            address = f"127.0.0.1:{closed.getsockname()[1]}"
+            with subprocess.Popen([Path(os.environ["MOLDAU_EXAMPLES"]) / "first_producer", address],
+                                  text=True, stderr=subprocess.PIPE) as program:
+                line = program.stderr.readline()
+                program.kill()
+        self.assertRegex(line, f"^moldau: .*{address}")
 
     def test_serdes(self):
         out = self.run_example("typed")
