@@ -1,11 +1,65 @@
 #pragma once
 
+#include <algorithm>
+#include <cmath>
 #include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "moldau/core/serde.hpp"
+
+namespace moldau::detail {
+
+/// Whether a cast has changed `given` into `held`. Other differences are the work of the type's own conversions.
+inline bool is_narrowed(const nlohmann::json& given, const nlohmann::json& held) {
+  const std::equal_to<long double> equal;
+  const auto before = given.get<long double>();
+  const auto after = held.get<long double>();
+  if (equal(before, after)) return false;
+  if (held.is_number_float()) {
+    // Every binary type rounds a decimal fraction.
+    if (given.is_number_float()) return std::isinf(after);
+    return equal(after, given.get<float>()) || equal(after, given.get<double>());
+  }
+  const long double whole = std::trunc(before);
+  if (equal(whole, after)) return true;
+  // The cast of a floating-point number that is out of range has no defined result.
+  if (given.is_number_float() && (std::abs(whole) > INT32_MAX || (whole < 0 && held.is_number_unsigned()))) return true;
+  const auto bits =
+      given.is_number_unsigned() ? given.get<std::uint64_t>() : static_cast<std::uint64_t>(given.get<std::int64_t>());
+  const auto is_cast_to = [&](auto... types) { return (equal(after, static_cast<decltype(types)>(bits)) || ...); };
+  return held.is_number_unsigned() ? is_cast_to(std::uint8_t{}, std::uint16_t{}, std::uint32_t{}, std::uint64_t{})
+                                   : is_cast_to(std::int8_t{}, std::int16_t{}, std::int32_t{}, std::int64_t{});
+}
+
+/// The path of the first such number.
+inline std::optional<std::string> find_narrowed(const nlohmann::json& given, const nlohmann::json& held) {
+  if (given.is_number() && held.is_number() && is_narrowed(given, held)) return "";
+  if (given.is_object() && held.is_object()) {
+    for (auto member = held.begin(); member != held.end(); ++member) {
+      const auto source = given.find(member.key());
+      if (source == given.end()) continue;
+      if (const auto path = find_narrowed(*source, *member)) return "/" + member.key() + *path;
+    }
+  } else if (given.is_array() && held.is_array()) {
+    for (std::size_t i = 0; i < std::min(given.size(), held.size()); ++i) {
+      const auto path = find_narrowed(given[i], held[i]);
+      // A set has its items in another order.
+      const auto is_item = [&](const nlohmann::json& each) {
+        return each == given[i] && !find_narrowed(given[i], each);
+      };
+      if (path && std::none_of(held.begin(), held.end(), is_item)) return "/" + std::to_string(i) + *path;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace moldau::detail
 
 namespace moldau::adapters {
 
@@ -17,6 +71,9 @@ namespace moldau::adapters {
 ///
 /// `nlohmann::json` itself has it as its `serde`. What the library throws becomes an error: `errc::invalid_argument`
 /// for a value that can't be written (text that isn't UTF-8), `errc::malformed` for bytes that can't be read.
+///
+/// A number that its member can't hold, such as 12.99 for an `int`, is `errc::malformed` too. The serde finds it by
+/// converting the value back, so a type without `to_json` isn't checked.
 template <typename T>
 struct json_serde {
   using value_type = T;
@@ -33,7 +90,15 @@ struct json_serde {
   }
   result<T> read(bytes_view from) const {
     try {
-      return nlohmann::json::parse(as_text(from)).template get<T>();
+      const nlohmann::json given = nlohmann::json::parse(as_text(from));
+      T value = given.template get<T>();
+      if constexpr (!std::is_same_v<T, nlohmann::json> && std::is_constructible_v<nlohmann::json, const T&>) {
+        if (const auto path = detail::find_narrowed(given, nlohmann::json(value))) {
+          return fail(errc::malformed,
+                      "the number" + (path->empty() ? "" : " at " + *path) + " doesn't fit its C++ type");
+        }
+      }
+      return result<T>(std::in_place, std::move(value));
     } catch (const nlohmann::json::exception& failed) {
       return fail(errc::malformed, std::string("it isn't the JSON that is expected: ") + failed.what());
     }

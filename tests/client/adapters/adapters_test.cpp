@@ -3,6 +3,7 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
+#include <set>
 
 #include "moldau/client/admin.hpp"
 #include "moldau_adapters/asio_executor.hpp"
@@ -68,6 +69,26 @@ TEST(JsonSerde, WhatTheLibraryThrowsIsAnError) {
   EXPECT_EQ(json_serde<order>().read(as_bytes(R"({"amount":"x"})")).error().code, errc::malformed);
   std::vector<std::byte> bytes;
   EXPECT_EQ(json_serde<order>().write({.customer = "\xff", .amount = 0}, bytes).error().code, errc::invalid_argument);
+}
+
+template <typename T>
+bool reads_as(std::string_view text) {
+  return json_serde<T>().read(as_bytes(text)).has_value();
+}
+
+TEST(JsonSerde, RefusesANumberThatItsTypeWouldChange) {
+  for (const std::string number : {"12.99", "3000000000", "-3000000000", "1e-3"}) {
+    const auto got = json_serde<std::vector<order>>().read(as_bytes(R"([{"customer":"a","amount":)" + number + "}]"));
+    ASSERT_FALSE(got) << number;
+    EXPECT_EQ(got.error().message, "the number at /0/amount doesn't fit its C++ type");
+  }
+  EXPECT_FALSE(reads_as<std::vector<std::uint64_t>>("[-1]"));
+  EXPECT_FALSE(reads_as<std::int64_t>("18446744073709551615"));
+  EXPECT_FALSE(reads_as<double>("9007199254740993"));
+  EXPECT_FALSE(reads_as<float>("1e300"));
+  EXPECT_TRUE(reads_as<order>(R"({"customer":"a","amount":12.0,"other":0.5})"));
+  EXPECT_TRUE(reads_as<float>("0.1"));
+  EXPECT_TRUE(reads_as<std::set<int>>("[257,1]"));
 }
 
 TEST(JsonSerde, IsTheSerdeOfJsonItself) {
