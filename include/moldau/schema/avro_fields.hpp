@@ -1,5 +1,7 @@
 #pragma once
 
+#include <array>
+#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
@@ -8,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -17,7 +20,8 @@
 
 namespace moldau::schema {
 
-/// Names the members of a struct for `avro_serde`. Specialise it:
+/// Names the members of a struct for `avro_serde`. `MOLDAU_AVRO_RECORD` specialises it. Do that yourself if fields and
+/// members have different names:
 ///
 ///     template <>
 ///     struct moldau::schema::avro_fields<order> {
@@ -25,19 +29,70 @@ namespace moldau::schema {
 ///     };
 ///
 /// A member is a `bool`, `std::int32_t`, `std::int64_t`, `float`, `double`, `std::string` (also for an enum),
-/// `std::vector<std::byte>`, another such struct, or a `connect::value` (for decimals and unions); or a
-/// `std::optional`, `std::vector` or `std::map<std::string, T>` of these.
+/// `std::vector<std::byte>`, another such struct, an enum with `avro_symbols`, `std::chrono::sys_days`, a
+/// `std::chrono::sys_time` or `local_time` of milliseconds, microseconds or nanoseconds, or a `connect::value` (for
+/// decimals and unions); or a `std::optional`, `std::vector` or `std::map<std::string, T>` of these.
 template <typename T>
 struct avro_fields;
 
+/// Names the values of an enum: `all` is an array of pairs of symbol and value. `MOLDAU_AVRO_ENUM` specialises it.
+template <typename T>
+struct avro_symbols;
+
 namespace detail {
 
+/// Within a specialisation, a name such as `error` or `format` would mean moldau's type instead of the program's.
+template <typename Description>
+struct described_type;
+template <template <typename> class Description, typename T>
+struct described_type<Description<T>> {
+  using is = T;
+};
+
+template <typename T>
+concept avro_enum = requires { avro_symbols<T>::all; };
+template <typename T>
+concept avro_time = std::same_as<T, std::chrono::sys_time<typename T::duration>> ||
+                    std::same_as<T, std::chrono::local_time<typename T::duration>>;
 template <typename T>
 concept avro_record = requires { avro_fields<T>::all; };
 template <typename T>
 concept avro_map = std::same_as<T, std::map<std::string, typename T::mapped_type>>;
 template <typename T>
 concept avro_array = std::same_as<T, std::vector<typename T::value_type>>;
+
+/// A tuple of pairs. `std::tuple all{std::pair(…)}` is none, because it takes its only pair apart.
+template <typename T>
+constexpr auto avro_members() {
+  constexpr const auto& all = avro_fields<T>::all;
+  if constexpr (std::tuple_size_v<std::remove_cvref_t<decltype(all)>> == 2) {
+    if constexpr (std::is_member_pointer_v<std::remove_cvref_t<decltype(std::get<1>(all))>>) {
+      return std::make_tuple(std::pair(std::get<0>(all), std::get<1>(all)));
+    } else {
+      return all;
+    }
+  } else {
+    return all;
+  }
+}
+
+/// The logical type.
+template <avro_time T>
+std::string avro_time_name() {
+  using unit = typename T::duration;
+  const std::string prefix = std::same_as<T, std::chrono::sys_time<unit>> ? "timestamp-" : "local-timestamp-";
+  if constexpr (std::same_as<unit, std::chrono::days>) {
+    return "date";
+  } else if constexpr (std::same_as<unit, std::chrono::milliseconds>) {
+    return prefix + "millis";
+  } else if constexpr (std::same_as<unit, std::chrono::microseconds>) {
+    return prefix + "micros";
+  } else {
+    static_assert(std::same_as<unit, std::chrono::nanoseconds>,
+                  "Avro has times in days, milliseconds, microseconds and nanoseconds");
+    return prefix + "nanos";
+  }
+}
 
 template <typename T>
 connect::value to_avro_value(const T& from) {
@@ -47,7 +102,15 @@ connect::value to_avro_value(const T& from) {
         [&](const auto&... field) {
           return value::map({value::entry(field.first, to_avro_value(from.*field.second))...});
         },
-        avro_fields<T>::all);
+        avro_members<T>());
+  } else if constexpr (avro_enum<T>) {
+    for (const auto& [symbol, each] : avro_symbols<T>::all) {
+      if (each == from) return value(symbol);
+    }
+    // Neither an enum nor a string takes this, so the write fails.
+    return value::array({});
+  } else if constexpr (avro_time<T>) {
+    return value(static_cast<std::int64_t>(from.time_since_epoch().count()));
   } else if constexpr (moldau::detail::is_optional<T>) {
     return from ? to_avro_value(*from) : value();
   } else if constexpr (std::same_as<T, std::vector<std::byte>>) {
@@ -92,8 +155,20 @@ result<void> from_avro_value(const connect::value& from, T& to) {
         [&](const auto&... field) {
           ((read = read ? from_avro_field(from, field.first, to.*field.second) : read), ...);
         },
-        avro_fields<T>::all);
+        avro_members<T>());
     return read;
+  } else if constexpr (avro_enum<T>) {
+    MOLDAU_TRY(expect(value_kind::string, value_kind::string));
+    for (const auto& [symbol, each] : avro_symbols<T>::all) {
+      if (from.text() != symbol) continue;
+      to = each;
+      return {};
+    }
+    return fail(errc::malformed, "the C++ enum has no symbol '" + std::string(from.text()) + "'");
+  } else if constexpr (avro_time<T>) {
+    typename T::rep count = 0;
+    MOLDAU_TRY(from_avro_value(from, count));
+    to = T(typename T::duration(count));
   } else if constexpr (moldau::detail::is_optional<T>) {
     to.reset();
     if (!from.is_null()) return from_avro_value(from, to.emplace());
@@ -133,3 +208,43 @@ result<void> from_avro_value(const connect::value& from, T& to) {
 
 }  // namespace detail
 }  // namespace moldau::schema
+
+/// Describes a struct by its Avro name and up to 256 members. Write it outside of any namespace:
+///
+///     MOLDAU_AVRO_RECORD(shop::order, "shop.Order", id, customer, note);
+#define MOLDAU_AVRO_RECORD(type, avro_name, ...)                                                               \
+  template <>                                                                                                  \
+  struct moldau::schema::avro_fields<type> {                                                                   \
+    using described = typename ::moldau::schema::detail::described_type<avro_fields>::is;                      \
+    static constexpr const char* name = avro_name;                                                             \
+    static constexpr auto all = std::make_tuple(MOLDAU_AVRO_SCAN(MOLDAU_AVRO_PAIRS(&described, __VA_ARGS__))); \
+  }
+
+/// The same for an enum: `MOLDAU_AVRO_ENUM(shop::status, "shop.Status", PLACED, PAID);`
+#define MOLDAU_AVRO_ENUM(type, avro_name, ...)                                                    \
+  template <>                                                                                     \
+  struct moldau::schema::avro_symbols<type> {                                                     \
+    using described = typename ::moldau::schema::detail::described_type<avro_symbols>::is;        \
+    static constexpr const char* name = avro_name;                                                \
+    static constexpr std::array all{MOLDAU_AVRO_SCAN(MOLDAU_AVRO_PAIRS(described, __VA_ARGS__))}; \
+  }
+
+/// A helper of `MOLDAU_AVRO_RECORD`: each scan by the preprocessor turns one more name into a pair.
+#define MOLDAU_AVRO_PAIRS(scope, first, ...) \
+  std::pair(#first, scope::first) __VA_OPT__(, MOLDAU_AVRO_AGAIN MOLDAU_AVRO_CALL(scope, __VA_ARGS__))
+/// A helper of `MOLDAU_AVRO_PAIRS`.
+#define MOLDAU_AVRO_AGAIN() MOLDAU_AVRO_PAIRS
+/// A helper of `MOLDAU_AVRO_PAIRS`.
+#define MOLDAU_AVRO_CALL ()
+/// A helper of `MOLDAU_AVRO_RECORD`.
+#define MOLDAU_AVRO_SCAN(...) \
+  MOLDAU_AVRO_SCAN64(MOLDAU_AVRO_SCAN64(MOLDAU_AVRO_SCAN64(MOLDAU_AVRO_SCAN64(__VA_ARGS__))))
+/// A helper of `MOLDAU_AVRO_RECORD`.
+#define MOLDAU_AVRO_SCAN64(...) \
+  MOLDAU_AVRO_SCAN16(MOLDAU_AVRO_SCAN16(MOLDAU_AVRO_SCAN16(MOLDAU_AVRO_SCAN16(__VA_ARGS__))))
+/// A helper of `MOLDAU_AVRO_RECORD`.
+#define MOLDAU_AVRO_SCAN16(...) MOLDAU_AVRO_SCAN4(MOLDAU_AVRO_SCAN4(MOLDAU_AVRO_SCAN4(MOLDAU_AVRO_SCAN4(__VA_ARGS__))))
+/// A helper of `MOLDAU_AVRO_RECORD`.
+#define MOLDAU_AVRO_SCAN4(...) MOLDAU_AVRO_SCAN1(MOLDAU_AVRO_SCAN1(MOLDAU_AVRO_SCAN1(MOLDAU_AVRO_SCAN1(__VA_ARGS__))))
+/// A helper of `MOLDAU_AVRO_RECORD`.
+#define MOLDAU_AVRO_SCAN1(...) __VA_ARGS__

@@ -5,7 +5,6 @@
 #include <google/protobuf/message.h>
 
 #include <algorithm>
-#include <atomic>
 #include <climits>
 #include <cstddef>
 #include <cstdint>
@@ -18,39 +17,42 @@
 #include "moldau/core/bytes.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/schema/framing.hpp"
+#include "moldau/schema/protobuf_type_check.hpp"
 #include "moldau/schema/registry_client.hpp"
+#include "moldau/schema/serde_registry.hpp"
 
 namespace moldau::schema {
 
 /// A serde of a class that protoc generated, in Confluent's Protobuf format. It is compiled against the program's own
 /// libprotobuf: link that, and `moldau::schema`.
 ///
-///     schema::protobuf_serde<shop::Order> orders(registry, {.subject = "orders-value"});
+///     schema::protobuf_serde<shop::Order> orders(registry);
 ///
 /// The first write blocks while it registers the message's file under the subject, and each import under its path.
-/// Reading needs no registry. Thread safe, and copies share the schema's id.
+/// The first read of each schema id blocks while it checks the message's type. Thread safe, and copies share their
+/// caches.
 template <typename Message>
 class protobuf_serde {
  public:
   using value_type = Message;
+  /// Without a context, `read` can't see a schema id in a header.
+  static constexpr bool needs_schema_id_prefix = true;
 
   explicit protobuf_serde(registry_client registry, serde_options options = {})
-      : registry_(std::move(registry)), options_(std::move(options)) {}
+      : registry_(std::move(registry), std::move(options)) {}
 
   /// Errors: `errc::malformed` for a message that lacks a required field; those of `registry_client`.
-  result<void> write(const Message& from, std::vector<std::byte>& out) const {
+  result<void> write(const Message& from, std::vector<std::byte>& out, const serde_context& place = {}) const {
     const google::protobuf::Descriptor* const type = from.GetDescriptor();
-    if (*id_ < 0) {
-      if (options_.subject.empty()) return fail(errc::invalid_argument, "a serde needs a subject to write");
+    const auto publish_file = [this, type](const std::string& subject, bool registers) -> result<std::int32_t> {
       std::map<std::string, std::int32_t> imported;
-      MOLDAU_TRY_ASSIGN(const subject_version found, publish(*type->file(), options_.subject, imported));
-      *id_ = found.id;
-    }
-    std::vector<int> path;
-    for (const auto* at = type; at != nullptr; at = at->containing_type()) path.insert(path.begin(), at->index());
+      MOLDAU_TRY_ASSIGN(const subject_version found, publish(*type->file(), subject, registers, imported));
+      return found.id;
+    };
+    MOLDAU_TRY_ASSIGN(const std::int32_t id, registry_.id_for(place, publish_file));
     std::string bytes;
-    detail::append_schema_id(bytes, *id_);
-    detail::append_message_path(bytes, path);
+    detail::append_schema_id(bytes, id);
+    detail::append_message_path(bytes, detail::message_path_of(*type));
     if (!from.IsInitialized() || !from.AppendToString(&bytes)) {
       return fail(errc::malformed, "the message is too large, or lacks fields: " + from.InitializationErrorString());
     }
@@ -58,11 +60,17 @@ class protobuf_serde {
     return {};
   }
 
-  /// Errors: `errc::malformed`.
-  result<Message> read(bytes_view from) const {
-    MOLDAU_TRY_ASSIGN(detail::framed_record record, detail::read_schema_id(from));
-    MOLDAU_TRY(detail::take_message_path(record.payload));
+  /// Errors: `errc::malformed`, also for a message of another type; those of `registry_client`.
+  result<Message> read(bytes_view from, const serde_context& place = {}) const {
+    std::string room;
+    MOLDAU_TRY_ASSIGN(const bytes_view prefixed, registry_.with_id_prefix(from, place, room));
+    MOLDAU_TRY_ASSIGN(detail::framed_record record, detail::read_schema_id(prefixed));
+    MOLDAU_TRY_ASSIGN(std::vector<int> path, detail::take_message_path(record.payload));
     Message out;
+    // A class of the lite runtime has no descriptor.
+    if constexpr (requires { out.GetDescriptor(); }) {
+      MOLDAU_TRY(types_->check(registry_, record.schema_id, std::move(path), *out.GetDescriptor()));
+    }
     if (record.payload.size() > INT_MAX ||
         !out.ParseFromArray(record.payload.data(), static_cast<int>(record.payload.size()))) {
       return fail(errc::malformed, "the data isn't a valid " + std::string(out.GetTypeName()));
@@ -73,7 +81,7 @@ class protobuf_serde {
  private:
   /// Registers or looks up a file after its imports. `imported` has the versions of those that are done.
   result<subject_version> publish(const google::protobuf::FileDescriptor& file, const std::string& subject,
-                                  std::map<std::string, std::int32_t>& imported) const {
+                                  bool registers, std::map<std::string, std::int32_t>& imported) const {
     google::protobuf::FileDescriptorProto described;
     file.CopyTo(&described);
     definition schema = protobuf_definition(described.SerializeAsString());
@@ -84,18 +92,17 @@ class protobuf_serde {
         continue;
       }
       if (!imported.contains(path)) {
-        MOLDAU_TRY_ASSIGN(const subject_version found, publish(*file.dependency(i), path, imported));
+        MOLDAU_TRY_ASSIGN(const subject_version found, publish(*file.dependency(i), path, registers, imported));
         imported[path] = found.version;
       }
       schema.references.push_back({.name = path, .subject = path, .version = imported[path]});
     }
-    if (options_.auto_register) MOLDAU_TRY(registry_.register_schema(subject, schema));
-    return registry_.lookup(subject, schema);
+    if (registers) MOLDAU_TRY(registry_.client().register_schema(subject, schema));
+    return registry_.client().lookup(subject, schema);
   }
 
-  registry_client registry_;
-  serde_options options_;
-  std::shared_ptr<std::atomic<std::int32_t>> id_ = std::make_shared<std::atomic<std::int32_t>>(-1);
+  detail::serde_registry registry_;
+  std::shared_ptr<detail::protobuf_type_check> types_ = std::make_shared<detail::protobuf_type_check>();
 };
 
 }  // namespace moldau::schema

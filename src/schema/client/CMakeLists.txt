@@ -1,1 +1,1 @@
-moldau_library(schema_client DEPS schema client security http COLD registry_client)
+moldau_library(schema_client DEPS schema client security http COLD mock_registry registry_client time_units)

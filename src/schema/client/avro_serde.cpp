@@ -7,7 +7,9 @@
 #include <mutex>
 
 #include "moldau/schema/framing.hpp"
+#include "moldau/schema/serde_registry.hpp"
 #include "schema/avro_codec.hpp"
+#include "schema/client/time_units.hpp"
 #include "schema/definitions.hpp"
 
 namespace moldau::schema {
@@ -25,17 +27,16 @@ result<std::shared_ptr<const avro::type_tree>> load_avro(const registry_client& 
 
 struct generic_avro_serde::impl {
   impl(registry_client client, definition own_schema, serde_options chosen)
-      : registry(std::move(client)), schema(std::move(own_schema)), options(std::move(chosen)) {}
+      : registry(std::move(client)), schema(std::move(own_schema)), subjects(registry, std::move(chosen)) {}
 
-  result<std::int32_t> own_id() {
-    if (id >= 0) return id.load();
-    if (options.auto_register) {
-      MOLDAU_TRY_ASSIGN(id, registry.register_schema(options.subject, schema));
+  result<std::int32_t> publish(const std::string& subject, bool registers) {
+    subject_version found;
+    if (registers) {
+      MOLDAU_TRY_ASSIGN(found.id, registry.register_schema(subject, schema));
     } else {
-      MOLDAU_TRY_ASSIGN(const subject_version found, registry.lookup(options.subject, schema));
-      id = found.id;
+      MOLDAU_TRY_ASSIGN(found, registry.lookup(subject, schema));
     }
-    return id.load();
+    return id = found.id;
   }
 
   result<std::shared_ptr<const avro::type_tree>> writer_of(std::int32_t schema_id) {
@@ -46,6 +47,9 @@ struct generic_avro_serde::impl {
     }
     MOLDAU_TRY_ASSIGN(const definition written, registry.schema_by_id(schema_id));
     MOLDAU_TRY_ASSIGN(auto types, load_avro(registry, written));
+    if (time_units) MOLDAU_TRY(check_time_units(time_units->root(), types->root()));
+    // Only the serde's own schema has the aliases of renamed fields.
+    if (time_units && own) MOLDAU_TRY(check_time_units(own->root(), types->root()));
     const std::lock_guard held(mutex);
     if (writers.size() >= cached_writers_max) writers.clear();
     return writers[schema_id] = std::move(types);
@@ -53,7 +57,9 @@ struct generic_avro_serde::impl {
 
   const registry_client registry;
   const definition schema;
-  const serde_options options;
+  const detail::serde_registry subjects;
+  /// The schema of the C++ type; null unless it has `std::chrono` members.
+  std::unique_ptr<const avro::type_tree> time_units;
   /// Null if the serde only reads.
   std::shared_ptr<const avro::type_tree> own;
   std::atomic<std::int32_t> id = -1;
@@ -71,11 +77,24 @@ result<generic_avro_serde> generic_avro_serde::make(registry_client registry, de
   return generic_avro_serde(std::move(state));
 }
 
+result<void> generic_avro_serde::require_time_units(const std::string& schema) {
+  MOLDAU_TRY_ASSIGN(impl_->time_units, avro::type_tree::parse(schema));
+  if (impl_->own == nullptr) return {};
+  const result<void> agreed = check_time_units(impl_->time_units->root(), impl_->own->root());
+  return agreed ? agreed : invalid_schema(agreed.error().message);
+}
+
 result<void> generic_avro_serde::write(const connect::value& from, std::vector<std::byte>& out) const {
-  if (impl_->own == nullptr || impl_->options.subject.empty()) {
-    return fail(errc::invalid_argument, "a serde needs a schema and a subject to write");
-  }
-  MOLDAU_TRY_ASSIGN(const std::int32_t id, impl_->own_id());
+  return write(from, out, {});
+}
+
+result<void> generic_avro_serde::write(const connect::value& from, std::vector<std::byte>& out,
+                                       const serde_context& place) const {
+  if (impl_->own == nullptr) return fail(errc::invalid_argument, "a serde needs a schema to write");
+  const auto publish = [this](const std::string& subject, bool registers) {
+    return impl_->publish(subject, registers);
+  };
+  MOLDAU_TRY_ASSIGN(const std::int32_t id, impl_->subjects.id_for(place, publish));
   std::string bytes;
   detail::append_schema_id(bytes, id);
   MOLDAU_TRY(avro::encode(impl_->own->root(), from, {}, bytes));
@@ -88,6 +107,12 @@ result<connect::value> generic_avro_serde::read(bytes_view from) const {
   MOLDAU_TRY_ASSIGN(const auto writer, impl_->writer_of(record.schema_id));
   const avro::type_tree& reader = impl_->own != nullptr ? *impl_->own : *writer;
   return avro::decode(writer->root(), reader.root(), record.payload, avro::notation::native);
+}
+
+result<connect::value> generic_avro_serde::read(bytes_view from, const serde_context& place) const {
+  std::string room;
+  MOLDAU_TRY_ASSIGN(const bytes_view prefixed, impl_->subjects.with_id_prefix(from, place, room));
+  return read(prefixed);
 }
 
 }  // namespace moldau::schema

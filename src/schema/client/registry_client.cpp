@@ -16,6 +16,7 @@
 #include "moldau/connect/config.hpp"
 #include "rt/loop_thread.hpp"
 #include "rt/spawn.hpp"
+#include "schema/client/mock_registry.hpp"
 #include "schema/definitions.hpp"
 #include "security/basic_auth.hpp"
 #include "security/tls/https.hpp"
@@ -39,6 +40,8 @@ struct registry_address {
 
 struct client_settings {
   std::vector<registry_address> addresses;
+  /// Instead of `addresses`.
+  std::string mock_address;
   std::int64_t timeout_ms = 15'000;
   std::int64_t retries = 3;
   std::int64_t retry_wait_ms = 1'000;
@@ -135,10 +138,15 @@ result<client_settings> read_client_settings(const registry_client::properties& 
   property_source from(given);
   client_settings out;
   MOLDAU_TRY_ASSIGN(const std::string authorization, read_authorization(from));
-  for (const std::string& each : connect::detail::split(from.take("schema.registry.url"))) {
-    MOLDAU_TRY_ASSIGN(out.addresses.emplace_back(), read_address(each, authorization));
+  const std::vector<std::string> urls = connect::detail::split(from.take("schema.registry.url"));
+  if (urls.empty()) return bad_property("schema.registry.url must be set");
+  for (const std::string& each : urls) {
+    if (urls.size() == 1 && each.starts_with("mock://")) {
+      out.mock_address = each;
+    } else {
+      MOLDAU_TRY_ASSIGN(out.addresses.emplace_back(), read_address(each, authorization));
+    }
   }
-  if (out.addresses.empty()) return bad_property("schema.registry.url must be set");
   MOLDAU_TRY(from.take_number("http.read.timeout.ms", 1, out.timeout_ms));
   MOLDAU_TRY(from.take_number("max.retries", 0, out.retries));
   MOLDAU_TRY(from.take_number("retries.wait.ms", 0, out.retry_wait_ms));
@@ -259,6 +267,7 @@ result<std::string> registry_client::request(std::string_view method, const std:
       std::ranges::any_of(target, [](unsigned char each) { return each <= ' '; })) {
     return fail(errc::invalid_argument, "a request needs GET, POST, PUT or DELETE, and a percent-encoded path");
   }
+  if (impl_->settings.addresses.empty()) return ask_mock_registry(impl_->settings.mock_address, method, target, body);
   std::promise<impl::outcome> done;
   auto pending = done.get_future();
   impl_->world().post(
