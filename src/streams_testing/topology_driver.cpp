@@ -10,6 +10,7 @@
 #include "streams/runtime/key_check.hpp"
 #include "streams/runtime/task.hpp"
 #include "streams/state/big_endian.hpp"
+#include "streams/topology/serde_topics.hpp"
 #include "streams/topology/time_flow.hpp"
 
 namespace moldau::streams_testing {
@@ -53,6 +54,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
       : flow_(std::move(flow)), options_(std::move(options)), wall_clock_ms_(options_.start_ms) {
     const auto checked = flow_->check();
     if (!checked) throw std::invalid_argument(checked.error().message);
+    streams::bind_serdes(flow_->parts(), options_.application_id);
     streams::settle(flow_->parts());
     groups_ = streams::subtopologies_of(flow_->parts());
     // A language binding has a log of its own.

@@ -25,8 +25,8 @@ WRONG = {
         "lines.group_by_key().aggregate(0, [](int sum, const std::string&) { ++sum; });",
     "aggregate: its function returns a number that the aggregate can't hold":
         "lines.group_by_key().aggregate(0, [](double sum, const std::string&) { return sum + 0.5; });",
-    "to: the value needs a moldau::serde of its type":
-        "lines.map_values([](const std::string&) { return own_type{}; }).to(\"out\");",
+    "aggregate: the aggregate needs a moldau::serde of its type":
+        "lines.group_by_key().aggregate(own_type{}, [](own_type&, const std::string&) {});",
     "group_by: the new key needs a moldau::serde of its type":
         "lines.group_by([](const std::string&) { return own_type{}; });",
     "aggregate: for sessions, a second function must take (aggregate&, other aggregate) and merge them":
@@ -50,16 +50,31 @@ WRONG = {
         "lines.join(flow.global_table<std::string, std::string>(\"all\"), [](const std::string&) { return 1; },"
         " [](const std::string&, const std::string&) { return 1; });",
 }
+# Functions for aggregate(0L, ...) of numbers. A sentence must come once for each.
+LOST_WORK = {
+    "must take the aggregate by reference": [
+        "[](long sum, const auto& value) { sum += value; }",
+        "[](auto sum, auto value) { sum += value; }",
+        "[](long sum, long value) noexcept { sum += value; }"],
+    "the aggregate doesn't come last as in Java": ["[](const auto&, const auto&, auto count) { return count + 1; }"],
+}
+VALID = ["[](auto sum, const auto&, auto value) { return sum + value; }",
+         "[](auto, const auto&, auto latest) { return latest; }",
+         "[](auto sum, const auto& key, auto) { std::puts(key.c_str()); return sum + 1; }",
+         "[](auto& sum, const auto&, auto value) { return sum += value; }"]
 
 
 class WrongTypes(unittest.TestCase):
     def test_the_message_names_the_step(self):
         calls = "\n".join(f"void wrong_{i}() {{ {call} }}" for i, call in enumerate(WRONG.values()))
+        adders = [adder for each in (*LOST_WORK.values(), VALID) for adder in each]
+        calls += "".join(f"\nauto sum_{i} = amounts.aggregate(0L, {adder});" for i, adder in enumerate(adders))
         source = f"""#include "moldau/streams/builder.hpp"
 struct own_type {{}};
 moldau::streams::builder flow;
 auto lines = flow.stream<std::string, std::string>("lines");
 auto numbers = flow.stream<std::int64_t, std::string>("numbers");
+auto amounts = flow.stream<std::string, long>("amounts").group_by_key();
 constexpr std::chrono::minutes minute(1);
 {calls}
 """
@@ -68,6 +83,11 @@ constexpr std::chrono::minutes minute(1);
         self.assertNotEqual(done.returncode, 0)
         missing = [sentence for sentence in WRONG if sentence not in done.stderr]
         self.assertEqual(missing, [], done.stderr[:3000])
+        errors = [line for line in done.stderr.splitlines() if "error:" in line]
+        for sentence, refused in LOST_WORK.items():
+            expected = len(refused) + sum(sentence in each for each in WRONG)
+            self.assertEqual(sum(sentence in line for line in errors), expected, sentence)
+        self.assertEqual([adder for adder in VALID if adder in done.stderr], [])
 
 
 if __name__ == "__main__":

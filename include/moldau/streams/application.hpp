@@ -156,6 +156,9 @@ struct application_options {
                                                                         const client::properties& overrides = {});
 };
 
+/// For `run_until_signal`: less than the 30 s after which Kubernetes kills a program.
+inline constexpr std::chrono::seconds default_close_timeout{25};
+
 /// A running topology: Kafka's KafkaStreams. Any thread may use one.
 ///
 ///     auto app = ms::application::start(flow, {.application_id = "word-count",
@@ -194,6 +197,9 @@ class application {
   /// The same, but gives up after `within`; uncommitted records are processed again at the next start. A function that
   /// is still running isn't interrupted: the destructor waits for it. Errors: also `errc::timed_out`.
   MOLDAU_API result<void> close(std::chrono::milliseconds within);
+  /// As `streams::run_until_signal`, for an application that has started. Not for its own threads, or a simulation.
+  [[nodiscard]] MOLDAU_API result<void> run_until_signal(
+      std::chrono::milliseconds close_timeout = default_close_timeout);
 
   /// For the readers in `moldau/streams/queries.hpp`.
   [[nodiscard]] MOLDAU_API std::shared_ptr<detail::query_service> query_service() const;
@@ -204,5 +210,13 @@ class application {
   MOLDAU_API explicit application(std::shared_ptr<impl> body);
   std::shared_ptr<impl> impl_;
 };
+
+/// Starts an application, and runs it until it fails or the process gets SIGINT or SIGTERM. A signal closes it within
+/// `close_timeout`, or ends a start that still waits for a broker; neither is an error. The program's own handlers of
+/// these signals are replaced until the call returns.
+///
+/// Errors: those of `application::start`, `wait` and `close`.
+[[nodiscard]] MOLDAU_API result<void> run_until_signal(const builder& flow, application_options options,
+                                                       std::chrono::milliseconds close_timeout = default_close_timeout);
 
 }  // namespace moldau::streams

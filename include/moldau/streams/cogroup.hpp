@@ -29,9 +29,12 @@ struct cogroup_input {
 
 namespace detail {
 
-template <typename A>
-[[nodiscard]] aggregation shared_aggregate(const std::vector<cogroup_input>& inputs, A first) {
-  return {.key = inputs.front().at.key, .value = make_serde<A>(), .begin = begin_with(std::move(first)), .add = {}};
+template <typename A, typename S>
+[[nodiscard]] aggregation shared_aggregate(const std::vector<cogroup_input>& inputs, A first, S aggregates) {
+  return {.key = inputs.front().at.key,
+          .value = make_serde<A>(std::move(aggregates)),
+          .begin = begin_with(std::move(first)),
+          .add = {}};
 }
 
 }  // namespace detail
@@ -53,8 +56,13 @@ class windowed_cogroup {
 
   /// A table of each key's aggregate in each window, which begins as `first`.
   [[nodiscard]] table<windowed<K>, A> aggregate(A first, store_options options = {}) const {
-    windowed_aggregation what =
-        detail::in_time_windows<K>(detail::shared_aggregate(inputs_, std::move(first)), windows_);
+    return aggregate(std::move(first), detail::own_aggregate_serde<A>(), std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <serde_for<A> Serde>
+  [[nodiscard]] table<windowed<K>, A> aggregate(A first, Serde aggregates, store_options options = {}) const {
+    windowed_aggregation what = detail::in_time_windows<K>(
+        detail::shared_aggregate(inputs_, std::move(first), std::move(aggregates)), windows_);
     what.has_time_per_input = has_time_per_input_;
     return table<windowed<K>, A>(cogroup_windows(inputs_, what, windows_, options));
   }
@@ -83,10 +91,16 @@ class session_cogroup {
   /// another, earlier sessions first.
   template <typename Merge>
   [[nodiscard]] table<session<K>, A> aggregate(A first, Merge merge, store_options options = {}) const {
+    return aggregate(std::move(first), std::move(merge), detail::own_aggregate_serde<A>(), std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <typename Merge, serde_for<A> Serde>
+  [[nodiscard]] table<session<K>, A> aggregate(A first, Merge merge, Serde aggregates,
+                                               store_options options = {}) const {
     static_assert(std::is_invocable_v<Merge&, A&, const A&>,
                   "aggregate: for sessions, a function must take (aggregate&, other aggregate) and merge them");
-    windowed_aggregation what =
-        detail::in_sessions<K, A>(detail::shared_aggregate(inputs_, std::move(first)), std::move(merge));
+    windowed_aggregation what = detail::in_sessions<K, A>(
+        detail::shared_aggregate(inputs_, std::move(first), std::move(aggregates)), std::move(merge));
     what.has_time_per_input = has_time_per_input_;
     return table<session<K>, A>(cogroup_windows(inputs_, what, windows_, options));
   }
@@ -108,8 +122,6 @@ class session_cogroup {
 template <typename K, typename A>
 class cogrouped_stream {
  public:
-  static_assert(has_serde<A>, "cogroup: the aggregate needs a moldau::serde of its type");
-
   /// Adds a stream. `add` is as for `grouped_stream::aggregate`.
   template <typename K2, typename V, typename F>
   [[nodiscard]] cogrouped_stream cogroup(const grouped_stream<K2, V>& other, F add) const {
@@ -127,7 +139,13 @@ class cogrouped_stream {
 
   /// A table of each key's aggregate, which begins as `first`.
   [[nodiscard]] table<K, A> aggregate(A first, store_options options = {}) const {
-    return table<K, A>(cogroup_streams(inputs_, detail::shared_aggregate(inputs_, std::move(first)), options));
+    return aggregate(std::move(first), detail::own_aggregate_serde<A>(), std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <serde_for<A> Serde>
+  [[nodiscard]] table<K, A> aggregate(A first, Serde aggregates, store_options options = {}) const {
+    return table<K, A>(
+        cogroup_streams(inputs_, detail::shared_aggregate(inputs_, std::move(first), std::move(aggregates)), options));
   }
 
   /// An aggregate for each key and window. A window closes for all streams at once, unless `retention_ms` is longer

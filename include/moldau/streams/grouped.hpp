@@ -7,6 +7,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "moldau/streams/adders.hpp"
 #include "moldau/streams/calls.hpp"
 #include "moldau/streams/steps.hpp"
 #include "moldau/streams/stream.hpp"
@@ -27,39 +28,12 @@ class session_stream;
 
 namespace detail {
 
-/// `add` of `aggregate` takes the aggregate and the value, with or without the key in between.
-template <typename F, typename K, typename V, typename A>
-inline constexpr bool adds_to =
-    std::is_invocable_v<F&, A&, const V&> || std::is_invocable_v<F&, A&, const K&, const V&>;
-
-/// Calls an adder, a subtractor or a merger, which either changes the aggregate in place or returns the new one.
-template <typename A, typename F, typename... Rest>
-void update_aggregate(F& function, A& aggregate, const Rest&... rest) {
-  using returned = std::invoke_result_t<F&, A&, const Rest&...>;
-  constexpr bool takes_reference = !std::is_invocable_v<F&, A, const Rest&...>;
-  if constexpr (takes_reference && std::is_same_v<returned, A>) {
-    if constexpr (std::is_arithmetic_v<A>) {
-      // `return sum++` works in place, `return sum + 1` doesn't.
-      const A before = aggregate;
-      const A next = function(aggregate, rest...);
-      if (std::equal_to<A>()(aggregate, before)) aggregate = next;
-    } else {
-      aggregate = function(aggregate, rest...);
-    }
-  } else if constexpr (!takes_reference && std::is_convertible_v<returned, A>) {
-    static_assert(
-        !std::is_arithmetic_v<A> || requires { A{function(aggregate, rest...)}; },
-        "aggregate: its function returns a number that the aggregate can't hold: give the first aggregate "
-        "that type");
-    A next = function(aggregate, rest...);
-    aggregate = std::move(next);
-  } else {
-    // A pointer is changed through its copy, and `auto&&` looks like a copy from here.
-    constexpr bool is_pointer = !moldau::detail::is_optional<A> && requires { *aggregate; };
-    static_assert(takes_reference || is_pointer || std::is_void_v<typename last_parameter<F>::type>,
-                  "aggregate: its function must take the aggregate by reference, or return the new one");
-    static_cast<void>(function(aggregate, rest...));
-  }
+template <typename A>
+[[nodiscard]] auto own_aggregate_serde() {
+  static_assert(
+      has_serde<A>,
+      "aggregate: the aggregate needs a moldau::serde of its type, or a serde as the argument before the options");
+  return serde<A>{};
 }
 
 template <typename K, typename V, typename A, typename F>
@@ -70,6 +44,9 @@ template <typename K, typename V, typename A, typename F>
     if constexpr (std::is_invocable_v<F&, A&, const V&>) {
       update_aggregate(add, sum, value);
     } else {
+      static_assert(
+          !has_java_order<F, K, V, A>,
+          "aggregate: its function must take (aggregate, key, value); the aggregate doesn't come last as in Java");
       update_aggregate(add, sum, key_of<K>(in.key), value);
     }
   };
@@ -180,12 +157,16 @@ class grouped_stream {
   /// that `add` leaves empty deletes the row.
   template <typename A, typename F>
   [[nodiscard]] table<K, A> aggregate(A first, F add, store_options options = {}) const {
+    return aggregate(std::move(first), std::move(add), detail::own_aggregate_serde<A>(), std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <typename A, typename F, serde_for<A> Serde>
+  [[nodiscard]] table<K, A> aggregate(A first, F add, Serde aggregates, store_options options = {}) const {
     static_assert(detail::adds_to<F, K, V, A>,
                   "aggregate: its function must take (aggregate&, value) or (aggregate&, key, value) of this stream");
-    static_assert(has_serde<A>, "aggregate: the aggregate needs a moldau::serde of its type");
     return table<K, A>(aggregate_stream(at_, "KSTREAM-AGGREGATE",
                                         {.key = at_.key,
-                                         .value = make_serde<A>(),
+                                         .value = make_serde<A>(std::move(aggregates)),
                                          .begin = detail::begin_with(std::move(first)),
                                          .add = detail::add_with<K, V, A>(std::move(add))},
                                         options));
@@ -225,12 +206,18 @@ class grouped_table {
   /// Adds each new row to its key's aggregate and takes old ones back, as `grouped_stream::aggregate` does.
   template <typename A, typename Add, typename Subtract>
   [[nodiscard]] table<K, A> aggregate(A first, Add add, Subtract subtract, store_options options = {}) const {
+    return aggregate(std::move(first), std::move(add), std::move(subtract), detail::own_aggregate_serde<A>(),
+                     std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <typename A, typename Add, typename Subtract, serde_for<A> Serde>
+  [[nodiscard]] table<K, A> aggregate(A first, Add add, Subtract subtract, Serde aggregates,
+                                      store_options options = {}) const {
     static_assert(detail::adds_to<Add, K, V, A> && detail::adds_to<Subtract, K, V, A>,
                   "aggregate: both functions must take (aggregate&, value) or (aggregate&, key, value) of this table");
-    static_assert(has_serde<A>, "aggregate: the aggregate needs a moldau::serde of its type");
     return table<K, A>(aggregate_table(at_, "KTABLE-AGGREGATE",
                                        {.key = at_.key,
-                                        .value = make_serde<A>(),
+                                        .value = make_serde<A>(std::move(aggregates)),
                                         .begin = detail::begin_with(std::move(first)),
                                         .add = detail::add_with<K, V, A>(std::move(add)),
                                         .subtract = detail::add_with<K, V, A>(std::move(subtract), true)},
@@ -262,7 +249,6 @@ class grouped_table {
 
 template <typename K, typename V>
 grouped_stream<K, V> stream<K, V>::group_by_key() const {
-  static_assert(has_serde<K> && has_serde<V>, "group_by_key: key and value need a moldau::serde of their types");
   return grouped_stream<K, V>(with_serdes());
 }
 

@@ -44,10 +44,18 @@ class store_reader {
     std::shared_ptr<detail::query_service> service = app.query_service();
     MOLDAU_TRY(service->check_store(store, Reader::kind));
     if (options.timeout_ms < 1) return fail(errc::invalid_argument, "a reader's timeout_ms must be above 0");
+    serde_ptr key_serde = make_serde<K>(std::move(keys));
+    if constexpr (serde_with_context<KeySerde, K>) {
+      // It counts as a source's, because a query only reads.
+      static_cast<const detail::context_serde&>(*key_serde)
+          .bind({.store_topic = app.metrics().application_id + "-" + store + "-changelog",
+                 .is_key = true,
+                 .is_source_serde = true});
+    }
     Reader out;
     out.shared_ = std::make_shared<const shared>(shared{.service = std::move(service),
                                                         .store = std::move(store),
-                                                        .keys = make_serde<K>(std::move(keys)),
+                                                        .keys = std::move(key_serde),
                                                         .values = make_serde<V>(std::move(values)),
                                                         .options = std::move(options)});
     return out;

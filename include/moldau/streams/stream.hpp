@@ -228,7 +228,6 @@ class stream {
   /// Sends the records through a topic of the application's own, `<application_id>-<name>-repartition`.
   /// `partitions`: as many as this stream's topic has, unless given.
   [[nodiscard]] stream repartition(std::string name = {}, std::optional<std::int32_t> partitions = {}) const {
-    static_assert(has_serde<K> && has_serde<V>, "repartition: key and value need a moldau::serde of their types");
     if (name.empty()) name = at_.in->next_name("KSTREAM-REPARTITION-");
     return stream(streams::repartition(with_serdes(), name, partitions));
   }
@@ -240,19 +239,20 @@ class stream {
     return stream(streams::repartition(serialized_with(std::move(keys), std::move(values)).at_, name, partitions));
   }
 
-  /// Writes the records to a topic, which must exist.
+  /// Writes the records to a topic, which must exist. It uses the serdes that an earlier step has named, or the types'
+  /// own.
   void to(std::string topic, std::string name = {}) const {
-    static_assert(has_serde<K>, "to: the key needs a moldau::serde of its type");
-    static_assert(has_serde<V>, "to: the value needs a moldau::serde of its type");
     const flow_position from = with_serdes();
     sink_spec sink{.topic = std::move(topic), .key = from.key, .value = from.value};
     // All windows of a key go to the partition of the key itself.
     if constexpr (detail::is_windowed<K>) {
-      sink.partition_of = [](const untyped_record& record, std::int32_t partitions) {
-        std::vector<std::byte> bytes;
-        static_cast<void>(serde<decltype(K::key)>{}.write(detail::key_of<K>(record.key).key, bytes));
-        return partition_of_key(bytes, partitions);
-      };
+      if (const serde_ptr inner = detail::inner_key_serde<K>(from.key)) {
+        sink.partition_of = [inner](const untyped_record& record, std::int32_t partitions) {
+          std::vector<std::byte> bytes;
+          static_cast<void>(inner->write(&detail::key_of<K>(record.key).key, bytes));
+          return partition_of_key(bytes, partitions);
+        };
+      }
     }
     from.in->add_sink(name_step(*from.in, "KSTREAM-SINK-", std::move(name)), std::move(sink), {from.node});
   }
@@ -272,14 +272,15 @@ class stream {
   /// take all go to `application_options::on_write_error`.
   template <typename F>
   void to_topic_of(F choose, std::string name = {}) const {
-    static_assert(has_serde<K> && has_serde<V>, "to_topic_of: key and value need a moldau::serde of their types");
     const flow_position from = with_serdes();
     sink_spec sink{.topic = {}, .key = from.key, .value = from.value, .topic_of = topic_chooser(std::move(choose))};
     // All windows of a key go to the partition of the key itself.
     if constexpr (detail::is_windowed<K>) {
-      sink.partition_key_of = [](const untyped_record& record, std::vector<std::byte>& out) {
-        return detail::write_inner_key(serde<decltype(K::key)>{}, detail::key_of<K>(record.key).key, out);
-      };
+      if (const serde_ptr inner = detail::inner_key_serde<K>(from.key)) {
+        sink.partition_key_of = [inner](const untyped_record& record, std::vector<std::byte>& out) {
+          return inner->write(&detail::key_of<K>(record.key).key, out);
+        };
+      }
     }
     from.in->add_sink(name_step(*from.in, "KSTREAM-SINK-", std::move(name)), std::move(sink), {from.node});
   }
@@ -391,7 +392,10 @@ class stream {
     if (!out.key) out.key = detail::serde_if_any<K>();
     if (!out.value) out.value = detail::serde_if_any<V>();
     if (!out.key || !out.value) {
-      out.in->add_mistake("the records of " + out.node + " need serdes: name them with serialized_with");
+      out.in->add_mistake(
+          "the records of " + out.node +
+          " need serdes: name them with serialized_with, or specialise moldau::serde for the type of their " +
+          (out.key ? "values" : "keys"));
     }
     return out;
   }

@@ -40,10 +40,8 @@ struct suppression {
 
 template <typename K, typename V>
 table<K, V> table<K, V>::suppress(suppression until, std::string name) const {
-  static_assert(has_serde<K> && has_serde<V>, "suppress: key and value need a moldau::serde of their types");
   table_position from = at_;
-  if (!from.at.key) from.at.key = make_serde<K>();
-  if (!from.at.value) from.at.value = make_serde<V>();
+  from.at = stream<K, V>(from.at).with_serdes();
   std::function<std::int64_t(const void*)> end_of;
   if constexpr (detail::is_windowed<K>) {
     end_of = [](const void* key) { return value_at<K>(key).end_ms; };

@@ -157,7 +157,6 @@ class global_table {
 
 template <typename K, typename V>
 table<K, V> stream<K, V>::to_table(store_options options) const {
-  static_assert(has_serde<K> && has_serde<V>, "to_table: key and value need a moldau::serde of their types");
   return table<K, V>(stream_to_table(with_serdes(), options));
 }
 

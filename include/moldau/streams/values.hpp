@@ -1,6 +1,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -12,6 +13,7 @@
 #include "moldau/core/export.hpp"
 #include "moldau/core/result.hpp"
 #include "moldau/core/serde.hpp"
+#include "moldau/core/serde_context.hpp"
 
 /// Values whose type only the two ends know: what the typed classes of Streams hand to the library below them.
 ///
@@ -129,6 +131,9 @@ class read_value final : public value_of<T> {
 };
 
 template <typename T, typename S>
+inline constexpr bool has_settings = !std::is_empty_v<S> && !std::is_same_v<S, serde<T>>;
+
+template <typename T, typename S>
 class typed_serde final : public any_serde {
  public:
   explicit typed_serde(S with) : with_(std::move(with)) {}
@@ -146,11 +151,79 @@ class typed_serde final : public any_serde {
   }
   [[nodiscard]] const std::type_info* value_type() const override { return &typeid(T); }
   [[nodiscard]] bool writes_like(const any_serde& other) const override {
-    constexpr bool has_settings = !std::is_empty_v<S> && !std::is_same_v<S, serde<T>>;
-    return has_settings ? this == &other : typeid(other) == typeid(typed_serde);
+    return has_settings<T, S> ? this == &other : typeid(other) == typeid(typed_serde);
   }
 
  private:
+  S with_;
+};
+
+/// The place of a serde in its application.
+struct serde_binding {
+  /// The topic of its context when it writes to a store.
+  std::string store_topic = {};
+  bool is_key = false;
+  bool is_source_serde = false;
+  std::vector<std::string> input_topics = {};
+};
+
+/// A serde that takes a `serde_context`. Its plain `write` is for stores.
+class MOLDAU_API context_serde : public any_serde {
+ public:
+  /// `into` is a room of this serde.
+  virtual result<void> read_in(const serde_context& place, bytes_view from, any_value& into) const = 0;
+
+  result<void> write(const void* value, std::vector<std::byte>& out) const final {
+    const auto bound = binding();
+    return write_to({.topic = bound->store_topic, .is_key = bound->is_key, .is_internal = true}, value, out);
+  }
+  result<void> write_to(serde_context place, const void* value, std::vector<std::byte>& out) const {
+    const auto bound = binding();
+    place.is_source_serde = bound->is_source_serde;
+    place.input_topics = bound->input_topics;
+    return write_in(place, value, out);
+  }
+  /// Another application of the same topology may be running.
+  void bind(serde_binding to) const {
+    const std::lock_guard held(mutex_);
+    binding_ = std::make_shared<const serde_binding>(std::move(to));
+  }
+
+ private:
+  virtual result<void> write_in(const serde_context& place, const void* value, std::vector<std::byte>& out) const = 0;
+
+  [[nodiscard]] std::shared_ptr<const serde_binding> binding() const {
+    const std::lock_guard held(mutex_);
+    return binding_;
+  }
+
+  mutable std::mutex mutex_;
+  mutable std::shared_ptr<const serde_binding> binding_ = std::make_shared<const serde_binding>();
+};
+
+template <typename T, typename S>
+class typed_context_serde final : public context_serde {
+ public:
+  explicit typed_context_serde(S with) : with_(std::move(with)) {}
+  [[nodiscard]] std::unique_ptr<any_value> make_value() const override {
+    return std::make_unique<read_value<T, S>>(with_);
+  }
+  result<void> read_in(const serde_context& place, bytes_view from, any_value& into) const override {
+    into.assign(nullptr);
+    MOLDAU_TRY_ASSIGN(T value, with_.read(from, place));
+    static_cast<value_of<T>&>(into).set(std::move(value));
+    return {};
+  }
+  [[nodiscard]] const std::type_info* value_type() const override { return &typeid(T); }
+  [[nodiscard]] bool writes_like(const any_serde& other) const override {
+    return has_settings<T, S> ? this == &other : typeid(other) == typeid(typed_context_serde);
+  }
+
+ private:
+  result<void> write_in(const serde_context& place, const void* value, std::vector<std::byte>& out) const override {
+    return with_.write(*static_cast<const T*>(value), out, place);
+  }
+
   S with_;
 };
 
@@ -163,7 +236,11 @@ concept has_serde = requires { requires serde_for<serde<T>, T>; };
 /// Erases the type of a serde of `T`.
 template <typename T, serde_for<T> S = serde<T>>
 [[nodiscard]] serde_ptr make_serde(S with = {}) {
-  return std::make_shared<detail::typed_serde<T, S>>(std::move(with));
+  if constexpr (serde_with_context<S, T>) {
+    return std::make_shared<detail::typed_context_serde<T, S>>(std::move(with));
+  } else {
+    return std::make_shared<detail::typed_serde<T, S>>(std::move(with));
+  }
 }
 
 namespace detail {

@@ -3,7 +3,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
+#include <memory>
 #include <type_traits>
+#include <typeinfo>
 #include <utility>
 #include <vector>
 
@@ -113,3 +115,48 @@ struct moldau::serde<moldau::streams::session<K>> {
                       .end_ms = streams::detail::time_at(from, size)};
   }
 };
+
+namespace moldau::streams::detail {
+
+/// The same formats for a key whose type has no serde of its own. `Window` is `windowed` or `session`.
+template <typename Key>
+class named_window_serde;
+template <template <typename> class Window, typename K>
+class named_window_serde<Window<K>> final : public any_serde {
+ public:
+  named_window_serde(serde_ptr inner, serde<Window<bytes_view>> times) : inner_(std::move(inner)), times_(times) {}
+
+  [[nodiscard]] const serde_ptr& inner() const { return inner_; }
+  [[nodiscard]] std::unique_ptr<any_value> make_value() const override {
+    return std::make_unique<read_value<Window<K>, named_window_serde>>(*this);
+  }
+  [[nodiscard]] const std::type_info* value_type() const override { return &typeid(Window<K>); }
+  result<void> write(const void* value, std::vector<std::byte>& out) const override {
+    const auto& window = value_at<Window<K>>(value);
+    MOLDAU_TRY(inner_->write(&window.key, out));
+    return times_.write({.key = {}, .start_ms = window.start_ms, .end_ms = window.end_ms}, out);
+  }
+  result<Window<K>> read(bytes_view from) const {
+    MOLDAU_TRY_ASSIGN(const Window<bytes_view> window, times_.read(from));
+    const std::unique_ptr<any_value> key = inner_->make_value();
+    MOLDAU_TRY(key->read(window.key));
+    return Window<K>{.key = value_at<K>(key->get()), .start_ms = window.start_ms, .end_ms = window.end_ms};
+  }
+
+ private:
+  serde_ptr inner_;
+  serde<Window<bytes_view>> times_;
+};
+
+/// The serde of the record's key within a windowed one; null if it isn't known.
+template <typename Key>
+[[nodiscard]] serde_ptr inner_key_serde([[maybe_unused]] const serde_ptr& outer) {
+  if constexpr (has_serde<decltype(Key::key)>) {
+    return make_serde<decltype(Key::key)>();
+  } else {
+    const auto* const named = dynamic_cast<const named_window_serde<Key>*>(outer.get());
+    return named == nullptr ? nullptr : named->inner();
+  }
+}
+
+}  // namespace moldau::streams::detail

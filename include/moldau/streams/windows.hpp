@@ -124,18 +124,28 @@ template <typename Key, typename K>
 
 template <typename K, typename Windows>
 [[nodiscard]] windowed_aggregation in_time_windows(aggregation how, const Windows& windows) {
-  serde<windowed<K>> keys;
+  std::int64_t size_ms = 0;
   if constexpr (std::is_same_v<Windows, sliding_windows>) {
-    keys.size_ms = windows.difference_ms;
+    size_ms = windows.difference_ms;
   } else {
-    keys.size_ms = windows.size_ms;
+    size_ms = windows.size_ms;
   }
-  return in_windows<windowed<K>, K>(std::move(how), make_serde<windowed<K>>(std::move(keys)));
+  serde_ptr keys;
+  if constexpr (has_serde<windowed<K>>) {
+    serde<windowed<K>> own;
+    own.size_ms = size_ms;
+    keys = make_serde<windowed<K>>(std::move(own));
+  } else {
+    keys = std::make_shared<named_window_serde<windowed<K>>>(how.key, serde<windowed<bytes_view>>{.size_ms = size_ms});
+  }
+  return in_windows<windowed<K>, K>(std::move(how), std::move(keys));
 }
 
 template <typename K, typename A, typename Merge>
 [[nodiscard]] windowed_aggregation in_sessions(aggregation how, Merge merge) {
-  windowed_aggregation what = in_windows<session<K>, K>(std::move(how), make_serde<session<K>>());
+  serde_ptr keys = serde_if_any<session<K>>();
+  if (!keys) keys = std::make_shared<named_window_serde<session<K>>>(how.key, serde<session<bytes_view>>());
+  windowed_aggregation what = in_windows<session<K>, K>(std::move(how), std::move(keys));
   what.merge = [merge = std::move(merge)](any_value& into, const void* other) mutable {
     if (into.get() == nullptr) return into.assign(other);
     update_aggregate(merge, static_cast<value_of<A>&>(into).value(), value_at<A>(other));
@@ -182,12 +192,16 @@ class windowed_stream {
   /// `add(aggregate, key, value)` changes it in place, or returns the new one.
   template <typename A, typename F>
   [[nodiscard]] table<key_type, A> aggregate(A first, F add, store_options options = {}) const {
+    return aggregate(std::move(first), std::move(add), detail::own_aggregate_serde<A>(), std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <typename A, typename F, serde_for<A> Serde>
+  [[nodiscard]] table<key_type, A> aggregate(A first, F add, Serde aggregates, store_options options = {}) const {
     static_assert(detail::adds_to<F, K, V, A>,
                   "aggregate: its function must take (aggregate&, value) or (aggregate&, key, value) of this stream");
-    static_assert(has_serde<A>, "aggregate: the aggregate needs a moldau::serde of its type");
     return aggregated<A>("KSTREAM-AGGREGATE",
                          {.key = at_.key,
-                          .value = make_serde<A>(),
+                          .value = make_serde<A>(std::move(aggregates)),
                           .begin = detail::begin_with(std::move(first)),
                           .add = detail::add_with<K, V, A>(std::move(add))},
                          options);
@@ -245,14 +259,20 @@ class session_stream {
   /// `merge(aggregate, other)` adds one session to another, earlier sessions first.
   template <typename A, typename Add, typename Merge>
   [[nodiscard]] table<key_type, A> aggregate(A first, Add add, Merge merge, store_options options = {}) const {
+    return aggregate(std::move(first), std::move(add), std::move(merge), detail::own_aggregate_serde<A>(),
+                     std::move(options));
+  }
+  /// The same with a serde for the aggregates.
+  template <typename A, typename Add, typename Merge, serde_for<A> Serde>
+  [[nodiscard]] table<key_type, A> aggregate(A first, Add add, Merge merge, Serde aggregates,
+                                             store_options options = {}) const {
     static_assert(detail::adds_to<Add, K, V, A>,
                   "aggregate: its function must take (aggregate&, value) or (aggregate&, key, value) of this stream");
     static_assert(std::is_invocable_v<Merge&, A&, const A&>,
                   "aggregate: for sessions, a second function must take (aggregate&, other aggregate) and merge them");
-    static_assert(has_serde<A>, "aggregate: the aggregate needs a moldau::serde of its type");
     return aggregated<A>("KSTREAM-AGGREGATE",
                          {.key = at_.key,
-                          .value = make_serde<A>(),
+                          .value = make_serde<A>(std::move(aggregates)),
                           .begin = detail::begin_with(std::move(first)),
                           .add = detail::add_with<K, V, A>(std::move(add))},
                          std::move(merge), options);

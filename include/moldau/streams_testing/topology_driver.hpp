@@ -74,7 +74,9 @@ class topology_driver {
   template <typename K, typename V, serde_for<K> KeySerde = serde<K>, serde_for<V> ValueSerde = serde<V>>
   void send(std::string_view topic, const K& key, const V& value, std::int64_t timestamp_ms, const KeySerde& keys = {},
             const ValueSerde& values = {}) {
-    send_bytes(topic, {.key = bytes_of(key, keys), .value = bytes_of(value, values), .timestamp_ms = timestamp_ms});
+    send_bytes(topic, {.key = bytes_of(key, moldau::detail::in_context<K>(keys, {.topic = topic, .is_key = true})),
+                       .value = bytes_of(value, moldau::detail::in_context<V>(values, {.topic = topic})),
+                       .timestamp_ms = timestamp_ms});
   }
   MOLDAU_API void send_bytes(std::string_view topic, topic_record record);
 

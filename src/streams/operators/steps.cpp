@@ -11,6 +11,7 @@
 #include "streams/operators/operator_time.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/state/versioned_store.hpp"
+#include "streams/topology/serde_topics.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -64,6 +65,7 @@ flow_position read_stream(const std::shared_ptr<topology>& in, source_spec sourc
     }
     flow_position same = here;
     same.node = other;
+    note_named_serdes(same, true);
     return same;
   }
   in->add_source(name, std::move(source));
@@ -101,6 +103,7 @@ flow_position name_serdes(const flow_position& from, serde_ptr key, serde_ptr va
   out.key_changed |= from.key && type_of(*from.key) != type_of(*key);
   out.key = std::move(key);
   out.value = std::move(value);
+  note_named_serdes(out, false);
   return out;
 }
 

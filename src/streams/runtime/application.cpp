@@ -18,6 +18,7 @@
 #include "streams/runtime/failures.hpp"
 #include "streams/runtime/host_and_port.hpp"
 #include "streams/runtime/internal_topics.hpp"
+#include "streams/topology/serde_topics.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -134,10 +135,11 @@ application::impl::impl(std::shared_ptr<const topology> flow, application_option
       queries_(std::make_shared<query_router>(flow_, query_thread_, options_.client.world.is_real())) {}
 
 result<application> application::impl::start(std::shared_ptr<const topology> flow, application_options options,
-                                             std::unique_ptr<storage_keeper> storage) {
+                                             std::unique_ptr<storage_keeper> storage, const std::stop_token& cancel) {
   MOLDAU_TRY(flow->check());
   MOLDAU_TRY(check_options(options));
   fill_defaults(options);
+  bind_serdes(flow->parts(), options.application_id);
   MOLDAU_TRY_ASSIGN(client_settings clients, settle_clients(options));
   client::producer_options producer = clients.producer;
   if (options.guarantee == guarantee::exactly_once) producer.transactional_id = options.application_id;
@@ -156,6 +158,7 @@ result<application> application::impl::start(std::shared_ptr<const topology> flo
   auto body =
       std::make_shared<impl>(copy_of(std::move(flow)), std::move(options), std::move(clients), std::move(storage));
   auto begun = body->begin();
+  const std::stop_callback on_cancel(cancel, [body] { body->stop(); });
   // In a simulation nobody may wait: a failure shows in `state`.
   if (is_real) {
     if (const result<void> there = begun.get(); !there) {
@@ -214,6 +217,7 @@ rt::task<void> application::impl::prepare(std::shared_ptr<impl> self, promise<vo
 rt::task<result<void>> application::impl::plan_and_fill_globals() {
   member& first = members_.front();
   MOLDAU_CO_TRY_ASSIGN(client::admin admin, client::admin::make(clients_.calling_back_on(first.thread.get()).admin));
+  const std::stop_callback on_stop(first.start_stop.get_token(), [&admin] { static_cast<void>(admin.close()); });
   const rt::time_point end =
       first.home->now() + std::chrono::milliseconds(std::min(clients_.admin.api_timeout_ms, interval_max_ms));
   const rt::time_point new_topics_end = first.home->now() + new_topic_timeout;
@@ -383,6 +387,7 @@ void application::impl::stop(std::optional<std::chrono::milliseconds> within) {
     if (within) deadline = each.home->now() + *within;
     each.home->post([self = shared_from_this(), &each, deadline] {
       each.is_stopped = true;
+      if (self->options_.client.world.is_real()) each.start_stop.request_stop();
       if (each.work) each.work->stop();
       if (&each == &self->members_.front() && self->global_reader_) self->global_reader_->stop();
       if (!deadline || !each.work) return;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <vector>
 
 #include "moldau/client/io_thread.hpp"
@@ -22,7 +23,8 @@ class application::impl : public std::enable_shared_from_this<application::impl>
  public:
   /// As `application::start`. Without `storage`, state is kept in `state_dir`, or in memory in a simulation.
   [[nodiscard]] static result<application> start(std::shared_ptr<const topology> flow, application_options options,
-                                                 std::unique_ptr<storage_keeper> storage);
+                                                 std::unique_ptr<storage_keeper> storage,
+                                                 const std::stop_token& cancel = {});
 
   impl(std::shared_ptr<const topology> flow, application_options options, client_settings clients,
        std::unique_ptr<storage_keeper> storage);
@@ -50,6 +52,8 @@ class application::impl : public std::enable_shared_from_this<application::impl>
     std::shared_ptr<query_inbox> queries;
     std::vector<std::unique_ptr<rt::timer>> deadlines;
     bool is_stopped = false;
+    /// Ends the start's wait for the brokers.
+    std::stop_source start_stop;
   };
 
   /// The value comes when the topics are there and the threads have started.

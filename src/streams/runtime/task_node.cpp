@@ -210,8 +210,9 @@ bool task::source_node::read(any_value& into, std::optional<bytes_view> from, co
 }
 
 bool task::source_node::is_readable(const record_view& record) {
-  auto done = read_guarded(*key_, record.key);
-  if (done) done = read_guarded(*value_, record.value);
+  auto done = context_reader_ ? context_reader_->read(spec_.source.topics.front(), record, *key_, *value_)
+                              : read_guarded(*key_, record.key);
+  if (done && !context_reader_) done = read_guarded(*value_, record.value);
   // The table may well have held this record, so the restore must not go on without it.
   if (!done && done.error().code == errc::network_exception) task_.fail(done.error());
   return done.has_value();
@@ -251,8 +252,13 @@ bool task::source_node::read_rows(bytes_view from) {
 
 void task::source_node::take(const record_view& record, std::int64_t timestamp_ms) {
   untyped_record out{.timestamp_ms = timestamp_ms, .headers = record.headers};
-  if (!read(*key_, record.key, "key")) return;
-  if (old_value_ && record.value) {
+  if (context_reader_) {
+    const result<void> done = context_reader_->read(task_.topic_, record, *key_, *value_);
+    if (!done) return refuse(failed_step::read, done.error().message, done.error().code);
+    out.headers = context_reader_->headers_to_forward(record);
+  } else if (!read(*key_, record.key, "key")) {
+    return;
+  } else if (old_value_ && record.value) {
     if (!read_rows(*record.value)) return;
     out.old_value = old_value_->get();
   } else if (!read(*value_, record.value, "value")) {
@@ -275,7 +281,13 @@ result<std::optional<bytes_view>> task::sink_node::write(const serde_ptr& with, 
                                                          std::vector<std::byte>& into) {
   if (value == nullptr) return std::optional<bytes_view>();
   into.clear();
-  MOLDAU_TRY(with->write(value, into));
+  if (const auto* serde = has_context_ && &with != &spec_.partitioned_by ? as_context_serde(with) : nullptr) {
+    const serde_context place{
+        .topic = topic_, .is_key = &with == &spec_.sink.key, .is_internal = task_.parts_.is_internal(spec_.sink.topic)};
+    MOLDAU_TRY(serde->write_to(place, value, into));
+  } else {
+    MOLDAU_TRY(with->write(value, into));
+  }
   return std::optional<bytes_view>(into);
 }
 

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <vector>
 
+#include "streams/runtime/context_reader.hpp"
 #include "streams/runtime/record_cache.hpp"
 #include "streams/runtime/task.hpp"
+#include "streams/topology/serde_topics.hpp"
 
 namespace moldau::streams {
 
@@ -137,6 +139,7 @@ class task::source_node final : public task_node {
   std::unique_ptr<any_value> value_;
   std::unique_ptr<any_value> old_value_;
   std::vector<std::byte> rewritten_key_;
+  std::unique_ptr<context_reader> context_reader_ = context_reader::make(task_.parts_, spec_.source);
 };
 
 class task::processor_node final : public task_node {
@@ -184,6 +187,8 @@ class task::sink_node final : public task_node {
   std::vector<std::byte> value_;
   std::vector<std::byte> old_value_;
   std::vector<std::byte> change_;
+  const bool has_context_ =
+      as_context_serde(spec_.sink.key) != nullptr || as_context_serde(spec_.sink.value) != nullptr;
 };
 
 /// A punctuation of a node.

@@ -102,6 +102,29 @@ TEST(StreamsAdders, ReturnTheAggregateOrChangeItInPlace) {
   EXPECT_EQ(updated_by([](auto&& sum, auto value) { sum += value; }), 550);
   EXPECT_EQ(updated_by([](std::int64_t& sum, std::int64_t) { return sum++; }), 251);
   EXPECT_EQ(updated_by([](std::int64_t& sum, std::int64_t value) { return (sum += value) > 0; }), 550);
+  EXPECT_EQ(updated_by([](auto&& sum, auto value) { return (sum += value) > 0; }), 550);
+}
+
+template <typename A, typename Add>
+A updated_from(A aggregate, Add add) {
+  detail::update_aggregate(add, aggregate, std::int64_t{300});
+  return aggregate;
+}
+
+TEST(StreamsAdders, AResultOfAnotherTypeIsUsedOrRefused) {
+  const auto add = [](auto& sum, auto value) { return sum + value; };
+  EXPECT_EQ(updated_from(250, add), 550);
+  EXPECT_EQ(updated_by([](std::int64_t& sum, long long value) { return sum + value; }), 550);
+  EXPECT_EQ(updated_by([](auto& most, const auto& value) -> const auto& { return std::max(most, value); }), 300);
+  EXPECT_EQ(updated_from(std::optional<int>(), [](auto& sum, auto value) { return sum.value_or(1) + value; }), 301);
+  EXPECT_EQ(updated_from(std::optional(1), [](auto&, auto) { return std::nullopt; }), std::nullopt);
+  EXPECT_EQ(updated_from(std::string(), [](auto&, auto) { return "seen"; }), "seen");
+  EXPECT_EQ(
+      updated_from(std::vector<std::int64_t>(), [](auto& all, auto value) { return all.emplace_back(value); }).size(),
+      1U);
+  EXPECT_THROW(updated_from(INT32_MAX, add), record_refused);
+  EXPECT_THROW(updated_from(0, [](auto& sum, auto) { return sum + 0.5; }), record_refused);
+  EXPECT_THROW(updated_by([](auto&, auto) { return 0; }), record_refused);
 }
 
 TEST(TaskStates, OnlyARunningTaskCommitsAndAClosedOneStaysClosed) {

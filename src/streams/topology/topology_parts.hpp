@@ -128,6 +128,14 @@ struct store_contents {
   std::string former_field = {};
 };
 
+/// A serde that a program has named for the records of a node, and that takes a `serde_context`.
+struct named_serde {
+  std::string node;
+  serde_ptr serde;
+  bool is_key = false;
+  bool is_source = false;
+};
+
 struct topology_parts {
   std::map<std::string, node_spec, std::less<>> nodes;
   /// Names of the nodes in the order in which they were added.
@@ -142,6 +150,7 @@ struct topology_parts {
   std::map<std::string, internal_topic, std::less<>> internal_topics;
   std::vector<std::vector<std::string>> copartitioned;
   std::vector<global_store_spec> globals;
+  std::vector<named_serde> named_serdes;
   std::vector<std::string> mistakes;
   /// Likely mistakes, which the application and the driver log at their start.
   std::vector<std::string> warnings;

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <atomic>
+#include <csignal>
 #include <filesystem>
 #include <fstream>
 #include <future>
@@ -86,6 +87,35 @@ class Application : public ::testing::Test {
   std::optional<fake_broker> cluster_;
   std::optional<client::producer> producer_;
 };
+
+TEST_F(Application, RunsUntilASignalOrAFailure) {
+  builder flow;
+  flow.stream<std::string, std::string>("lines").for_each([](const std::string& line) {
+    if (line != "stop") throw std::runtime_error("no such command");
+    static_cast<void>(std::raise(SIGTERM));
+  });
+  write("lines", "k", "stop");
+  EXPECT_TRUE(run_until_signal(flow, options()));
+  EXPECT_EQ(std::signal(SIGTERM, SIG_DFL), SIG_DFL);
+  write("lines", "k", "other");
+  const result<void> failed = application::start(flow, options()).value().run_until_signal();
+  ASSERT_FALSE(failed);
+  EXPECT_THAT(failed.error().message, HasSubstr("no such command"));
+}
+
+TEST_F(Application, ASignalEndsAStartThatFindsNoBroker) {
+  builder flow;
+  flow.stream<std::string, std::string>("lines").to("counts");
+  application_options chosen = options();
+  producer_.reset();
+  cluster_.reset();
+  std::atomic<bool> has_signalled = false;
+  chosen.client.api_timeout_ms = 3'600'000;
+  chosen.client.log = [&](client::log_severity, std::string_view) {
+    if (!has_signalled.exchange(true)) static_cast<void>(std::raise(SIGINT));
+  };
+  EXPECT_TRUE(run_until_signal(flow, chosen));
+}
 
 TEST_F(Application, CountsGoOnAfterARestart) {
   {
