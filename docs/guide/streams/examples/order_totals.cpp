@@ -1,4 +1,3 @@
-#include <chrono>
 #include <csignal>
 #include <filesystem>
 #include <fstream>
@@ -7,15 +6,14 @@
 #include <moldau/client/consumer.hpp>
 #include <moldau/client/producer.hpp>
 #include <moldau/streams/application.hpp>
-#include <nlohmann/json.hpp>
+#include <moldau_adapters/nlohmann_json.hpp>
 #include <thread>
 
 #include <unistd.h>
 
-using namespace std::chrono_literals;
-
 // [guide
 namespace ms = moldau::streams;
+using moldau::adapters::json_serde;
 
 struct order {
   std::string customer;
@@ -23,19 +21,7 @@ struct order {
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(order, customer, cents)
 
-/// Any JSON library will do. Its exceptions go to `on_read_error` and `on_write_error`.
-template <typename T>
-struct json_serde {
-  void write(const T& value, std::vector<std::byte>& out) const {
-    moldau::serde<std::string>().write(nlohmann::json(value).dump(), out);
-  }
-  moldau::result<T> read(moldau::bytes_view from) const {
-    return nlohmann::json::parse(moldau::as_text(from)).get<T>();
-  }
-};
-
-/// Runs until one of the signals arrives. The program must block them before it starts any thread.
-moldau::result<void> total_orders(const std::string& properties_file, const sigset_t& signals) {
+moldau::result<void> total_orders(const std::string& properties_file) {
   ms::builder flow;
   flow.stream<std::string, order>("orders-json", moldau::serde<std::string>(), json_serde<order>())
       .map([](const order& o) { return std::pair(o.customer, o.cents); })
@@ -46,26 +32,12 @@ moldau::result<void> total_orders(const std::string& properties_file, const sigs
 
   MOLDAU_TRY_ASSIGN(ms::application_options options, ms::application_options::from_file(properties_file));
   options.on_read_error = ms::on_error::skip;
-  MOLDAU_TRY_ASSIGN(ms::application app, ms::application::start(flow, std::move(options)));
-  const timespec second{.tv_sec = 1, .tv_nsec = 0};
-  while (app.state() != ms::application_state::failed && sigtimedwait(&signals, nullptr, &second) < 0) {
-  }
-  return app.close(25s);
-}
-
-sigset_t block_stop_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  return signals;
+  return ms::run_until_signal(flow, std::move(options));
 }
 // guide]
 
 int main(int, char** arguments) {
   using namespace moldau::client;
-  const sigset_t signals = block_stop_signals();
   const auto folder = std::filesystem::temp_directory_path() / ("moldau-order-totals-" + std::to_string(getpid()));
   std::filesystem::create_directories(folder);
   std::ofstream(folder / "app.properties")
@@ -87,6 +59,6 @@ int main(int, char** arguments) {
     }
     kill(getpid(), SIGTERM);
   });
-  total_orders(folder / "app.properties", signals).value();
+  total_orders(folder / "app.properties").value();
   std::filesystem::remove_all(folder);
 }
