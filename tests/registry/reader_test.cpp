@@ -50,7 +50,7 @@ TEST_F(RegistryClients, TheDetectingConverterAsksForARegistryAndThenUsesIt) {
   EXPECT_EQ(must(by.from_record("t", {.value = stored.view().subspan(5), .headers = {&header, 1}})).value, one_);
 }
 
-TEST_F(RegistryClients, ATypedReadDoesNotTakeDataForASchemaIdIfAHeaderHasOne) {
+TEST_F(RegistryClients, ATypedReadTakesTheSchemaIdFromAHeader) {
   const auto names = must(schema::avro_serde<std::string>::make(client(), {.text = R"("string")"}, {.subject = "s"}));
   std::vector<std::byte> bytes;
   must(names.write("hi", bytes));
@@ -64,10 +64,11 @@ TEST_F(RegistryClients, ATypedReadDoesNotTakeDataForASchemaIdIfAHeaderHasOne) {
   record_view record = *batch.begin();
   const auto read = [&] { return client::read<std::string, std::string>(batch, record, serde<std::string>(), names); };
   EXPECT_EQ(read().value().value, "hi");
-  const header_view header{"__value_schema_id", as_bytes(std::string_view("\0\0\0\0\2", 5))};
+  const header_view header{"__value_schema_id", record.value->first(5)};
   record.headers = {&header, 1};
-  ASSERT_FALSE(read());
-  EXPECT_THAT(read().error().message, HasSubstr("in a header"));
+  EXPECT_FALSE(read());
+  record.value = record.value->subspan(5);
+  EXPECT_EQ(read().value().value, "hi");
 }
 
 TEST_F(RegistryClients, ColumnsFollowEachRecordsSchemaVersion) {

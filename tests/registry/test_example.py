@@ -14,7 +14,7 @@ class Example(RegistryTest):
         read = self.tool(
             broker, "consume", "orders", "-e", "--value-type", "registry", "--schema-registry", registry.url
         )
-        self.assertEqual(read.lines, ['{"id":7,"note":"a gift"}'])
+        self.assertEqual(read.lines, ['{"id":7,"state":"paid","note":"a gift"}'])
         for program in (os.environ["MOLDAU_EXAMPLE"], os.environ["MOLDAU_BIN"]):
             self.assertNotIn("libprotobuf", subprocess.check_output(["ldd", program], text=True))
 

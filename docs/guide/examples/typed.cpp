@@ -1,9 +1,7 @@
-#include <chrono>
 #include <iostream>
-#include <moldau/client/typed.hpp>
+#include <moldau/client/typed_consumer.hpp>
 
 using namespace moldau::client;
-using namespace std::chrono_literals;
 
 // [guide
 struct temperature {
@@ -27,24 +25,24 @@ struct moldau::serde<temperature> {
 void measure(producer& by) {
   typed_producer<std::string, temperature> out(by, "temperatures");
   out.send("cellar", {.sensor = 7, .degrees = 11.5}).get().value();
-  by.send({.topic = "temperatures", .key = moldau::as_bytes("attic"), .value = moldau::as_bytes("?")}).get().value();
 }
 
-void show(const record_batch& batch) {
-  for (const moldau::record_view& raw : batch) {
-    const auto record = read<std::string, temperature>(batch, raw);
-    if (record) {
-      std::cout << record->key << ": " << record->value.degrees << '\n';
-    } else {
-      // Names the topic, partition and offset; they are there as fields too.
-      std::cout << record.error().message << '\n';
-    }
+void show(consumer& from) {
+  typed_consumer<std::string, temperature> temperatures(from);
+  temperatures.skip_unreadable([](const record_error& why) { std::cout << why.message << '\n'; });
+  for (const auto& record : temperatures) {
+    std::cout << record.key << ": " << record.value.degrees << '\n';
+    if (record.value.degrees < 12) break;
   }
+  temperatures.loop_status().value();
 }
 // guide]
 
 int main(int, char** arguments) {
   auto producer = producer::make({.client = {.bootstrap_servers = {arguments[1]}}}).value();
+  producer.send({.topic = "temperatures", .key = moldau::as_bytes("cellar"), .value = moldau::as_bytes("?")})
+      .get()
+      .value();
   measure(producer);
   auto consumer = consumer::make({.client = {.bootstrap_servers = {arguments[1]}}}).value();
   std::map<moldau::topic_partition, moldau::offset> starts;
@@ -52,11 +50,5 @@ int main(int, char** arguments) {
     starts[{"temperatures", id}] = moldau::offset(0);
   }
   consumer.assign(starts).get().value();
-  for (std::size_t seen = 0; seen < 2;) {
-    const auto polled = consumer.poll(1s).get().value();
-    for (const record_batch& batch : polled.batches) {
-      show(batch);
-      seen += batch.size();
-    }
-  }
+  show(consumer);
 }

@@ -4,12 +4,14 @@
 #include <expected>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "moldau/client/consumer.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/core/serde.hpp"
+#include "moldau/core/serde_context.hpp"
 
 namespace moldau::client {
 
@@ -30,6 +32,42 @@ struct typed_record {
   const record_view* raw = nullptr;
 };
 
+/// Reads a record of that topic and partition.
+template <typename K, typename V, serde_for<K> KeySerde, serde_for<V> ValueSerde>
+[[nodiscard]] std::expected<typed_record<K, V>, record_error> read(std::string_view topic, partition_id partition,
+                                                                   const record_view& record, const KeySerde& keys,
+                                                                   const ValueSerde& values) {
+  const auto wrong = [&](error why, bool is_key) {
+    record_error out;
+    out.code = why.code;
+    out.message = std::string(is_key ? "the key" : "the value") + " of " + std::string(topic) + "-" +
+                  std::to_string(partition.value()) + " at offset " + std::to_string(record.offset.value()) + ": " +
+                  why.message;
+    out.partition = {std::string(topic), partition};
+    out.offset = record.offset;
+    out.is_key = is_key;
+    return std::unexpected(std::move(out));
+  };
+  // Data without a schema id can begin with bytes that look like one.
+  constexpr bool keys_need_prefix =
+      !serde_with_context<KeySerde, K> && requires { requires KeySerde::needs_schema_id_prefix; };
+  constexpr bool values_need_prefix =
+      !serde_with_context<ValueSerde, V> && requires { requires ValueSerde::needs_schema_id_prefix; };
+  for (const header_view& header : record.headers) {
+    const bool is_key = keys_need_prefix && record.key && header.key == "__key_schema_id";
+    if (is_key || (values_need_prefix && record.value && header.key == "__value_schema_id")) {
+      return wrong({errc::malformed, "its schema id is in a header, and this serde needs it before the data"}, is_key);
+    }
+  }
+  auto key = deserialize<K>(
+      record.key, moldau::detail::in_context<K>(keys, {.topic = topic, .is_key = true, .headers = record.headers}));
+  if (!key) return wrong(std::move(key).error(), true);
+  auto value =
+      deserialize<V>(record.value, moldau::detail::in_context<V>(values, {.topic = topic, .headers = record.headers}));
+  if (!value) return wrong(std::move(value).error(), false);
+  return typed_record<K, V>{*std::move(key), *std::move(value), &record};
+}
+
 /// Reads a record of a batch.
 ///
 ///     for (const record_view& raw : batch) {
@@ -40,31 +78,7 @@ template <typename K, typename V, serde_for<K> KeySerde = serde<K>, serde_for<V>
 [[nodiscard]] std::expected<typed_record<K, V>, record_error> read(const record_batch& batch, const record_view& record,
                                                                    const KeySerde& keys = {},
                                                                    const ValueSerde& values = {}) {
-  const auto wrong = [&](error why, bool is_key) {
-    record_error out;
-    out.code = why.code;
-    out.message = std::string(is_key ? "the key" : "the value") + " of " + batch.topic() + "-" +
-                  std::to_string(batch.partition().value()) + " at offset " + std::to_string(record.offset.value()) +
-                  ": " + why.message;
-    out.partition = {batch.topic(), batch.partition()};
-    out.offset = record.offset;
-    out.is_key = is_key;
-    return std::unexpected(std::move(out));
-  };
-  // Data without a schema id can begin with bytes that look like one.
-  constexpr bool keys_need_prefix = requires { requires KeySerde::needs_schema_id_prefix; };
-  constexpr bool values_need_prefix = requires { requires ValueSerde::needs_schema_id_prefix; };
-  for (const header_view& header : record.headers) {
-    const bool is_key = keys_need_prefix && record.key && header.key == "__key_schema_id";
-    if (is_key || (values_need_prefix && record.value && header.key == "__value_schema_id")) {
-      return wrong({errc::malformed, "its schema id is in a header, and this serde needs it before the data"}, is_key);
-    }
-  }
-  auto key = deserialize<K>(record.key, keys);
-  if (!key) return wrong(std::move(key).error(), true);
-  auto value = deserialize<V>(record.value, values);
-  if (!value) return wrong(std::move(value).error(), false);
-  return typed_record<K, V>{*std::move(key), *std::move(value), &record};
+  return client::read<K, V>(batch.topic(), batch.partition(), record, keys, values);
 }
 
 /// Sends values of given types to one topic, by a producer that must outlive it. Any number of threads may use one, as
@@ -83,8 +97,9 @@ class typed_producer {
   async<delivery> send(const K& key, const V& value, outgoing_record with = {}) {
     std::vector<std::byte> key_bytes;
     std::vector<std::byte> value_bytes;
-    const auto written_key = serialize(key, key_bytes, keys_);
-    const auto written_value = serialize(value, value_bytes, values_);
+    const auto written_key =
+        serialize(key, key_bytes, moldau::detail::in_context<K>(keys_, {.topic = topic_, .is_key = true}));
+    const auto written_value = serialize(value, value_bytes, moldau::detail::in_context<V>(values_, {.topic = topic_}));
     if (!written_key) return refused("key", written_key.error());
     if (!written_value) return refused("value", written_value.error());
     with.topic = topic_;
@@ -105,5 +120,10 @@ class typed_producer {
   KeySerde keys_;
   ValueSerde values_;
 };
+
+/// Takes the types from the serdes: `typed_producer orders(producer, "orders", serde<std::string>(), avro)`.
+template <typename KeySerde, typename ValueSerde>
+typed_producer(producer&, std::string, KeySerde, ValueSerde)
+    -> typed_producer<typename KeySerde::value_type, typename ValueSerde::value_type, KeySerde, ValueSerde>;
 
 }  // namespace moldau::client

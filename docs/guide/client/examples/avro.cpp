@@ -3,27 +3,23 @@
 #include <moldau/schema/avro_serde.hpp>
 
 // [guide
+enum class status { placed, paid };
+MOLDAU_AVRO_ENUM(status, "shop.Status", placed, paid);
+
 struct order {
   std::int64_t id = 0;
+  status state = status::placed;
   std::optional<std::string> note;
 };
-
-template <>
-struct moldau::schema::avro_fields<order> {
-  static constexpr std::tuple all{std::pair("id", &order::id), std::pair("note", &order::note)};
-};
-
-constexpr const char* order_schema = R"({"type": "record", "name": "Order", "fields": [
-    {"name": "id", "type": "long"}, {"name": "note", "type": ["null", "string"], "default": null}]})";
+MOLDAU_AVRO_RECORD(order, "shop.Order", id, state, note);
 
 void send_order(moldau::client::producer& by, const std::string& registry_url) {
   using namespace moldau::schema;
   const auto registry = registry_client::make({{"schema.registry.url", registry_url}}).value();
-  const auto orders = avro_serde<order>::make(registry, {.text = order_schema}, {.subject = "orders-value"}).value();
+  const auto orders = avro_serde<order>::make(registry).value();
 
-  moldau::client::typed_producer<std::string, order, moldau::serde<std::string>, avro_serde<order>> out(by, "orders",
-                                                                                                        {}, orders);
-  out.send("alice", {.id = 7, .note = "a gift"}).get().value();
+  moldau::client::typed_producer out(by, "orders", moldau::serde<std::string>(), orders);
+  out.send("alice", {.id = 7, .state = status::paid, .note = "a gift"}).get().value();
 }
 // guide]
 
