@@ -92,7 +92,7 @@ TEST_F(Application, RunsUntilASignalOrAFailure) {
   builder flow;
   flow.stream<std::string, std::string>("lines").for_each([](const std::string& line) {
     if (line != "stop") throw std::runtime_error("no such command");
-    static_cast<void>(std::raise(SIGTERM));
+    ::kill(::getpid(), SIGTERM);
   });
   write("lines", "k", "stop");
   EXPECT_TRUE(run_until_signal(flow, options()));
@@ -112,7 +112,7 @@ TEST_F(Application, ASignalEndsAStartThatFindsNoBroker) {
   std::atomic<bool> has_signalled = false;
   chosen.client.api_timeout_ms = 3'600'000;
   chosen.client.log = [&](client::log_severity, std::string_view) {
-    if (!has_signalled.exchange(true)) static_cast<void>(std::raise(SIGINT));
+    if (!has_signalled.exchange(true)) ::kill(::getpid(), SIGINT);
   };
   EXPECT_TRUE(run_until_signal(flow, chosen));
 }
