@@ -1,5 +1,7 @@
 #include "documents.hpp"
 
+#include <fnmatch.h>
+
 #include <algorithm>
 
 #include "common/calendar_types.hpp"
@@ -79,9 +81,19 @@ value to_date_format(const schema& type, const value& one, std::string_view form
   return to_text_or_ms(type, one);
 }
 
+/// The mapping that a field has, or that a dynamic template will give it by its name.
+value field_mapping(const value& parent, const std::string& name, const value& templates) {
+  if (const value* const own = parent["properties"].find(name)) return *own;
+  for (const value& each : templates.items()) {
+    const value rule = each.map_size() == 1 ? each.map_value(0) : value();
+    if (fnmatch(std::string(rule["match"].text()).c_str(), name.c_str(), 0) == 0) return rule["mapping"];
+  }
+  return {};
+}
+
 /// A field of the type `date` would take any number for milliseconds.
-value with_dates(const schema& type, const value& one, const value& mapping) {
-  if (mapping.is_null()) return one;
+value with_dates(const schema& type, const value& one, const value& mapping, const value& templates) {
+  if (mapping.is_null() && templates.is_null()) return one;
   if (one.items().empty()) {
     const bool is_date = mapping["type"].text().starts_with("date") && !mapping["format"].text().contains("micros");
     return is_date ? to_date_format(type, one, mapping["format"].text()) : one;
@@ -90,7 +102,8 @@ value with_dates(const schema& type, const value& one, const value& mapping) {
   for (std::size_t i = 0; i < items.size(); ++i) {
     const schema part = one.type() ? one.type().field_type(i) : type ? type.items() : type;
     if (items[i].items().empty() && !is_calendar_type(part)) continue;
-    items[i] = with_dates(part, items[i], one.type() ? mapping["properties"][one.type().field_name(i)] : mapping);
+    const value own = one.type() ? field_mapping(mapping, std::string(one.type().field_name(i)), templates) : mapping;
+    items[i] = with_dates(part, items[i], own, templates);
   }
   return one.type() ? value::structure(one.type(), items) : value::array(items);
 }
@@ -117,11 +130,7 @@ result<void> add_time(std::string& document, const record& one, const search_opt
 
 void append_mapping(std::string& to, const schema& type) {
   const std::string_view name = type.name();
-  const auto simple = [&](std::string_view kind) {
-    to += "{\"type\":\"";
-    to += kind;
-    to += "\"}";
-  };
+  const auto simple = [&](const std::string& kind) { to += R"({"type":")" + kind + "\"}"; };
   if (name == decimal_name) return simple("double");
   if (name == date_name || name == time_name || name == timestamp_name) return simple("date");
   if (is_calendar_type(type)) {
@@ -222,8 +231,8 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
     return bad_data("The value is no structure or map, and so no document");
   }
   std::string document;
-  MOLDAU_TRY(data::append_json(document, with_dates(one.value_schema, one.value, layout.mapping),
-                               {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps}));
+  const value row = with_dates(one.value_schema, one.value, layout.mapping, layout.mapping["dynamic_templates"]);
+  MOLDAU_TRY(data::append_json(document, row, {.has_dates_in_ms = true, .has_compact_maps = options.has_compact_maps}));
   if (!document.starts_with('{'))
     return bad_data("The value is a map that isn't written as an object, and so no document");
   if (is_stream) MOLDAU_TRY(add_time(document, one, options));

@@ -1,6 +1,7 @@
 #include "known_ids.hpp"
 
 #include <nlohmann/json.hpp>
+#include <optional>
 
 #include "refusals.hpp"
 
@@ -25,8 +26,23 @@ std::unexpected<error> claim_error(const http_response& response, const std::str
                                                     : connect::bad_data(action + ": " + why.text());
 }
 
-bool is_same_record(const bulk_item& item, const json& stored) {
+json sent_document(const bulk_item& item) {
   const json sent = json::parse(std::string_view(item.lines).substr(item.lines.find('\n')), nullptr, false);
+  return sent.contains("doc_as_upsert") ? member(sent, "doc") : sent;
+}
+
+/// Nothing if they share no field but `@timestamp`. A pipeline or a transform may have added or removed the others.
+std::optional<bool> are_shared_fields_equal(const json& sent, const json& stored) {
+  std::optional<bool> out;
+  for (const auto& field : sent.items()) {
+    if (field.key() == "@timestamp" || !stored.contains(field.key())) continue;
+    out = out.value_or(true) && stored[field.key()] == field.value();
+  }
+  return out;
+}
+
+bool is_same_record(const bulk_item& item, const json& stored) {
+  const json sent = sent_document(item);
   if (stored == sent) return true;
   // An ingest pipeline may have changed other fields. With the offset in the id, the time identifies the record.
   const json time = member(sent, "@timestamp");
@@ -34,13 +50,7 @@ bool is_same_record(const bulk_item& item, const json& stored) {
   if (item.has_offset_in_id && !time.is_null() && time == stored_time) return true;
   // A pipeline that sets the time writes it as text. The fields that it has kept then decide.
   if (!stored_time.is_string() || (time.is_string() && !item.has_offset_in_id)) return false;
-  bool has_shared_field = false;
-  for (const auto& field : sent.items()) {
-    if (field.key() == "@timestamp" || !stored.contains(field.key())) continue;
-    if (stored[field.key()] != field.value()) return false;
-    has_shared_field = true;
-  }
-  return has_shared_field;
+  return are_shared_fields_equal(sent, stored).value_or(false);
 }
 
 result<json> read_meta(const request_function& ask, const std::string& index) {
@@ -63,20 +73,47 @@ bool is_empty_index(const request_function& ask, const std::string& index) {
 }
 
 /// Whether the record's topic is new to the index, and a transform has given its name to another topic's ids.
-bool is_name_taken(const request_function& ask, const std::string& index, const connect::record& one,
-                   const json& meta) {
+bool is_name_taken(const request_function& ask, const bulk_item& item, const json& meta) {
   const json& ids = meta[topic_ids_key];
-  if (one.original_topic != index || ids.empty() || ids.contains(index)) return false;
+  if (item.from->original_topic != item.index || ids.empty() || ids.contains(item.index)) return false;
   if (member(meta, routed_topic_key) == std::string()) return false;
-  const std::string id = index + "+" + std::to_string(one.original_partition) + "+" + std::to_string(one.offset);
-  const auto found = ask("HEAD", "/" + url_part(index) + "/_doc/" + url_part(id), "");
+  const auto found = ask("HEAD", "/" + url_part(item.index) + "/_doc/" + url_part(item.id), "");
   return found && found->status == 200;
 }
 
 }  // namespace
 
-result<id_topic> claim_index(const request_function& ask, const std::string& index, const connect::record& one,
-                             const std::string& topic_id) {
+id_topic infer_id_topic(const request_function& ask, const bulk_item& item, bool may_be_merged) {
+  const connect::record& one = *item.from;
+  const std::string partition = "+" + std::to_string(one.partition.value_or(one.original_partition)) + "+";
+  json nearby;
+  // Transactions and filters leave gaps between the offsets.
+  for (std::int64_t offset = one.offset - 20; offset <= one.offset; ++offset) {
+    for (const auto& name : {one.topic, one.original_topic}) nearby += name + partition + std::to_string(offset);
+  }
+  // The partition's own documents decide, or else a sample of the index.
+  for (const json& query : {json{{"query", {{"ids", {{"values", nearby}}}}}}, json{{"_source", false}}}) {
+    const auto found = ask("POST", "/" + url_part(item.index) + "/_search?size=100", query.dump());
+    if (found && found->status == 404) break;
+    const json hits = member(member(json::parse(found ? found->body : "", nullptr, false), "hits"), "hits");
+    if (!hits.is_array())
+      return may_be_merged && !(found && found->status == 403) ? id_topic::original : id_topic::routed;
+    bool has_routed_ids = false;
+    for (const json& hit : hits) {
+      const std::string id = hit.value("_id", "");
+      const bool is_taken = may_be_merged && id == item.id && hit.contains("_source") &&
+                            !are_shared_fields_equal(sent_document(item), hit["_source"]).value_or(false);
+      if (is_taken || id.starts_with(one.original_topic + "+")) return id_topic::original;
+      has_routed_ids |= id.starts_with(one.topic + "+");
+    }
+    if (has_routed_ids) return id_topic::routed;
+  }
+  return id_topic::original;
+}
+
+result<id_topic> claim_index(const request_function& ask, const bulk_item& item, const std::string& topic_id) {
+  const connect::record& one = *item.from;
+  const std::string& index = item.index;
   const std::string& topic = one.original_topic;
   MOLDAU_TRY_ASSIGN(json meta, read_meta(ask, index));
   const auto has_other_id = [&] { return meta[topic_ids_key].value(topic, json(topic_id)) != topic_id; };
@@ -87,7 +124,7 @@ result<id_topic> claim_index(const request_function& ask, const std::string& ind
     // The documents may be from another task, which has claimed the index meanwhile.
     MOLDAU_TRY_ASSIGN(meta, read_meta(ask, index));
   }
-  if ((has_other_id() && !is_empty) || is_name_taken(ask, index, one, meta)) {
+  if ((has_other_id() && !is_empty) || is_name_taken(ask, item, meta)) {
     return connect::fatal("The index " + index + " has documents from another topic called " + topic +
                           ", as on another cluster or after a renaming transform. "
                           "Their ids are made of offsets, so new records would replace them. "
@@ -96,7 +133,10 @@ result<id_topic> claim_index(const request_function& ask, const std::string& ind
   }
   const json stored = meta;
   json& ids = meta[topic_ids_key];
-  if (needs_name()) meta[routed_topic_key] = is_empty ? "" : ids.empty() ? topic : ids.begin().key();
+  if (needs_name()) {
+    const bool is_unused = is_empty || (ids.empty() && infer_id_topic(ask, item, false) == id_topic::original);
+    meta[routed_topic_key] = is_unused ? "" : ids.empty() ? topic : ids.begin().key();
+  }
   ids[topic] = topic_id;
   if (meta != stored) {
     // The request replaces all of `_meta`.

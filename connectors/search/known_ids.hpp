@@ -17,8 +17,12 @@ using request_function = std::function<result<http_response>(const char*, const 
 /// For an index whose ids are made of offsets: stores the id of the record's topic in the `_meta` of its mapping, and
 /// returns the name for its ids. Errors: `errc::invalid_record` if the cluster refuses that; fatal if the index has
 /// documents and another topic's id.
-[[nodiscard]] result<id_topic> claim_index(const request_function& ask, const std::string& index,
-                                           const connect::record& one, const std::string& topic_id);
+[[nodiscard]] result<id_topic> claim_index(const request_function& ask, const bulk_item& item,
+                                           const std::string& topic_id);
+
+/// For a renamed topic without that note: keeps the routed name if the documents have it, as releases up to 0.6 wrote
+/// them. If topics `may_be_merged`, the item's id must not hold another record.
+[[nodiscard]] id_topic infer_id_topic(const request_function& ask, const bulk_item& item, bool may_be_merged);
 
 /// A document that a data stream has refused because it has its id.
 struct stream_conflict {

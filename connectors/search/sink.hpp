@@ -55,7 +55,7 @@ class search_sink_task : public connect::sink_task {
   /// Warns if two topics' names become one index's.
   void check_index_name(const std::string& topic);
   /// For documents whose ids are made of offsets.
-  result<id_topic> check_topic_id(const connect::record& one, const std::string& index);
+  result<id_topic> check_topic_id(const bulk_item& item);
   /// Logs a partition's first record whose offset already had a document, and warns if the topic seems restored.
   void log_replacement(const bulk_item& item, const std::string& index);
   result<void> send(std::vector<bulk_item> items);

@@ -217,6 +217,38 @@ TEST_F(SearchProofsAgainstOpenSearch, MergedTopicsKeepTheirDocumentsBehindAnAlia
   }
 }
 
+TEST_F(SearchProofsAgainstOpenSearch, ARenamedTopicKeepsItsReleasedIdsBehindAnAliasAndASecondOneGetsItsOwn) {
+  send("PUT", "/sales-1", R"({"aliases":{"sales":{}}})");
+  send("PUT", "/sales-2", R"({"aliases":{"sales":{"is_write_index":true}}})");
+  send("PUT", "/sales/_doc/sales%2B0%2B0?refresh", R"({"n":"eu.sales","added":1})");
+  route_ = "sales";
+  for (const auto& [topic, count] : {std::pair("eu.sales", 1), {"us.sales", 2}, {"eu.sales", 2}, {"us.sales", 2}}) {
+    worker_.store(topic_lookup::query("topic_id", topic, 0), topic);
+    EXPECT_EQ(replay(topic, {{"key.ignore", "true"}, {"topics.regex", ".*"}}, {{{}, topic}}), "");
+    send("POST", "/sales/_refresh");
+    EXPECT_EQ(send("GET", "/sales/_count")["count"], count) << topic;
+  }
+}
+
+TEST_F(SearchProofsAgainstOpenSearch, TwoConnectorsKeepTheirIdsWhileAnAliasGainsAndLosesAnIndex) {
+  route_ = "sessions";
+  const auto count_after_replays = [&] {
+    for (const char* const topic : {"web", "app"}) {
+      worker_.store(topic_lookup::query("topic_id", topic, 0), topic);
+      EXPECT_EQ(replay(topic, {{"key.ignore", "true"}, {"topics", topic}}, {{{}, topic}}), "");
+      send("POST", "/sessions/_refresh");
+    }
+    return send("GET", "/sessions/_count")["count"].get<int>();
+  };
+  send("PUT", "/sessions-2", R"({"aliases":{"sessions":{"is_write_index":true}}})");
+  for (int round = 0; round < 2; ++round) {
+    send("PUT", "/sessions-1", R"({"aliases":{"sessions":{}}})");
+    EXPECT_EQ(count_after_replays(), 2);
+    send("DELETE", "/sessions-1");
+    EXPECT_EQ(count_after_replays(), 2);
+  }
+}
+
 TEST_F(SearchProofsAgainstOpenSearch, ATopicDoesNotReplaceTheDocumentsOfOneThatWasRenamedToIt) {
   send("PUT", "/taken", R"({"mappings":{"_meta":{"moldau_topic_ids":{"old":"old"}}}})");
   send("PUT", "/taken/_doc/taken%2B0%2B0", R"({"n":1})");

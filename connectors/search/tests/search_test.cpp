@@ -357,6 +357,15 @@ TEST(SearchDocuments, DebeziumsDatesFollowTheExistingMapping) {
   EXPECT_TRUE(lines.contains(R"({"a":1,"b":"1970-01-02"})")) << lines;
 }
 
+TEST(SearchDocuments, DebeziumsDatesFollowADynamicTemplate) {
+  const schema day = schema::int32().named("io.debezium.time.Date");
+  const value row = value::structure(schema::structure().field("a", day).field("b_on", day), {1, 1});
+  const value mapping =
+      data::parse_json(R"({"dynamic_templates":[{"days":{"match":"*_on","mapping":{"type":"date"}}}]})").value();
+  const std::string lines = item_for(document(0, "k", row), options_with({}), {.mapping = mapping}).value().lines;
+  EXPECT_TRUE(lines.contains(R"({"a":1,"b_on":"1970-01-02"})")) << lines;
+}
+
 TEST(SearchDocuments, TheConfiguredFieldBecomesTheTimestamp) {
   const properties given = {{"data.stream.type", "LOGS"}, {"data.stream.timestamp.field", "at"}};
   const std::string lines = lines_of(document(7, "k", value::map({{"@timestamp", 1}, {"at", 2}})), given);
