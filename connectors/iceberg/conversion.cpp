@@ -11,25 +11,13 @@
 #include "data/base64.hpp"
 #include "data/java_text.hpp"
 #include "data/json.hpp"
+#include "data/logical_types.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 
 namespace moldau::connectors::iceberg {
 namespace {
 
-constexpr std::string_view debezium_time_package = "io.debezium.time.";
-constexpr std::string_view variable_decimal_name = "io.debezium.data.VariableScaleDecimal";
-constexpr std::pair<std::string_view, type_kind> debezium_times[] = {{"Date", type_kind::date},
-                                                                     {"IsoDate", type_kind::date},
-                                                                     {"Time", type_kind::time},
-                                                                     {"MicroTime", type_kind::time},
-                                                                     {"NanoTime", type_kind::time},
-                                                                     {"IsoTime", type_kind::time},
-                                                                     {"Timestamp", type_kind::timestamp},
-                                                                     {"MicroTimestamp", type_kind::timestamp},
-                                                                     {"NanoTimestamp", type_kind::timestamp},
-                                                                     {"IsoTimestamp", type_kind::timestamp},
-                                                                     {"ZonedTimestamp", type_kind::timestamptz}};
 /// The years 1 to 9999. A bare number outside of them is probably in another unit.
 constexpr std::int64_t first_plain_ms = -62'135'596'800'000;
 constexpr std::int64_t last_plain_ms = 253'402'300'799'999;
@@ -112,12 +100,15 @@ std::optional<std::int64_t> time_from_number(type_kind kind, const schema& type,
   if (!is_whole_number(one)) {
     const value_kind own = kind == type_kind::date ? value_kind::date : value_kind::time;
     if (one.kind() != (is_instant ? value_kind::timestamp : own)) return std::nullopt;
-  } else if (type && type.name().starts_with(debezium_time_package)) {
-    const auto named = debezium_kind(type);
-    if (named != (is_instant ? type_kind::timestamp : kind)) return std::nullopt;
-    const std::string_view name = type.name().substr(debezium_time_package.size());
-    if (name.starts_with("Micro")) return number;
-    if (name.starts_with("Nano")) return number % 1000 == 0 ? std::optional(number / 1000) : std::nullopt;
+  } else if (const auto named = logical_column_kind(type)) {
+    const bool are_instants = is_instant && (named == type_kind::timestamp || named == type_kind::timestamptz);
+    if (named != kind && !are_instants) return std::nullopt;
+    if (kind == type_kind::date) return number;
+    const auto time = data::read_time(data::logical_type_of(type), value(number));
+    return time ? time->count(6) : std::nullopt;
+  } else if (type && type.name().starts_with("io.debezium.time.")) {
+    // A year or a duration is no time in any unit.
+    return std::nullopt;
   } else if (number < first_plain_ms || number > last_plain_ms) {
     return std::nullopt;
   }
@@ -194,23 +185,23 @@ bool changes_meaning(const field& column, const schema& type, const value& one) 
     const bool is_bytes_column = column.kind == type_kind::binary || column.kind == type_kind::fixed;
     return is_number_column ? is_padded_number(one.text()) : is_bytes_column && type && type.name().empty();
   }
-  if (!type || !is_whole_number(one) || is_time_column(column) || !type.name().starts_with(debezium_time_package)) {
-    return false;
-  }
+  if (!is_whole_number(one) || is_time_column(column)) return false;
+  const data::logical_type logical = data::logical_type_of(type);
+  if (logical.kind == data::logical_kind::duration) return column.kind == type_kind::string;
   // No time column holds nanoseconds, so a long may.
-  if (type.name().contains("Nano") && column.kind == type_kind::int64) return false;
-  return debezium_kind(type).has_value() || (column.kind == type_kind::string && type.name().ends_with("Duration"));
+  return logical_column_kind(type) && (logical.fraction_digits != 9 || column.kind != type_kind::int64);
 }
 
 }  // namespace
 
 bool is_number_without_unit(const field& column, const schema& type, const value& one) {
-  return is_time_column(column) && is_whole_number(one) && !debezium_kind(type);
+  return is_time_column(column) && is_whole_number(one) && !logical_column_kind(type);
 }
 
 value without_nanoseconds(const field& column, const schema& type, const value& one) {
   if (!is_time_column(column)) return one;
-  if (one.kind() == value_kind::int64 && debezium_kind(type) && type.name().contains("Nano")) {
+  if (one.kind() == value_kind::int64 && logical_column_kind(type) &&
+      data::logical_type_of(type).fraction_digits == 9) {
     const std::int64_t number = one.integer();
     // The extremes stand for infinities.
     if (number < -INT64_MAX + 1000 || number == INT64_MAX) return one;
@@ -222,15 +213,22 @@ value without_nanoseconds(const field& column, const schema& type, const value& 
   return text.erase(first, text.find_first_not_of("0123456789", first) - first);
 }
 
-std::optional<type_kind> debezium_kind(const schema& type) {
-  if (!type) return std::nullopt;
-  // No decimal of one scale holds all its values.
-  if (type.name() == variable_decimal_name) return type_kind::string;
-  if (!type.name().starts_with(debezium_time_package)) return std::nullopt;
-  for (const auto& [name, kind] : debezium_times) {
-    if (name == type.name().substr(debezium_time_package.size())) return kind;
+std::optional<type_kind> logical_column_kind(const schema& type) {
+  switch (data::logical_type_of(type).kind) {
+    case data::logical_kind::date:
+      return type_kind::date;
+    case data::logical_kind::time:
+      return type_kind::time;
+    case data::logical_kind::local_timestamp:
+      return type_kind::timestamp;
+    case data::logical_kind::instant:
+      return type_kind::timestamptz;
+    case data::logical_kind::decimal:
+      // No decimal of one scale holds all values of a VariableScaleDecimal.
+      return type.type() == connect::schema_type::structure ? std::optional(type_kind::string) : std::nullopt;
+    default:
+      return std::nullopt;
   }
-  return std::nullopt;
 }
 
 bool append_if_native(std::string& to, const field& column, const schema& type, const value& one) {
@@ -270,10 +268,9 @@ bool append_if_native(std::string& to, const field& column, const schema& type, 
 }
 
 std::optional<scalar> to_scalar(const field& column, const schema& type, const value& one, std::string& scratch) {
-  if (one.kind() == value_kind::structure && one.type().name() == variable_decimal_name) {
-    const std::int64_t scale = one["scale"].integer();
-    if (scale < -connect::decimal_digits_max || scale > connect::decimal_digits_max) return std::nullopt;
-    return to_scalar(column, {}, value::decimal(one["value"].bytes(), static_cast<std::int32_t>(scale)), scratch);
+  if (one.kind() == value_kind::structure && data::logical_type_of(one.type()).kind == data::logical_kind::decimal) {
+    const auto number = data::read_decimal(one);
+    return number ? to_scalar(column, {}, *number, scratch) : std::nullopt;
   }
   if (changes_meaning(column, type, one)) return std::nullopt;
   if (has_bytes(column.kind)) {

@@ -9,8 +9,8 @@
 /// Converts Connect's values to Iceberg's primitive types.
 namespace moldau::connectors::iceberg {
 
-/// The column type that a name of one of Debezium's schemas asks for.
-[[nodiscard]] std::optional<type_kind> debezium_kind(const schema& type);
+/// The column type for a schema of a date, a time or a decimal with a variable scale.
+[[nodiscard]] std::optional<type_kind> logical_column_kind(const schema& type);
 
 /// Whether the value is a bare number, which a column of dates or times would take as days or milliseconds.
 [[nodiscard]] bool is_number_without_unit(const field& column, const schema& type, const value& one);

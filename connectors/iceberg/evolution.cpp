@@ -62,7 +62,7 @@ class column_deriver {
     if (depth > column_depth_max) return bad_data("The record is nested too deeply for a table");
     const schema& type = given ? given : one.type();
     if ((!type || rules_.defers_null_columns) && one.is_null()) return std::nullopt;
-    if (const auto named = debezium_kind(type)) return field{.kind = *named};
+    if (const auto named = logical_column_kind(type)) return field{.kind = *named};
     const value_kind kind = type ? kind_of_schema(type) : one.kind();
     if (kind < value_kind::array || kind > value_kind::structure) {
       return primitive_column(kind, type ? type.scale() : one.scale());

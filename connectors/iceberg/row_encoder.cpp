@@ -16,7 +16,7 @@ std::unexpected<error> refuse_value(const field& column, const value& one, const
   constexpr std::array<const char*, 18> kinds = {"null",    "boolean", "int8",   "int16", "int32",     "int64",
                                                  "float32", "float64", "string", "bytes", "array",     "map",
                                                  "struct",  "decimal", "date",   "time",  "timestamp", "schema"};
-  const std::string kind(debezium_kind(type) ? type.name() : kinds.at(static_cast<std::size_t>(one.kind())));
+  const std::string kind(logical_column_kind(type) ? type.name() : kinds.at(static_cast<std::size_t>(one.kind())));
   if (column.name.empty()) return bad_data("A row must be a struct or a map with text keys, and not this " + kind);
   const value rounded = without_nanoseconds(column, type, one);
   if (rounded.integer() != one.integer() || rounded.text() != one.text()) {
@@ -48,11 +48,18 @@ bool has_time_column(const field& of) {
 
 /// Microseconds from 1971 to 1977, taken for milliseconds, fall into the years 3001 to 9998, and those of 1968
 /// before the year 1000. The years 1 and 9999 often stand for "always" and "never".
-/// Change data capture uses both units, so its numbers must fall into the years 1900 to 2100.
-bool is_implausible_ms(std::int64_t ms, bool is_captured) {
+/// Change data capture uses several units, so its numbers are doubtful outside of the years 1900 to 2100, and in the
+/// first hour of 1970, where a count of days falls.
+bool is_doubtful_ms(std::int64_t ms, bool is_captured) {
+  if (is_captured && ms > 1000 && ms < 3'600'000) return true;
   const std::int64_t earliest_ms = is_captured ? -2'208'988'800'000 : -30'610'224'000'000;
   const std::int64_t latest_ms = is_captured ? 4'133'980'800'000 : 32'535'216'000'000;
   return (ms > latest_ms && ms < 253'370'764'800'000) || (ms < earliest_ms && ms > -62'104'060'800'000);
+}
+
+/// Real tables have years such as 4712, so the number must also be a full hour in microseconds.
+bool looks_like_microseconds(std::int64_t number) {
+  return is_doubtful_ms(number, false) && number % 3'600'000'000 == 0;
 }
 
 bool has_columns_in_order(const members& given, const std::vector<field>& columns) {
@@ -77,6 +84,7 @@ row_encoder::row_encoder(const field& root, const schema_rules& rules, std::span
 result<void> row_encoder::encode(const schema& type, const value& row, std::string& out, bool is_from_envelope) {
   out.clear();
   slots_.clear();
+  warning_.clear();
   is_captured_ = is_captured_row(row);
   lacks_units_ = has_time_column_ && !row.type() && (is_from_envelope || has_change_fields(row));
   for (watched_column& one : watched_) one.position.reset();
@@ -100,11 +108,13 @@ result<void> row_encoder::encode_column(const field& column, const schema& type,
   if (column.kind == type_kind::structure) return encode_structure(column, type, one, out);
   if (column.is_nested()) return encode_collection(column, type, one, out);
   if (is_captured_ && is_number_without_unit(column, type, one)) return refuse_value(column, one, type);
-  if (column.kind >= type_kind::time && column.kind <= type_kind::timestamptz &&
-      is_implausible_ms(one.integer(), lacks_units_) && is_number_without_unit(column, type, one)) {
-    return bad_data("The number for the column " + column.name +
-                    " may not be in milliseconds. Send the records with their schemas, or convert the field with "
-                    "TimestampConverter");
+  if ((column.kind == type_kind::timestamp || column.kind == type_kind::timestamptz) &&
+      is_doubtful_ms(one.integer(), lacks_units_) && is_number_without_unit(column, type, one)) {
+    std::string doubt = "The number for the column " + column.name +
+                        " may not be in milliseconds. Send the records with their schemas, or convert the field with "
+                        "TimestampConverter";
+    if (looks_like_microseconds(one.integer())) return bad_data(doubt);
+    warning_ = std::move(doubt);
   }
   for (watched_column& each : watched_) {
     if (each.id == column.id) each.position = out.size();

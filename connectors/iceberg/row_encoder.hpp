@@ -4,6 +4,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,8 @@ class row_encoder {
                                     bool is_from_envelope = false);
   /// The value of `watched_ids[index]` in `row`, the output of the last `encode`; nothing for null.
   [[nodiscard]] std::optional<scalar> watched(std::size_t index, const std::string& row) const;
+  /// Empty unless the last row has a number whose unit is doubtful.
+  [[nodiscard]] std::string_view warning() const { return warning_; }
 
  private:
   struct watched_column {
@@ -47,6 +50,7 @@ class row_encoder {
   /// A stack with the members of the structures that are being encoded, in the order of their columns.
   std::vector<std::pair<const schema*, const value*>> slots_;
   std::string scratch_;
+  std::string warning_;
   /// The row is from change data capture, whose schemas name every date and time.
   bool is_captured_ = false;
   /// The same without a schema, so nothing tells milliseconds from microseconds.

@@ -134,6 +134,10 @@ result<void> sink_task::write(const connect::record& one) {
     auto added = writer.add(one, *what);
     held_bytes_ += writer.held_bytes();
     if (is_new_batch && writer.has_global_deletes()) warn_of_global_deletes(name);
+    if (added && !writer.warning().empty()) {
+      const auto [line, is_new] = logged_warnings_.insert("Table " + name + ": " + std::string(writer.warning()));
+      if (is_new) context_->log(connect::severity::warning, *line + ". It is written as milliseconds");
+    }
     if (writer.held_bytes() == 0) writers_.erase(name);
     if (added) continue;
     if (added.error().code != errc::invalid_record) return added;

@@ -50,6 +50,7 @@ class sink_task final : public connect::sink_task {
   std::optional<replay_guard> replays_;
   std::map<std::string, table_writer> writers_;
   std::set<std::string> warned_tables_;
+  std::set<std::string> logged_warnings_;
   std::size_t held_bytes_ = 0;
   /// The first offset of each partition that some table may lack.
   std::map<source_partition, std::int64_t> unsafe_from_;

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "change.hpp"
@@ -42,6 +43,7 @@ class table_batch {
   [[nodiscard]] bool is_sealed() const { return is_sealed_; }
   [[nodiscard]] bool has_global_deletes() const { return keys_ && !staged_.sole_spec_id; }
   [[nodiscard]] std::size_t held_bytes() const;
+  [[nodiscard]] std::string_view warning() const { return encoder_.warning(); }
 
  private:
   void select_partition(const connect::record& one);

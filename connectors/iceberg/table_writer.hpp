@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "table_batch.hpp"
 
@@ -33,6 +34,8 @@ class table_writer {
     return batch_ && batch_->has_global_deletes() && batch_->state().spec_ids.size() > 1;
   }
   [[nodiscard]] std::size_t held_bytes() const { return batch_ ? batch_->held_bytes() : 0; }
+  /// About the last row that was added; usually empty.
+  [[nodiscard]] std::string_view warning() const { return batch_ ? batch_->warning() : ""; }
 
  private:
   result<void> begin_batch(const connect::record& first, const change& what);

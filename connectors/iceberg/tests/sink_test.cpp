@@ -302,16 +302,29 @@ TEST_F(IcebergSink, ANumberThatReplacesACapturedDateIsRefused) {
   EXPECT_THAT(refusals(), ElementsAre(HasSubstr("day of type date can't hold this int32")));
 }
 
-TEST_F(IcebergSink, ACapturedTimeWithoutASchemaIsTakenForMillisecondsOnlyIfThatIsPlausible) {
+TEST_F(IcebergSink, MicrosecondsWithoutASchemaAreRefused) {
   start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
   ASSERT_TRUE(put(value::map({{"id", 1}, {"at", value::timestamp(1)}})));
-  send(R"({"source":{},"op":"c","after":{"id":2,"at":8640000000000}})");
-  send(R"({"id":3,"at":8640000000000,"__deleted":"false"})");
+  send(R"({"source":{},"op":"c","after":{"id":2,"at":157766400000000}})");
+  send(R"({"id":3,"at":157809600000000,"__deleted":"false"})");
   send(R"({"id":4,"at":157766400000000})");
   send(R"({"id":5,"at":2})");
   send(R"({"source":{},"op":"c","after":{"id":6,"at":1700000000123}})");
   EXPECT_THAT(refusals(), testing::AllOf(testing::SizeIs(3), testing::Each(HasSubstr("may not be in milliseconds"))));
   EXPECT_THAT(committed(), ElementsAre("id=1 at=1000", "id=5 at=2000", "id=6 at=1700000000123000"));
+  EXPECT_THAT(running->worker.lines, testing::IsEmpty());
+}
+
+TEST_F(IcebergSink, DistantTimesInMillisecondsAreWrittenWithOneWarning) {
+  start({{"iceberg.tables.upsert-mode-enabled", "true"}, {"iceberg.tables.default-id-columns", "id"}});
+  ASSERT_TRUE(put(value::map({{"id", 1}, {"at", value::timestamp(1)}})));
+  // The years 1753, 2999 and 4712.
+  send(R"({"source":{},"op":"c","after":{"id":1,"at":-6847804800000}})");
+  send(R"({"id":2,"at":32503593600000,"__deleted":"false"})");
+  send(R"({"id":3,"at":86560790400000})");
+  EXPECT_THAT(committed(),
+              ElementsAre("id=1 at=-6847804800000000", "id=2 at=32503593600000000", "id=3 at=86560790400000000"));
+  EXPECT_THAT(running->worker.lines, ElementsAre(HasSubstr("column at may not be in milliseconds")));
 }
 
 TEST_F(IcebergSink, FieldsFindTheirColumnsThroughTheNameMapping) {

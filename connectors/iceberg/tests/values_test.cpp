@@ -136,6 +136,10 @@ TEST(IcebergValues, DebeziumsTimesKeepTheirUnits) {
   const auto named = [](const std::string& name) { return schema::int64().named("io.debezium.time." + name); };
   EXPECT_EQ(converted("timestamp", 7, named("Timestamp")), "7000");
   EXPECT_EQ(converted("timestamptz", 7, named("MicroTimestamp")), "7");
+  const schema in_utc = named("MicroTimestamp").parameter("moldau.utc", "true");
+  EXPECT_EQ(logical_column_kind(in_utc), type_kind::timestamptz);
+  EXPECT_EQ(converted("timestamp", -7, in_utc), "-7");
+  EXPECT_EQ(converted("time", 7, named("MicroDuration")), "refused");
   EXPECT_EQ(converted("time", 7000, named("NanoTime")), "7");
   EXPECT_EQ(converted("timestamp", 7, named("NanoTimestamp")), "refused");
   EXPECT_EQ(converted("timestamp", 7, named("Date")), "refused");
@@ -143,7 +147,9 @@ TEST(IcebergValues, DebeziumsTimesKeepTheirUnits) {
 }
 
 TEST(IcebergValues, AValueOfAnotherTypeIsNotReinterpreted) {
-  const auto named = [](const std::string& name) { return schema::int64().named("io.debezium.time." + name); };
+  const auto named = [](const std::string& name) {
+    return (name == "Date" ? schema::int32() : schema::int64()).named("io.debezium.time." + name);
+  };
   for (const char* const column : {"string", "long", "double", "decimal(20, 2)"}) {
     for (const char* const name : {"Date", "MicroTime", "Timestamp", "MicroTimestamp"}) {
       EXPECT_EQ(converted(column, 19755, named(name)), "refused") << column << " " << name;
