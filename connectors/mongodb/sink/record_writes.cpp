@@ -1,5 +1,7 @@
 #include "mongodb/sink/record_writes.hpp"
 
+#include "common/calendar_types.hpp"
+#include "data/field_path.hpp"
 #include "mongodb/bson/from_connect.hpp"
 #include "mongodb/bson/json.hpp"
 #include "mongodb/bson/scalars.hpp"
@@ -25,7 +27,8 @@ bool has_key_field(bson_view at, std::string_view path) {
 
 class write_planner {
  public:
-  write_planner(const record& from, const topic_options& options) : record_(from), options_(options) {}
+  write_planner(const record& from, const topic_options& options, std::string_view id_suffix)
+      : record_(from), options_(options), id_suffix_(id_suffix) {}
 
   result<record_writes> plan() {
     if (!record_.value.is_null()) {
@@ -54,6 +57,7 @@ class write_planner {
     }
     MOLDAU_TRY_ASSIGN(write_op op, make_op(content() ? options_.model : *options_.tombstone_model));
     out.ops.push_back(std::move(op));
+    out.has_offset_in_id = has_offset_in_id_;
     return out;
   }
 
@@ -147,13 +151,13 @@ class write_planner {
     return {};
   }
 
-  [[nodiscard]] bson_value kafka_position(char separator) const {
-    return bson_value::of_text(record_.topic + separator + std::to_string(record_.partition.value_or(0)) + separator +
-                               std::to_string(record_.offset));
+  [[nodiscard]] std::string kafka_position(char separator) const {
+    return record_.topic + separator + std::to_string(record_.partition.value_or(0)) + separator +
+           std::to_string(record_.offset);
   }
 
   void add_kafka_position() {
-    value_ = with_field(content(), "topic-partition-offset", kafka_position('-').view());
+    value_ = with_field(content(), "topic-partition-offset", bson_value::of_text(kafka_position('-')).view());
     if (!record_.timestamp_ms) return;
     bson_value time{.type = bson_type::int64};
     append_number(time.bytes, *record_.timestamp_ms);
@@ -168,6 +172,13 @@ class write_planner {
     std::optional<std::int64_t> time_ms = field.text().size() == 13 ? parse<std::int64_t>(field.text()) : std::nullopt;
     if (!time_ms) time_ms = parse_iso_time_ms(field.text());
     if (field.is_integer() || (field.type == bson_type::float64 && field.integer() != 0)) time_ms = field.integer();
+    const schema type = data::find_field_type(record_.value.type(), options_.converted_time_field);
+    if (field.is_integer() && is_calendar_type(type)) {
+      MOLDAU_TRY_ASSIGN(data::exact_time time, data::read_time(data::logical_type_of(type), value(field.integer())));
+      // MongoDB's dates have no finer digits, so text loses them too.
+      time.nanoseconds -= time.nanoseconds % 1'000'000;
+      time_ms = time.count(3);
+    }
     if (!time_ms) {
       return bad_data(
           "timeseries.timefield.auto.convert needs whole milliseconds or a time such as "
@@ -187,7 +198,8 @@ class write_planner {
       case id_strategy::uuid:
         return options_.has_binary_uuids ? new_uuid() : bson_value::of_text(uuid_text(new_uuid().view().binary()));
       case id_strategy::kafka_position:
-        return kafka_position('#');
+        has_offset_in_id_ = true;
+        return bson_value::of_text(kafka_position('#').append(id_suffix_));
       case id_strategy::full_key:
       case id_strategy::partial_key:
       case id_strategy::partial_value:
@@ -293,15 +305,17 @@ class write_planner {
 
   const record& record_;
   const topic_options& options_;
+  std::string_view id_suffix_;
   std::string key_;
   std::string value_;
   bool has_undeletable_id_ = false;
+  bool has_offset_in_id_ = false;
 };
 
 }  // namespace
 
-result<record_writes> plan_writes(const record& from, const topic_options& options) {
-  return write_planner(from, options).plan();
+result<record_writes> plan_writes(const record& from, const topic_options& options, std::string_view id_suffix) {
+  return write_planner(from, options, id_suffix).plan();
 }
 
 }  // namespace moldau::connectors::mongodb

@@ -13,10 +13,12 @@ struct record_writes {
   std::string ignored_event = {};
   /// The value's own _id differs from the key's, so a tombstone won't find the document.
   bool has_undeletable_id = false;
+  bool has_offset_in_id = false;
 };
 
 /// Applies the namespace mapper, and then the change handler, or else the post-processors and the write model.
-/// Errors: `bad_data`.
-[[nodiscard]] result<record_writes> plan_writes(const record& from, const topic_options& options);
+/// `id_suffix` ends an id that is made of the offset. Errors: `bad_data`.
+[[nodiscard]] result<record_writes> plan_writes(const record& from, const topic_options& options,
+                                                std::string_view id_suffix = {});
 
 }  // namespace moldau::connectors::mongodb

@@ -1,7 +1,9 @@
 #include "mongodb/sink/sink.hpp"
 
 #include "common/assert.hpp"
+#include "common/topic_lookup.hpp"
 #include "data/backoff.hpp"
+#include "mongodb/sink/topic_claims.hpp"
 
 namespace moldau::connectors::mongodb {
 namespace {
@@ -57,12 +59,13 @@ result<void> mongo_sink_task::put(std::span<const record> records) {
   if (records.empty()) return {};
   const std::string identity =
       position_text(records.front()) + position_text(records.back()) + ":" + std::to_string(records.size());
+  result<void> done;
   if (identity != pending_records_) {
     forget_pending();
-    MOLDAU_TRY(plan(records));
-    pending_records_ = identity;
+    done = plan(records);
+    if (done) pending_records_ = identity;
   }
-  result<void> done = write_pending(records);
+  if (done) done = write_pending(records);
   if (!done && done.error().retriable()) {
     context_->retry_after_ms(data::backoff_ms(100, failure_count_++, 2000));
     return done;
@@ -73,6 +76,8 @@ result<void> mongo_sink_task::put(std::span<const record> records) {
 }
 
 void mongo_sink_task::close(std::span<const connect::topic_offset> /*partitions*/) {
+  // A topic may come back with another id.
+  id_suffixes_.clear();
   forget_pending();
 }
 
@@ -90,7 +95,10 @@ void mongo_sink_task::forget_pending() {
 result<void> mongo_sink_task::plan(std::span<const record> records) {
   // Transforms can make any number of topics.
   if (topics_.size() > 10'000) topics_.clear();
+  if (id_suffixes_.size() > 10'000) id_suffixes_.clear();
   pending_.reserve(records.size());
+  // They are reported last, so that a retry during an outage doesn't report them again.
+  std::vector<std::pair<const record*, error>> invalid;
   for (std::size_t i = 0; i < records.size(); ++i) {
     const record& one = records[i];
     auto known = topics_.find(one.topic);
@@ -100,8 +108,12 @@ result<void> mongo_sink_task::plan(std::span<const record> records) {
       known = topics_.emplace(one.topic, *std::move(read)).first;
     }
     auto writes = plan_writes(one, known->second);
+    if (writes && writes->has_offset_in_id) {
+      MOLDAU_TRY_ASSIGN(const std::string suffix, id_suffix_for(one, writes->target));
+      if (!suffix.empty()) writes = plan_writes(one, known->second, suffix);
+    }
     if (!writes) {
-      MOLDAU_TRY(reject(one, known->second, writes.error()));
+      invalid.emplace_back(&one, writes.error());
       continue;
     }
     if (!writes->ignored_event.empty()) {
@@ -115,7 +127,35 @@ result<void> mongo_sink_task::plan(std::span<const record> records) {
     }
     for (write_op& op : writes->ops) pending_.push_back({i, &known->second, writes->target, std::move(op)});
   }
+  for (const auto& [one, why] : invalid) MOLDAU_TRY(reject(*one, topics_.at(one->topic), why));
   return {};
+}
+
+result<void> mongo_sink_task::ensure_connection() {
+  if (connection_) return {};
+  MOLDAU_TRY_ASSIGN(connection_, connection::open(connection_options_));
+  return {};
+}
+
+result<std::string> mongo_sink_task::id_suffix_for(const record& one, const collection_id& target) {
+  const auto key = std::tie(target, one.topic, one.original_topic);
+  if (const auto known = id_suffixes_.find(key); known != id_suffixes_.end()) return known->second;
+  const std::string topic_id = topic_lookup(*context_).topic_id(one.original_topic, one.original_partition);
+  if (topic_id.empty()) return std::string();
+  MOLDAU_TRY(ensure_connection());
+  auto owner = claim_topic_name(*connection_, target, one.topic, topic_id);
+  if (!owner && owner.error().retriable()) return owner;
+  if (!owner) {
+    context_->log(severity::warning, "Can't note the topic's id in moldau_connect_topics, so another topic called " +
+                                         one.topic + " could replace documents of " + target.text() + ". " +
+                                         owner.error().message);
+  }
+  const std::string suffix = are_different_topics(owner.value_or(""), topic_id) ? "#" + topic_id : "";
+  if (!suffix.empty()) {
+    context_->log(severity::info, "Another topic called " + one.topic + " was written to " + target.text() +
+                                      ", so the ids for " + one.original_topic + " end with " + suffix);
+  }
+  return id_suffixes_[key] = suffix;
 }
 
 result<void> mongo_sink_task::reject(const record& which, const topic_options& options, const error& why) {
@@ -131,9 +171,7 @@ result<void> mongo_sink_task::reject(const record& which, const topic_options& o
 
 result<void> mongo_sink_task::write_pending(std::span<const record> records) {
   while (next_write_ < pending_.size()) {
-    if (!connection_) {
-      MOLDAU_TRY_ASSIGN(connection_, connection::open(connection_options_));
-    }
+    MOLDAU_TRY(ensure_connection());
     const topic_options& options = *pending_[next_write_].options;
     MOLDAU_TRY(create_time_series(pending_[next_write_]));
     MOLDAU_TRY(write_batch(records));

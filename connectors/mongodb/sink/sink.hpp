@@ -2,6 +2,7 @@
 
 #include <map>
 #include <set>
+#include <tuple>
 
 #include "mongodb/client/connection.hpp"
 #include "mongodb/sink/record_writes.hpp"
@@ -34,6 +35,9 @@ class mongo_sink_task final : public connect::sink_task {
   };
 
   result<void> plan(std::span<const record> records);
+  /// Keeps ids that are made of offsets apart from those of another topic with this name. It is usually empty.
+  result<std::string> id_suffix_for(const record& one, const collection_id& target);
+  result<void> ensure_connection();
   result<void> write_pending(std::span<const record> records);
   [[nodiscard]] std::size_t batch_end() const;
   result<void> write_batch(std::span<const record> records);
@@ -52,6 +56,8 @@ class mongo_sink_task final : public connect::sink_task {
   std::unique_ptr<connection> connection_;
   std::map<std::string, topic_options> topics_;
   std::set<collection_id> time_series_;
+  /// By the collection, the routed topic and the original topic.
+  std::map<std::tuple<collection_id, std::string, std::string>, std::string, std::less<>> id_suffixes_;
   bool has_warned_of_ids_ = false;
 
   /// Identifies the records that `pending_` was made of; empty between two puts that succeed.

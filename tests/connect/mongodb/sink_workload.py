@@ -144,4 +144,4 @@ def run_sinks(rig: Rig, server: MongoDb) -> dict[str, list[str]]:
         rig.await_commit(name, len(records))
     written = server.client.written
     return {name: [stored_text(one, "unordered" in name) for one in written[name].find()]
-            for name in sorted(written.list_collection_names()) if not name.startswith("system.")}
+            for name in sorted(written.list_collection_names()) if not name.startswith(("system.", "moldau_"))}
