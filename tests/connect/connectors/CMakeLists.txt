@@ -14,8 +14,11 @@ moldau_test(connectors.search KIND interop UNITTEST test_search LOCKS maven TIME
 moldau_test(connectors.s3 KIND interop UNITTEST test_s3 NEEDS parquet ${common})
 # It downloads Iceberg's Java library, MinIO and DuckDB.
 moldau_test(connectors.iceberg KIND interop UNITTEST test_iceberg NEEDS parquet PACKAGES test_databases test_java ${common})
-# It uses the servers of the four tests above.
+# It uses the servers of the tests above, and MongoDB.
 moldau_test(connectors.sink_contract KIND interop UNITTEST test_sink_contract NEEDS parquet
-            PACKAGES test_databases test_java ${common})
+            PACKAGES test_databases test_java test_mqtt ${common})
+# Its cheap part, which also checks that no stock sink is missing.
+moldau_test(connectors.sink_contract_sample KIND interop ${common}
+            UNITTEST test_sink_contract.File test_sink_contract.Mongo)
 # It also downloads MongoDB.
 moldau_test(connectors.copies KIND interop UNITTEST test_copies NEEDS parquet PACKAGES test_databases test_java ${common})

@@ -1,4 +1,4 @@
-"""The contract of the sinks that store positions or make names from offsets, each against its real target.
+"""The contract of all stock sinks, each against its real target.
 
 A sink skips a record only if this target holds it, never overwrites another topic's records, and keeps nulls and times.
 """
@@ -7,15 +7,23 @@ import datetime
 import json
 import os
 import re
+import subprocess
+import threading
 import unittest
+import uuid
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from testbed import ROOT
 from testbed.cases import WithBroker
 from testbed.ports import free_port
+from testbed.process import die_with_parent
 from testbed.servers import clickhouse, databases, iceberg
-from testbed.servers.minio import Minio
+from testbed.servers.minio import Minio, duckdb
+from testbed.servers.mongodb import MongoDb
+from testbed.servers.mosquitto import Mosquitto
 from testbed.servers.opensearch import OpenSearch
 from testbed.waiting import wait_until
-from testbed.worker import Worker, call
+from testbed.worker import FILE_SINK, Worker, call
 
 SCHEMA = {"type": "struct", "fields": [
     {"field": "id", "type": "int32"},
@@ -28,18 +36,21 @@ FIRST, SECOND = [1, 2, 3, 4], [11, 12, 13, 14, 15, 16]
 
 
 class Contract:
-    """A subclass has `start_server`, `config`, `rows` and `drop`. A transform routes all records to the named target."""
+    """A subclass has `connector`, `start_server`, `config`, `rows` and `drop`. A transform routes records to the target."""
 
     properties = {"offsets.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"}
     # Whether a record that is written again replaces its first copy.
     overwrites = False
+    # Whether the sink has neither positions nor ids, and so writes a replay again. A rebalance may do that too.
+    repeats = False
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.start_server()
         cls.worker = cls.keep(Worker("moldau", cls.folder / "worker", cls.broker.bootstrap, free_port(), properties={
-            "plugin.path": os.environ["MOLDAU_CONNECTORS"], "consumer.heartbeat.interval.ms": 200})).start()
+            "plugin.path": os.environ["MOLDAU_CONNECTORS"], "consumer.heartbeat.interval.ms": 200,
+            "offset.flush.interval.ms": 100})).start()
 
     @classmethod
     def keep(cls, server):
@@ -68,7 +79,8 @@ class Contract:
         """Runs the connector until its group has committed `count` records, or until that failure, and stops it."""
         target = target or self.name
         self.worker.create(self.name, self.config(target) | {
-            "topics": self.name, "tasks.max": 2, "value.converter": "org.apache.kafka.connect.json.JsonConverter",
+            "connector.class": self.connector, "topics": self.name, "tasks.max": 1 if self.repeats else 2,
+            "value.converter": "org.apache.kafka.connect.json.JsonConverter",
             "value.converter.replace.null.with.default": "false", "transforms": "route",
             "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.route.regex": ".*",
             "transforms.route.replacement": target} | more)
@@ -110,15 +122,21 @@ class Contract:
         row = self.rows(self.name)[0]
         self.assertEqual([BORN, SEEN], [datetime.datetime.fromisoformat(row[name]) for name in ("born", "seen")])
 
-    def test_a_replay_repeats_nothing_and_a_reset_writes_everything(self):
+    def check_numbers(self):
+        """For a target that keeps times as the record has them."""
+        row = self.rows(self.name)[0]
+        self.assertEqual(ROW, {name: row[name] for name in ROW})
+
+    def test_a_replay_keeps_the_guarantee_and_a_reset_writes_everything(self):
         self.run_sink(4)
         self.delete_group()
         self.run_sink(4)
-        self.assertEqual(FIRST, self.ids())
+        replayed = sorted(FIRST * 2) if self.repeats else FIRST
+        self.assertEqual(replayed, self.ids())
         self.reset()
         self.run_sink(4, **{"value.converter.replace.null.with.default": "true"})
         self.assertEqual(FIRST, sorted(one["id"] for one in self.rows(self.name) if one["status"] == "active"))
-        self.assertEqual(FIRST if self.overwrites else sorted(FIRST * 2), self.ids())
+        self.assertEqual(FIRST if self.overwrites else sorted(replayed + FIRST), self.ids())
 
     def test_a_new_topic_is_added_to_the_old_one(self):
         self.replace_topic()
@@ -161,13 +179,15 @@ class Contract:
 
 
 class Sql(Contract, WithBroker):
+    connector = "io.confluent.connect.jdbc.JdbcSinkConnector"
+
     @classmethod
     def start_server(cls):
         cls.server = databases.Postgres()
         cls.addClassCleanup(cls.server.remove)
 
     def config(self, target):
-        return {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "auto.create": "true",
+        return {"auto.create": "true",
                 "connection.url": f"jdbc:postgresql://127.0.0.1:{self.server.port}/postgres",
                 "connection.user": "ada", "connection.password": databases.PASSWORD}
 
@@ -182,6 +202,8 @@ class Sql(Contract, WithBroker):
 
 
 class ClickHouse(Contract, WithBroker):
+    connector = "com.clickhouse.kafka.connect.ClickHouseSinkConnector"
+
     @classmethod
     def start_server(cls):
         cls.server = cls.keep(clickhouse.ClickHouse(cls.folder))
@@ -190,7 +212,7 @@ class ClickHouse(Contract, WithBroker):
         self.server.query(f"CREATE TABLE IF NOT EXISTS {target} (id Int32, status Nullable(String), born Date32, "
                           "seen DateTime64(3, 'UTC')) ENGINE = MergeTree ORDER BY id "
                           "SETTINGS non_replicated_deduplication_window = 100")
-        return {"connector.class": "com.clickhouse.kafka.connect.ClickHouseSinkConnector", "exactlyOnce": "true",
+        return {"exactlyOnce": "true",
                 "hostname": "127.0.0.1", "port": self.server.port, "password": clickhouse.PASSWORD}
 
     def rows(self, target):
@@ -202,12 +224,14 @@ class ClickHouse(Contract, WithBroker):
 
 
 class Iceberg(Contract, WithBroker):
+    connector = iceberg.SINK
+
     @classmethod
     def start_server(cls):
         cls.server = cls.keep(iceberg.Catalog(cls.folder / "catalog")).start()
 
     def config(self, target):
-        return self.server.access | {"connector.class": iceberg.SINK, "iceberg.tables": f"db.{target}",
+        return self.server.access | {"iceberg.tables": f"db.{target}",
                                      "iceberg.tables.auto-create-enabled": "true", "retry.backoff.ms": 100,
                                      "iceberg.control.commit.interval-ms": 200}
 
@@ -219,6 +243,7 @@ class Iceberg(Contract, WithBroker):
 
 
 class S3(Contract, WithBroker):
+    connector = "io.confluent.connect.s3.S3SinkConnector"
     overwrites = True
 
     @classmethod
@@ -227,8 +252,7 @@ class S3(Contract, WithBroker):
         cls.server.call("PUT", "/lake")
 
     def config(self, target):
-        return self.server.access | {"connector.class": "io.confluent.connect.s3.S3SinkConnector",
-                                     "s3.bucket.name": "lake", "format.class": "JsonFormat", "flush.size": 1}
+        return self.server.access | {"s3.bucket.name": "lake", "format.class": "JsonFormat", "flush.size": 1}
 
     def rows(self, target):
         return [json.loads(body) for body in self.server.objects("lake", f"topics/{target}/").values()]
@@ -246,7 +270,36 @@ class S3(Contract, WithBroker):
             self.assertEqual(FIRST, self.ids(f"{field}/{time:year=%Y/month=%m/day=%d}"))
 
 
+class Parquet(S3):
+    def config(self, target):
+        return super().config(target) | {"format.class": "ParquetFormat"}
+
+    def rows(self, target):
+        files = []
+        for body in self.server.objects("lake", f"topics/{target}/").values():
+            file = self.folder / f"{len(files)}.parquet"
+            file.write_bytes(body)
+            files.append(str(file))
+        return [row for (row,) in duckdb(f"SELECT t FROM read_parquet({files}) t")]
+
+    check_times = Contract.check_numbers
+
+
+class AivenS3(S3):
+    connector = "io.aiven.kafka.connect.s3.AivenKafkaConnectS3SinkConnector"
+
+    def config(self, target):
+        keys = {name: text for name, text in self.server.access.items() if name.startswith("aws.")}
+        return keys | {"aws.s3.endpoint": self.server.url, "aws.s3.bucket.name": "lake", "file.max.records": 1,
+                       "format.output.type": "jsonl", "format.output.envelope": "false", "file.compression.type": "none",
+                       "s3.commits.dir": "commits",
+                       "file.name.template": f"topics/{target}/" + "{{topic}}-{{partition}}-{{start_offset}}"}
+
+    check_times = Contract.check_numbers
+
+
 class Search(Contract, WithBroker):
+    connector = "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector"
     overwrites = True
 
     @classmethod
@@ -254,8 +307,7 @@ class Search(Contract, WithBroker):
         cls.url = cls.keep(OpenSearch(cls.folder)).start().url
 
     def config(self, target):
-        return {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
-                "connection.url": self.url, "key.ignore": "true"}
+        return {"connection.url": self.url, "key.ignore": "true"}
 
     def rows(self, target):
         """With the times that the index has understood."""
@@ -283,6 +335,147 @@ class Search(Contract, WithBroker):
         self.fill("fine", FIRST, ROW | {"seen": ROW["seen"] + 1})
         self.run_sink(4, topics="fine")
         self.check_times()
+
+
+class AivenSearch(Search):
+    connector = "io.aiven.kafka.connect.opensearch.OpensearchSinkConnector"
+
+
+class Mongo(Contract, WithBroker):
+    connector = "com.mongodb.kafka.connect.MongoSinkConnector"
+    overwrites = True
+
+    @classmethod
+    def start_server(cls):
+        cls.server = MongoDb(cls.folder / "mongodb")
+        cls.addClassCleanup(cls.server.remove)
+        cls.server.start().initiate()
+
+    def config(self, target):
+        return {"connection.uri": self.server.uri, "database": "shop",
+                "document.id.strategy": "com.mongodb.kafka.connect.sink.processor.id.strategy.KafkaMetaDataStrategy"}
+
+    def rows(self, target):
+        return list(self.server.client.shop[target].find())
+
+    def drop(self, target):
+        self.server.client.shop[target].drop()
+
+    def write_new_topic(self):
+        """The new topic's ids must survive a replay too."""
+        self.run_sink(6)
+        self.delete_group()
+        self.run_sink(6)
+
+    def check_times(self):
+        """Only the time field of a time series becomes a date."""
+        self.check_numbers()
+        for field, time in (("born", BORN), ("seen", SEEN)):
+            self.reset()
+            self.run_sink(4, field, **{"timeseries.timefield": field, "timeseries.timefield.auto.convert": "true"})
+            self.assertEqual({time}, {one[field] for one in self.rows(field)})
+
+    def test_a_refused_note_of_the_topic_only_warns(self):
+        database = self.server.client.guarded
+        database.create_collection("moldau_connect_topics", validator={"topic_id": "none"})
+        self.run_sink(4, database="guarded")
+        self.assertEqual(FIRST[0], database[self.name].find_one(f"{self.name}#0#0")["id"])
+        self.until("the sink warns", lambda: "Can't note the topic's id" in self.worker.log_text())
+
+
+class File(Contract, WithBroker):
+    connector = FILE_SINK
+    repeats = True
+
+    @classmethod
+    def start_server(cls):
+        (cls.folder / "files").mkdir()
+
+    def config(self, target):
+        return {"file": self.folder / "files" / target, "format": "json"}
+
+    def rows(self, target):
+        return [json.loads(line) for line in (self.folder / "files" / target).read_text().splitlines()]
+
+    def drop(self, target):
+        (self.folder / "files" / target).unlink()
+
+    check_times = Contract.check_numbers
+
+    def test_every_stock_sink_has_a_class_here(self):
+        stock = {one["class"] for one in self.worker.ask("GET", "/connector-plugins").json if one["type"] == "sink"}
+        classes = [one for one in globals().values() if isinstance(one, type) and Contract in one.__mro__[1:]]
+        self.assertEqual(stock, {one.connector for one in classes})
+
+
+class Http(Contract, WithBroker):
+    """The API keeps one record for each of the guide's idempotency keys."""
+
+    connector = "moldau.connect.http.HttpSinkConnector"
+    overwrites = True
+
+    @classmethod
+    def start_server(cls):
+        cls.received = {}
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_POST(self):
+                row = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                cls.received.setdefault(self.path[1:], {})[self.headers["Idempotency-Key"]] = row
+                self.do_OPTIONS()
+
+            def do_OPTIONS(self):
+                self.send_response_only(204)
+                self.end_headers()
+
+        cls.server = ThreadingHTTPServer(("127.0.0.1", free_port()), Handler)
+        threading.Thread(target=cls.server.serve_forever, daemon=True).start()
+        cls.addClassCleanup(cls.server.server_close)
+        cls.addClassCleanup(cls.server.shutdown)
+
+    def config(self, target):
+        guide = (ROOT / "docs/guide/connect/http-sink.md").read_text()
+        return {"http.api.url": f"http://127.0.0.1:{self.server.server_port}/${{topic}}",
+                "headers": re.search("`headers=(Idempotency-Key.*?)`", guide)[1]}
+
+    def rows(self, target):
+        return list(self.received[target].values())
+
+    def drop(self, target):
+        del self.received[target]
+
+    check_times = Contract.check_numbers
+
+
+class Mqtt(Contract, WithBroker):
+    connector = "io.confluent.connect.mqtt.MqttSinkConnector"
+    repeats = True
+
+    @classmethod
+    def start_server(cls):
+        cls.server = cls.keep(Mosquitto(cls.folder)).start()
+        cls.output = cls.folder / "received"
+        with cls.output.open("wb") as file:
+            command = ["mosquitto_sub", "-h", "127.0.0.1", "-p", str(cls.server.port), "-t", "#", "-q", "1", "-v"]
+            subscriber = subprocess.Popen(command, stdout=file, preexec_fn=die_with_parent)
+        cls.addClassCleanup(subscriber.wait)
+        cls.keep(subscriber)
+        wait_until("the subscriber is ready", lambda: cls.server.count_in_log("Sending SUBACK"))
+
+    def config(self, target):
+        return {"mqtt.server.uri": f"tcp://127.0.0.1:{self.server.port}", "mqtt.qos": 1}
+
+    def rows(self, target):
+        marker = str(uuid.uuid4())
+        self.server.publish("marker", marker.encode())
+        self.until("the subscriber has caught up", lambda: marker in self.output.read_text())
+        lines = self.output.read_text().split(f"dropped {target}\n")[-1].splitlines()
+        return [json.loads(line.removeprefix(target)) for line in lines if line.startswith(f"{target} ")]
+
+    def drop(self, target):
+        self.server.publish("dropped", target.encode())
+
+    check_times = Contract.check_numbers
 
 
 if __name__ == "__main__":
