@@ -38,7 +38,8 @@ FIRST, SECOND = [1, 2, 3, 4], [11, 12, 13, 14, 15, 16]
 class Contract:
     """A subclass has `connector`, `start_server`, `config`, `rows` and `drop`. A transform routes records to the target."""
 
-    properties = {"offsets.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0"}
+    properties = {"offsets.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0",
+                  "auto.create.topics.enable": "false"}
     # Whether a record that is written again replaces its first copy.
     overwrites = False
     # Whether the sink has neither positions nor ids, and so writes a replay again. A rebalance may do that too.
@@ -374,6 +375,14 @@ class Mongo(Contract, WithBroker):
             self.reset()
             self.run_sink(4, field, **{"timeseries.timefield": field, "timeseries.timefield.auto.convert": "true"})
             self.assertEqual({time}, {one[field] for one in self.rows(field)})
+
+    def test_a_running_task_keeps_the_documents_of_a_replaced_topic(self):
+        self.worker.create(self.name, self.config(self.name) | {"connector.class": self.connector, "topics": self.name})
+        self.until("the first topic is written", lambda: self.ids() == FIRST)
+        self.ok("topic", "delete", self.name)
+        self.fill(self.name, SECOND)
+        self.until("the second topic is written", lambda: set(SECOND) <= set(self.ids()))
+        self.assertEqual(FIRST + SECOND, self.ids())
 
     def test_a_refused_note_of_the_topic_only_warns(self):
         database = self.server.client.guarded
