@@ -65,6 +65,7 @@ struct bundle_collector {
     add_command("health", [&] { cluster_health(in); });
     add_command("quorum", [&] { cluster_quorum(in); });
     add_command("features", [&] { cluster_features(in); });
+    add_command("clients", [&] { cluster_clients(in, {}); });
     add_command("log-dirs", [&] { cluster_log_dirs(in, {}); });
     add_command("moves", [&] { cluster_moves(in, {}); });
     add_command("topics", [&] { topic_describe(in, {.internal = true}); });

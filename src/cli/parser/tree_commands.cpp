@@ -4,8 +4,8 @@
 
 #include <CLI/CLI.hpp>
 
-#include "cli/cluster/stop_check.hpp"
 #include "cli/admin/group_reset.hpp"
+#include "cli/cluster/stop_check.hpp"
 #include "cli/log/log_replay.hpp"
 #include "cli/log/log_strays.hpp"
 #include "cli/parser/completion.hpp"
