@@ -79,7 +79,8 @@ result<void> sql_transform::configure(const settings& with) {
 /// A condition on fields would drop every tombstone, and the target would keep the deleted rows.
 result<bool> sql_transform::pass_tombstone() const {
   if (std::ranges::count(query_->plan().items, sql::record_part::key, &sql::selected_item::target) == 0) return true;
-  return bad_data(
+  return fail(
+      errc::invalid_record,
       "the query sets _key, so this tombstone would delete another key; pass or drop tombstones with the predicate "
       "RecordIsTombstone");
 }
