@@ -96,9 +96,9 @@ class topology {
 
   /// Behind a repartition topic, a window closes only once every task that writes the topic has passed it. Otherwise
   /// the fastest task closes it, and a backlog's other records are late. A task that has caught up and has written
-  /// nothing for `idle` isn't waited for. This also applies to `suppress` and to joins of streams.
+  /// nothing for `idle` isn't waited for. Each operator has its own watermark, the least of its inputs'.
   MOLDAU_API void use_watermarks(std::chrono::milliseconds idle);
-  /// With watermarks: while a task and all tasks before it are idle, its windows close as if a record had come that is
+  /// With watermarks: while all inputs of an operator are idle, its windows close as if a record had come that is
   /// `delay` older than the wall clock.
   MOLDAU_API void close_windows_by_wall_clock(std::chrono::milliseconds delay);
   /// Records whose windows have all closed go to this topic, as their task has read them. It isn't created.

@@ -354,7 +354,8 @@ void producer::impl::note_outcome(const partition_lane& lane, const error& why) 
   if (!may_retry(why.code) || cluster_->is_closed()) return;
   std::string cause = fmt::format("{} ({})", why.message, name(why.code));
   std::string& last = last_errors_[&lane];
-  const bool is_new = last != cause;
+  // A healthy transaction often begins while the markers of the previous one are still being written.
+  const bool is_new = last != cause && why.code != errc::concurrent_transactions;
   last = std::move(cause);
   log_retry(*cluster_,
             fmt::format("sending to partition {} of '{}' failed: {}", lane.partition().value(), lane.topic(), last),
