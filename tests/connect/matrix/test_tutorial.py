@@ -1,9 +1,11 @@
-"""Runs the files and commands of docs/guide/streams/pipeline.md. Only their addresses change."""
+"""Runs the files and commands of docs/guide/streams/pipeline.md and of the README. Only their addresses change."""
 
 import os
 import re
+import sqlite3
 import sys
 import unittest
+from contextlib import closing
 
 from servers import Program
 from testbed import ROOT
@@ -44,6 +46,15 @@ class Pipeline(WithFolder):
         (self.folder / "orders.csv").write_text(block("csv"))
         (self.folder / "country_revenue.py").write_text(block("python").replace("localhost:9092", bootstrap))
 
+    def start_worker(self, broker):
+        url = f"http://127.0.0.1:{free_port()}"
+        overrides = (f"listeners={url}", f"bootstrap.servers={broker.bootstrap}")
+        self.worker = self.enterContext(Program(self.folder / "worker.log", [
+            os.environ["MOLDAU_BIN"], "connect", "distributed", *(f"--override={each}" for each in overrides)]))
+        wait_until("the worker answers", lambda: run("connect", "status", "-w", url).code == 0,
+                   details=self.worker.log_tail)
+        return {"MOLDAU_BOOTSTRAP_SERVER": broker.bootstrap, "MOLDAU_CONNECT_URL": url}
+
     def check_revenue(self, expected):
         def read():
             lines = self.database.try_run("SELECT country, total FROM revenue", "shop").stdout.splitlines()
@@ -56,13 +67,7 @@ class Pipeline(WithFolder):
         self.start_database()
         broker = self.enterContext(Node("moldau", self.folder / "broker", {"num.partitions": 3}))
         self.save_files(broker.bootstrap)
-        url = f"http://127.0.0.1:{free_port()}"
-        overrides = (f"listeners={url}", f"bootstrap.servers={broker.bootstrap}")
-        self.worker = self.enterContext(Program(self.folder / "worker.log", [
-            os.environ["MOLDAU_BIN"], "connect", "distributed", *(f"--override={each}" for each in overrides)]))
-        wait_until("the worker answers", lambda: run("connect", "status", "-w", url).code == 0,
-                   details=self.worker.log_tail)
-        addresses = {"MOLDAU_BOOTSTRAP_SERVER": broker.bootstrap, "MOLDAU_CONNECT_URL": url}
+        addresses = self.start_worker(broker)
         self.assertIn('{"id":2,"name":"Jörg","country":"Austria"}', run_shell(block("sh"), self.folder, addresses))
 
         self.program = self.enterContext(Program(self.folder / "program.log", [sys.executable, "country_revenue.py"]))
@@ -72,3 +77,20 @@ class Pipeline(WithFolder):
         with open(self.folder / "orders.csv", "a") as orders:
             orders.write("2,1.50\n")
         self.check_revenue(shown | {"Austria": "8.50"})
+
+    def test_the_readme_loads_asks_processes_and_stores(self):
+        (load, store), (code, _) = (fenced_blocks("../../README.md", language) for language in ("sh", "python"))
+        broker = self.enterContext(Node("moldau", self.folder / "broker", {}))
+        addresses = self.start_worker(broker)
+        self.assertRegex(run_shell(load, self.folder, addresses), r"Prague\W+2\b")
+        (self.folder / "totals.py").write_text(code.replace("localhost:9092", broker.bootstrap))
+        program = self.enterContext(Program(self.folder / "program.log", [sys.executable, "totals.py"]))
+        self.assertIn("Brno 7", run_shell(store, self.folder, addresses))
+
+        def totals():
+            with closing(sqlite3.connect(self.folder / "shop.db", timeout=TIMEOUT_SECONDS)) as database:
+                exists = database.execute("SELECT 1 FROM sqlite_master WHERE name = 'revenue'").fetchall()
+                return exists and set(map(frozenset, database.execute("SELECT * FROM revenue")))
+
+        wait_until("the table has the totals", lambda: totals() == {frozenset(("Prague", 42)), frozenset(("Brno", 7))},
+                   details=lambda: f"{totals()}\n{program.log_tail()}{self.worker.log_tail()}")
