@@ -146,7 +146,7 @@ class Contract:
 
         self.run_sink(4)
         self.delete_group()
-        self.assertEqual([] if isinstance(self, Search) else [2, 2], kept())
+        self.assertEqual([2, 2] if isinstance(self, (Sql, ClickHouse, Iceberg, S3)) else [], kept())
         if kept():
             self.worker.ask("PUT", f"{self.path}/resume")
             self.until("the status says why", lambda: "Note: The sink skips records" in str(self.tasks()))
