@@ -133,6 +133,7 @@ rt::task<void> connection::run() {
 rt::task<void> connection::serve(std::unique_ptr<request> what, slot& place) {
   using wire::protocol::api_key;
   const auto key = static_cast<api_key>(what->api_key);
+  has_sent_request_ = true;
   if (const auto id = what->client_id.substr(0, kept_client_id_bytes); id != client_id_) client_id_ = id;
   if (key == api_key::produce) produced_.add(place.request_bytes, last_active_);
   answer done = co_await (guard_ != nullptr ? guard_->handle(*what) : handler_.handle(*what));

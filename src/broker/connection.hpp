@@ -51,6 +51,8 @@ class connection : public std::enable_shared_from_this<connection> {
   /// should be ready, and yet none have come for a moment.
   [[nodiscard]] bool is_silent_after_memory_wait() const;
   [[nodiscard]] const peer_info& peer() const { return peer_; }
+  /// False before the first request and during a login. A controller's watch, or a port probe, never gets further.
+  [[nodiscard]] bool is_identified() const { return has_sent_request_ && peer_.login_ticket == 0; }
   /// Of the latest request; a long one is cut.
   [[nodiscard]] const std::string& client_id() const { return client_id_; }
   /// The sizes of produce requests, and of fetch responses.
@@ -118,6 +120,7 @@ class connection : public std::enable_shared_from_this<connection> {
   std::string client_id_;
   byte_rate produced_{last_active_};
   byte_rate fetched_{last_active_};
+  bool has_sent_request_ = false;
   bool writing_ = false;
   /// Of all answers, when that was last looked at.
   std::uint64_t arrived_bytes_ = 0;

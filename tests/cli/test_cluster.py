@@ -1,4 +1,5 @@
 import os
+import socket
 import subprocess
 
 from testbed.cases import WithBroker
@@ -39,6 +40,16 @@ class Cluster(WithBroker):
 
         wait_until("the clients are ranked",
                    lambda: ranking() == [("torrent", True, False), ("slow", True, False), ("reader", False, True)])
+
+    def test_clients_leaves_out_a_connection_until_its_first_request(self):
+        def addresses():
+            return {one["address"] for one in self.ok("--output", "json", "cluster", "clients").json["clients"]}
+
+        with socket.create_connection(tuple(self.broker.bootstrap.split(":")), 60, ("127.0.0.7", 0)) as peer:
+            self.assertNotIn("127.0.0.7", addresses())
+            peer.sendall(bytes.fromhex("0000000a 0012 0000 00000001 ffff"))  # ApiVersions, without a client id.
+            peer.recv(4)
+            self.assertIn("127.0.0.7", addresses())
 
     def test_log_level_changes_at_run_time(self):
         (_, before), = self.ok("cluster", "log-level").rows

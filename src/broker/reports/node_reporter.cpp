@@ -92,7 +92,7 @@ rt::task<void> add_connected_clients(shard& at, wire::node_report& out) {
       const rt::time_point now = at.on_core(core).world().now();
       at.on_core(core).for_each_connection([&](const connection& one) {
         const peer_info& peer = one.peer();
-        if (peer.controller) return;
+        if (peer.controller || !one.is_identified()) return;
         const std::string software = fmt::format("{:.64} {:.64}", peer.software_name, peer.software_version);
         out.clients[{peer.principal, one.client_id(), peer.address, std::string(config::trimmed(software))}].add(
             {one.produced().per_second(now), one.fetched().per_second(now), 1});
