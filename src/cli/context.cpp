@@ -83,6 +83,7 @@ result<client::properties> context::client_properties() const {
     }
   }
   MOLDAU_TRY_ASSIGN(const auto given_by_user, parse_pairs(properties));
+  remove_replaced_login(out, {given_by_user.begin(), given_by_user.end()});
   for (const auto& [name, value] : given_by_user) {
     if (!is_registry_property(name)) out[name] = value;
   }

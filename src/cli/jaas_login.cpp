@@ -35,6 +35,19 @@ std::optional<named_jaas_file> find_jaas_file() {
 
 }  // namespace
 
+void remove_replaced_login(client::properties& stored, const client::properties& typed) {
+  const auto has_jaas_user = [](const client::properties& in) {
+    return in.contains("sasl.jaas.config") && in.at("sasl.jaas.config").contains("username");
+  };
+  const auto is_typed = [&](const char* name) { return typed.contains(name) && !typed.at(name).empty(); };
+  if (has_jaas_user(typed)) {
+    stored.erase("sasl.username");
+    stored.erase("sasl.password");
+  } else if (is_typed("sasl.username") && is_typed("sasl.password") && has_jaas_user(stored)) {
+    stored.erase("sasl.jaas.config");
+  }
+}
+
 result<client::properties> with_jaas_login(client::properties given) {
   using security::sasl::login_module;
   const auto value_of = [&](const char* name) {

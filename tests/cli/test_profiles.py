@@ -106,6 +106,18 @@ class Profiles(FaultTest):
         self.assertIn("sasl.password=(hidden)", self.call("profile", "show").lines)
         self.assertEqual((self.folder / "moldau/profiles/live.properties").stat().st_mode & 0o777, 0o600)
 
+    def test_a_typed_login_replaces_a_stored_one_of_the_other_form(self):
+        url, logins = self.service()
+        jaas = ['-Xsasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required '
+                'username="bob" password="b";']
+        self.call("profile", "set", "live", "-b", f"127.0.0.1:{free_port()}", "--user", "alice", "--schema-registry", url,
+                  stdin="a\n")
+        for login in jaas, ["-Xsasl.username=carol", "-Xsasl.password=c"]:
+            self.call("schema", "list", *login)
+            self.call("profile", "set", "live", *login)
+            self.call("schema", "list")
+        self.assertEqual(logins, ["bob:b", "bob:b", "carol:c", "carol:c"])
+
     def test_a_mistake_stores_nothing(self):
         for words, cause in ((["../x", "-b", "localhost:1"], "name"), (["x"], "-b HOST:PORT"),
                              (["x", "-b", "localhost:1", "--ca", "gone.crt"], "gone.crt"),

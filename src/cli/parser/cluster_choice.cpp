@@ -12,6 +12,7 @@
 
 #include "cli/io/io_progress.hpp"
 #include "cli/io/io_user_files.hpp"
+#include "cli/jaas_login.hpp"
 #include "cli/profile/profile_store.hpp"
 #include "cli/profile/same_cluster.hpp"
 #include "config/text.hpp"
@@ -204,8 +205,9 @@ class cluster_chooser {
   [[nodiscard]] std::string shared_login_for(const std::string& urls) const {
     if (stored(profiles::shares_login_key) != "true" || !hides_passwords(urls)) return {};
     // With -X, a command may act as another user, which then holds everywhere.
-    security::sasl::property_map all(typed_.begin(), typed_.end());
-    all.insert(file_.begin(), file_.end());
+    security::sasl::property_map all = file_;
+    remove_replaced_login(all, typed_);
+    for (const auto& [name, value] : typed_) all[name] = value;
     const auto login = security::sasl::read_client_settings(all);
     return login && !login->username.empty() ? login->username + ":" + login->password : std::string();
   }

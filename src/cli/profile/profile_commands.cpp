@@ -11,6 +11,7 @@
 #include "cli/io/io_password.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/io/io_user_files.hpp"
+#include "cli/jaas_login.hpp"
 #include "cli/profile/profile_store.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
@@ -68,6 +69,7 @@ result<client::properties> changed_profile(const context& in, const profile_argu
   if (given.connect_url) out[profiles::connect_key] = *given.connect_url;
   MOLDAU_TRY(add_login_options(given, out));
   MOLDAU_TRY_ASSIGN(const auto pairs, parse_pairs(in.properties));
+  remove_replaced_login(out, {pairs.begin(), pairs.end()});
   for (const auto& [name, value] : pairs) {
     if (name.find_first_of(" :\t\r\n\\#!") != std::string::npos || (!name.contains('.') && name != "acks")) {
       return fail(errc::invalid_argument, fmt::format("'{}' isn't a property for a profile", printable(name)));
