@@ -135,7 +135,10 @@ struct planner {
 
   void plan_password(const std::string& name, const user& wanted, const user& now, detail_lines& details) {
     const auto [mechanism, iterations] = *wanted.credentials.begin();
-    if (now.credentials.contains(mechanism) && !options.sets_passwords) return;
+    if (now.credentials.contains(mechanism) && !options.sets_passwords) {
+      if (options.find_secret(wanted.password)) out.kept_passwords.push_back(describe({kind::user, name}));
+      return;
+    }
     // The old password must not stay valid for the other mechanism.
     auto credentials = options.sets_passwords ? now.credentials : wanted.credentials;
     credentials.emplace(mechanism, iterations);
@@ -215,6 +218,7 @@ struct planner {
     const connector now = found == nullptr ? connector() : *found;
     detail_lines details;
     copy::setting_values config;
+    bool is_password_given = false;
     for (const auto& [setting, shown] : console::hide_secrets(wanted.config, {})) {
       const std::string& written = wanted.config.at(setting);
       const std::string* const stored = find_in(now.config, setting);
@@ -234,11 +238,14 @@ struct planner {
         out.warnings.push_back(
             fmt::format("{}: {} holds a password, which can't be compared. After changing it, use --set-passwords",
                         place, setting));
+      } else if (is_masked && value && *value != *stored) {
+        is_password_given = true;
       }
     }
     for (const auto& [setting, value] : now.config) {
       if (!wanted.config.contains(setting)) details.push_back("- " + setting);
     }
+    if (is_password_given && details.empty()) out.kept_passwords.push_back(describe({kind::connector, name}));
     connector_change change{.is_new = found == nullptr};
     if (!details.empty() && config.size() == wanted.config.size()) change.config = std::move(config);
     if (!now.is_state_known) {

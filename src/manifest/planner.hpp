@@ -37,6 +37,8 @@ struct change_set {
   std::vector<std::string> obstacles = {};
   /// The same, but a mere comparison needs no secrets.
   std::vector<std::string> missing_secrets = {};
+  /// These users and connectors keep their stored password, although one was given that may differ.
+  std::vector<std::string> kept_passwords = {};
 
   std::vector<client::new_topic> new_topics = {};
   std::map<std::string, client::new_partitions> partitions = {};

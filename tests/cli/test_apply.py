@@ -124,13 +124,30 @@ class Brokers(ApplyTest):
         self.assertEqual(self.tool("export").out, exported)
         self.diff(files, *PRUNE_ALL)
 
+    def test_a_topics_sizes_and_times_may_have_units(self):
+        files = [resource("Topic", "units", config={"retention.ms": "30d", "retention.bytes": "10Gi"})]
+        self.apply(files)
+        self.diff(files)
+        self.diff([resource("Topic", "units", config={"retention.ms": 2592000000, "retention.bytes": 10 * 2**30})])
+
+    def test_an_export_without_its_worker_names_a_command_that_works(self):
+        self.apply([resource("Topic", "kept")])
+        worker = ("--worker", f"http://127.0.0.1:{free_ports(1)[0]}")
+        failed = self.tool("export", *worker, code=1)
+        self.assertEqual(failed.out, "")
+        advice = failed.err.split("run: moldau ")[1].splitlines()[0].replace("'", "").split()
+        self.assertIn("  name: kept", self.tool(*advice, *worker).lines)
+
     def test_a_password_changes_only_on_request(self):
         reference = {"valueFrom": {"secretKeyRef": {"name": "logins", "key": "ann"}}}
         user = resource("User", "ann", authentication={**SCRAM, "password": reference})
         self.apply([user, secret("logins", "first", "ann")])
         (self.folder / "logins").mkdir()
         (self.folder / "logins" / "ann").write_bytes(b"\xef\xbb\xbfsecond\r\n")
-        self.assertEqual(self.apply([user], "--secrets", self.folder).out, "nothing to change\n")
+        kept = self.apply([user], "--secrets", self.folder)
+        self.assertEqual(kept.out, "nothing to change\n")
+        self.assertIn("--set-passwords: user ann", kept.err)
+        self.assertNotIn("--set-passwords", self.apply([user]).err)
         self.assertIn("keeps its password", self.apply([resource("User", "ann")]).err)
         self.wait_for_login("ann", "first")
         self.apply([user], "--secrets", self.folder, "--set-passwords")
@@ -228,6 +245,8 @@ class Connectors(ApplyTest):
         sink = self.sink("db", config, state="stopped")
         self.assertIn("MOLDAU_SECRET_DB_PASSWORD", self.apply([sink], code=2).err)
         runs = [self.apply([sink, secret("db", "planted-1")]), self.diff([sink, secret("db", "planted-2")])]
+        self.assertIn("--set-passwords: connector db", self.apply([sink, secret("db", "planted-2")]).err)
+        self.assertNotIn("--set-passwords", self.apply([sink]).err)
         sink["spec"]["tasksMax"] = 2
         runs.append(self.apply([sink]))
         self.assertIn("pg://ann:planted-1@db/shop", stored())

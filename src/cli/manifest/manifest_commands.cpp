@@ -17,6 +17,7 @@
 #include "cli/io/io_sources.hpp"
 #include "cli/services/connect_transport.hpp"
 #include "cli/text/table.hpp"
+#include "cli/text/units.hpp"
 #include "copy/messages.hpp"
 #include "manifest/cluster.hpp"
 #include "manifest/files.hpp"
@@ -94,6 +95,10 @@ class manifest_run {
       return fail(errc::invalid_argument, copy::join_some(refusals, "\n") + "\nnothing was changed");
     MOLDAU_TRY(print_differences(in_, changes));
     note_manifest_warnings(changes.warnings);
+    if (!changes.kept_passwords.empty()) {
+      io::note("existing passwords change only with --set-passwords: " +
+               printable(copy::join_some(changes.kept_passwords)));
+    }
     if (const auto done = manifest::apply_changes(at_, changes, files_); !done) {
       return fail(
           errc::unknown_server_error,
@@ -117,6 +122,7 @@ class manifest_run {
     }
     MOLDAU_TRY_ASSIGN(files_, manifest::read_files(sources, {given_.clusters.begin(), given_.clusters.end()}));
     note_manifest_warnings(files_.warnings);
+    for (auto& [name, topic] : files_.topics) convert_units(topic.config);
     options_.sets_passwords = given_.sets_passwords;
     options_.find_secret = manifest::make_secret_lookup(io::provider_sources(), given_.secrets_folder, files_.secrets);
     return {};
@@ -209,6 +215,11 @@ result<void> export_manifests(const context& in, const manifest_arguments& given
     chosen.patterns = {{manifest::kind::topic, "*"}, {manifest::kind::user, "*"}};
     if (given.connect.worker.empty()) {
       io::note("connectors are exported only with --worker");
+    } else if (const auto listed = ask_worker(in, given.connect, "GET", "/connectors"); !listed) {
+      return fail(
+          errc::unknown_server_error,
+          fmt::format("the connectors can't be read: {}\nto leave them out, run: moldau export 'topic:*' 'user:*'",
+                      listed.error().message));
     } else {
       chosen.patterns.emplace_back(manifest::kind::connector, "*");
     }

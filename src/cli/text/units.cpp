@@ -70,9 +70,8 @@ std::string to_seconds_text(const std::string& text) {
   return scale_time(text, 1000);
 }
 
-result<std::map<std::string, std::string>> parse_properties_with_units(const std::vector<std::string>& pairs) {
-  MOLDAU_TRY_ASSIGN(auto out, parse_pairs(pairs));
-  for (auto& [name, value] : out) {
+void convert_units(std::map<std::string, std::string>& properties) {
+  for (auto& [name, value] : properties) {
     if (!is_built_in_property(name)) continue;
     if (name.ends_with(".ms")) {
       value = to_milliseconds_text(value);
@@ -82,6 +81,11 @@ result<std::map<std::string, std::string>> parse_properties_with_units(const std
       value = to_bytes_text(value);
     }
   }
+}
+
+result<std::map<std::string, std::string>> parse_properties_with_units(const std::vector<std::string>& pairs) {
+  MOLDAU_TRY_ASSIGN(auto out, parse_pairs(pairs));
+  convert_units(out);
   return out;
 }
 

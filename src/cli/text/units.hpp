@@ -17,7 +17,9 @@ namespace moldau::cli {
 [[nodiscard]] std::string to_milliseconds_text(const std::string& text);
 [[nodiscard]] std::string to_seconds_text(const std::string& text);
 
-/// As `parse_pairs`, for properties of topics, brokers and groups, and for quotas. A property's name tells its unit.
+/// For properties of topics, brokers and groups, and for quotas. A property's name tells its unit.
+void convert_units(std::map<std::string, std::string>& properties);
+/// `parse_pairs`, and then `convert_units`.
 [[nodiscard]] result<std::map<std::string, std::string>> parse_properties_with_units(
     const std::vector<std::string>& pairs);
 
