@@ -13,6 +13,7 @@ from pathlib import Path
 
 from testbed import ROOT
 from testbed.cases import FaultTest
+from testbed.guide import fenced_blocks
 from testbed.ports import free_port
 from testbed.process import die_with_parent
 from testbed.waiting import TIMEOUT_SECONDS
@@ -94,7 +95,7 @@ class NewCluster(Page):
             self.until_logged(f"node{number}", "data in ")
         *grants, worker, console = sections["Start a worker and the console"]
         self.shell(store, use, *grants)
-        self.spawn(worker, "worker")
+        self.worker = self.spawn(worker, "worker")
         self.spawn(f"{console} --listen localhost:{self.ports[8080]}", "console")
         self.until_logged("console", "https://")
         self.until_succeeds("moldau connect list")
@@ -105,6 +106,7 @@ class NewCluster(Page):
         for name in "node1", "worker", "console":
             self.assertNotRegex(self.log(name), "ignored|no effect")
         self.assertEqual(self.shell("moldau --command-config shop.properties consume orders -e"), "first order\n")
+        self.assertNotIn("ANONYMOUS", self.shell("moldau cluster clients"))
 
         (self.folder / "row.avsc").write_text('{"type": "record", "name": "R", "fields": [{"name": "id", "type": "int"}]}')
         (self.folder / "sink.properties").write_text("name=sink\nconnector.class=FileStreamSink\ntopics=rows\nfile=out\n")
@@ -119,6 +121,8 @@ class NewCluster(Page):
         self.shell(with_certificate + "node-2/node.pem")
         self.shell("moldau profile set nobody --command-config secure/admin.properties -X moldau.share.login=false")
         for line, cause in (("moldau --command-config shop.properties topic delete orders", "isn't allowed"),
+                            ("moldau -X sasl.username=shop -X sasl.password=shop-secret cluster health", "User:shop"),
+                            (f"moldau schema list --schema-registry http://localhost:{self.ports[8081]}", "https://"),
                             ("moldau --profile nobody connect list", "needs a user name"),
                             ("moldau --profile nobody schema list", "(schema.registry.ssl.truststore.location)"),
                             ("moldau --profile nobody schema list -X schema.registry.ssl.ca.location=secure/ca.crt", "401"),
@@ -138,11 +142,23 @@ class NewCluster(Page):
         self.spawn(f"moldau start {added}", "node4")
         self.until_logged("node4", "data in ")
         self.until_succeeds("moldau cluster health")
+        self.change_the_password()
+
+    def change_the_password(self):
+        old = (self.folder / "secure/admin.password").read_text().strip()
+        (self.folder / "secure/admin.password").write_text("changed\n")
+        self.shell(*fenced_blocks("secure-a-cluster.md", "sh")[-1].splitlines())
+        self.worker.terminate()
+        self.worker.wait(TIMEOUT_SECONDS)
+        self.spawn("moldau connect distributed secure/connect/connect.properties", "worker")
+        self.until_succeeds("moldau topic list && moldau connect list")
+        self.assertIn("refused the user name", self.attempt(f"moldau connect list --user admin:{old}").stderr)
 
     def test_generated_files_are_private_and_never_replaced_unasked(self):
         self.shell("moldau cluster generate secure --for-package --hosts a.example,b.example,192.0.2.1")
         files = {path: path.read_bytes() for path in self.folder.glob("secure/**/*.*")}
-        self.assertEqual({path.stat().st_mode & 0o777 for path in files}, {0o600})
+        self.assertEqual({(path.suffix == ".crt", path.stat().st_mode & 0o777) for path in files},
+                         {(False, 0o600), (True, 0o644)})
         self.assertIn(b"=/etc/moldau/node.pem", files[self.folder / "secure/node-3/server.properties"])
         self.assertIn("nothing was changed", self.shell("moldau cluster generate secure"))
         shutil.copytree(self.folder / "secure/node-1", self.folder / "used")

@@ -1,6 +1,7 @@
 #include "cli/io/io_user_files.hpp"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -63,6 +64,11 @@ result<void> write_private_file(const std::string& path, std::string_view conten
   if (is_written) return {};
   ::unlink(temporary.c_str());
   return user_file_error("write", path, number);
+}
+
+result<void> make_readable_by_all(const std::string& path) {
+  if (::chmod(path.c_str(), 0644) != 0) return user_file_error("set the permissions of", path, errno);
+  return {};
 }
 
 result<void> remove_file(const std::string& path) {

@@ -16,6 +16,7 @@ namespace moldau::cli::io {
 [[nodiscard]] result<std::vector<std::string>> names_in_folder(const std::string& path);
 /// Replaces the file as a whole, with one that only its owner can read. Creates missing folders.
 [[nodiscard]] result<void> write_private_file(const std::string& path, std::string_view content);
+[[nodiscard]] result<void> make_readable_by_all(const std::string& path);
 /// A missing file is no error.
 [[nodiscard]] result<void> remove_file(const std::string& path);
 

@@ -143,7 +143,9 @@ class generator {
     const std::string path = plan_.folder + "/" + name;
     if (!replaces && io::path_exists(path)) return {};
     written_.push_back(name);
-    return io::write_private_file(path, content);
+    MOLDAU_TRY(io::write_private_file(path, content));
+    // The authority's certificate is public, and applications run as other users.
+    return name.ends_with("ca.crt") ? io::make_readable_by_all(path) : result<void>();
   }
 
   cluster_plan plan_;

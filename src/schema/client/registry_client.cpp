@@ -172,6 +172,8 @@ result<std::string> interpret_response(const registry_address& from, result<http
     if (json.is_null() && status != 204) return registry_unavailable(from, "its response isn't JSON");
     return std::move(response->body);
   }
+  if (status == 400 && response->body.starts_with("This port needs TLS"))
+    return registry_unavailable(from, "this port needs TLS, so its URL must begin with https://");
   const std::int64_t code = json["error_code"].integer();
   const std::string_view message = json["message"].text().substr(0, 4000);
   if (status == 404 && code / 100 == 404) return fail(errc::not_found, std::string(message));
