@@ -521,7 +521,7 @@ class SingleGuards(GuardsTest):
         self.assertEqual([(one["principal"], one["resource"]) for one in read_events(self.audit, "access")
                           if one["listener"] == "http"], 2 * [(f"User:{user}", topic) for user, topic in writes])
 
-    def test_the_http_listener_needs_a_login_while_an_added_listener_does(self):
+    def test_the_http_listener_needs_a_login_from_an_added_listener_until_a_start_without_it(self):
         rest, added = free_ports(2)
         url = f"http://127.0.0.1:{rest}"
         node = self.broker_on(self.folder / "node", {"moldau.rest.listener": url}).start()
@@ -533,6 +533,9 @@ class SingleGuards(GuardsTest):
                   "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,NEW:SASL_PLAINTEXT")
         self.assert_status(send(url, "/topics/t", {}, {}), 401)
         self.tool(node, "config", "delete", "broker", 1, "listeners", "listener.security.protocol.map")
+        self.assert_status(send(url, "/topics/t", {}, {}), 401)
+        node.is_ready = lambda: "moldau: ready" in node.said()
+        node.restart(hard=False)
         self.assert_status(send(url, "/topics/t", {}, {}), 200)
 
     def test_a_mirror_creates_a_denial_before_its_grant_and_deletes_it_after(self):
