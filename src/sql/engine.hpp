@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -18,6 +19,9 @@ class catalog;
 class column_buffer;
 struct column;
 
+/// A column's place among the stars of a select list.
+enum class star_position : std::uint8_t { before, between, after };
+
 struct statement {
   std::string text;
   bool is_query = false;
@@ -25,6 +29,12 @@ struct statement {
   bool may_have_star = true;
   /// Whether its rows are unchanged rows of one of the catalog's tables, as in `SELECT * FROM orders WHERE ...`.
   bool selects_whole_rows = false;
+  /// The same, but with another `_key`.
+  bool changes_only_key = false;
+  /// False if only a star can have selected a column `_value`.
+  bool may_name_value = true;
+  /// The columns that the outermost select list names, in lower case. Nothing if there is no such list, as in a union.
+  std::optional<std::map<std::string, star_position>> named_columns = {};
 };
 
 /// Takes a result's rows, on the thread that runs the statement. Statements such as `SET` don't call it.
@@ -34,7 +44,8 @@ class result_sink {
   /// Whether each value should be null or DuckDB's text. Otherwise values are as JSON needs them: numbers are exact,
   /// structures are maps, and times are ISO 8601 text.
   [[nodiscard]] virtual bool wants_text() const = 0;
-  /// The names are all different.
+  /// Otherwise a repeated name gets a suffix.
+  [[nodiscard]] virtual bool takes_equal_names() const { return false; }
   [[nodiscard]] virtual result<void> begin(const std::vector<std::string>& names) = 0;
   [[nodiscard]] virtual result<void> write(std::span<const connect::value> row) = 0;
   [[nodiscard]] virtual result<void> finish() = 0;

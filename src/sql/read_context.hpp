@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -59,9 +60,13 @@ class read_context {
   [[nodiscard]] result<void> skip_record(const topic_partition& partition, offset at, const error& why);
   void report_skipped_records();
 
+  void note_tombstone() { has_read_tombstone_ = true; }
+  [[nodiscard]] bool has_read_tombstone() const { return has_read_tombstone_; }
+
  private:
   read_options options_;
   std::stop_token stop_;
+  std::atomic<bool> has_read_tombstone_ = false;
   std::mutex mutex_;
   std::vector<client::consumer> idle_consumers_;
   std::int64_t done_ = 0;

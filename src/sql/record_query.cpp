@@ -16,7 +16,13 @@ constexpr std::uint64_t record_query_memory_bytes = std::uint64_t{256} << 20U;
 
 /// The rest of DuckDB's message quotes the generated statement.
 std::string without_statement(const error& why) {
-  return why.message.substr(0, std::min(why.message.find("\n\nLINE "), why.message.find("\n\tCandidate")));
+  std::string out = why.message.substr(0, std::min(why.message.find("\n\nLINE "), why.message.find("\n\tCandidate")));
+  if (out.contains("explicit") && out.contains("VARCHAR")) {
+    out += " (cast text as in created::TIMESTAMPTZ or price::DECIMAL(18,2))";
+  } else if (out.contains(R"(convert string "" )") || out.contains("convert string '' ")) {
+    out += " (nullif(price, '') makes an empty text null)";
+  }
+  return out;
 }
 
 }  // namespace

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "sql/topic_catalog.hpp"
 #include "sql/topic_writer.hpp"
 
@@ -25,14 +27,31 @@ struct word_sink final : result_sink {
 std::unexpected<error> add_remedy(error why, bool may_lack_columns) {
   if (why.message.contains(R"(syntax error at or near "-")")) {
     why.message += "\n  a name with a hyphen needs double quotes, as in \"page-views\"";
-  } else if (why.message.starts_with("Catalog Error: Table with name")) {
+  } else if (fold_case(why.message).contains("emit changes")) {
+    why.message += "\n  a query answers once, so leave out EMIT CHANGES; 'moldau consume --where' follows a topic";
+  } else if (why.message.starts_with("Catalog Error: Table with name /") ||
+             why.message.starts_with("Binder Error: No extension found")) {
+    why.message.resize(std::min(why.message.size(), why.message.find('\n')));
+    why.message +=
+        "\n  name a file's format, as in read_csv('/dev/stdin') or read_json('app.log'); save a spreadsheet as CSV";
+  } else if (why.message.starts_with("Catalog Error: Table with name") || why.message.contains(" base table")) {
     why.message += "\n  a statement can only read a topic; --into writes a query's result to one";
   } else if (why.message.contains("explicit") && why.message.substr(0, why.message.find('\n')).contains("VARCHAR")) {
     why.message += "\n  to compute with text, cast it, as in created::TIMESTAMPTZ or price::DECIMAL(18,2)";
   } else if (may_lack_columns && why.message.contains("Referenced column")) {
     why.message += "\n  DESCRIBE shows a topic's columns, and --sample-all also finds its rare fields";
+    why.message += "\n  text needs single quotes, as in 'paid', and a nested field a dot, as in customer.city";
   }
   return std::unexpected(std::move(why));
+}
+
+/// Selects the stored record, and a new key as the last column.
+std::string make_copy_query(const statement& query) {
+  if (!query.changes_only_key) return fmt::format("SELECT _record FROM ({})", query.text);
+  const auto& named = query.named_columns;
+  // After the star's own `_key`, the new one gets a suffix.
+  const bool is_last = named && named->contains("_key") && named->at("_key") == star_position::after;
+  return fmt::format("SELECT _record, {} FROM ({})", is_last ? "COLUMNS('(?i)^_key_[0-9_]+$')" : "_key", query.text);
 }
 
 }  // namespace
@@ -67,6 +86,7 @@ result<void> session::execute(const std::string& text, result_sink& sink, const 
 }
 
 result<void> session::run(const statement& one, result_sink& sink, const std::stop_token& stop) {
+  may_define_value_ |= !one.is_query && fold_case(one.text).contains("_value");
   topics_->begin_statement({.stop = stop, .needs_all_fields = one.may_have_star});
   return execute(one.text, sink, stop);
 }
@@ -84,11 +104,19 @@ result<void> session::write_parquet(const statement& query, const std::string& p
 
 result<std::uint64_t> session::write_topic(const statement& query, client::producer_options producer,
                                            const std::string& topic, const std::stop_token& stop) {
-  const bool copies = query.selects_whole_rows;
+  const bool copies = query.selects_whole_rows || query.changes_only_key;
   topics_->begin_statement(
       {.stop = stop, .needs_all_fields = query.may_have_star && !copies, .has_record_column = copies});
-  topic_writer writer(std::move(producer), topic, copies);
-  const auto done = execute(copies ? fmt::format("SELECT _record FROM ({})", query.text) : query.text, writer, stop);
+  statement inspected = query;
+  inspected.may_name_value |= may_define_value_;
+  topic_writer writer(std::move(producer), topic, std::move(inspected), *topics_);
+  const auto done = execute(copies ? make_copy_query(query) : query.text, writer, stop);
+  if (writer.possible_tombstones() > 0 && topics_->has_read_tombstone()) {
+    warn_(
+        fmt::format("the query read tombstones, and wrote only null fields in {} of its records, which deletes no key; "
+                    "select * to keep tombstones, or drop them with WHERE _value IS NOT NULL",
+                    writer.possible_tombstones()));
+  }
   if (done) return writer.acknowledged_records();
   // The first error is the cause.
   static_cast<void>(writer.finish());

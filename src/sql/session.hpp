@@ -49,6 +49,8 @@ class session {
   std::function<void(std::string_view)> warn_;
   std::unique_ptr<topic_catalog> topics_;
   std::unique_ptr<engine> engine_;
+  /// Whether a view or table of the session may have a computed `_value`.
+  bool may_define_value_ = false;
 };
 
 }  // namespace moldau::sql

@@ -30,6 +30,15 @@ result<void> topic_catalog::finish_statement() {
   return {};
 }
 
+bool topic_catalog::has_field_columns() const {
+  for (const auto& [name, topic] : topics_) {
+    for (const auto& [forms, layout] : topic.layouts) {
+      if (!layout || layout->fields().empty()) return false;
+    }
+  }
+  return !topics_.empty();
+}
+
 /// Queries of files need no broker.
 result<client::admin*> topic_catalog::connect_admin() {
   if (!admin_) {
@@ -50,7 +59,8 @@ result<std::vector<std::string>> topic_catalog::list_tables() {
 
 bool topic_catalog::is_table_name(const std::string& name) const {
   std::error_code failed;
-  return !base::topic_name_mistake(name) && !(name.contains('.') && std::filesystem::is_regular_file(name, failed));
+  return !base::topic_name_mistake(name) && !(name.contains('.') && (std::filesystem::is_regular_file(name, failed) ||
+                                                                     std::filesystem::is_fifo(name, failed)));
 }
 
 result<client::described_topic> topic_catalog::describe(const std::string& name) {

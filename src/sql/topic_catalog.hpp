@@ -38,6 +38,9 @@ class topic_catalog final : public catalog {
 
   /// The columns of all topics that statements have used.
   [[nodiscard]] const std::set<std::string>& seen_columns() const { return seen_columns_; }
+  /// Whether the statement reads topics, and all of them have columns for their fields.
+  [[nodiscard]] bool has_field_columns() const;
+  [[nodiscard]] bool has_read_tombstone() const { return context_->has_read_tombstone(); }
 
  private:
   struct open_topic {

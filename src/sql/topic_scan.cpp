@@ -37,6 +37,7 @@ class topic_batch_reader final : public batch_reader {
       if (record == nullptr) {
         MOLDAU_TRY(finish_part());
       } else if (take_offset(record->offset)) {
+        if (!record->value) scan_->context->note_tombstone();
         bytes += record->value.value_or(bytes_view()).size();
         const auto appended = rows_.append(part_->range.partition.partition, *record);
         if (!appended)

@@ -1,6 +1,7 @@
 """`moldau sql --into`."""
 
 import json
+import os
 import re
 import subprocess
 from decimal import Decimal
@@ -130,14 +131,69 @@ class Into(SqlTest):
         self.send(
             "people", [{"key": "k", "value": '{"name": "ada", "paid": 1.50}', "headers": {"h": "v"}, "timestamp": 1234}]
         )
-        query = "SELECT * {} REPLACE (upper(name) AS name) FROM people"
-        self.assertIn("EXCLUDE (_value)", self.refusal("--into", "people", query.format("")))
-        self.sql("--into", "people", query.format("EXCLUDE (_value)"))
+        query = "SELECT * REPLACE (upper(name) AS name) FROM people"
+        self.sql("--into", "people", query)
         self.sql("--into", "people", "SELECT 'k' AS _key, NULL AS _value, DATE '1970-01-02' AS _timestamp")
         self.assertEqual(
             self.parts("people")[1:],
             [(b"k", b'{"name":"ADA","paid":1.50}', [("h", b"v")], 1234), (b"k", None, None, 86_400_000)],
         )
+
+    def test_a_new_key_keeps_the_rest_of_the_record(self):
+        self.send("visits", [{"key": "old", "value": '{ "who": "ada", "_key": 1 }', "headers": {"h": "v"}, "timestamp": 7}])
+        for columns in ("who AS _key, *", "*, who AS _KEY", "* REPLACE (who AS _key)"):
+            self.sql("--into", "rekeyed", f"SELECT {columns} FROM visits")
+        self.assertEqual(self.parts("rekeyed"), [(b"ada", *self.parts("visits")[0][1:])] * 3)
+
+    def test_named_columns_win_over_stars(self):
+        self.send("sales", [{"key": "s", "value": '{"who":"ada"}', "timestamp": 7}])
+        self.send("buyers", [{"key": "ada", "value": '{"age":3}'}])
+        join = "FROM sales s JOIN buyers b ON who = b._key"
+        for columns in ("*", "age AS _key, *", "* EXCLUDE (_value), age AS _key, '1970-01-01 00:00:01' AS _timestamp"):
+            self.sql("--into", "joined", f"SELECT {columns} {join}")
+        self.assertIn("several columns _key", self.refusal("--into", "joined", f"SELECT s.*, age AS _key, b.* {join}"))
+        self.sql("--into", "joined", "FROM sales RIGHT JOIN buyers ON false")
+        *inner, outer = self.parts("joined")
+        value = b'{"who":"ada","age":3}'
+        self.assertEqual(inner, [(b"s", value, None, 7), (b"3", value, None, 7), (b"3", value, None, 1000)])
+        self.assertEqual(outer[1], b'{"who":null,"age":3}')
+
+    def test_tombstones_are_kept_or_reported(self):
+        self.send("cards", [{"key": "a", "value": '{"n":null,"card":1}'}, {"key": "b", "value": None}])
+        self.sql("--into", "masked", "SELECT * EXCLUDE (card), 2 AS v FROM cards")
+        self.assertEqual([one[:2] for one in self.parts("masked")], [(b"a", b'{"n":null,"v":2}'), (b"b", None)])
+        self.sql("--into", "merged", "FROM cards UNION ALL FROM cards")
+        self.assertCountEqual(self.parts("merged"), self.parts("cards") * 2)
+        query = "SELECT _key, card FROM cards"
+        self.assertIn("tombstones", self.sql("--into", "masked", query)[1])
+        self.assertNotIn("tombstones", self.sql("--into", "masked", query + " WHERE _value IS NOT NULL")[1])
+
+    def test_a_value_is_not_dropped_for_other_columns(self):
+        self.send("lines", ["text"])
+        self.send("objects", ['{"n":1}'])
+        changed = "SELECT * REPLACE ('x' AS _value) FROM objects"
+        for query in ("SELECT *, 1 AS n FROM lines", "SELECT *, 'x' AS _value FROM objects", f"FROM ({changed})",
+                      f"CREATE VIEW v AS {changed}; FROM v"):
+            self.assertIn("EXCLUDE (_value)", self.refusal("--into", "refused", query))
+
+    def test_a_pipe_gets_its_types_from_all_rows(self):
+        texts = {"csv": "n\n" + "9\n" * 30000 + "11.5\n", "json": '{"n":9}\n' * 30000 + '{"n":11.5}\n'}
+        for kind, text in texts.items():
+            query = "SELECT max(n), count(*) FROM "
+            for path in ("'/dev/stdin'", "['/dev/' || 'stdin']"):
+                self.assertIn("11.5,30001", self.sql("--output", "csv", f"{query} read_{kind}({path})", stdin=text)[0])
+            os.mkfifo(self.folder / f"pipe.{kind}")
+            (self.folder / "piped").write_text(text)
+            writer = self.enterContext(subprocess.Popen(["cp", "piped", f"pipe.{kind}"], cwd=self.folder))
+            self.addCleanup(writer.kill)
+            self.assertEqual(self.rows(f"{query} 'pipe.{kind}'"), [(11.5, 30001)])
+        message = self.sql("FROM read_csv('/dev/stdin')", stdin="a,b\n1,x\n2,y,z\n", code=1)[1]
+        self.assertIn("'/dev/stdin' can't be read as CSV", message)
+
+    def test_common_mistakes_get_a_remedy(self):
+        self.assertIn("--into", self.sql("CREATE TABLE t AS SELECT 1")[1])
+        self.assertIn("consume --where", self.refusal("SELECT * FROM t EMIT CHANGES"))
+        self.assertIn("read_csv(", self.refusal("FROM '/dev/stdin'"))
 
     def test_a_failure_says_how_many_records_were_written(self):
         self.tool("topic", "create", "small", "-c", "max.message.bytes=100000")

@@ -22,6 +22,28 @@ class Where(SqlTest):
         self.assertEqual((done.code, done.err), (0, ""))
         return [int(line) for line in done.lines]
 
+    def test_text_is_compared_with_a_time_as_a_time(self):
+        times = ["2020-01-31T05:00:00Z", "2020-01-31T07:00:00+02:00", "2020-01-31 06:30:00", "2020-01-31T06:00:00.5Z",
+                 "", None]
+        self.send("times", [json.dumps({"time": time, "a": {"b c": time}, "day": "01/02/03", "n": ""}) for time in times])
+        for condition, expected in (
+            ("time>='2020-01-31 06:00'", [2, 3]),
+            ("""'2020-01-31T06:00:00Z' < a."b c" AND time < now() - INTERVAL 1 HOUR""", [2, 3]),
+            ("time NOT BETWEEN '2020-01-31' AND '2020-01-31 6:10'", [2]),
+            ("time < TIMESTAMP '2020-01-31 06:00:00' AND time > DATE '2020-01-01' AND time < current_date", [0, 1]),
+            ("time::VARCHAR > '2020-01-31T06:00'", [1, 3]),
+        ):
+            with self.subTest(condition):
+                self.assertEqual([offset for offset, in self.rows(f"SELECT _offset FROM times WHERE {condition}")], expected)
+                self.assertEqual(self.offsets("times", condition), expected)
+        for condition, remedy in (("day < now()", "strptime"), ("n > 1", "::DECIMAL"), ("n::INTEGER > 1", "nullif")):
+            self.assertIn(remedy, self.consume("times", condition).err)
+
+    def test_compares_the_times_of_common_loggers(self):
+        times = ["2020-01-31 06:00:00,123", "2020-01-31 07:00:00 +0100 CET", "2020-01-31T07:00+01:00[Europe/Paris]"]
+        self.send("logged", [json.dumps({"time": time}) for time in times])
+        self.assertEqual(self.offsets("logged", "time BETWEEN '2020-01-31 06:00' AND '2020-01-31 06:01'"), [0, 1, 2])
+
     def test_finds_the_same_records_as_a_query(self):
         for topic, encoding in (("plain", row_formats.PlainJson()), ("changes", row_formats.ChangeEvents()),
                                 ("avro", row_formats.Avro(self.registry))):

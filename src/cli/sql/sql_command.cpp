@@ -14,6 +14,7 @@
 #include "cli/services/schema.hpp"
 #include "cli/sql/sql_printer.hpp"
 #include "cli/sql/sql_shell.hpp"
+#include "sql/names.hpp"
 #include "sql/session.hpp"
 
 namespace moldau::cli {
@@ -47,6 +48,9 @@ class sql_runner {
       MOLDAU_TRY_ASSIGN(const auto texts, session_->split(script));
       if (texts.empty() && !is_shell_) return fail(errc::invalid_argument, "there is no statement to run");
       for (const std::string& text : texts) MOLDAU_TRY(run_statement(text, &text == &texts.back(), stop));
+      if (!is_shell_ && texts.size() == 1 && sql::fold_case(texts[0]).starts_with("create"))
+        io::note(
+            "CREATE makes no topic, and its result ends with this command; --into writes a query's result to a topic");
       return {};
     });
   }

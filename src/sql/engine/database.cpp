@@ -7,6 +7,7 @@
 #include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
 #include "sql/engine/table_functions.hpp"
+#include "sql/engine/time_comparisons.hpp"
 #include "sql/engine/vectors.hpp"
 
 namespace moldau::sql::duck {
@@ -25,11 +26,13 @@ constexpr const char* settings[] = {
     "ATTACH ':memory:' AS memory",
     "USE memory",
     "SET GLOBAL TimeZone = 'UTC'",
+    as_time_macro,
 };
 
 class database final : public engine {
  public:
-  explicit database(const engine_options& options) : context_{.tables = options.tables} {
+  explicit database(const engine_options& options)
+      : context_{.tables = options.tables, .pipes = pipe_copies(options.spill_folder)} {
     // A locked engine could still read and write its spill folder.
     execute("SET temp_directory = " + quote_text(options.lock ? "" : options.spill_folder));
     for (const char* const setting : settings) execute(setting);
@@ -77,7 +80,8 @@ class database final : public engine {
 
   result<std::unique_ptr<prepared_query>> prepare(const std::string& text, std::span<const column> inputs) override {
     std::unique_ptr<prepared_query> out;
-    MOLDAU_TRY(catch_errors([&] { out = prepare_query(connection_, text, inputs); }));
+    MOLDAU_TRY(
+        catch_errors([&] { out = prepare_query(connection_, rewrite_time_comparisons(connection_, text), inputs); }));
     return out;
   }
 
@@ -86,8 +90,9 @@ class database final : public engine {
     auto done = catch_errors([&] {
       const std::stop_callback interrupt_files(stop,
                                                [&] { duckdb_v2_connection_interrupt(file_connection_, nullptr); });
-      const owned_result answer =
-          start_statement(connection_, context_.is_locked ? text : rewrite_file_calls(file_connection_, text));
+      std::string rewritten = rewrite_time_comparisons(connection_, text);
+      if (!context_.is_locked) rewritten = rewrite_file_calls(file_connection_, context_.pipes, rewritten);
+      const owned_result answer = start_statement(connection_, rewritten);
       // Only now, because DuckDB forgets an interrupt when a statement starts.
       const std::stop_callback interrupt(stop, [&] { duckdb_v2_connection_interrupt(connection_, nullptr); });
       stream(answer, sink);
@@ -95,7 +100,9 @@ class database final : public engine {
     context_.json_files.clear();
     const std::scoped_lock lock(context_.mutex);
     const auto failure = std::exchange(context_.failure, std::nullopt);
-    if (!done && failure) return std::unexpected(*failure);
+    if (!done && failure) done = std::unexpected(*failure);
+    if (!done) context_.pipes.restore_names(done.error().message);
+    context_.pipes.finish_statement();
     return done;
   }
 
@@ -111,7 +118,7 @@ class database final : public engine {
       std::ignore = get(duckdb_v2_result_drain, answer);
       return;
     }
-    value_or_throw(sink.begin(read_column_names(answer)));
+    value_or_throw(sink.begin(read_column_names(answer, sink.takes_equal_names())));
     for (; *chunk != nullptr; chunk.emplace(get(duckdb_v2_result_fetch_chunk, answer))) write_chunk(*chunk, sink);
     value_or_throw(sink.finish());
   }

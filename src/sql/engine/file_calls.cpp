@@ -1,6 +1,7 @@
 #include "sql/engine/file_calls.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <initializer_list>
@@ -22,7 +23,6 @@ struct file_call {
   std::string files = {};
   std::set<std::string> options = {};
   std::size_t token_count = 0;
-  bool has_pipe = false;
 
   [[nodiscard]] bool has_any(std::initializer_list<const char*> names) const {
     return std::ranges::any_of(names, [&](const char* name) { return options.contains(name); });
@@ -34,7 +34,6 @@ std::optional<file_call> read_file_call(std::span<const std::string_view> tokens
   if (out.function.ends_with("_auto")) out.function.resize(out.function.rfind('_'));
   const bool is_reader = out.function == "read_csv" || out.function == "read_json" || out.function == "read_ndjson";
   if (!is_reader || tokens.size() < 4 || tokens[1] != "(" || tokens[2] == ")" || tokens[2] == ",") return std::nullopt;
-  out.has_pipe = tokens[2].starts_with('\'') && is_pipe(std::string(tokens[2].substr(1, tokens[2].size() - 2)));
   int depth = 1;
   for (std::size_t i = 2; i < tokens.size(); ++i) {
     if (tokens[i] == "(" || tokens[i] == "[" || tokens[i] == "{") ++depth;
@@ -55,6 +54,18 @@ std::optional<file_call> read_file_call(std::span<const std::string_view> tokens
   return std::nullopt;
 }
 
+file_call copy_pipes(duckdb_v2_connection_handle connection, pipe_copies& pipes, file_call found) {
+  std::vector<std::string> paths;
+  // A macro's parameter has no value yet.
+  if (!catch_errors([&] { paths = list_files(connection, found.files); }) || std::ranges::none_of(paths, is_pipe))
+    return found;
+  for (std::string& path : paths) path = quote_text(pipes.to_file(path));
+  const std::string files = paths.size() == 1 ? paths[0] : fmt::format("[{}]", fmt::join(paths, ", "));
+  found.arguments.replace(0, found.files.size(), files);
+  found.files = files;
+  return found;
+}
+
 std::string rewrite_csv_call(duckdb_v2_connection_handle connection, const file_call& found) {
   const bool names_types = found.has_any({"types", "dtypes", "column_types"});
   if (!names_types && found.has_any({"dateformat", "timestampformat", "decimal_separator", "thousands"})) {
@@ -66,7 +77,6 @@ std::string rewrite_csv_call(duckdb_v2_connection_handle connection, const file_
   if (!found.has_any({"all_varchar"})) arguments += ", all_varchar = true";
   if (!found.has_any({"comment"})) arguments += ", comment = ''";
   if (!found.has_any({"quote"})) arguments += R"(, quote = '"')";
-  if (found.has_pipe) return fmt::format("read_csv({}{})", arguments, found.has_any({"skip"}) ? "" : ", skip = 0");
   try {
     if (!found.has_any({"skip", "ignore_errors", "null_padding", "strict_mode", "store_rejects"}))
       check_csv_header(connection, found.files, arguments, !found.has_any({"delim", "sep", "delimiter", "encoding"}));
@@ -86,7 +96,7 @@ std::string rewrite_csv_call(duckdb_v2_connection_handle connection, const file_
 
 }  // namespace
 
-std::string rewrite_file_calls(duckdb_v2_connection_handle connection, std::string_view text) {
+std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copies& pipes, std::string_view text) {
   const auto tokens = tokenize(connection, text);
   std::string out;
   auto copied = text.begin();
@@ -95,7 +105,7 @@ std::string rewrite_file_calls(duckdb_v2_connection_handle connection, std::stri
     if (!found || found->has_any({"columns", "auto_type_candidates"})) continue;
     out.append(copied, tokens[i].begin());
     if (found->function == "read_csv") {
-      out += rewrite_csv_call(connection, *found);
+      out += rewrite_csv_call(connection, copy_pipes(connection, pipes, *found));
     } else {
       out += make_json_source(found->files, found->arguments.substr(found->files.size()));
     }

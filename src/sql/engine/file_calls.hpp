@@ -4,11 +4,13 @@
 #include <string_view>
 
 #include "sql/engine/api.hpp"
+#include "sql/engine/pipe_copies.hpp"
 
 namespace moldau::sql::duck {
 
 /// Rewrites a statement's calls of `read_csv` and `read_json`, so that they get the exact types of `FROM 'path'`.
 /// Types that the call names are kept. It reads CSV files through `connection`, which must be idle.
-[[nodiscard]] std::string rewrite_file_calls(duckdb_v2_connection_handle connection, std::string_view text);
+[[nodiscard]] std::string rewrite_file_calls(duckdb_v2_connection_handle connection, pipe_copies& pipes,
+                                             std::string_view text);
 
 }  // namespace moldau::sql::duck

@@ -153,28 +153,27 @@ void explain_csv_error(const std::string& files, error& why) {
       files, message.substr(0, std::min(message.find("\nPossible "), message.find("\nThe search space"))));
 }
 
-bool is_pipe(const std::string& path) {
-  std::error_code failed;
-  return std::filesystem::is_other(path, failed);
+std::vector<std::string> list_files(duckdb_v2_connection_handle connection, const std::string& files) {
+  return query_cells(connection, fmt::format("FROM glob({})", files));
 }
 
 std::string make_json_source(const std::string& files, const std::string& options) {
   return fmt::format("json_files(json_object('files', {}, 'options', {})::VARCHAR)", files, quote_text(options));
 }
 
-std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, const std::string& path) {
-  std::filesystem::path name = fold_case(path);
+std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, pipe_copies& pipes,
+                                           const std::string& given_path) {
+  std::filesystem::path name = fold_case(given_path);
   if (name.extension() == ".gz" || name.extension() == ".zst") name = name.stem();
   const std::string extension = name.extension();
   if (extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
-    return "FROM " + make_json_source(quote_text(path), "");
+    return "FROM " + make_json_source(quote_text(given_path), "");
   }
   if (extension != ".csv" && extension != ".tsv") return std::nullopt;
-  if (is_pipe(path))
-    return fmt::format("FROM read_csv({}, {}, all_varchar = true, skip = 0)", quote_text(path), csv_dialect);
+  const std::string path = pipes.to_file(given_path);
   std::string current = path;
   try {
-    for (const std::string& file : query_cells(connection, fmt::format("FROM glob({})", quote_text(path)))) {
+    for (const std::string& file : list_files(connection, quote_text(path))) {
       current = file;
       check_csv_header(connection, quote_text(file), make_csv_arguments(file), true);
     }

@@ -2,8 +2,10 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "sql/engine/api.hpp"
+#include "sql/engine/pipe_copies.hpp"
 
 namespace moldau::sql::duck {
 
@@ -11,11 +13,11 @@ namespace moldau::sql::duck {
 /// round numbers that follow its sample, guess the order of day and month, and drop the rows above a malformed one.
 ///
 /// It reads CSV files through `connection`, which must be idle.
-[[nodiscard]] std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection,
-                                                         const std::string& path);
+[[nodiscard]] std::optional<std::string> make_file_query(duckdb_v2_connection_handle connection, pipe_copies& pipes,
+                                                         const std::string& given_path);
 
-/// Whether the path can be read only once.
-[[nodiscard]] bool is_pipe(const std::string& path);
+/// The paths that `files`, which is SQL, stands for.
+[[nodiscard]] std::vector<std::string> list_files(duckdb_v2_connection_handle connection, const std::string& files);
 
 // `files` is SQL for a path or a list of paths. `arguments` are those of a `read_csv` that gives only text.
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -73,21 +72,17 @@ struct json_table final : table, std::enable_shared_from_this<json_table> {
   /// Otherwise the only column is the whole document.
   bool has_objects = false;
   std::uint64_t rows = 0;
-  /// The chunks of a pipe.
-  std::optional<std::vector<documents>> kept;
 };
 
 class json_reader final : public batch_reader {
  public:
-  json_reader(std::shared_ptr<const json_table> of, std::span<const std::size_t> chosen) : of_(std::move(of)) {
+  json_reader(std::shared_ptr<const json_table> of, std::span<const std::size_t> chosen)
+      : of_(std::move(of)), stream_(of_->instance, of_->arguments) {
     for (const std::size_t index : chosen) buffers_.emplace_back(of_->fields.at(index));
-    if (!of_->kept) stream_.emplace(of_->instance, of_->arguments);
   }
 
   result<std::span<const column_buffer>> read(std::size_t rows_max) override {
-    documents chunk;
-    if (stream_) chunk = stream_->next();
-    if (of_->kept && next_kept_ < of_->kept->size()) chunk = (*of_->kept)[next_kept_++];
+    const documents chunk = stream_.next();
     MOLDAU_ASSERT(chunk.size() <= rows_max);
     for (column_buffer& buffer : buffers_) {
       buffer.truncate(0);
@@ -103,8 +98,7 @@ class json_reader final : public batch_reader {
  private:
   std::shared_ptr<const json_table> of_;
   std::vector<column_buffer> buffers_;
-  std::optional<document_stream> stream_;
-  std::size_t next_kept_ = 0;
+  document_stream stream_;
 };
 
 struct json_scan final : table_scan {
@@ -126,11 +120,10 @@ result<std::shared_ptr<table_scan>> json_table::scan(std::vector<std::size_t> ch
 }  // namespace
 
 std::shared_ptr<const table> open_json_files(duckdb_v2_instance_handle instance, const std::string& arguments,
-                                             bool is_pipe, const std::stop_token& stop) {
+                                             const std::stop_token& stop) {
   auto out = std::make_shared<json_table>();
   out->instance = instance;
   out->arguments = arguments;
-  if (is_pipe) out->kept.emplace();
   type_inference types;
   try {
     document_stream stream(instance, arguments);
@@ -138,7 +131,6 @@ std::shared_ptr<const table> open_json_files(duckdb_v2_instance_handle instance,
       if (stop.stop_requested()) throw error{errc::cancelled, ""};
       for (const connect::value& one : chunk) types.add({}, one);
       out->rows += chunk.size();
-      if (is_pipe) out->kept->push_back(chunk);
     }
   } catch (error& why) {
     why.message.resize(std::min({why.message.size(), why.message.find("\n\nLINE "), why.message.find("\nCandidate")}));

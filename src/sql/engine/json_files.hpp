@@ -10,9 +10,8 @@
 namespace moldau::sql::duck {
 
 /// JSON files with the exact types that a topic of the same documents would have. `arguments` are those of DuckDB's
-/// `read_json_objects`, which only splits the files. They are read twice, and a pipe is kept in memory instead.
+/// `read_json_objects`, which only splits the files. They are read twice.
 [[nodiscard]] std::shared_ptr<const table> open_json_files(duckdb_v2_instance_handle instance,
-                                                           const std::string& arguments, bool is_pipe,
-                                                           const std::stop_token& stop);
+                                                           const std::string& arguments, const std::stop_token& stop);
 
 }  // namespace moldau::sql::duck

@@ -37,13 +37,51 @@ bool is_catalog_table(const connect::value& from, const catalog& tables) {
   return from["type"].text() == "BASE_TABLE" && tables.is_table_name(fmt::format("{}", fmt::join(parts, ".")));
 }
 
-bool is_plain_star(std::span<const connect::value> selected) {
-  if (selected.size() != 1) return false;
-  const connect::value& star = selected[0];
-  for (const char* const list : {"exclude_list", "qualified_exclude_list", "replace_list", "rename_list"}) {
+bool is_star(const connect::value& item) {
+  return item["class"].text() == "STAR";
+}
+
+/// Whether it selects all columns, and replaces that many.
+bool is_whole_star(const connect::value& star, std::size_t replaced = 0) {
+  for (const char* const list : {"exclude_list", "qualified_exclude_list", "rename_list"}) {
     if (!star[list].items().empty()) return false;
   }
-  return star["class"].text() == "STAR" && star["expr"].is_null() && star["relation_name"].text().empty();
+  return is_star(star) && star["expr"].is_null() && star["relation_name"].text().empty() &&
+         star["replace_list"].items().size() == replaced;
+}
+
+std::string selected_name(const connect::value& item) {
+  const auto path = item["column_names"].items();
+  return fold_case(item["alias"].text().empty() && !path.empty() ? path.back().text() : item["alias"].text());
+}
+
+bool is_star_with_key(std::span<const connect::value> selected) {
+  if (selected.size() == 1)
+    return is_whole_star(selected[0], 1) && fold_case(selected[0]["replace_list"].items()[0]["key"].text()) == "_key";
+  return selected.size() == 2 && ((is_whole_star(selected[0]) && selected_name(selected[1]) == "_key") ||
+                                  (is_whole_star(selected[1]) && selected_name(selected[0]) == "_key"));
+}
+
+bool names_value(const connect::value& node) {
+  // The entries of REPLACE and RENAME.
+  if (fold_case(node["key"].text()) == "_value" || fold_case(node["value"].text()) == "_value") return true;
+  if (std::ranges::count(node["select_list"].items(), std::string_view("_value"), selected_name) > 0) return true;
+  for (std::size_t i = 0; i < node.map_size(); ++i) {
+    if (names_value(node.map_value(i))) return true;
+  }
+  return std::ranges::any_of(node.items(), names_value);
+}
+
+std::map<std::string, star_position> find_named_columns(std::span<const connect::value> selected) {
+  std::map<std::string, star_position> out;
+  for (std::size_t i = 0; i < selected.size(); ++i) {
+    star_position position = star_position::between;
+    if (std::ranges::none_of(selected.subspan(i), is_star)) position = star_position::after;
+    if (std::ranges::none_of(selected.first(i), is_star)) position = star_position::before;
+    const auto [entry, is_new] = out.emplace(selected_name(selected[i]), position);
+    if (!is_new) entry->second = star_position::between;
+  }
+  return out;
 }
 
 /// The session's tables and views hide those of the catalog.
@@ -62,9 +100,16 @@ void inspect_query(duckdb_v2_connection_handle connection, const catalog& tables
   if (tree["statements"].items().size() != 1) return;
   const connect::value& node = tree["statements"].items()[0]["node"];
   query.may_have_star = json.text().contains(R"("class":"STAR")");
-  query.selects_whole_rows = is_plain_star(node["select_list"].items()) && node["cte_map"]["map"].items().empty() &&
-                             is_catalog_table(node["from_table"], tables) &&
-                             !is_own_table(connection, node["from_table"]["table_name"].text());
+  query.may_name_value = names_value(node);
+  const auto selected = node["select_list"].items();
+  if (!selected.empty()) query.named_columns = find_named_columns(selected);
+  const bool is_whole = selected.size() == 1 && is_whole_star(selected[0]);
+  if ((is_whole || is_star_with_key(selected)) && node["cte_map"]["map"].items().empty() &&
+      is_catalog_table(node["from_table"], tables) &&
+      !is_own_table(connection, node["from_table"]["table_name"].text())) {
+    query.selects_whole_rows = is_whole;
+    query.changes_only_key = !is_whole;
+  }
 }
 
 statement classify(duckdb_v2_connection_handle connection, const catalog& tables, std::string text) {
@@ -121,14 +166,14 @@ connect::value query_text(duckdb_v2_connection_handle connection, const std::str
       .at(0);
 }
 
-std::vector<std::string> read_column_names(const owned_result& answer) {
+std::vector<std::string> read_column_names(const owned_result& answer, bool keeps_equal_names) {
   const owned<duckdb_v2_schema_handle, duckdb_v2_schema_destroy> schema(get(duckdb_v2_result_get_schema, answer));
   unique_names names;
   std::vector<std::string> out;
   for (std::size_t i = 0; i < get(duckdb_v2_schema_get_count, schema); ++i) {
     duckdb_v2_str name{};
     std::ignore = get(duckdb_v2_schema_get_field, schema, i, &name);
-    out.push_back(names.add(std::string(view(name))));
+    out.push_back(keeps_equal_names ? std::string(view(name)) : names.add(std::string(view(name))));
   }
   return out;
 }

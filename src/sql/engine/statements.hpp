@@ -24,7 +24,7 @@ namespace moldau::sql::duck {
 [[nodiscard]] owned_result start_statement(duckdb_v2_connection_handle connection, const std::string& text);
 /// The first cell of a query's result.
 [[nodiscard]] connect::value query_text(duckdb_v2_connection_handle connection, const std::string& query);
-/// The names are all different.
-[[nodiscard]] std::vector<std::string> read_column_names(const owned_result& answer);
+/// The names are all different, unless `keeps_equal_names`.
+[[nodiscard]] std::vector<std::string> read_column_names(const owned_result& answer, bool keeps_equal_names = false);
 
 }  // namespace moldau::sql::duck

@@ -73,14 +73,12 @@ std::shared_ptr<const table> open_json(table_context& context, duckdb_v2_functio
   const connect::value request = value_or_throw(data::parse_json(view(get(duckdb_v2_value_get_varchar, argument))));
   const connect::value& files = request["files"];
   std::vector<std::string> paths;
-  bool has_pipe = false;
   for (const connect::value& path : files.items().empty() ? std::span(&files, 1) : files.items()) {
-    paths.push_back(quote_text(path.text()));
-    has_pipe |= is_pipe(std::string(path.text()));
+    paths.push_back(quote_text(context.pipes.to_file(std::string(path.text()))));
   }
   const std::string arguments = fmt::format("[{}]{}", fmt::join(paths, ", "), request["options"].text());
   std::shared_ptr<const table>& known = context.json_files[arguments];
-  if (!known) known = open_json_files(context.instance, arguments, has_pipe, context.stop);
+  if (!known) known = open_json_files(context.instance, arguments, context.stop);
   return known;
 }
 
@@ -137,8 +135,8 @@ void read_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_contex
 }
 
 void resolve_file(duckdb_v2_replacement_scan_info_handle info, const std::string& path) {
-  const auto& context = load_state<table_context>(duckdb_v2_replacement_scan_get_user_data, info);
-  const auto query = make_file_query(context.file_connection, path);
+  auto& context = load_state<table_context>(duckdb_v2_replacement_scan_get_user_data, info);
+  const auto query = make_file_query(context.file_connection, context.pipes, path);
   if (!query) return;
   call(duckdb_v2_replacement_scan_set_subquery, info, str(*query));
   const std::string name = path.substr(path.rfind('/') + 1);

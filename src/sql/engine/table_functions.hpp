@@ -6,12 +6,14 @@
 #include <stop_token>
 
 #include "sql/engine/api.hpp"
+#include "sql/engine/pipe_copies.hpp"
 #include "sql/table.hpp"
 
 namespace moldau::sql::duck {
 
 struct table_context {
   catalog* tables = nullptr;
+  pipe_copies pipes;
   bool is_locked = false;
   duckdb_v2_instance_handle instance = nullptr;
   std::stop_token stop = {};

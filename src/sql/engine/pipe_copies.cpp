@@ -1,0 +1,46 @@
+#include "sql/engine/pipe_copies.hpp"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "moldau/core/result.hpp"
+
+namespace moldau::sql::duck {
+
+bool is_pipe(const std::string& path) {
+  std::error_code failed;
+  return std::filesystem::is_other(path, failed);
+}
+
+std::string pipe_copies::to_file(const std::string& path) {
+  if (!is_pipe(path)) return path;
+  if (const auto known = copies_.find(path); known != copies_.end()) return known->second;
+  const std::string copy =
+      fmt::format("{}/pipe-{}-{}", folder_, ++count_, std::filesystem::path(path).filename().string());
+  std::ifstream from(path, std::ios::binary);
+  std::ofstream to;
+  if (!folder_.empty()) to.open(copy, std::ios::binary);
+  std::string buffer(std::size_t{64} << 10U, '\0');
+  while (from && to) {
+    from.read(buffer.data(), std::ssize(buffer));
+    to.write(buffer.data(), from.gcount());
+  }
+  to.close();
+  if (!to) {
+    throw error{errc::invalid_request,
+                fmt::format("the pipe '{}' can't be copied; set TMPDIR to a writable folder with enough space", path)};
+  }
+  if (!from.eof()) throw error{errc::invalid_request, fmt::format("the pipe '{}' can't be read", path)};
+  return copies_[path] = copy;
+}
+
+void pipe_copies::restore_names(std::string& message) const {
+  for (const auto& [path, copy] : copies_) {
+    for (std::size_t at = message.find(copy); at != std::string::npos; at = message.find(copy, at + path.size()))
+      message.replace(at, copy.size(), path);
+  }
+}
+
+}  // namespace moldau::sql::duck
