@@ -229,7 +229,10 @@ streams::source_spec make_source(const std::vector<std::string>& topics, const s
   if (time_of) {
     out.timestamp_of = [time_of = *time_of, key_reader = std::make_shared<shared_record_reader>(keys),
                         value_reader = std::make_shared<shared_record_reader>(values),
+                        checks_key = keys->needs_id_prefix(), checks_value = values->needs_id_prefix(),
                         keeps_deletion_time](const record_view& record, std::int64_t partition_time_ms) {
+      if (checks_key) value_or_throw(streams::check_id_prefix(record, true));
+      if (checks_value) value_or_throw(streams::check_id_prefix(record, false));
       const datum value = value_reader->read(record.value);
       if (value.is_null() && keeps_deletion_time) return record.timestamp_ms;
       // A deletion has no value to take the time from. Its own timestamp may be far ahead, and would close windows.

@@ -126,11 +126,18 @@ codec_ptr make_row_codec(const codec_ptr& plain, std::int64_t part, bool needs_k
   options.plain_rows = plain;
   options.rows = {.part = static_cast<streams::row_part>(part), .needs_key = needs_key};
   if (read_avro) {
+    options.needs_id_prefix = true;
     options.rows.registry = [read = std::make_shared<object>(*read_avro)](bytes_view data) -> result<std::string> {
       const with_gil held;
       return std::string((*read)(make_bytes(as_text(data))).text());
     };
   }
+  return std::make_shared<codec>(std::move(options));
+}
+
+codec_ptr make_id_prefix_codec(const codec_ptr& like) {
+  codec_options options = like->options();
+  options.needs_id_prefix = true;
   return std::make_shared<codec>(std::move(options));
 }
 
@@ -431,6 +438,7 @@ void bind_codecs(module_functions& to) {
   to.add<make_completing_codec>("completing_codec");
   to.add<make_text_codec>("text_codec");
   to.add<make_row_codec>("row_codec");
+  to.add<make_id_prefix_codec>("id_prefix_codec");
   to.add<make_identifying_codec>("identifying_codec");
   to.add<make_codec_with_members>("codec_with_members");
   to.add<encode_for_python>("encode");

@@ -12,6 +12,7 @@
 #include "moldau/streams/values.hpp"
 #include "python/binding/object.hpp"
 #include "streams/rows/row_decoder.hpp"
+#include "streams/topology/id_prefix_serde.hpp"
 #include "streams/topology/interpreter_hooks.hpp"
 
 namespace moldau::python {
@@ -105,10 +106,11 @@ struct codec_options {
   object key_identity = {};
   /// As `interpreter_hooks::members_of`.
   streams::value_members members = {};
+  bool needs_id_prefix = false;
 };
 
 /// The serde of a `datum`. It takes the GIL only where it needs Python.
-class codec final : public streams::any_serde {
+class codec final : public streams::id_prefix_serde {
  public:
   explicit codec(codec_options options) : options_(std::move(options)) {}
   /// For datums that native steps make. These can't write objects.
@@ -118,6 +120,7 @@ class codec final : public streams::any_serde {
   result<void> write(const void* value, std::vector<std::byte>& out) const override;
   [[nodiscard]] const std::type_info* value_type() const override;
   [[nodiscard]] bool writes_like(const any_serde& other) const override;
+  [[nodiscard]] bool needs_id_prefix() const override { return options_.needs_id_prefix; }
 
   [[nodiscard]] codec_kind kind() const { return options_.kind; }
   [[nodiscard]] bool is_json() const { return kind() == codec_kind::json || kind() == codec_kind::json_floats; }

@@ -91,6 +91,7 @@ class Avro(Serde):
             return _native.write_avro(avro(), with_floats(write(value)))
 
         super().__init__(Kind.BYTES, lambda data: read(_native.read_avro(avro(), data)), encode)
+        self._codec = _native.id_prefix_codec(self._codec)
         self._for_state: Serde = self
         self._has_several_encodings = bool(text and subject)
         if self._has_several_encodings:
@@ -107,6 +108,7 @@ class Avro(Serde):
             own = self._for_state = copy.copy(self)
             own._for_state = own
             Serde.__init__(own, Kind.BYTES, *_lossless_functions(registry, avro, read, encode, aliases))
+            own._codec = _native.id_prefix_codec(own._codec)
             self._codec = _native.codec_with_members(self._codec, members, kept)
 
     def _lossless(self) -> Serde:

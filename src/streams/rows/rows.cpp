@@ -8,6 +8,7 @@
 
 #include "streams/rows/row_decoder.hpp"
 #include "streams/rows/row_sources.hpp"
+#include "streams/topology/id_prefix_serde.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -31,7 +32,7 @@ class decoded_value final : public any_value {
 };
 
 /// Decodes a record before another serde reads it. For source nodes only.
-class decoding_serde final : public any_serde {
+class decoding_serde final : public id_prefix_serde {
  public:
   decoding_serde(row_decoding how, serde_ptr plain) : how_(std::move(how)), plain_(std::move(plain)) {}
 
@@ -40,6 +41,7 @@ class decoding_serde final : public any_serde {
   }
   result<void> write(const void* from, std::vector<std::byte>& out) const override { return plain_->write(from, out); }
   [[nodiscard]] const std::type_info* value_type() const override { return plain_->value_type(); }
+  [[nodiscard]] bool needs_id_prefix() const override { return how_.registry != nullptr; }
 
  private:
   row_decoding how_;
@@ -50,11 +52,15 @@ class decoding_serde final : public any_serde {
 class column_clock {
  public:
   explicit column_clock(const row_options& options)
-      : column_(options.timestamp_column), row_({.registry = options.registry}, rows_->make_value()) {}
+      : column_(options.timestamp_column),
+        has_registry_(options.registry != nullptr),
+        row_({.registry = options.registry}, rows_->make_value()) {}
 
   std::int64_t read_time_ms(const record_view& record, std::int64_t partition_time_ms) {
     const std::lock_guard held(mutex_);
-    if (const auto done = row_.read(record.value); !done) throw record_refused(done.error().code, done.error().message);
+    result<void> done = has_registry_ ? check_id_prefix(record, false) : result<void>();
+    if (done) done = row_.read(record.value);
+    if (!done) throw record_refused(done.error().code, done.error().message);
     // A deletion's own timestamp may be far ahead of the rows' times, and would close windows.
     if (row_.get() == nullptr) return std::max<std::int64_t>(partition_time_ms, 0);
     return value_at<row>(row_.get()).timestamp_ms(column_);
@@ -62,6 +68,7 @@ class column_clock {
 
  private:
   std::string column_;
+  bool has_registry_;
   serde_ptr rows_ = make_serde<row>();
   std::mutex mutex_;
   decoded_value row_;

@@ -4,13 +4,16 @@
 #include <optional>
 
 #include "streams/runtime/failures.hpp"
+#include "streams/topology/id_prefix_serde.hpp"
 #include "streams/topology/serde_topics.hpp"
 
 namespace moldau::streams {
 namespace {
 
-constexpr std::string_view key_id_header = "__key_schema_id";
-constexpr std::string_view value_id_header = "__value_schema_id";
+bool needs_id_prefix(const serde_ptr& serde) {
+  const auto* const found = dynamic_cast<const id_prefix_serde*>(serde.get());
+  return found != nullptr && found->needs_id_prefix();
+}
 
 result<void> read_in_context(const detail::context_serde* with, any_value& into, std::optional<bytes_view> from,
                              const serde_context& place) {
@@ -27,13 +30,16 @@ result<void> read_in_context(const detail::context_serde* with, any_value& into,
 }  // namespace
 
 std::unique_ptr<context_reader> context_reader::make(const topology_parts& parts, const source_spec& source) {
-  if (as_context_serde(source.key) == nullptr && as_context_serde(source.value) == nullptr) return nullptr;
   if (source.form != value_form::plain || (!source.topics.empty() && parts.is_internal(source.topics.front()))) {
     return nullptr;
   }
   auto out = std::make_unique<context_reader>();
   out->keys_ = as_context_serde(source.key);
   out->values_ = as_context_serde(source.value);
+  // A key without the id has other bytes than those that Streams writes, and so another partition.
+  out->keys_need_prefix_ = out->keys_ != nullptr || needs_id_prefix(source.key);
+  out->values_need_prefix_ = needs_id_prefix(source.value);
+  if (!out->keys_need_prefix_ && !out->values_need_prefix_ && out->values_ == nullptr) return nullptr;
   out->is_changelog_ = std::ranges::any_of(
       parts.stores, [&](const auto& each) { return std::ranges::count(source.topics, each.second.source_topic) > 0; });
   return out;
@@ -41,11 +47,9 @@ std::unique_ptr<context_reader> context_reader::make(const topology_parts& parts
 
 result<void> context_reader::read(std::string_view topic, const record_view& record, any_value& key,
                                   any_value& value) const {
+  if (keys_need_prefix_) MOLDAU_TRY(check_id_prefix(record, true));
+  if (values_need_prefix_) MOLDAU_TRY(check_id_prefix(record, false));
   for (const header_view& header : record.headers) {
-    // Such a key has other bytes than those that Streams writes, and so another partition.
-    if (keys_ != nullptr && record.key && header.key == key_id_header) {
-      return fail(errc::malformed, "the key's schema id is in a header, and Streams needs it before the key");
-    }
     if (values_ != nullptr && record.value && is_changelog_ && header.key == value_id_header) {
       return fail(errc::malformed,
                   "the value's schema id is in a header, which a global or optimized table can't keep: read the topic "

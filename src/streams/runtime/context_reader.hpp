@@ -10,7 +10,7 @@
 
 namespace moldau::streams {
 
-/// Reads the records of an input topic whose serdes take a `serde_context`. A header may hold their schema's id.
+/// Reads the records of an input topic whose serdes take a `serde_context` or a schema's id, which a header may hold.
 class context_reader {
  public:
   /// Null if the source needs none.
@@ -26,6 +26,8 @@ class context_reader {
   /// Either may be null.
   const detail::context_serde* keys_ = nullptr;
   const detail::context_serde* values_ = nullptr;
+  bool keys_need_prefix_ = false;
+  bool values_need_prefix_ = false;
   /// A store is restored from the topic's bytes, without their headers.
   bool is_changelog_ = false;
   std::vector<header_view> headers_;

@@ -1,5 +1,6 @@
 """Tables that are loaded before their streams, and input in Avro."""
 
+import itertools
 import json
 from datetime import timedelta
 
@@ -64,6 +65,24 @@ class AvroInput(ClusterCase):
         driver = ms.TopologyDriver(self.flow)
         driver.send_bytes("in", self.data, self.data)
         self.assertEqual(driver.table("rows"), {"1970-01-02": {"day": "1970-01-02"}})
+
+    def test_a_schema_id_in_a_header_is_refused_although_the_data_looks_like_another_schemas(self):
+        own = ms.Avro(self.registry, self.SCHEMA, subject="rows")
+        for serde in (ms.Rows(registry=self.registry), ms.Avro(self.registry), own):
+            for source, part in itertools.product(("stream", "table", "global_table", "timed"), ("key", "value")):
+                with self.subTest(serde=serde, source=source, part=part):
+                    flow, seen = ms.Builder(), []
+                    serdes = {"value": serde} if isinstance(serde, ms.Rows) else {"key": serde, "value": serde}
+                    if source == "timed":
+                        flow.stream("in", **serdes, timestamp_of=seen.append)
+                    elif source == "stream":
+                        flow.stream("in", **serdes)
+                    else:
+                        getattr(flow, source)("in", "rows", **serdes)
+                    headers = [(f"__{part}_schema_id", b"\0\0\0\1\0")]
+                    with self.assertRaisesRegex(ms.StreamsError, f"the {part}'s schema id is in a header"):
+                        ms.TopologyDriver(flow).send_bytes("in", self.data, self.data, headers=headers)
+                    self.assertEqual(seen, [])
 
     def test_no_row_is_skipped_while_the_registry_is_down(self):
         absent = ms.SchemaRegistry(f"http://127.0.0.1:{free_port()}", {"max.retries": "0"})
