@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -92,11 +93,43 @@ std::string format_with_target(json committed, json kept) {
   return rows.to_text();
 }
 
+using sink_positions = std::map<std::string, std::int64_t>;
+
+/// A sink's next offsets by TOPIC:PARTITION. A position in its target wins over that of its group.
+sink_positions read_sink_positions(const json& shown) {
+  sink_positions out;
+  for (const char* const list : {"offsets", "target_offsets"}) {
+    if (!shown.contains(list)) continue;
+    for (json one : shown.at(list)) {
+      if (!one["offset"]["kafka_offset"].is_number_integer()) continue;
+      out[fmt::format("{}:{}", one["partition"].value("kafka_topic", ""),
+                      one["partition"].value("kafka_partition", 0))] =
+          one["offset"]["kafka_offset"].get<std::int64_t>();
+    }
+  }
+  return out;
+}
+
+/// A task that fails on a record hasn't written the earlier records of its batch either.
+void warn_of_skipped_records(sink_positions before, const sink_positions& after) {
+  for (const auto& [partition, next] : after) {
+    if (next - before[partition] < 2) continue;
+    io::note(
+        fmt::format("the sink will skip the offsets {1} to {2} of {0}, which it may not have written. To skip only bad "
+                    "records, undo this with --set {0}={1}, and use errors.tolerance=all",
+                    partition, before[partition], next - 1));
+  }
+}
+
 }  // namespace
 
 int connect_offsets(const context& in, const connector_arguments& told, const connector_offset_change& change) {
   const std::string& name = told.names.front();
   const std::string path = "/connectors/" + data::percent_encode(name);
+  std::optional<sink_positions> before;
+  if (!change.file.empty() || !change.sink_offsets.empty()) {
+    if (const auto old = ask_worker(in, told, "GET", path + "/offsets?target=true")) before = read_sink_positions(*old);
+  }
   if (change.resets || !change.file.empty() || !change.sink_offsets.empty()) {
     const auto changed = send_offset_change(in, told, path, change);
     // The worker's own advice, like that of Apache Kafka's, is a REST request.
@@ -117,6 +150,7 @@ int connect_offsets(const context& in, const connector_arguments& told, const co
   } else if (both->contains("target_offsets")) {
     (*shown)["target_offsets"] = both->at("target_offsets");
   }
+  if (before) warn_of_skipped_records(*std::move(before), read_sink_positions(*shown));
   if (in.output == output_form::json) {
     print_json(*shown);
     return exit_ok;

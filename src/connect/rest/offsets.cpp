@@ -57,6 +57,26 @@ rt::task<result<void>> check_ends(const rest_api::options& in,
   co_return result<void>();
 }
 
+/// The brokers refuse the offset of a missing partition too, but only after the sink's target has been changed.
+rt::task<result<void>> check_partitions(const rest_api::options& in,
+                                        const std::map<topic_partition, client::committed_offset>& wanted) {
+  std::vector<std::string> topics;
+  for (const auto& [partition, next] : wanted) {
+    if (topics.empty() || topics.back() != partition.topic) topics.push_back(partition.topic);
+  }
+  MOLDAU_CO_TRY_ASSIGN(const auto described, co_await on_home(in.home, in.admin.describe_topics(topics)));
+  for (const auto& [partition, next] : wanted) {
+    const auto& about = described.at(partition.topic);
+    if (about ? partition.partition.value() >= std::ssize(about->partitions)
+              : about.error().code == errc::unknown_topic_or_partition) {
+      co_return fail(errc::unknown_topic_or_partition,
+                     fmt::format("partition {} of '{}': there is no such topic or partition",
+                                 partition.partition.value(), partition.topic));
+    }
+  }
+  co_return result<void>();
+}
+
 json sink_offset_json(const topic_partition& partition, std::int64_t next) {
   return {{"partition", {{"kafka_topic", partition.topic}, {"kafka_partition", partition.partition.value()}}},
           {"offset", {{"kafka_offset", next}}}};
@@ -234,6 +254,7 @@ rt::task<result<void>> rest_api::change_sink_offsets(const std::string& name, co
       if (!committed.contains(partition)) told.push_back({partition.topic, partition.partition.value(), -1});
     }
   }
+  if (!set.empty()) MOLDAU_CO_TRY(co_await check_partitions(in_, set));
   if (!set.empty() && resets_to_start(in_.config.all(), config)) {
     // Kafka Connect accepts such an offset, and the topic may reach it before the sink resumes.
     const auto checked = co_await check_ends(in_, set);
