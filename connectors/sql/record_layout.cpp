@@ -71,7 +71,9 @@ result<record_layout> record_layout::of(const record& one, const sink_options& o
   out.value_structure_ = one.value.type();
   out.is_delete_ = one.value.is_null();
   if (out.is_delete_ && !options.deletes) {
-    return bad_data("The record has no value, and delete.enabled is false");
+    return bad_data(
+        "The record has no value, and delete.enabled is false. To delete its row, set delete.enabled=true and "
+        "pk.mode=record_key. To drop such records, add the transform Filter with the predicate RecordIsTombstone");
   }
   MOLDAU_TRY(out.add_keys(one, options));
   if (!out.is_delete_) MOLDAU_TRY(out.add_values(one, options));
@@ -107,7 +109,9 @@ result<void> record_layout::add_keys(const record& one, const sink_options& opti
   const bool is_of_key = options.keys == key_mode::record_key;
   const value& from = is_of_key ? one.key : one.value;
   const char* const what = is_of_key ? "key" : "value";
-  if (from.is_null()) return bad_data("The record has no " + std::string(what) + ", which the row's key is made of");
+  if (from.is_null())
+    return bad_data("The record has no " + std::string(what) + ", which the row's key is made of" +
+                    (is_of_key ? ". To take it from the value, set pk.mode=record_value and pk.fields" : ""));
   std::vector<std::string> wanted = options.key_fields;
   if (is_structure(from)) {
     const schema& type = from.type();
@@ -219,8 +223,9 @@ value record_layout::value_of(const record& one, const sink_options& options, st
       out = part_at(one.value, field.index);
       break;
   }
-  if (out.is_null() && options.replaces_null && field.type) return field.type.default_value().value_or(value());
-  return out;
+  if (!out.is_null() || !field.type) return out;
+  const bool takes_default = options.replaces_null || (options.replaces_refused_null && !field.type.is_optional());
+  return takes_default ? field.type.default_value().value_or(value()) : value();
 }
 
 }  // namespace moldau::connectors::sql

@@ -75,8 +75,8 @@ config_definition sink_definition() {
        .group = mapping_group},
       {.name = "replace.null.with.default",
        .type = config_type::boolean,
-       .doc = "Writes a field's default instead of null. Unless it is set, it is true, but the connector's "
-              "value.converter.replace.null.with.default=false keeps a null where the column allows one",
+       .doc = "Writes a field's default instead of null. Unless it is set, a null that the converter has kept "
+              "stays null where the field and the column allow one",
        .group = mapping_group},
       {.name = "unavailable.value.placeholder",
        .default_value = "__debezium_unavailable_value",
@@ -197,7 +197,7 @@ sink_options sink_options::from(const settings& with) {
                    .evolves_without_schema = with.flag("auto.create") && !with.has("auto.evolve") &&
                                              connect::detail::trim(with.text("errors.tolerance")) != "all",
                    .drops_not_null = with.flag("auto.drop.not.null"),
-                   .replaces_null = !with.has(null_key) || with.flag(null_key),
+                   .replaces_null = with.has(null_key) && with.flag(null_key),
                    .replaces_refused_null = !with.has("replace.null.with.default"),
                    .table_format = std::string(with.text("table.name.format")),
                    .normalizes_tables = with.flag("table.name.normalize"),

@@ -7,6 +7,7 @@
 #include <set>
 #include <string_view>
 
+#include "connect/converters/auto_converter.hpp"
 #include "connect/validation.hpp"
 
 namespace moldau::connect {
@@ -32,11 +33,14 @@ ignored_reason check_nested_key(const plugin* of, std::string_view key, std::str
 }
 
 /// Nothing if the key isn't one of a converter.
-std::optional<ignored_reason> check_converter_key(plugins& known, const settings& config, std::string_view name) {
+std::optional<ignored_reason> check_converter_key(plugins& known, const plugin& type, const settings& config,
+                                                  std::string_view name) {
   for (const std::string_view role : {"key.converter", "value.converter", "header.converter"}) {
     if (!name.starts_with(fmt::format("{}.", role))) continue;
-    if (!config.has(role)) return fmt::format("it applies only if the connector also sets {}", role);
-    return check_nested_key(known.find_any(config.text(role)), name.substr(role.size() + 1), config.text(name));
+    if (!config.has(role) && !has_detection_settings(type, config, role))
+      return fmt::format("it applies only if the connector also sets {}", role);
+    const std::string_view converter = config.has(role) ? config.text(role) : auto_converter::class_name;
+    return check_nested_key(known.find_any(converter), name.substr(role.size() + 1), config.text(name));
   }
   return std::nullopt;
 }
@@ -59,7 +63,7 @@ std::optional<ignored_reason> check_chain_key(plugins& known, const settings& co
 
 ignored_reason check_connector_key(plugins& known, const plugin& type, const settings& config,
                                    const std::set<std::string, std::less<>>& defined, std::string_view name) {
-  if (auto reason = check_converter_key(known, config, name)) return *std::move(reason);
+  if (auto reason = check_converter_key(known, type, config, name)) return *std::move(reason);
   if (auto reason = check_chain_key(known, config, name)) return *std::move(reason);
   if (name == "connector.plugin.version") return check_version(type, config.text(name));
   if (name == "consumer.override.enable.auto.commit" && config.flag(name)) {
@@ -77,6 +81,11 @@ ignored_reason check_connector_key(plugins& known, const plugin& type, const set
 }
 
 }  // namespace
+
+bool has_detection_settings(const plugin& type, const settings& config, std::string_view role) {
+  return type.kind == abi::plugin_kind::sink &&
+         (config.has(fmt::format("{}.form", role)) || config.has(fmt::format("{}.schema.registry.url", role)));
+}
 
 std::vector<std::string> ignored_connector_keys(plugins& known, const plugin& type, const properties& config) {
   std::set<std::string, std::less<>> defined;

@@ -21,12 +21,12 @@ config_definition auto_converter::definition() {
   config_definition out = registry_connection_keys();
   for (config_key& key : out) key.is_required = false;
   out.insert(out.begin(), std::move(form));
-  out.push_back(
-      {.name = "replace.null.with.default",
-       .type = config_type::boolean,
-       .default_value = "false",
-       .importance = importance::low,
-       .doc = "Whether a null in JSON with its schema becomes its field's default. True if no converter is named."});
+  out.push_back({.name = "replace.null.with.default",
+                 .type = config_type::boolean,
+                 .default_value = "false",
+                 .importance = importance::low,
+                 .doc = "Whether a null in JSON with its schema becomes its field's default. True if no converter is "
+                        "named, except for change data capture."});
   return out;
 }
 
@@ -50,13 +50,33 @@ result<void> auto_converter::configure(const settings& with, bool is_key) {
       is_key);
 }
 
+result<void> auto_converter::keep_captured_nulls() {
+  return captured_rows_.emplace().configure(
+      settings(json_converter::definition(), {{"replace.null.with.default", "false"}}), is_key_);
+}
+
+result<typed_value> auto_converter::open_envelope(std::string_view topic, std::optional<bytes_view> bytes) {
+  // Debezium gives these names to the schemas of a table's change events and rows.
+  const auto is_captured = [](const result<typed_value>& got) {
+    return got && got->schema && (got->schema.name().ends_with(".Envelope") || got->schema.name().ends_with(".Value"));
+  };
+  if (!captured_rows_) return envelopes_.from_bytes(topic, bytes);
+  if (!was_captured_) {
+    if (auto got = envelopes_.from_bytes(topic, bytes); !is_captured(got)) return got;
+  }
+  auto exact = captured_rows_->from_bytes(topic, bytes);
+  was_captured_ = is_captured(exact);
+  if (was_captured_) return exact;
+  return envelopes_.from_bytes(topic, bytes);
+}
+
 result<typed_value> auto_converter::from_record(std::string_view topic, const record_view& record) {
   const std::optional<bytes_view>& bytes = is_key_ ? record.key : record.value;
   if (!bytes) return typed_value{};
   const auto known = forms_.find(topic);
   if (configured_form_ != records::form::detect) {
     if (known == forms_.end()) forms_.emplace(topic, configured_form_);
-    if (configured_form_ == records::form::envelope) return envelopes_.from_bytes(topic, bytes);
+    if (configured_form_ == records::form::envelope) return open_envelope(topic, bytes);
     MOLDAU_TRY_ASSIGN(records::decoded got, reader_->read(record));
     return std::move(got.content);
   }
@@ -66,7 +86,7 @@ result<typed_value> auto_converter::from_record(std::string_view topic, const re
     return is_empty_line ? typed_value{schema::string(), value("")} : typed_value{};
   }
   if (known != forms_.end() && known->second == records::form::envelope) {
-    if (auto got = envelopes_.from_bytes(topic, bytes)) return got;
+    if (auto got = open_envelope(topic, bytes)) return got;
   }
   MOLDAU_TRY_ASSIGN(records::decoded got, detect(topic, record, *bytes));
   if (known == forms_.end()) {
@@ -86,7 +106,7 @@ result<records::decoded> auto_converter::detect(std::string_view topic, const re
   auto got = reader_->read(record);
   if (!got || got->form == records::form::envelope) {
     // Unlike the reader, JsonConverter can replace nulls with defaults, and ignores headers.
-    auto opened = envelopes_.from_bytes(topic, bytes);
+    auto opened = open_envelope(topic, bytes);
     if (opened && !bytes.empty())
       return records::decoded{.form = records::form::envelope, .content = *std::move(opened)};
   }

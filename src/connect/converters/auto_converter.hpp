@@ -30,10 +30,13 @@ class auto_converter final : public record_converter {
   void allow_mixed_forms() { allows_mixed_forms_ = true; }
   /// For a sink that only writes values out as text: text and plain JSON are one form, and arrive as they are.
   void keep_text() { keeps_text_ = true; }
+  /// A null in a row of change data capture stays null, since it is the table's value and not an omission.
+  [[nodiscard]] result<void> keep_captured_nulls();
   /// `log` gets a line for each topic's form, on the thread that converts.
   void set_log(std::function<void(std::string)> log) { log_ = std::move(log); }
 
  private:
+  [[nodiscard]] result<typed_value> open_envelope(std::string_view topic, std::optional<bytes_view> bytes);
   [[nodiscard]] result<records::decoded> detect(std::string_view topic, const record_view& record, bytes_view bytes);
   [[nodiscard]] std::unexpected<error> undetected(const records::decoded& got, bytes_view bytes) const;
   /// The sentence that tells how to set one of this converter's properties.
@@ -47,6 +50,9 @@ class auto_converter final : public record_converter {
   records::form configured_form_ = records::form::detect;
   std::optional<records::reader> reader_;
   json_converter envelopes_;
+  std::optional<json_converter> captured_rows_;
+  /// The last envelope was a captured row, so `captured_rows_` tries the next one first.
+  bool was_captured_ = false;
   std::map<std::string, records::form, std::less<>> forms_;
   std::function<void(std::string)> log_;
 };

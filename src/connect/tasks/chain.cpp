@@ -6,6 +6,7 @@
 #include <chrono>
 #include <utility>
 
+#include "connect/connector_keys.hpp"
 #include "connect/converters/auto_converter.hpp"
 #include "connect/transforms/batch_transform.hpp"
 #include "connect/transforms/surprises.hpp"
@@ -18,7 +19,7 @@ bool skips_bad_records(const environment& in) {
   return detail::trim(settings({}, in.config).text("errors.tolerance")) == "all";
 }
 
-/// Detection replaces the default JsonConverter only where that would fail the task, so no running sink changes.
+/// Detection replaces the default JsonConverter only where that would fail the task.
 bool detects_by_default(const environment& in, const std::string& role) {
   if (in.connector->kind != abi::plugin_kind::sink || role == "header.converter" || skips_bad_records(in)) return false;
   if (in.config.contains(role) || in.worker->is_given(role)) return false;
@@ -165,12 +166,23 @@ result<named_converter> make_converter(const environment& in, const std::string&
   const auto type = in.known->find(abi::plugin_kind::converter, name);
   if (!type) return fail(errc::invalid_argument, fmt::format("{}: {}", role, type.error().message));
   named_converter out{(*type)->class_name, (*type)->make_converter()};
-  properties given = with_prefix(from, role + ".");
+  const bool configures_detection = !is_own && has_detection_settings(*in.connector, settings({}, in.config), role);
+  if (configures_detection && !detects) {
+    in.say(severity::warning, fmt::format("{0}.* is ignored: it applies only if the connector also sets {0}", role));
+  }
+  // The two are never merged, so the worker's login can't reach a registry that a connector names.
+  properties given = with_prefix(detects && configures_detection ? in.config : from, role + ".");
   // This is the default of JsonConverter, whose place it takes.
-  if (detects) given["replace.null.with.default"] = "true";
+  const bool has_default_nulls = detects && given.try_emplace("replace.null.with.default", "true").second;
+  // A captured NULL is the table's value, so the column's default would be wrong.
+  if (role == "value.converter" && !is_own && !in.worker->is_given(role) &&
+      in.connector->kind == abi::plugin_kind::source && in.connector->class_name.starts_with("io.debezium.")) {
+    given.try_emplace("replace.null.with.default", "false");
+  }
   const settings with((*type)->definition(), std::move(given));
   MOLDAU_TRY(out.by->configure(with, role.starts_with("key")));
   if (auto* const detecting = dynamic_cast<auto_converter*>(out.by.get())) {
+    if (has_default_nulls) MOLDAU_TRY(detecting->keep_captured_nulls());
     if (skips_bad_records(in)) detecting->allow_mixed_forms();
     if (role == "value.converter" && only_prints_values(in)) detecting->keep_text();
     detecting->set_log([&in](const std::string& line) { in.say(severity::info, line); });
