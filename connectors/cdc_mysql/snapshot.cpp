@@ -37,7 +37,8 @@ class table_snapshot final : public snapshot_reader {
     MOLDAU_TRY_ASSIGN(const std::vector<table_id> captured_now, captured_tables());
     if (captured_now != captured)
       return fail(sql::table_changed, "A table was created or dropped as the snapshot began");
-    if (captured.empty()) setup_.warn("No table matches the settings, or the user has no SELECT privilege on any");
+    if (captured.empty())
+      setup_.warn_of_no_tables("No table matches the settings, or the user has no SELECT privilege on any");
     log_position log_start = earlier.value_or(position);
     if (!is_passive && (!earlier || stored.is_null())) {
       MOLDAU_TRY_ASSIGN(log_start.file_created_s, file_creation_time_s(connection_, options_, log_start.file));

@@ -124,6 +124,10 @@ missing_files_reason describe_missing_files(file_selection selection) {
                                                 [](const std::string& one) { return status_of(one).has_value(); });
     lacks_folder = lacks_folder || !has_folder;
     names += (names.empty() ? "" : ", ") + pattern.text + (has_folder ? "" : " (its folder doesn't exist)");
+    if (std::error_code ignored; std::filesystem::is_directory(pattern.text, ignored)) {
+      names +=
+          " (it is a folder; for its files, set files=" + (std::filesystem::path(pattern.text) / "*").string() + ")";
+    }
   }
   return {.text = "No file matches " + names + " on this worker; waiting for one", .is_fault = lacks_folder};
 }

@@ -231,7 +231,7 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
     return found.path + (position.is_null() ? "" : " before byte " + std::to_string(position.integer())) + ": " +
            std::string(problem);
   };
-  const auto refuse = [&](const std::string& problem, const char* advice) -> result<void> {
+  const auto refuse = [&](const std::string& problem, const std::string& advice) -> result<void> {
     if (!found.may_be_fragment) return fatal(problem + advice);
     context_->log(severity::warning, problem + "; skipped, because a rotation or the writer's end may have cut it");
     return {};
@@ -277,6 +277,11 @@ result<void> file_source_task::add_line(log_set::found_line& found, std::vector<
       return {};
     }
     const std::string problem = describe("a line can't be read as JSON: " + document.error().message);
+    const std::string_view content = connect::detail::trim(line.text);
+    if (json_errors_ == "fail" && (content == "[" || content == "{" || content == "[{")) {
+      return refuse(problem, std::string(". Each line must hold a whole document; convert the file with jq -c ") +
+                                 (content == "{" ? "." : "'.[]'"));
+    }
     if (json_errors_ == "fail") return refuse(problem, " (json.errors=skip or text goes on)");
     if (json_errors_ == "skip") {
       context_->log(severity::warning, problem + "; skipped");

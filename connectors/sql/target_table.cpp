@@ -55,7 +55,20 @@ result<value> column_parameter(const database& to, value given, const layout_fie
         into,
         "the leading zeros, plus sign or spaces of this text; change the column's type, or set allow.rounding=true");
   }
-  return to.fit(given, into, options.may_round);
+  result<value> fitted = to.fit(given, into, options.may_round);
+  if (!fitted && given.kind() == value_kind::string && given.text().empty()) {
+    return refuse_value(into,
+                        "an empty text. To read a CSV file's empty cells as null, add csv.null=empty to its source, "
+                        "and load the file into a new topic");
+  }
+  return fitted;
+}
+
+bool has_change_event_fields(const record_layout& layout) {
+  const auto has_field = [&](std::string_view name) {
+    return std::ranges::find(layout.fields(), name, &layout_field::name) != layout.fields().end();
+  };
+  return has_field("after") && has_field("source") && has_field("op");
 }
 
 /// Describes the column that will be made for a field, as far as `database::fit` needs it.
@@ -319,7 +332,13 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
     if (!options.evolves &&
         !(options.evolves_without_schema && std::ranges::all_of(missing, &layout_field::is_inferred))) {
       const std::string name = missing.front()->name;
+      const bool is_event_for_rows = has_change_event_fields(layout) && find("after") == nullptr;
       if (!show_change_) columns_.reset();  // Somebody may add it by hand.
+      if (is_event_for_rows) {
+        return bad_data("The record is a change event, and the table " + name_.full() + " has no column " + name +
+                        ". To write its row, add transforms=unwrap and "
+                        "transforms.unwrap.type=io.debezium.transforms.ExtractNewRecordState to the connector");
+      }
       return bad_data("The table " + name_.full() + " has no column " + name + ": add it, or set auto.evolve=true");
     }
     MOLDAU_TRY(extend(to, missing, options));

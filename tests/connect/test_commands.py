@@ -114,6 +114,23 @@ class Commands(FaultTest):
         self.until("the lines are copied", lambda: copy.read_text() == text)
         self.wait_for_status("Note:", False)
 
+    def test_a_sink_says_that_it_has_skipped_every_record(self):
+        self.tool(self.broker, "produce", "orders", "-K", "|", stdin='a|{"id":1}\n')
+        self.create("copy", {"connector.class": "FileStreamSink", "topics": "orders", "file": str(self.folder / "copy"),
+                             "errors.tolerance": "all"})
+        self.wait_for_status("Note: Every record so far was bad")
+        self.tool(self.broker, "produce", "orders", stdin='{"schema":null,"payload":1}\n')
+        self.wait_for_status("Note:", False)
+
+    def test_a_file_source_gives_the_remedy_for_a_folder_and_for_indented_json(self):
+        (self.folder / "in").mkdir()
+        (self.folder / "in/a.json").write_text(json.dumps([{"id": 1}], indent=2))
+        source = {"connector.class": "FileStreamSource", "format": "json", "topic": "orders"}
+        self.create("load", source | {"files": f"{self.folder}/in"})
+        self.wait_for_status(f"set files={self.folder}/in/*")
+        self.create("load", source | {"files": f"{self.folder}/in/*"})
+        self.wait_for_status("jq -c '.[]'")
+
     def test_a_source_says_that_its_offsets_keep_a_new_topic_empty(self):
         (self.folder / "a.log").write_text("one\n")
         source = {"connector.class": "FileStreamSource", "file": str(self.folder / "a.log")}
@@ -156,6 +173,10 @@ class Commands(FaultTest):
         self.assertEqual(self.connect("offsets", "report", "--set", "orders:0=2").rows, [["orders", "0", "2", "2"]])
         self.assertIn("ends at offset 3", self.connect("offsets", "report", "--set", "orders:0=4", code=2).err)
         self.assertIn("no such topic", self.connect("offsets", "report", "--set", "ordrs:0=1", code=2).err)
+        self.connect("offsets", "report", "--set", "orders:0=0", "--set", "orders:1=0", code=2)
+        self.assertEqual(self.connect("offsets", "report").rows, [["orders", "0", "2", "2"]])
+        self.assertNotIn("skip", self.connect("offsets", "report", "--set", "orders:0=0").err)
+        self.assertIn("skip the offsets 0 to 1 of orders:0", self.connect("offsets", "report", "--set", "orders:0=2").err)
         for wrong in ("orders", "orders=1", ":0=1", "orders:0=-1", "orders:x=1"):
             self.assertIn("TOPIC:PARTITION=OFFSET", self.connect("offsets", "report", "--set", wrong, code=2).err)
         self.connect("resume", "report")

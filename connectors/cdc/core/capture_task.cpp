@@ -27,6 +27,7 @@ result<void> capture_task::prepare(capture_options options, const config_definit
                                    connect::source_context& context, std::string_view connector, schema source_schema) {
   options_ = std::move(options);
   context_ = &context;
+  note_ = std::make_unique<task_note>(context);
   source_schema_ = std::move(source_schema);
   const setting_review review = review_settings(options_.all, declared);
   if (!review.refused.empty()) return fatal(review.refused.front().message);

@@ -24,7 +24,7 @@ class capture_task : public connect::source_task {
   [[nodiscard]] result<void> prepare(capture_options options, const config_definition& declared,
                                      connect::source_context& context, std::string_view connector,
                                      schema source_schema);
-  [[nodiscard]] capture_setup setup() const { return {options_, *context_, source_schema_, &topics_}; }
+  [[nodiscard]] capture_setup setup() const { return {options_, *context_, source_schema_, &topics_, note_.get()}; }
   [[nodiscard]] record_writer& writer() { return writer_.value(); }
 
   /// `offset` is null, or where the log is read from after the snapshot. With `is_passive` no log will be read, and
@@ -44,6 +44,7 @@ class capture_task : public connect::source_task {
   connect::source_context* context_ = nullptr;
   schema source_schema_;
   mutable name_collisions topics_;
+  std::unique_ptr<task_note> note_;
   std::optional<record_writer> writer_;
   std::optional<incremental_snapshot> incremental_;
   reader_pointer reader_;

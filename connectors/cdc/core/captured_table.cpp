@@ -24,7 +24,14 @@ result<void> capture_setup::unprocessable(const std::string& why) const {
   return {};
 }
 
+void capture_setup::warn_of_no_tables(const std::string& line) const {
+  warn(line);
+  // A preview prints notes as warnings.
+  if (note != nullptr && !context.is_preview()) note->set(line);
+}
+
 std::string capture_setup::register_topic(const table_id& table) const {
+  if (note != nullptr) note->set("");
   std::string topic = topic_name(join({options.prefix, table.space, table.name}, options.delimiter));
   if (topics == nullptr) return topic;
   const std::string name = '"' + table.space + "\".\"" + table.name + '"';
@@ -223,7 +230,8 @@ void captured_table::admit(std::span<const value> row) {
     schema& type = field_schemas_[column];
     if (type.is_optional()) {
       setup_.warn("The column " + id().text() + "." + columns()[column].name +
-                  " holds NULL and has a default. JsonConverter and the SQL sink write the default instead, unless "
+                  " holds NULL and has a default. A named JsonConverter, and transforms such as Cast, write the "
+                  "default instead, unless "
                   "they have replace.null.with.default=false");
     } else {
       schema_parts parts = type.parts();

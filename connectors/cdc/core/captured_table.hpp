@@ -7,6 +7,7 @@
 
 #include "cdc/core/options.hpp"
 #include "common/name_collisions.hpp"
+#include "common/task_note.hpp"
 
 namespace moldau::connectors::cdc {
 
@@ -35,9 +36,13 @@ struct capture_setup {
   const schema& source_schema;
   /// The topics of the tables that the task has seen; may be null.
   name_collisions* topics = nullptr;
+  /// The note in the task's status; may be null.
+  task_note* note = nullptr;
 
   /// Returns a captured table's topic. Warns if another table has it too.
   std::string register_topic(const table_id& table) const;
+  /// Warns that no table is captured. The task's status says so until `register_topic` is called.
+  void warn_of_no_tables(const std::string& line) const;
   void warn(const std::string& line) const { context.log(severity::warning, line); }
   /// Fails because a change can't become records, or only warns if the settings allow that.
   [[nodiscard]] result<void> unprocessable(const std::string& why) const;

@@ -83,7 +83,10 @@ result<void> create_publication(postgres_session& session, const capture_setup& 
     statement += " FOR ALL TABLES";
   } else if (is_mode("filtered")) {
     const std::string names = table_list(captured);
-    if (names.empty()) return fatal("No table matches the connector's filters, so the publication would be empty");
+    if (names.empty())
+      return fatal(
+          "No table matches the connector's filters, so the publication would be empty. In table.include.list, a name "
+          "includes its schema, as in public.orders");
     warn_of_missing_identities(captured, setup);
     statement += " FOR TABLE " + names;
   }
@@ -207,7 +210,10 @@ result<std::vector<published_table>> prepare_publication(postgres_session& sessi
                  " exists without it. Run ALTER PUBLICATION ... SET (publish_via_partition_root = true)");
   }
   MOLDAU_TRY_ASSIGN(auto captured, streamed_tables(all, is_via_root));
-  if (captured.empty()) setup.warn("No table matches the connector's filters yet");
+  if (captured.empty())
+    setup.warn_of_no_tables(
+        "No table matches the connector's filters yet. In table.include.list, a name includes its schema, as in "
+        "public.orders");
   for (const published_table& one : captured) setup.register_topic(one.id);
   const auto is_signal_table = [&](const catalog_table& one) { return setup.options.is_signal_table(one.id); };
   if (!setup.options.signal_table.empty() && std::ranges::none_of(all, is_signal_table)) {
@@ -278,11 +284,11 @@ result<std::optional<slot_state>> check_slot(postgres_session& session, const ca
                                              const postgres_offset* from) {
   const std::string slot = "The replication slot " + slot_name(setup);
   const std::string end = "CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END";
-  MOLDAU_TRY_ASSIGN(
-      const text_rows rows,
-      session.query("SELECT plugin, database = current_database(), confirmed_flush_lsn, restart_lsn, " + end +
-                    (session.major_version() >= 13 ? ", wal_status = 'lost'" : ", false") +
-                    " FROM pg_catalog.pg_replication_slots WHERE slot_name = " + postgres_literal(slot_name(setup))));
+  MOLDAU_TRY_ASSIGN(const text_rows rows,
+                    session.query("SELECT plugin, database = current_database(), confirmed_flush_lsn, restart_lsn, " +
+                                  end + (session.major_version() >= 13 ? ", wal_status = 'lost'" : ", false") +
+                                  ", active FROM pg_catalog.pg_replication_slots WHERE slot_name = " +
+                                  postgres_literal(slot_name(setup))));
   if (rows.empty() && from == nullptr) return std::nullopt;
   if (rows.empty()) {
     return fail(position_lost, slot + " doesn't exist, so the changes since the stored offset can't be read");
@@ -297,7 +303,12 @@ result<std::optional<slot_state>> check_slot(postgres_session& session, const ca
   }
   if (!row[2]) return fail(sql::database_busy, slot + " is still being created");
   const slot_state out{.confirmed = parse_lsn(*row[2]).value_or(0),
-                       .server_end = parse_lsn(row[4].value_or("")).value_or(0)};
+                       .server_end = parse_lsn(row[4].value_or("")).value_or(0),
+                       .is_active = row[6] == "t"};
+  // The reader may also be this connector's earlier task, which is about to end.
+  if (from == nullptr && out.is_active) {
+    return fail(sql::database_busy, slot + " is in use. Give each connector its own slot.name");
+  }
   if (from != nullptr && from->committed > out.server_end) {
     return fail(position_lost, "The stored offset " + lsn_text(from->committed) +
                                    " is beyond the end of the server's log, " + lsn_text(out.server_end) +
@@ -307,7 +318,9 @@ result<std::optional<slot_state>> check_slot(postgres_session& session, const ca
     const std::string gap = slot + " is at " + lsn_text(out.confirmed) + ", beyond the stored offset " +
                             lsn_text(from->committed) + ", so changes between the two can't be read";
     if (is_set_to(setup.options.all, "offset.mismatch.strategy", "trust_offset")) {
-      return fail(position_lost, gap + ". If you know that there are none, set offset.mismatch.strategy=trust_slot");
+      const char* const sharing = out.is_active ? ". The slot is in use: give each connector its own slot.name" : "";
+      return fail(position_lost,
+                  gap + sharing + ". If you know that there are none, set offset.mismatch.strategy=trust_slot");
     }
     setup.warn(gap + ". Continuing from the slot, as offset.mismatch.strategy allows");
   }

@@ -35,6 +35,8 @@ struct slot_state {
   lsn confirmed = 0;
   /// The end of the server's log.
   lsn server_end = 0;
+  /// Another connection is reading it.
+  bool is_active = false;
 };
 
 /// Nothing if there is no slot and `from` is null.

@@ -80,6 +80,12 @@ void sink_topic_notes::publish_skipped() {
 }
 
 void sink_topic_notes::update(client::admin& admin) {
+  const std::int64_t read = env_.counts->read.load(std::memory_order_relaxed);
+  const bool skips_all = read > 0 && env_.counts->skipped.load(std::memory_order_relaxed) >= read;
+  status_.set_note(note::bad_records,
+                   skips_all ? "Every record so far was bad, and errors.tolerance=all has skipped it. To see why, run "
+                               "'moldau connect check' with the connector's file, or set errors.log.enable=true"
+                             : "");
   if (missing_.empty() || env_.now() < check_at_) return;
   // One topic at a time, so that a long list doesn't hold the task up.
   std::ranges::rotate(missing_, missing_.begin() + 1);
