@@ -57,6 +57,11 @@ result<std::map<topic_partition, client::committed_offset>> plan_reset_commits(
     MOLDAU_TRY_ASSIGN(const std::int64_t time_ms, parse_timestamp(text.substr(text.starts_with('@') ? 1 : 0)));
     notes += fmt::format("{}{}", data::stream_time_note, time_ms);
   }
+  if (told.to.starts_with('+') && told.to != "+0") {
+    io::note(
+        "this counts from the Streams application's last commit, which may lie before a record that failed; to leave "
+        "out only failed records, set its on_read_error or on_processing_error to skip");
+  }
   if (!moved_back.empty()) {
     io::note(
         fmt::format("moving a Streams application back reopens its closed windows, and its stores count the records "

@@ -113,6 +113,13 @@ void add_written_topics(const application_plan& plan, task_id task, store_format
   }
 }
 
+bool mentions_written_topic(const store_formats& committed, const std::string& topic) {
+  for (std::size_t number = 0; committed.contains(written_topic_key(number)); ++number) {
+    if (committed.at(written_topic_key(number)) == operator_key(topic)) return true;
+  }
+  return false;
+}
+
 bool mentions_abandoned_topics(const group_commits& commits, const application_plan& plan) {
   return !abandoned_topic_hashes(commits, plan).empty();
 }

@@ -16,6 +16,7 @@ namespace moldau::streams {
 
 /// Adds to a commit the internal topics that the task writes, because their readers may never have committed.
 void add_written_topics(const application_plan& plan, task_id task, store_formats& to_commit);
+[[nodiscard]] bool mentions_written_topic(const store_formats& committed, const std::string& topic);
 
 /// Whether the group's commits mention an internal topic that the plan lacks.
 [[nodiscard]] bool mentions_abandoned_topics(const std::map<topic_partition, client::committed_offset>& commits,

@@ -244,6 +244,30 @@ void warn_of_older_regroups(const application_plan& plan, const application_opti
   }
 }
 
+/// For a group without commits. A crash during the very first commit looks the same, so this is no refusal.
+rt::task<void> warn_of_lost_offsets(client::admin& admin, const application_plan& plan,
+                                    const application_options& options, partition_numbers existing) {
+  std::map<topic_partition, client::offset_spec> changelogs;
+  for (const planned_topic& topic : plan.internal_topics) {
+    for (std::int32_t number = 0; topic.is_changelog && number < existing[topic.name]; ++number) {
+      changelogs[{topic.name, partition_id(number)}] = client::offset_spec::latest();
+    }
+  }
+  if (changelogs.empty()) co_return;
+  const auto ends = co_await admin.list_offsets(std::move(changelogs), client::isolation::read_committed)
+                        .within(std::chrono::seconds(10));
+  if (!ends) co_return;
+  const auto filled =
+      std::ranges::find_if(*ends, [](const auto& each) { return each.second && each.second->offset.value() > 0; });
+  if (filled == ends->end()) co_return;
+  options.client.log(client::log_severity::warn,
+                     fmt::format("the application has state in {}, but no committed offsets: they may have expired "
+                                 "(offsets.retention.minutes) or been deleted. It starts where auto.offset.reset says, "
+                                 "so its stores may count records twice or miss some. To start over, stop all "
+                                 "instances and run `moldau streams reset {} --execute`",
+                                 filled->first.topic, plan.application_id));
+}
+
 /// Each task checks its own commit too. But by then a task without any commit may have written rows in the new format.
 rt::task<result<void>> check_committed_formats(client::admin& admin, application_plan& plan,
                                                const application_options& options) {
@@ -267,8 +291,8 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
     const auto groups = co_await admin.describe_groups(std::vector{id}).within(timeout);
     if (!groups || !groups->at(id) || groups->at(id)->members.empty()) co_return batches;
   }
-  if (commits->empty()) co_return result<void>();
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers found, co_await partitions_now(admin, internal_names(plan)));
+  if (commits->empty()) co_await warn_of_lost_offsets(admin, plan, options, found);
   std::set<std::string> existing;
   for (const auto& [topic, partitions] : found) existing.insert(topic);
   warn_of_new_stores(plan, options, *commits, existing);

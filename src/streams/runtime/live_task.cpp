@@ -37,6 +37,11 @@ std::uint32_t partition_time_key() {
   return operator_key(" partition time");
 }
 
+std::string_view policy_name(failed_step at) {
+  if (at == failed_step::read) return "on_read_error";
+  return at == failed_step::process ? "on_processing_error" : "on_write_error";
+}
+
 }  // namespace
 
 result<std::unique_ptr<live_task>> live_task::open(task_id id, thread_services& with, sender& output,
@@ -105,10 +110,13 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   const std::string topic = with_.plan.input_of(partition.topic).value().topic;
   queues_.try_emplace(partition, *core_->find_input(topic), partition, start, end);
   if (with_.plan.parts().topics_loaded_first.contains(topic)) first_queues_.push_back(&queues_.at(partition));
-  if (const auto& tables = with_.plan.parts().repartitioned_tables; tables.contains(topic)) {
+  if (const auto load = with_.plan.table_loads.find(partition.topic); load != with_.plan.table_loads.end()) {
     first_queues_.push_back(&queues_.at(partition));
-    queues_.at(partition).load = {.origin = tables.at(topic)};
+    queues_.at(partition).load = {.stages = load->second};
   }
+  // A topic must not hold back its own stages.
+  std::ranges::sort(first_queues_, {},
+                    [](const task_queue* queue) { return queue->load ? queue->load->stages.size() : 0; });
   if (!with_.is_exactly_once()) core_->find_input(topic)->replay_end = end;
   if (watermarks_) queues_.at(partition).progress = &watermarks_->add_input(topic);
   offset_metadata times = read_offset_metadata(start.metadata);
@@ -532,7 +540,17 @@ void live_task::abort_transaction() {
 }
 
 on_error live_task::decide(const failed_record& record) {
-  return ask_handler(with_.options, record, with_.counts.records);
+  const on_error decided = ask_handler(with_.options, record, with_.counts.records);
+  if (decided != on_error::fail) return decided;
+  const auto queue = queues_.find({std::string(record.topic), record.partition});
+  if (queue != queues_.end() && queue->second.committed().offset < record.offset) {
+    with_.warn(
+        "{}-{} is committed up to offset {}, so moving the group past the failed record at offset {} would skip "
+        "the records in between too. To leave out only failed records, set {} to skip",
+        record.topic, record.partition.value(), queue->second.committed().offset.value(), record.offset.value(),
+        policy_name(record.at));
+  }
+  return decided;
 }
 
 bool live_task::may_skip(failed_step at) const {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "streams/runtime/abandoned_topics.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/store_formats.hpp"
 
@@ -43,6 +44,20 @@ std::optional<std::string> find_read_input(const application_plan& plan, const s
   return std::nullopt;
 }
 
+/// The internal topics that the last version of the program didn't write. Their commits are of a version before it.
+std::set<std::string> find_unwritten_topics(const application_plan& plan,
+                                            const std::map<topic_partition, client::committed_offset>& commits) {
+  std::set<std::string> out;
+  for (const auto& [topic, input] : plan.inputs) {
+    if (plan.parts().is_internal(input.topic)) out.insert(topic);
+  }
+  for (const auto& [partition, commit] : commits) {
+    const store_formats formats = read_offset_metadata(commit.metadata).formats;
+    std::erase_if(out, [&](const std::string& topic) { return mentions_written_topic(formats, topic); });
+  }
+  return out;
+}
+
 }  // namespace
 
 void warn_of_new_stores(const application_plan& plan, const application_options& options,
@@ -55,18 +70,37 @@ void warn_of_new_stores(const application_plan& plan, const application_options&
     if (commit.offset.value() > 0 && !commit.metadata.empty()) read_topics.insert(partition.topic);
     formats.merge(read_offset_metadata(commit.metadata).formats);
   }
+  std::set<std::string> last_read_topics = read_topics;
+  std::set<std::string> written_topics = existing_topics;
+  for (const std::string& topic : find_unwritten_topics(plan, commits)) {
+    last_read_topics.erase(topic);
+    written_topics.erase(topic);
+  }
+  const auto warn = [&](const std::string& finding) {
+    options.client.log(
+        client::log_severity::warn,
+        fmt::format("{}. If its results depend on them, stop all instances and run `moldau streams reset {} --execute`",
+                    finding, plan.application_id));
+  };
   for (const auto& [name, store] : plan.parts().stores) {
     if (!store.logged || !store.source_topic.empty() || plan.parts().batch_stores.contains(name)) continue;
-    if (mentions_store(formats, store)) continue;
+    if (mentions_store(formats, store)) {
+      // Commits name the written topics since they name the ends of changelogs.
+      if (committed_changelog_end(name, formats) == 0) continue;
+      const std::optional<std::string> own = find_read_input(plan, name, read_topics, existing_topics);
+      if (!own || last_read_topics.contains(*own)) continue;
+      if (const auto missed = find_read_input(plan, name, last_read_topics, written_topics)) {
+        warn(fmt::format("store {} lacks the records of {} that a version of the program without it has read", name,
+                         *missed));
+      }
+      continue;
+    }
     // Commits of early releases name no stores, and none names a store without a format.
     if ((formats.empty() || store.format.empty()) && existing_topics.contains(plan.changelog_of(store))) continue;
     const std::optional<std::string> topic = find_read_input(plan, name, read_topics, existing_topics);
     if (!topic) continue;
-    options.client.log(
-        client::log_severity::warn,
-        fmt::format("store {} is new, and lacks the records of {} that the application has already read. If its "
-                    "results depend on them, stop all instances and run `moldau streams reset {} --execute`",
-                    name, *topic, plan.application_id));
+    warn(fmt::format("store {} is new, and lacks the records of {} that the application has already read", name,
+                     *topic));
   }
 }
 

@@ -213,7 +213,12 @@ rt::task<result<void>> stream_thread::recover(error why) {
     if (const result<void> noted = co_await commit_loss_of(*lost); !noted) {
       with_.warn("the next start may not notice that {} has lost rows: {}", lost->topic, noted.error().message);
     }
-    co_return fail(errc::offset_out_of_range, why.message);
+    co_return fail(
+        errc::offset_out_of_range,
+        fmt::format("{0}. Stop all instances. Then `moldau streams reset {1} --execute` starts over, and `moldau group "
+                    "reset {1} --to +0 --accept-state-loss --execute` accepts the loss. If the topic was deleted, "
+                    "first delete it again, because the brokers have re-created it with their default settings",
+                    why.message, with_.plan.application_id));
   }
   const bool is_group_change = is_about_the_group(why.code);
   const bool may_succeed =

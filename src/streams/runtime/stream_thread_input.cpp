@@ -159,7 +159,7 @@ rt::task<void> stream_thread::confirm_ends() {
 
 rt::task<void> stream_thread::skip_markers() {
   // `table_loader` waits until the commits have passed the markers too.
-  const bool is_needed = with_.is_exactly_once() || !with_.plan.parts().repartitioned_tables.empty();
+  const bool is_needed = with_.is_exactly_once() || !with_.plan.table_loads.empty();
   if (!is_needed || with_.home.now() < next_marker_check_) co_return;
   // A busy partition gets past its markers with its next record.
   const auto is_idle = [](const task_queue& queue) { return queue.buffered() == 0 && queue.is_at_end(); };

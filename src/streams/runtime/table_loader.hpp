@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -15,24 +16,25 @@ namespace moldau::streams {
 /// `load_first` for a table behind a repartition topic. At the start, that topic's end says nothing, because the tasks
 /// that fill it may not have begun. So a task's other inputs wait for two things, in this order:
 ///
-/// 1. The group has committed the table's own topic as far as it reached when the task started.
+/// 1. The group has committed the table's own topic as far as it reached when the task started. Then, one after the
+///    other, it has committed each internal topic in between as far as that reached by then.
 /// 2. The task has fetched the repartition topic as far as it reached after that commit.
 class table_loader {
  public:
   table_loader(thread_services& with, task_set& tasks, client::consumer& member, client::admin& admin)
       : with_(with), tasks_(tasks), member_(member), admin_(admin) {}
 
-  [[nodiscard]] bool is_due() const {
-    return !with_.plan.parts().repartitioned_tables.empty() && with_.home.now() >= next_check_;
-  }
+  [[nodiscard]] bool is_due() const { return !with_.plan.table_loads.empty() && with_.home.now() >= next_check_; }
   /// Ends each `task_queue::load` that is complete. Call it on the thread's loop, when all polled records are queued.
   rt::task<void> check(std::uint64_t assignment_number);
 
  private:
   /// Other tasks wait for these commits, also in other instances.
   void hurry_commits(bool is_awaited);
-  rt::task<result<void>> advance(std::string origin, std::vector<task_queue*> queues);
-  rt::task<result<void>> find_committed(std::string origin, std::vector<task_queue*> queues);
+  /// These queues all wait for `stage`, or for no stage if it is empty.
+  rt::task<result<void>> advance(std::string stage, std::vector<task_queue*> queues);
+  rt::task<result<void>> pass_stage(std::string stage, std::vector<task_queue*> queues);
+  rt::task<result<std::map<topic_partition, offset>>> find_ends(std::vector<topic_partition> partitions);
 
   thread_services& with_;
   task_set& tasks_;

@@ -10,6 +10,7 @@
 #include "streams/runtime/internal_topics.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/store_formats.hpp"
+#include "streams/topology/table_loads.hpp"
 
 namespace moldau::streams {
 
@@ -25,7 +26,10 @@ client::offset_reset task_opener::reset_of(const topic_partition& partition) con
   const task_input input = with_.plan.input_of(partition.topic).value();
   // Records in a repartition topic have been committed upstream: skipping them would lose them.
   if (with_.plan.parts().is_internal(input.topic)) return client::offset_reset::earliest;
-  return input.offset_reset.value_or(with_.clients.main_consumer.offset_reset);
+  const client::offset_reset usual = with_.clients.main_consumer.offset_reset;
+  // An application that wants only new events still needs the old rows of the tables that it loads.
+  const bool needs_all = usual != client::offset_reset::none && is_loaded_first(with_.plan.parts(), input.topic);
+  return input.offset_reset.value_or(needs_all ? client::offset_reset::earliest : usual);
 }
 
 bool task_opener::tracks_replays(const topic_partition& partition) const {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "moldau/client/consumer.hpp"
 #include "rt/world.hpp"
@@ -19,10 +20,10 @@ namespace moldau::streams {
 
 /// The progress of `table_loader` with one partition of a repartition topic.
 struct table_load {
-  /// The table's own topic, and its ends when they were first requested.
-  std::string origin;
-  std::map<topic_partition, offset> origin_ends = {};
-  /// The end of this partition once those were committed.
+  /// The topics before it that the group has yet to commit, and the ends of the first when they were first requested.
+  std::vector<std::string> stages;
+  std::map<topic_partition, offset> stage_ends = {};
+  /// The end of this partition once all stages were committed.
   std::optional<offset> end = {};
 };
 struct input_progress;

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <set>
 
+#include "streams/topology/table_loads.hpp"
+
 namespace moldau::streams {
 namespace {
 
@@ -253,6 +255,10 @@ result<application_plan> plan_application(std::shared_ptr<const topology> of, st
                                                 {"segment.bytes", "52428800"},
                                                 {"retention.ms", "-1"},
                                                 {"message.timestamp.type", "CreateTime"}}});
+  }
+  for (const auto& [topic, stages] : find_table_loads(parts)) {
+    for (const std::string& stage : stages)
+      out.table_loads[out.topic_in_cluster(topic)].push_back(out.topic_in_cluster(stage));
   }
   for (std::size_t number = 0; number < out.groups.size(); ++number) {
     const subtopology& group = out.groups[number];

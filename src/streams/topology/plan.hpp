@@ -45,6 +45,8 @@ struct application_plan {
   /// Topics that fill global stores.
   std::map<std::string, task_input, std::less<>> global_inputs;
   std::vector<planned_topic> internal_topics;
+  /// The result of `find_table_loads`, with the topics' names in the cluster.
+  std::map<std::string, std::vector<std::string>> table_loads;
   /// The sources' regular expressions.
   std::vector<std::string> patterns;
   /// The topics that matched a pattern when the plan was made, with their numbers of partitions.

@@ -11,7 +11,8 @@ moldau_test(streams.python_types KIND unit SLOW ${common} UNITTEST test_types TI
 list(APPEND common PROGRAM TIMEOUT 600)
 moldau_test(streams.python_cluster KIND faults SLOW ${common} UNITTEST test_application test_example.OnMoldau
             test_example.Commands test_rows_in_cluster)
-moldau_test(streams.python_changes KIND faults SLOW ${common} UNITTEST test_changed_programs test_released_state)
+moldau_test(streams.python_changes KIND faults SLOW ${common} UNITTEST test_changed_programs test_released_state
+            test_state_warnings)
 moldau_test(streams.python_lifetime KIND faults SLOW ${common} UNITTEST test_lifetime)
 moldau_test(streams.python_kills KIND faults SLOW ${common} UNITTEST test_kills.OnThreeNodes)
 moldau_test(streams.python_kafka KIND interop REQUIRES interop_peers ${common}

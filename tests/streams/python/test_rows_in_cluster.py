@@ -19,7 +19,7 @@ class LoadFirst(ClusterCase):
             wait_until("the copy is whole", lambda: len(self.read(copy)) == ROWS)
         return copy
 
-    def check_join(self, key_of, table_options, partitions, instances=1, has_markers=False, **options):
+    def check_join(self, key_of, table_options, partitions, instances=1, has_markers=False, derive=None, **options):
         products = self.topic("products", partitions)
         self.write({"product": str(number)} for number in reversed(range(ROWS)))
         self.tool("-X", "batch.size=300", "produce", products, "-K", "|",
@@ -27,8 +27,9 @@ class LoadFirst(ClusterCase):
         if has_markers:
             products = self.copy_in_transactions(products)
         flow = ms.Builder()
-        orders = flow.stream(self.input).select_key(ms.field("product"))
-        orders.left_join(flow.table(products, **table_options), lambda _, row: row["id"] if row else -1).to(self.output)
+        orders = flow.stream(self.input, offset_reset="earliest").select_key(ms.field("product"))
+        table = flow.table(products, **table_options)
+        orders.left_join(derive(flow, table) if derive else table, lambda _, row: row["id"] if row else -1).to(self.output)
         for number in range(instances):
             # The table takes many fetches, and the stream only one.
             self.enterContext(ms.Application(flow, self.name, self.cluster.bootstrap_servers, **options,
@@ -48,6 +49,24 @@ class LoadFirst(ClusterCase):
 
     def test_a_captured_table_in_two_instances_with_transactions(self):
         self.check_join(lambda number: json.dumps({"id": number}), {"value": ms.ROWS}, 4, 2, guarantee="exactly_once")
+
+    def test_a_table_is_whole_although_the_application_starts_at_the_latest_offsets(self):
+        self.check_join(str, {"value": ms.ROWS}, 2, offset_reset="latest")
+
+    def test_a_captured_table_with_a_new_key(self):
+        self.check_join(lambda number: f"old{number}", {"value": ms.ROWS}, 2,
+                        derive=lambda _, table: table.to_stream().select_key(ms.field("id")).to_table("rekeyed"))
+
+    def check_foreign_key_join(self, table_options, **options):
+        self.tool("produce", makers := self.topic("makers"), "-K", "|", stdin='acme|{"city":"Brno"}\n')
+        self.check_join(str, table_options, 2, **options, derive=lambda flow, table: table.join(
+            flow.table(makers, **table_options), lambda product, maker: product | maker, "made", on=lambda _: "acme"))
+
+    def test_a_foreign_key_join_of_plain_tables(self):
+        self.check_foreign_key_join({"load_first": True})
+
+    def test_a_foreign_key_join_of_captured_tables_with_transactions(self):
+        self.check_foreign_key_join({"value": ms.ROWS}, guarantee="exactly_once")
 
 
 class AvroInput(ClusterCase):

@@ -1,0 +1,69 @@
+#include "streams/topology/table_loads.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include "streams/topology/time_flow.hpp"
+
+namespace moldau::streams {
+namespace {
+
+/// The topics from which an internal topic is written. Empty if a step in between depends on the order of time.
+std::set<std::string> topics_before(const topology_parts& parts, const std::string& topic) {
+  std::set<std::string> out;
+  for (const auto& [name, sink] : parts.nodes) {
+    if (sink.sink.topic != topic) continue;
+    for (const node_spec* node : ancestors_of(parts, sink)) {
+      if (node->pattern || node->closes_windows || !node->joined_table.empty()) return {};
+      out.insert(node->source.topics.begin(), node->source.topics.end());
+    }
+  }
+  return out;
+}
+
+/// Appends the topic behind its stages. False if some of its records come from no table with `load_first`.
+bool append_stages(const topology_parts& parts, const std::string& topic, std::set<std::string>& seen,
+                   std::vector<std::string>& to) {
+  // A topic that was seen but isn't appended yet lies on a cycle.
+  if (!seen.insert(topic).second) return std::ranges::count(to, topic) > 0;
+  if (!is_loaded_first(parts, topic)) {
+    if (!parts.is_internal(topic)) return false;
+    const std::set<std::string> before = topics_before(parts, topic);
+    const auto append = [&](const std::string& each) { return append_stages(parts, each, seen, to); };
+    if (before.empty() || !std::ranges::all_of(before, append)) return false;
+  }
+  to.push_back(topic);
+  return true;
+}
+
+}  // namespace
+
+bool is_loaded_first(const topology_parts& parts, const std::string& topic) {
+  return parts.topics_loaded_first.contains(topic) ||
+         std::ranges::any_of(parts.repartitioned_tables, [&](const auto& each) { return each.second == topic; });
+}
+
+std::map<std::string, std::vector<std::string>> find_table_loads(const topology_parts& parts) {
+  std::map<std::string, std::vector<std::string>> out;
+  for (const auto& [topic, origin] : parts.repartitioned_tables) out[topic] = {origin};
+  std::vector<std::string> next;
+  for (const auto& [name, join] : parts.nodes) {
+    if (join.joined_table.empty()) continue;
+    for (const node_spec* node : ancestors_of(parts, parts.at(join.joined_table))) {
+      next.insert(next.end(), node->source.topics.begin(), node->source.topics.end());
+    }
+  }
+  while (!next.empty()) {
+    const std::string topic = next.back();
+    next.pop_back();
+    std::set<std::string> seen;
+    std::vector<std::string> stages;
+    if (is_loaded_first(parts, topic) || out.contains(topic) || !append_stages(parts, topic, seen, stages)) continue;
+    stages.pop_back();
+    next.insert(next.end(), stages.begin(), stages.end());
+    out[topic] = stages;
+  }
+  return out;
+}
+
+}  // namespace moldau::streams
