@@ -27,6 +27,37 @@ constexpr std::chrono::seconds watermark_repeat_interval{10};
 constexpr int idle_repeats = 5;
 constexpr std::chrono::milliseconds stuck_watermark_interval{60'000};
 
+/// The nodes to which an input's watermark passes, and the internal topics that they write.
+std::set<std::string_view> steps_behind(const topology_parts& parts, const input_progress& input) {
+  std::set<std::string_view> out;
+  for (std::vector<const node_spec*> next{&task::source_of(*input.from)}; !next.empty();) {
+    const node_spec& node = *next.back();
+    next.pop_back();
+    if (!out.insert(node.name).second) continue;
+    if (parts.is_internal(node.sink.topic)) out.insert(node.sink.topic);
+    for (const std::string& child : node.children) next.push_back(&parts.at(child));
+    for (const std::string& peer : node.time_peers) next.push_back(&parts.at(peer));
+  }
+  return out;
+}
+
+/// How far an idle writer of `input` lets the time pass. For a stream that joins a table, only inputs that share an
+/// operator with it count: a snapshot's time may be hours ahead, and windows would no longer wait for that writer.
+std::int64_t idle_limit_ms(const topology_parts& parts, const std::map<std::string, input_progress>& inputs,
+                           const input_progress& input, std::int64_t latest_ms) {
+  if (inputs.size() == 1) return latest_ms;
+  const std::set<std::string_view> own_steps = steps_behind(parts, input);
+  const auto is_own = [&](std::string_view step) { return own_steps.contains(step); };
+  const auto is_own_join = [&](const auto& each) { return !each.second.joined_table.empty() && is_own(each.first); };
+  if (std::ranges::none_of(parts.nodes, is_own_join)) return latest_ms;
+  std::int64_t limit_ms = input.active_ms;
+  for (const auto& [topic, other] : inputs) {
+    if (std::ranges::none_of(steps_behind(parts, other), is_own)) continue;
+    limit_ms = std::max({limit_ms, other.from->time_ms, other.from->mark.reached_ms});
+  }
+  return limit_ms;
+}
+
 }  // namespace
 
 bool is_watermark(const record_view& record) {
@@ -76,7 +107,7 @@ result<void> watermarks::receive(input_progress& input, const record_view& recor
   }
   latest_ms_ = std::max({latest_ms_, next.limit_ms, task_.stream_time_ms()});
   if (next.is_idle) {
-    next.limit_ms = latest_ms_;
+    next.limit_ms = std::max(next.limit_ms, idle_limit_ms(with_.plan.parts(), inputs_, input, latest_ms_));
   } else if (next.reached_ms > input.writers[id].last.reached_ms) {
     input.active_ms = std::max(input.active_ms, next.reached_ms);
     note_record(input);

@@ -14,6 +14,7 @@ moldau_test(streams.python_cluster KIND faults SLOW ${common} UNITTEST test_appl
 moldau_test(streams.python_changes KIND faults SLOW ${common} UNITTEST test_changed_programs test_released_state
             test_state_warnings)
 moldau_test(streams.python_lifetime KIND faults SLOW ${common} UNITTEST test_lifetime)
+moldau_test(streams.python_stalls KIND faults SLOW ${common} UNITTEST test_stalled_writer)
 moldau_test(streams.python_kills KIND faults SLOW ${common} UNITTEST test_kills.OnThreeNodes)
 moldau_test(streams.python_kafka KIND interop REQUIRES interop_peers ${common}
             UNITTEST test_example.OnKafka test_kills.OnKafka)
