@@ -116,6 +116,12 @@ class NewCluster(Page):
                    "moldau connect create sink.properties")
         self.until("the sink decodes the row", lambda: "4711" in (self.folder / "out").read_text(), details=self.logs)
 
+        (self.folder / "named").touch()
+        self.shell("(sed s/=out/=named/ sink.properties; echo value.converter=io.confluent.connect.avro.AvroConverter) "
+                   "| moldau connect create - --name named")
+        self.until("a named converter has the worker's registry", lambda: "4711" in (self.folder / "named").read_text(),
+                   details=self.logs)
+
         with_certificate = (f"moldau -b localhost:{self.ports[9094]} -X security.protocol=SSL "
                             "-X ssl.ca.location=secure/ca.crt topic list -X ssl.keystore.location=secure/")
         self.shell(with_certificate + "node-2/node.pem")

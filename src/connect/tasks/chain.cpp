@@ -172,6 +172,17 @@ result<named_converter> make_converter(const environment& in, const std::string&
   }
   // The two are never merged, so the worker's login can't reach a registry that a connector names.
   properties given = with_prefix(detects && configures_detection ? in.config : from, role + ".");
+  // The registry is the exception: a converter that says nothing of one gets the worker's, with its login.
+  const auto is_of_registry = [](const auto& one) {
+    return one.first.starts_with("schema.registry.") || one.first.starts_with("basic.auth.") ||
+           one.first.starts_with("bearer.auth.");
+  };
+  const auto is_url = [](const auto& key) { return key.name == "schema.registry.url"; };
+  if (std::ranges::none_of(given, is_of_registry) && std::ranges::any_of((*type)->definition(), is_url)) {
+    for (const auto& one : with_prefix(in.worker->all(), role + ".")) {
+      if (is_of_registry(one)) given.insert(one);
+    }
+  }
   // This is the default of JsonConverter, whose place it takes.
   const bool has_default_nulls = detects && given.try_emplace("replace.null.with.default", "true").second;
   // A captured NULL is the table's value, so the column's default would be wrong.
