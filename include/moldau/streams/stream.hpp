@@ -249,7 +249,7 @@ class stream {
       if (const serde_ptr inner = detail::inner_key_serde<K>(from.key)) {
         sink.partition_of = [inner](const untyped_record& record, std::int32_t partitions) {
           std::vector<std::byte> bytes;
-          static_cast<void>(inner->write(&detail::key_of<K>(record.key).key, bytes));
+          static_cast<void>(inner->write(&detail::key_of<K>(record.key).key, bytes));  // NOLINT(*-unused-return-value)
           return partition_of_key(bytes, partitions);
         };
       }
