@@ -288,7 +288,8 @@ rt::task<result<void>> check_committed_formats(client::admin& admin, application
   if (!batches) {
     // Running instances finish their batches before they give up their tasks.
     const std::string& id = plan.application_id;
-    const auto groups = co_await admin.describe_groups(std::vector{id}).within(timeout);
+    const std::vector<std::string> ids{id};
+    const auto groups = co_await admin.describe_groups(ids).within(timeout);
     if (!groups || !groups->at(id) || groups->at(id)->members.empty()) co_return batches;
   }
   MOLDAU_CO_TRY_ASSIGN(const partition_numbers found, co_await partitions_now(admin, internal_names(plan)));
