@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@ struct endpoints {
   /// It must turn every status but 2xx into an error, and 404 into `not_found`.
   console::worker_transport worker = {};
   std::int64_t timeout_ms = 0;
+  std::function<void(const std::string&)> warn = [](const std::string&) {};
 };
 
 /// The chosen resources. One that can't be read is an error. The warnings name the facts that an export would lack.

@@ -139,10 +139,22 @@ struct change_sender {
   void check_connector(const std::string& name, const copy::setting_values& config) {
     const auto checked = workers.validate(name, config);
     if (!checked) return refuse({kind::connector, name}, checked.error(), "class");
+    // A name that ends with "*" stands for all that begin like it. The worker doesn't list these families in full.
+    std::vector<std::string> declared{"key.converter.*",     "value.converter.*", "header.converter.*",
+                                      "transforms.*",        "predicates.*",      "producer.override.*",
+                                      "consumer.override.*", "admin.override.*",  "topic.creation.*"};
     for (const console::json& field : checked->at("fields")) {
-      const std::string setting = console::text_member(field, "name");
+      const std::string setting = declared.emplace_back(console::text_member(field, "name"));
       for (const console::json& cause : field.at("errors"))
         refuse({kind::connector, name}, {errc::invalid_config, setting + ": " + cause.get<std::string>()}, setting);
+    }
+    for (const auto& setting : config) {
+      const auto matches = [&](const std::string& one) {
+        return one.ends_with('*') ? setting.first.starts_with(one.substr(0, one.size() - 1)) : setting.first == one;
+      };
+      if (std::ranges::any_of(declared, matches) || !files.connectors.contains(name)) continue;
+      at.warn(fmt::format("{}: connector {} declares no setting '{}', so it may be ignored",
+                          files.connectors.at(name).at.of(setting.first), name, setting.first));
     }
   }
 

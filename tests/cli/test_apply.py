@@ -216,6 +216,11 @@ class Connectors(ApplyTest):
     def state(self, name):
         return self.worker.ask("GET", f"/connectors/{name}/status").json["connector"]["state"]
 
+    def test_warns_of_a_misspelt_setting(self):
+        done = self.apply([self.sink("copy", {"errors.tolerence": "all"}, state="stopped")])
+        self.assertRegex(done.err, r"standard input:\d+: connector copy declares no setting 'errors.tolerence'")
+        self.assertEqual(done.err.count("declares no setting"), 1, done.err)
+
     def test_creates_changes_and_prunes(self):
         self.tool("apply", "-", *self.options, stdin=fenced_blocks("apply.md", "yaml")[1])
         self.assertEqual(self.state("shop-archive"), "STOPPED")

@@ -118,6 +118,12 @@ class Profiles(FaultTest):
             self.call("schema", "list")
         self.assertEqual(logins, ["bob:b", "bob:b", "carol:c", "carol:c"])
 
+    def test_a_profile_doesnt_fall_back_to_this_machines_services(self):
+        self.call("profile", "set", "staging", "-b", f"127.0.0.1:{free_port()}")
+        self.assertIn("names no worker", self.call("connect", "list", code=2).err)
+        self.assertIn("names no schema registry", self.call("--profile", "staging", "schema", "list", code=2).err)
+        self.call("connect", "list", "-w", self.service()[0])
+
     def test_a_mistake_stores_nothing(self):
         for words, cause in ((["../x", "-b", "localhost:1"], "name"), (["x"], "-b HOST:PORT"),
                              (["x", "-b", "localhost:1", "--ca", "gone.crt"], "gone.crt"),

@@ -64,7 +64,8 @@ result<void> print_differences(const context& in, const manifest::change_set& ch
 
 manifest::endpoints manifest_endpoints(const context& in, client::admin& admin, connector_arguments connect) {
   if (connect.worker.empty()) connect.worker = connector_arguments().worker;
-  return {admin, real_timing(), make_worker_transport(in, std::move(connect)), in.timeout_ms};
+  return {admin, real_timing(), make_worker_transport(in, std::move(connect)), in.timeout_ms,
+          [](const std::string& line) { note_manifest_warnings({line}); }};
 }
 
 /// One run of `apply` or `diff`.

@@ -189,9 +189,27 @@ class cluster_chooser {
                             variable, in_.config_file, option));
   }
 
+  /// The registry and the worker on this machine's default ports belong to the broker there, not to every profile.
+  [[nodiscard]] result<void> check_default_service(const CLI::Option& option) const {
+    const bool is_of_connect = option.get_envname() == "MOLDAU_CONNECT_URL";
+    const bool is_needed = is_of_connect
+                               ? command_.is_in({"connect"})
+                               : !typed_.contains(profiles::registry_key) &&
+                                     (command_.is_in({"schema"}) || command_.has({"--key-schema", "--value-schema"}));
+    if (!is_needed || source_ == source::named_file || source_ == source::variable_file ||
+        share_an_address(stored(profiles::brokers_key), "localhost:9092,127.0.0.1:9092")) {
+      return {};
+    }
+    return fail(errc::invalid_argument,
+                fmt::format("the profile in {} names no {}. Give {}, or store it with 'moldau profile set NAME {} URL'",
+                            in_.config_file, is_of_connect ? "worker" : "schema registry", option.get_name(),
+                            is_of_connect ? "--connect" : "--schema-registry"));
+  }
+
   /// Gives the option of `variable` the stored URL, unless it is overridden. True if the command goes to that URL.
   result<bool> choose_url(std::string_view variable, const std::string& url) {
     CLI::Option* option = command_.option_of(variable);
+    if (url.empty() && option != nullptr && option->count() == 0) MOLDAU_TRY(check_default_service(*option));
     if (url.empty() || option == nullptr) return !url.empty();
     const bool is_typed = command_.is_typed(option);
     if (option->count() == 0 || (!is_typed && source_ == source::named_profile)) set_option(*option, url);
