@@ -174,7 +174,9 @@ typed_value any_part(value_generator& random) {
 }
 
 TEST(GeneratedRecords, PassThroughChainsOfEveryTransformOrAreRefused) {
-  const auto transforms = stock_of(plugin_kind::transform);
+  auto transforms = stock_of(plugin_kind::transform);
+  // It needs the SQL engine, which the unit tests don't download. Its own tests are in tests/sql.
+  std::erase_if(transforms, [](const connect::plugin& each) { return short_name(each) == "Sql"; });
   std::map<std::string, int> passed;
   for_each_seed([&](std::uint64_t seed) {
     value_generator random(seed);
