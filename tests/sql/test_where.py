@@ -34,7 +34,8 @@ class Where(SqlTest):
             ("time::VARCHAR > '2020-01-31T06:00'", [1, 3]),
         ):
             with self.subTest(condition):
-                self.assertEqual([offset for offset, in self.rows(f"SELECT _offset FROM times WHERE {condition}")], expected)
+                found = self.rows(f"SELECT _offset FROM times WHERE {condition}")
+                self.assertEqual([offset for offset, in found], expected)
                 self.assertEqual(self.offsets("times", condition), expected)
         for condition, remedy in (("day < now()", "strptime"), ("n > 1", "::DECIMAL"), ("n::INTEGER > 1", "nullif")):
             self.assertIn(remedy, self.consume("times", condition).err)
