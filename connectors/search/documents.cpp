@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 
 #include <algorithm>
+#include <map>
 
 #include "common/calendar_types.hpp"
 #include "data/field_path.hpp"
@@ -19,16 +20,23 @@ using namespace connect;  // NOLINT(google-build-using-namespace)
 /// A longer id has the cluster refuse the whole bulk request.
 constexpr std::size_t id_bytes_max = 512;
 
-bool has_topic(const std::vector<std::string>& topics, std::string_view topic) {
-  return std::ranges::find(topics, topic) != topics.end();
+bool ignores_keys_of(std::string_view topic, const search_options& options) {
+  return options.ignores_keys || std::ranges::count(options.topics_without_keys, topic) > 0;
+}
+
+bool has_integer_kind(const value& one) {
+  const value_kind kind = one.kind();
+  return kind == value_kind::int8 || kind == value_kind::int16 || kind == value_kind::int32 ||
+         kind == value_kind::int64;
 }
 
 /// Only text and whole numbers: others have more than one way to be written.
 result<std::string> id_for(const record& one, const search_options& options, id_topic named) {
-  if (options.ignores_keys || has_topic(options.topics_without_keys, one.topic)) {
+  if (ignores_keys_of(one.topic, options)) {
     return (named == id_topic::routed ? one.topic : one.original_topic) + "+" +
            std::to_string(one.partition.value_or(one.original_partition)) + "+" + std::to_string(one.offset);
   }
+  if (has_integer_kind(one.key)) return std::to_string(one.key.integer());
   switch (one.key.kind()) {
     case value_kind::string:
       if (one.key.text().empty()) return bad_data("The key, which is the document's id, is empty");
@@ -38,11 +46,6 @@ result<std::string> id_for(const record& one, const search_options& options, id_
       }
       if (!is_utf8(one.key.text())) return bad_data("The key, which is the document's id, isn't UTF-8");
       return std::string(one.key.text());
-    case value_kind::int8:
-    case value_kind::int16:
-    case value_kind::int32:
-    case value_kind::int64:
-      return std::to_string(one.key.integer());
     case value_kind::null:
       return bad_data("The record has no key, which is the document's id (key.ignore=true takes the offset)");
     default:
@@ -54,14 +57,9 @@ result<std::string> version_of(const record& one, const search_options& options)
   if (options.version_header.empty()) return std::to_string(one.offset);
   for (const header& each : one.headers) {
     if (each.name != options.version_header) continue;
-    const value_kind kind = each.value.kind();
-    std::int64_t number = -1;
-    if (kind == value_kind::string) {
-      number = connect::detail::parse<std::int64_t>(each.value.text()).value_or(-1);
-    } else if (kind == value_kind::int8 || kind == value_kind::int16 || kind == value_kind::int32 ||
-               kind == value_kind::int64 || kind == value_kind::timestamp) {
-      number = each.value.integer();
-    }
+    const bool is_number = has_integer_kind(each.value) || each.value.kind() == value_kind::timestamp;
+    const std::string_view text = each.value.kind() == value_kind::string ? each.value.text() : "";
+    const auto number = is_number ? each.value.integer() : connect::detail::parse<std::int64_t>(text).value_or(-1);
     if (number >= 0) return std::to_string(number);
   }
   return bad_data("The header " + options.version_header + " has no whole number of 0 or more");
@@ -74,14 +72,12 @@ bool looks_like_year(const value& one) {
   return ms > -10'000'000'000 && ms < 10'000 && (ms <= -1000 || ms >= 1000);
 }
 
-/// ISO 8601 for a date field with the default format.
-value to_unambiguous_time(const value& one, const value& mapping) {
-  if (mapping["type"].text() != "date" || !mapping["format"].is_null()) return one;
-  return data::to_readable(one.kind() == value_kind::date ? schema::date() : schema::timestamp(), one);
-}
-
-/// Writes one of Debezium's dates or timestamps in a form that a field with this `format` reads.
+/// Writes a date or a timestamp in a form that a field with this `format` reads.
 value to_date_format(const schema& type, const value& one, std::string_view format) {
+  if (looks_like_year(one)) {
+    if (!format.empty()) return one;
+    return data::to_readable(one.kind() == value_kind::date ? schema::date() : schema::timestamp(), one);
+  }
   const bool needs_ms = format.contains("epoch_millis") && !format.contains("date_optional_time");
   if (needs_ms && is_calendar_type(type) && one.kind() != value_kind::string) {
     const auto time = data::read_time(data::logical_type_of(type), one);
@@ -113,11 +109,8 @@ value with_dates(const schema& type, const value& one, const value& mapping, con
   }
   std::vector<value> items(one.items().begin(), one.items().end());
   for (std::size_t i = 0; i < items.size(); ++i) {
-    if (looks_like_year(items[i])) {
-      items[i] = to_unambiguous_time(items[i], one.type() ? mapping["properties"][one.type().field_name(i)] : mapping);
-    }
     const schema part = one.type() ? one.type().field_type(i) : type ? type.items() : type;
-    if (items[i].items().empty() && !is_calendar_type(part)) continue;
+    if (items[i].items().empty() && !is_calendar_type(part) && !looks_like_year(items[i])) continue;
     const value own = one.type() ? field_mapping(mapping, std::string(one.type().field_name(i)), templates) : mapping;
     items[i] = with_dates(part, items[i], own, templates);
   }
@@ -154,50 +147,33 @@ void append_mapping(std::string& to, const schema& type) {
     to += R"({"type":"date","ignore_malformed":true})";
     return;
   }
-  switch (type.type()) {
-    case schema_type::boolean:
-      return simple("boolean");
-    case schema_type::int8:
-      return simple("byte");
-    case schema_type::int16:
-      return simple("short");
-    case schema_type::int32:
-      return simple("integer");
-    case schema_type::int64:
-      return simple("long");
-    case schema_type::float32:
-      return simple("float");
-    case schema_type::float64:
-      return simple("double");
-    case schema_type::bytes:
-      return simple("binary");
-    case schema_type::string:
-      to += R"({"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
-      return;
-    case schema_type::array:
-      if (type.items()) return append_mapping(to, type.items());
-      return simple("object");
-    case schema_type::map:
-      // The names are only known when the documents come.
-      return simple("object");
-    case schema_type::structure:
-      to += "{\"properties\":{";
-      for (std::size_t i = 0; i < type.field_count(); ++i) {
-        if (i > 0) to += ',';
-        data::append_json_string(to, type.field_name(i));
-        to += ':';
-        append_mapping(to, type.field_type(i));
-      }
-      to += "}}";
-      return;
+  if (type.type() == schema_type::string) {
+    to += R"({"type":"text","fields":{"keyword":{"type":"keyword","ignore_above":256}}})";
+    return;
   }
+  if (type.type() == schema_type::array && type.items()) return append_mapping(to, type.items());
+  // A map's names are only known when the documents come.
+  static const std::map<schema_type, std::string> field_types{
+      {schema_type::boolean, "boolean"}, {schema_type::int8, "byte"},    {schema_type::int16, "short"},
+      {schema_type::int32, "integer"},   {schema_type::int64, "long"},   {schema_type::float32, "float"},
+      {schema_type::float64, "double"},  {schema_type::bytes, "binary"}, {schema_type::array, "object"},
+      {schema_type::map, "object"}};
+  if (type.type() != schema_type::structure) return simple(field_types.at(type.type()));
+  to += "{\"properties\":{";
+  for (std::size_t i = 0; i < type.field_count(); ++i) {
+    if (i > 0) to += ',';
+    data::append_json_string(to, type.field_name(i));
+    to += ':';
+    append_mapping(to, type.field_type(i));
+  }
+  to += "}}";
 }
 
 }  // namespace
 
 offset_use use_of_offsets(std::string_view topic, const search_options& options) {
   if (options.has_generated_ids && !options.upserts) return offset_use::none;
-  if (options.ignores_keys || has_topic(options.topics_without_keys, topic)) return offset_use::ids;
+  if (ignores_keys_of(topic, options)) return offset_use::ids;
   const bool has_versions = options.has_versions && options.data_stream.empty() && !options.upserts;
   return has_versions && options.version_header.empty() ? offset_use::versions : offset_use::none;
 }
@@ -228,10 +204,9 @@ result<bulk_item> item_for(const record& one, const search_options& options, con
     MOLDAU_TRY_ASSIGN(out.id, id_for(one, options, layout.ids));
     to += ",\"_id\":";
     data::append_json_string(to, out.id);
-    const bool has_key = !options.ignores_keys && !has_topic(options.topics_without_keys, one.topic);
-    out.has_offset_in_id = !has_key;
+    out.has_offset_in_id = ignores_keys_of(one.topic, options);
     // Merged documents have the cluster's own versions, which an offset can't be compared with.
-    if (options.has_versions && has_key && !is_stream && !options.upserts) {
+    if (options.has_versions && !out.has_offset_in_id && !is_stream && !options.upserts) {
       MOLDAU_TRY_ASSIGN(const std::string version, version_of(one, options));
       // The same offset is the same record, or else one of a newer topic.
       const char* const comparison = options.version_header.empty() ? "external_gte" : "external";
