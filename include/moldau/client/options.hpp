@@ -101,7 +101,7 @@ struct client_options {
   std::shared_ptr<io_thread> thread = {};
   /// Where handlers and resumptions run. Default: on the client's I/O thread. Must outlive the client.
   executor* handlers = nullptr;
-  /// Takes log lines, on the I/O thread. Default: they are dropped.
+  /// Takes log lines, on the I/O thread. Default: lasting problems go to standard error, at a limited rate.
   std::function<void(log_severity, std::string_view)> log = {};
   /// Takes the statistics at every interval, on the I/O thread. Default: nobody does.
   std::function<void(const client::statistics&)> on_statistics = {};

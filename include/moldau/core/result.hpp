@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <expected>
 #include <string>
 #include <utility>
@@ -31,6 +32,25 @@ using result = std::expected<T, error>;
 }
 
 }  // namespace moldau
+
+/// The exception of a failed result's `value()`. Unlike the standard's, its `what()` is the error's message.
+template <typename E>
+  requires std::derived_from<E, moldau::error>
+class std::bad_expected_access<E> : public std::bad_expected_access<void> {
+ public:
+  explicit bad_expected_access(E why) : why_(std::move(why)) {}
+
+  [[nodiscard]] const char* what() const noexcept override {
+    return why_.message.empty() ? moldau::name(why_.code).data() : why_.message.c_str();
+  }
+  [[nodiscard]] E& error() & noexcept { return why_; }
+  [[nodiscard]] const E& error() const& noexcept { return why_; }
+  [[nodiscard]] E&& error() && noexcept { return std::move(why_); }
+  [[nodiscard]] const E&& error() const&& noexcept { return std::move(why_); }
+
+ private:
+  E why_;
+};
 
 /// A helper of `MOLDAU_CONCAT`.
 #define MOLDAU_CONCAT_IMPL(a, b) a##b

@@ -31,6 +31,7 @@ class registry_client {
 
   /// Takes Confluent's properties, and connects to nothing yet:
   /// - `schema.registry.url`: one address or several, separated by commas. Each is tried in turn.
+  ///   `mock://name` is a registry in memory, for unit tests.
   /// - `basic.auth.credentials.source` (`URL` or `USER_INFO`) and `basic.auth.user.info` (`name:password`).
   /// - `bearer.auth.credentials.source=STATIC_TOKEN` and `bearer.auth.token`.
   /// - `schema.registry.ssl.*`: the client's `ssl.*` properties.
@@ -68,7 +69,7 @@ class registry_client {
 
 /// How a serde gets the id of the schema that it writes.
 struct serde_options {
-  /// Usually `<topic>-value` or `<topic>-key`. A serde that only reads needs none.
+  /// Default: `<topic>-value` or `<topic>-key`. A direct call of `write` without a topic needs one.
   std::string subject = {};
   /// Whether the first write registers the schema; otherwise it must be a version of the subject already.
   /// Default: true. `auto.register.schemas`

@@ -76,7 +76,7 @@ bool results_are_expected() {
     static_cast<void>(number.value());
     return false;
   } catch (const std::bad_expected_access<error>& thrown) {
-    if (thrown.error().code != errc::closed) return false;
+    if (thrown.error().code != errc::closed || thrown.what() != thrown.error().message) return false;
   }
 #if __cpp_range_based_for < 202211L
   if (list.transform([](const auto& all) { return all.back(); }) != 2) return false;
