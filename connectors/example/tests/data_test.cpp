@@ -7,6 +7,13 @@
 namespace moldau::connect {
 namespace {
 
+TEST(Decimal, GivesTheNearestDouble) {
+  for (const char* text : {"0", "0.00", "19.99", "-19.99", "-1.28", "1.28", "0.000001", "1.5e3", "123456789012.345"}) {
+    EXPECT_EQ(parse_decimal(text).value().number(), std::stod(text)) << text;
+  }
+  EXPECT_DOUBLE_EQ(parse_decimal("-12345678901234567890.123456789012345678").value().number(), -1.2345678901234568e19);
+}
+
 TEST(ConnectDecimal, TextAndUnscaledBytesMeanTheSame) {
   for (const char* text : {"0.00", "12.50", "-0.07", "-1.28", "1.27", "-1.29", "99999999999999999999999999999999.99"}) {
     const auto number = parse_decimal(text, 2);

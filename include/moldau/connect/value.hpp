@@ -119,8 +119,11 @@ class value {
   [[nodiscard]] bool boolean() const { return kind() == value_kind::boolean && raw_.integer != 0; }
   /// int8 to int64, boolean, date (days), time and timestamp (ms).
   [[nodiscard]] std::int64_t integer() const { return is_integral() ? raw_.integer : 0; }
-  /// float32 and float64, and whatever `integer` gives.
-  [[nodiscard]] double number() const { return is_floating() ? raw_.number : static_cast<double>(integer()); }
+  /// float32 and float64, a decimal (rounded to a double), and whatever `integer` gives.
+  [[nodiscard]] double number() const {
+    if (kind() == value_kind::decimal) return rounded_decimal();
+    return is_floating() ? raw_.number : static_cast<double>(integer());
+  }
   [[nodiscard]] std::string_view text() const { return kind() == value_kind::string ? as_text(body()) : ""; }
   /// Of bytes, a string, or a decimal's unscaled number.
   [[nodiscard]] bytes_view bytes() const { return is_block() ? body() : bytes_view(); }
@@ -175,6 +178,22 @@ class value {
   [[nodiscard]] static value copy_of(const abi::value& raw) { return borrowed(raw); }
 
  private:
+  [[nodiscard]] double rounded_decimal() const {
+    const bytes_view unscaled = body();
+    long double digits = !unscaled.empty() && static_cast<unsigned>(unscaled[0]) >= 0x80 ? -1 : 0;
+    for (const auto byte : unscaled) digits = digits * 256 + static_cast<unsigned>(byte);
+    if (digits == 0) return 0;
+    long double power = 1;
+    long double square = 10;
+    for (std::int64_t left = std::llabs(raw_.scale); left != 0; left /= 2, square *= square) {
+      if (left % 2 != 0) power *= square;
+    }
+    if (raw_.scale < 0) return static_cast<double>(digits * power);
+    // A division of exact doubles rounds only once, so 19.99 equals the literal 19.99.
+    const bool exact = raw_.scale <= 22 && digits > -0x1p53L && digits < 0x1p53L;
+    return exact ? static_cast<double>(digits) / static_cast<double>(power) : static_cast<double>(digits / power);
+  }
+
   static abi::value inline_value(value_kind kind, std::int64_t integer) {
     return {.kind = static_cast<std::uint8_t>(kind), .integer = integer};
   }
