@@ -8,6 +8,7 @@ Further rows: cluster.{produce,cpu_per_gb,memory}.{java,librdkafka}.{100b,1k}, c
 cluster.memory.spread, cluster.memory, cluster.{p99,p50}, cluster.paced.{rate,cpu_per_gb}, cluster.transactions,
 cluster.floor.{java,librdkafka}.{100b,1k}, cluster.floor.spread, cluster.limit, cluster.limit.cpu_per_gb,
 shape.{steady,fan_out}.{p50,p99,p999,cpu_per_gb}, shape.backlog.{drain,produce_p99},
+rented.{node,cluster}.{8p,200p}.share, rented.start.{first_p99,later_p99}, shape.trickle.share,
 share.{per_cpu,rate}, tiered.{read,produce}, cluster.failover, and
 beside 10,000 idle partitions cluster.many.{write_cost,failover}.
 docs/internals/benchmarks.md defines the published ones. The others:
@@ -43,12 +44,12 @@ import os
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from bench import (broker_limit, chart, floor, in_sync, machine, method, pinned, safe_disk, shapes, shares, tiering,
-                   transactions, warm_peer)
+from bench import (broker_limit, chart, floor, in_sync, machine, method, pinned, rented, safe_disk, shapes, shares,
+                   tiering, transactions, warm_peer)
 from bench.figures import LIMIT, OURS, add_peers_option, make_parser
 from testbed import ROOT, install
 from testbed.node import BrokerFailed, new_cluster_id
@@ -131,25 +132,26 @@ def row_names(name: str) -> tuple[str, str, str]:
     return f"cluster.produce.{name}", f"cluster.cpu_per_gb.{name}", f"cluster.memory.{name}"
 
 
-def make_nodes(kind: str, folder: Path, more: Mapping[str, str], program: Path | None = None) -> list[machine.Broker]:
+def make_nodes(kind: str, folders: Sequence[Path], more: Mapping[str, str], program: Path | None) -> list[machine.Broker]:
     """Nodes that all vote and store."""
-    ports = {number: free_ports(2) for number in range(1, NODES + 1)}
+    ports = {number: free_ports(2) for number in range(1, len(folders) + 1)}
     voters = ",".join(f"{number}@127.0.0.1:{controller_port}" for number, (_, controller_port) in ports.items())
-    properties = {**REPLICATED, **machine.PROMPT_DELETION, "controller.quorum.voters": voters,
+    properties = {**(REPLICATED if len(folders) > 1 else {}), **machine.PROMPT_DELETION, "controller.quorum.voters": voters,
                   "controller.quorum.bootstrap.servers": None, **more}
     options = ["-t", new_cluster_id()]
-    return [machine.Broker(kind, folder / str(number), {**properties, "node.id": str(number)}, ports=own_ports,
+    return [machine.Broker(kind, folders[number - 1], {**properties, "node.id": str(number)}, ports=own_ports,
                            format_options=options, ready_seconds=150, program=program)
             for number, own_ports in ports.items()]
 
 
 class Cluster:
-    """Three nodes, which are killed and deleted at the end."""
+    """Three nodes, or one in each of `node_folders`, which are killed and deleted at the end."""
 
     def __init__(self, kind: str, folder: Path, properties: Mapping[str, str] | None = None,
-                 program: Path | None = None) -> None:
+                 program: Path | None = None, node_folders: Sequence[Path] = ()) -> None:
         self.folder = folder / kind
-        self.nodes = make_nodes(kind, self.folder, properties or {}, program)
+        folders = node_folders or [self.folder / str(number) for number in range(1, NODES + 1)]
+        self.nodes = make_nodes(kind, folders, properties or {}, program)
 
     def __enter__(self) -> "Cluster":
         try:
@@ -196,7 +198,7 @@ class Cluster:
         """A topic with three replicas can be made once all three brokers have registered."""
         def is_made() -> bool:
             with contextlib.suppress(BrokerFailed):
-                machine.make_topic(self, "probe", 1, NODES)
+                machine.make_topic(self, "probe", 1, len(self.nodes))
                 return True
             return False
 
@@ -205,10 +207,11 @@ class Cluster:
         machine.remove_topics(self, "probe")
 
 
-def make_cluster(options: argparse.Namespace, folder: Path, who: str, properties: Mapping[str, str]) -> Cluster:
+def make_cluster(options: argparse.Namespace, folder: Path, who: str, properties: Mapping[str, str],
+                 node_folders: Sequence[Path] = ()) -> Cluster:
     if who == RELEASED:
-        return Cluster(OURS, folder / RELEASED, properties, options.released)
-    return Cluster(who, folder, properties)
+        return Cluster(OURS, folder / RELEASED, properties, options.released, node_folders)
+    return Cluster(who, folder, properties, None, node_folders)
 
 
 class ClusterBench(warm_peer.WarmPeerFigures):
@@ -379,6 +382,8 @@ class ClusterBench(warm_peer.WarmPeerFigures):
                        [who for who in self.clusters if who not in PEERS],
                        functools.partial(make_cluster, self.options, self.folder / "pinned"),
                        safe_disk.topic_bytes_max(self.options))
+        rented.measure(self, [who for who in self.clusters if who != FLUSHING],
+                       functools.partial(make_cluster, self.options, self.folder / "rented"))
         is_paced = self.wanted(*PACED_ROWS)
         for name, load in WORKLOADS.items():
             sets_rate = name == "java.1k" and is_paced and not self.options.rate
@@ -427,7 +432,7 @@ class ClusterBench(warm_peer.WarmPeerFigures):
 def main() -> int:
     parser = make_parser(__doc__)
     add_peers_option(parser, ("kafka", machine.TUNED, FLUSHING), default=PEERS)
-    for part in (warm_peer, safe_disk, pinned, broker_limit, shapes):
+    for part in (warm_peer, safe_disk, pinned, rented, broker_limit, shapes):
         part.add_options(parser)
     parser.add_argument("--released", type=lambda text: Path(text).resolve(), metavar="PROGRAM",
                         help="the program moldau of a release, which then takes turns with this build's")

@@ -25,9 +25,12 @@ LAG_MS_MAX = 100
 PERCENTILES = {"p50": 500, "p99": 990, "p999": 999}
 GROUPS = {"steady": 1, "fan_out": 3}
 DRAIN_ROW, PRODUCE_ROW = "shape.backlog.drain", "shape.backlog.produce_p99"
+TRICKLE_ROW = "shape.trickle.share"
 BACKLOG_RECORDS = 1_000_000
 # The producers go on for at most this long beside a backlog.
 DRAIN_SECONDS_MAX = 40
+# The nodes have forgotten the writes of a backlog after this long.
+QUIET_SECONDS = 3
 # All of a backlog but this much must be read from the disk. moldau's nodes keep their newest batches in their own memory.
 CACHED_BYTES_MAX = 96 * MB
 
@@ -69,6 +72,8 @@ class Outcome:
     # Processor seconds for each GB of values that was sent.
     nodes_cpu_per_gb: float
     client_cpu_per_gb: float
+    # When the first record was due, by `time.monotonic`.
+    begun: float = 0
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -121,9 +126,9 @@ class Runner:
         stored = shape.backlog + done["sent"]
         method.check_output(f"records that {who} has delivered", stored * shape.groups, done["received"])
         method.check_output(f"records in {who}'s topic", stored + shape.partitions, machine.count_records(cluster, topic))
-        gigabytes = done["sent"] * shape.record_bytes / GB
+        gigabytes = max(done["sent"], 1) * shape.record_bytes / GB
         return Outcome(done["sent"], done["lag_ms"], done["drain_ms"], done["acknowledged_ms"], done["delivered_ms"],
-                       cpu_seconds / gigabytes, done["process_cpu_seconds"] / gigabytes)
+                       cpu_seconds / gigabytes, done["process_cpu_seconds"] / gigabytes, done["start_ns"] / 1e9)
 
     def run(self, who: str, shape: Shape) -> Outcome:
         with self.topic_for(who, shape) as topic:
@@ -148,7 +153,7 @@ class Runner:
             read = bytes_read_from_disk(cluster) - read_before
         if read < backlog_bytes - CACHED_BYTES_MAX:
             raise method.WrongOutput(f"{who} has read only {read} of the backlog's {backlog_bytes} bytes from the disk")
-        if done.sent == shape.records:
+        if done.sent == shape.records > 0:
             raise method.WrongOutput(f"the producers ended before {who} had delivered the backlog")
         return done
 
@@ -170,6 +175,13 @@ def backlog_pass(runner: Runner, shape: Shape, who: str) -> dict[str, float]:
     done = runner.drain(who, shape)
     return {DRAIN_ROW: shape.backlog * shape.record_bytes / 1e6 / (done.drain_ms / 1000),
             PRODUCE_ROW: method.percentile(done.acknowledged_ms, PERCENTILES["p99"])}
+
+
+def trickle_pass(runner: Runner, backlog: int, who: str) -> dict[str, float]:
+    """A backlog's rate beside one small write a second, ÷ its rate on an idle cluster."""
+    shape = Shape(partitions=1, producers=1, consumers=1, backlog=backlog, rate=1, warm_records=QUIET_SECONDS)
+    idle, beside = (runner.drain(who, dataclasses.replace(shape, records=records)) for records in (0, DRAIN_SECONDS_MAX))
+    return {TRICKLE_ROW: idle.drain_ms / beside.drain_ms}
 
 
 def measure(bench: Figures, contenders: Sequence[str], runner: Runner) -> None:
@@ -198,3 +210,6 @@ def measure(bench: Figures, contenders: Sequence[str], runner: Runner) -> None:
             bench.measure(contenders, functools.partial(backlog_pass, runner, shape), warm=peers, settle=[DRAIN_ROW],
                           warm_pass=functools.partial(backlog_pass, runner,
                                                       dataclasses.replace(shape, backlog=shape.backlog // 4)))
+    if bench.wanted(TRICKLE_ROW):
+        with bench.attempt("shape.trickle"):
+            bench.measure(contenders, functools.partial(trickle_pass, runner, BACKLOG_RECORDS // (5 if is_quick else 1)))

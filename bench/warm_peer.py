@@ -12,7 +12,7 @@ PEER = "kafka"
 CLUSTER_SECONDS = 240
 WORKLOAD_SECONDS = 60
 MORE_IS_BETTER = ("cluster.produce.*", "cluster.spread.produce", "cluster.paced.rate", "cluster.limit",
-                  "cluster.transactions", "shape.backlog.drain", "share.*", "pinned.*.rate")
+                  "cluster.transactions", "shape.backlog.drain", "share.*", "pinned.*.rate", "*.share")
 LESS_IS_BETTER = ("*cpu_per_gb*", "*.write_cpu.*", "cluster.memory*", "*p50", "*p99", "*p999", "*.failover")
 # After its fixed time, the warm-up for these rows goes on while Kafka keeps getting faster.
 WARMED_UNTIL_SETTLED = "pinned.*"

@@ -261,11 +261,11 @@ class shape_run {
       end_ns = std::max<std::int64_t>(end_ns, each.last_received_ns);
     }
     fmt::print(R"({{"sent": {}, "received": {}, "lag_ms": {:.3f}, "drain_ms": {:.3f}, "acknowledged_ms": {}, )"
-               R"("delivered_ms": {}}})"
+               R"("delivered_ms": {}, "start_ns": {}}})"
                "\n",
                sent_.load(), received, to_ms(end_ns - due_ns(of_.backlog + sent_ - 1)),
                of_.backlog == 0 ? 0 : to_ms(drained_ns_ - due_ns(first_counted())), merged(acknowledgements),
-               merged(deliveries));
+               merged(deliveries), start_ns_.load());
   }
 
   const shape& of_;
@@ -285,7 +285,7 @@ class shape_run {
 /// from when its record was due, so it includes the time for which a producer was blocked.
 ///
 /// Prints the records `sent` and `received`; `lag_ms`, from when the last record was due until all were received;
-/// `drain_ms` of the backlog; and the histograms `acknowledged_ms` and `delivered_ms`.
+/// `drain_ms` of the backlog; the histograms `acknowledged_ms` and `delivered_ms`; and `start_ns` by the steady clock.
 void run_shape(const arguments& given) {
   const shape of{given};
   if (of.record_bytes < 8) give_up("--record-bytes must be 8 or more");

@@ -1,4 +1,4 @@
-"""A real file system on a disk that can hang or lose its power. It needs root, and `enter_mount_namespace` first.
+"""A real file system on a disk that can be slow, hang or lose its power. It needs root, and `enter_mount_namespace` first.
 
 The disk is a loop device over a file that this module serves through FUSE, in a process of its own. That process keeps
 the former content of every sector that was written since the last flush, and a power cut puts it back.
@@ -14,6 +14,7 @@ import sys
 import time
 from pathlib import Path
 
+from testbed.disk_limits import DiskLimits
 from testbed.mounts import mount, unmount
 from testbed.waiting import wait_until
 
@@ -41,12 +42,15 @@ class Medium:
         self.has_power = True
         self.write_seconds = 0.0
         self.refused_text = b""
+        self.is_volatile = True
+        self.limits: DiskLimits | None = None
 
     def write(self, position: int, data: bytes) -> None:
         assert position % SECTOR_BYTES == 0 and len(data) % SECTOR_BYTES == 0
-        before = os.pread(self.file, len(data), position)
-        for start in range(0, len(data), SECTOR_BYTES):
-            self.flushed_sectors.setdefault(position + start, before[start:start + SECTOR_BYTES])
+        if self.is_volatile:
+            before = os.pread(self.file, len(data), position)
+            for start in range(0, len(data), SECTOR_BYTES):
+                self.flushed_sectors.setdefault(position + start, before[start:start + SECTOR_BYTES])
         os.pwrite(self.file, data, position)
 
     def cut_power(self, kept_share: float, chance: random.Random) -> None:
@@ -74,20 +78,25 @@ class Medium:
         if not self.has_power:
             return errno.EIO
         if operation == FSYNC:
+            if self.limits:
+                time.sleep(self.limits.flush())
             self.flushed_sectors.clear()
             return b""
         position, size = TRANSFER.unpack_from(body)
+        if self.limits and (wait := self.limits.transfer(position, size, time.monotonic())):
+            time.sleep(wait)
         if operation == READ:
             return os.pread(self.file, size, position)
         if self.refused_text and self.refused_text in body:
             return errno.EIO
-        time.sleep(self.write_seconds)
+        if self.write_seconds:
+            time.sleep(self.write_seconds)
         self.write(position, body[TRANSFER.size:])
         return struct.pack("<I4x", size)
 
 
 def serve(image: str, channel: int) -> None:
-    """Runs until standard input closes. Each line there is a command, which gets an empty line as its response."""
+    """Runs until standard input closes. Each line there is a command, which gets a line as its response."""
     medium = Medium(image)
     hangs = False
     while True:
@@ -104,6 +113,12 @@ def serve(image: str, channel: int) -> None:
                 medium.write_seconds = float(command[1])
             elif command[0] == "refuse":
                 medium.refused_text = "".join(command[1:]).encode()
+            elif command[0] == "keep":
+                medium.is_volatile = False
+            elif command[0] == "limit":
+                medium.limits = DiskLimits(float(command[1]), float(command[2]))
+            elif command[0] == "totals" and medium.limits:
+                print(medium.limits.transferred_bytes, medium.limits.operations, medium.limits.flushes, end="")
             print(flush=True)
             continue
         try:
@@ -153,6 +168,18 @@ class VolatileDisk:
     def delay_writes(self, seconds: float) -> None:
         self._command(f"slow {seconds}")
 
+    def limit(self, bytes_per_second: float, operations_per_second: float) -> None:
+        """The limits are the device's, so they also bind the kernel's writeback."""
+        self._command(f"limit {bytes_per_second} {operations_per_second}")
+
+    def totals(self) -> list[int]:
+        """The bytes, operations and flushes since `limit`."""
+        return [int(word) for word in self._command("totals").split()]
+
+    def keep_all_writes(self) -> None:
+        """Saves the processor time that preparing for a power cut takes."""
+        self._command("keep")
+
     def fail_writes(self, word: str) -> None:
         """Writes that contain the word fail. An empty one ends that."""
         self._command(f"refuse {word}")
@@ -175,10 +202,12 @@ class VolatileDisk:
             unmount(self.device)
             self.server.communicate()
 
-    def _command(self, line: str) -> None:
+    def _command(self, line: str) -> str:
         assert self.server.stdin is not None and self.server.stdout is not None
         print(line, file=self.server.stdin, flush=True)
-        assert self.server.stdout.readline() == "\n", "the disk's process has ended"
+        response: str = self.server.stdout.readline()
+        assert response, "the disk's process has ended"
+        return response
 
     def _mount(self) -> None:
         subprocess.run(["mount", "-t", self.kind, "-o", "loop", self.device, self.path], check=True)
