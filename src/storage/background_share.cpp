@@ -12,6 +12,11 @@ constexpr auto share_window = std::chrono::milliseconds(50);
 /// Syncs or jobs have ceased after this long without one. It exceeds `pause_max`.
 constexpr auto disk_quiet_time = std::chrono::seconds(2);
 
+/// Syncs are rare while a gap of this length follows every few of them. Jobs that paused for them would leave the disk
+/// idle for most of the time.
+constexpr auto rare_sync_gap = std::chrono::milliseconds(250);
+constexpr unsigned rare_spells_max = 4;
+
 /// Syncs count as slow above this multiple of their usual latency, plus the margin.
 constexpr double tolerated_slowdown = 2;
 constexpr double tolerated_margin_s = 0.005;
@@ -37,10 +42,14 @@ bool background_share::have_syncs_ceased(rt::time_point now) const {
   return running_syncs_ == 0 && (!last_sync_end_ || now - *last_sync_end_ >= disk_quiet_time);
 }
 
+bool background_share::are_syncs_rare(rt::time_point now) const {
+  return spells_ <= rare_spells_max && (running_syncs_ == 0 || now - spell_begun_ < rare_sync_gap);
+}
+
 rt::duration background_share::try_start_job(rt::time_point now) {
   last_job_activity_ = now;
   if (have_syncs_ceased(now)) share_ = largest_;
-  if (share_ < largest_ && last_job_start_ && job_s_) {
+  if (share_ < largest_ && last_job_start_ && job_s_ && !are_syncs_rare(now)) {
     const auto pause = std::min(std::chrono::duration_cast<rt::duration>(seconds(*job_s_ / share_)), pause_max);
     if (now < *last_job_start_ + pause) return *last_job_start_ + pause - now;
   }
@@ -60,13 +69,18 @@ void background_share::begin_sync(rt::time_point now) {
     usual_latency_s_ = window_sum_s_ = window_sum_of_squares_ = 0;
     window_begun_ = now;
   }
-  ++running_syncs_;
+  if (running_syncs_++ > 0) return;
+  const bool follows_gap = !last_sync_end_ || now - *last_sync_end_ >= rare_sync_gap;
+  spells_ = follows_gap ? 1 : std::min(spells_, rare_spells_max) + 1;
+  spell_begun_ = now;
 }
 
 void background_share::end_sync(rt::time_point begun, rt::time_point now) {
   MOLDAU_ASSERT(running_syncs_ > 0);
   --running_syncs_;
   last_sync_end_ = now;
+  // The syncs of several cores can overlap for any length of time.
+  if (now - spell_begun_ >= rare_sync_gap) spells_ = rare_spells_max + 1;
   const double took_s = seconds(now - begun).count();
   window_sum_s_ += took_s;
   window_sum_of_squares_ += took_s * took_s;

@@ -20,7 +20,7 @@ class background_share {
   /// Between the starts of two jobs, however long they take.
   static constexpr rt::duration pause_max = std::chrono::seconds(1);
 
-  /// At the share `largest`, and on a disk without syncs, jobs don't pause.
+  /// At the share `largest`, and on a disk with rare syncs or none, jobs don't pause.
   explicit background_share(double largest) : largest_(largest), share_(largest) {}
 
   [[nodiscard]] double value() const { return share_; }
@@ -36,6 +36,7 @@ class background_share {
   using seconds = std::chrono::duration<double>;
 
   [[nodiscard]] bool have_syncs_ceased(rt::time_point now) const;
+  [[nodiscard]] bool are_syncs_rare(rt::time_point now) const;
   void adjust(double latency_s, rt::time_point now);
 
   const double largest_;
@@ -48,6 +49,9 @@ class background_share {
 
   unsigned running_syncs_ = 0;
   std::optional<rt::time_point> last_sync_end_;
+  /// A spell lasts while any sync runs. They are counted from the last long gap between two.
+  unsigned spells_ = 0;
+  rt::time_point spell_begun_{};
   /// The share is adjusted once for each window.
   rt::time_point window_begun_{};
   double window_sum_s_ = 0;

@@ -50,6 +50,19 @@ TEST_F(BackgroundShareTest, JobsDoNotPauseOnADiskWithoutSyncs) {
   EXPECT_EQ(run_for(1s, nullptr), 1000);
 }
 
+TEST_F(BackgroundShareTest, OneSlowedSyncASecondDoesNotHoldJobsBack) {
+  run_for(3s, always(2ms), false);
+  run_for(1s, nullptr, false);
+  int started = 0;
+  for (int second = 0; second < 10; ++second) {
+    started += run_for(1ms, always(60ms));
+    started += run_for(999ms, nullptr);
+  }
+  EXPECT_EQ(started, 10'000);
+  run_for(500ms, always(60ms));
+  EXPECT_LT(run_for(100ms, always(60ms)), 20) << "steady writers come first again";
+}
+
 TEST_F(BackgroundShareTest, JobsGetTheWholeDiskIfTheyDoNotSlowItsSyncs) {
   run_for(3s, always(30ms), false);
   run_for(3s, always(30ms));

@@ -11,7 +11,7 @@ namespace moldau::storage::tests {
 inline void report_slow_syncs(testing::sim::simulator& simulator, testing::sim::host& host, disk_scheduler& to) {
   simulator.run(host, [](rt::world& world, disk_scheduler& scheduler) -> rt::task<void> {
     scheduler.note_job(world.now() - background_share::pause_max, world.now());
-    for (int i = 0; i < 3; ++i) {
+    for (int i = 0; i < 5; ++i) {
       const rt::time_point begun = world.now();
       scheduler.begin_sync(begun);
       co_await world.sleep_for(std::chrono::milliseconds(100));
