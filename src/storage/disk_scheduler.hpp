@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <functional>
 #include <list>
@@ -14,6 +15,7 @@
 #include "rt/world.hpp"
 #include "storage/background_share.hpp"
 #include "storage/cold_read_limit.hpp"
+#include "storage/disk_saturation.hpp"
 
 namespace moldau::storage {
 
@@ -45,6 +47,9 @@ class disk_scheduler {
   void end_sync(rt::time_point begun, rt::time_point now);
   /// When the oldest running sync began. Its wait for a worker counts too.
   [[nodiscard]] std::optional<rt::time_point> oldest_sync_start();
+  /// See `disk_saturation`. It takes no lock.
+  [[nodiscard]] rt::duration queue_time() const { return queue_time_.load(std::memory_order_relaxed); }
+  [[nodiscard]] bool is_saturated() const { return queue_time() > rt::duration::zero(); }
 
  private:
   class ticket;
@@ -55,11 +60,13 @@ class disk_scheduler {
 
   const std::string directory_;
   cold_read_limit workers_;
+  std::atomic<rt::duration> queue_time_{};
   /// Guards the members below.
   std::mutex mutex_;
   std::list<waiter> queue_;
   rt::time_point next_warning_{};
   background_share share_;
+  disk_saturation saturation_;
   /// At most two for each core.
   std::vector<rt::time_point> sync_starts_;
 };

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "storage/disk_scheduler.hpp"
 #include "storage/journal/lane.hpp"
 
@@ -19,6 +20,19 @@ constexpr std::uint64_t write_ahead_bytes = 512U << 10U;
 /// One job writes several logs before it syncs any, so that their disk writes overlap. That costs less than waking a
 /// worker for each.
 constexpr std::size_t logs_per_job = 8;
+
+/// On a saturated disk, a round grows until its logs have this much on average, because each costs an operation.
+constexpr std::uint64_t grown_bytes_per_log = 256U << 10U;
+/// It also waits for the producers that the last round has answered, for this share of a sync's time.
+constexpr int gathering_share = 8;
+constexpr auto gathering_time_max = std::chrono::milliseconds(50);
+
+/// Smaller writes, such as commits of offsets, never wait for a round to grow.
+constexpr std::uint64_t growing_bytes_min = 8U << 10U;
+
+bool should_round_grow(const disk_scheduler* disk, std::size_t logs, std::uint64_t bytes) {
+  return disk != nullptr && disk->is_saturated() && bytes < logs * grown_bytes_per_log;
+}
 
 }  // namespace
 
@@ -77,7 +91,8 @@ void sync_group::mark_dirty(member& log, std::uint64_t bytes) {
   bytes_taken_.store(bytes_taken() + bytes, std::memory_order_relaxed);
   log.queued_bytes_ += bytes;
   const round_state::queue queue = log.rounds_.queued_for();
-  if (queue != round_state::queue::write && (log.rounds_.is_journaling() || suits_journal(log))) {
+  const bool may_grow = log.queued_bytes_ >= growing_bytes_min && should_round_grow(scheduler_, 1, log.queued_bytes_);
+  if (queue != round_state::queue::write && (log.rounds_.is_journaling() || (suits_journal(log) && !may_grow))) {
     if (queue == round_state::queue::journal) return;
     log.rounds_.move_to(round_state::queue::journal);
     to_journal_.push_back(&log);
@@ -132,7 +147,8 @@ void sync_group::schedule() {
 void sync_group::start_rounds() {
   if (failure_) return;
   start_journal_work();
-  const bool ahead = write_while_syncing_ || queued_bytes_ >= write_ahead_bytes;
+  const bool ahead = write_while_syncing_ || (queued_bytes_ >= write_ahead_bytes &&
+                                              !should_round_grow(scheduler_, to_write_.size(), queued_bytes_));
   const bool can_write = !to_write_.empty() && !write_busy_;
   // What is written already doesn't wait for large writes; small ones it takes along.
   if (!to_sync_.empty() && !sync_busy_ && (ahead || !can_write)) running_.spawn(sync_round());
@@ -140,8 +156,29 @@ void sync_group::start_rounds() {
 }
 
 rt::task<void> sync_group::write_round(bool and_sync) {
-  std::vector<member*> logs = std::exchange(to_write_, {});
   write_busy_ = true;
+  if (and_sync && !write_while_syncing_ && queued_bytes_ >= growing_bytes_min &&
+      should_round_grow(scheduler_, to_write_.size(), queued_bytes_)) {
+    sync_busy_ = true;
+    co_await world_.sleep_for(std::min<rt::duration>(scheduler_->queue_time() / gathering_share, gathering_time_max));
+    if (failure_) co_return;
+    // Writes that have stayed small go to the journal after all. Those that it would hand back stay here.
+    std::erase_if(to_write_, [&](member* log) {
+      if (!log->rounds_.is_committed() || !suits_journal(*log)) return false;
+      if (lane_->room_bytes() < lane_->room_bytes_max() || !log->prepare_for_journal()) return false;
+      MOLDAU_ASSERT(queued_bytes_ >= log->queued_bytes_);
+      queued_bytes_ -= log->queued_bytes_;
+      log->rounds_.move_to(round_state::queue::journal);
+      to_journal_.push_back(log);
+      return true;
+    });
+    start_journal_work();
+    if (to_write_.empty()) {
+      write_busy_ = sync_busy_ = false;
+      co_return start_rounds();
+    }
+  }
+  std::vector<member*> logs = std::exchange(to_write_, {});
   if (and_sync) {
     sync_busy_ = true;
     // What an earlier round has only written is synced along.

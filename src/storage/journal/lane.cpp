@@ -57,7 +57,8 @@ void journal_lane::count_missed_syncs(std::uint64_t count) {
 std::uint64_t journal_lane::wanted_size() const {
   if (is_useless_ || syncs_until_growth_ > 0 || size_bytes_ == size_bytes_max_) return 0;
   if (size_bytes_ == 0) return std::max(journal_lane_bytes_min, even_blocks(size_bytes_max_ / first_size_share));
-  return head_.position >= size_bytes_ / 4 ? std::min(2 * size_bytes_, size_bytes_max_) : 0;
+  const bool is_due = filled_bytes_ > size_bytes_ || head_.position >= size_bytes_ / 4;
+  return is_due ? std::min(2 * size_bytes_, size_bytes_max_) : 0;
 }
 
 result<journal_lane::growth> journal_lane::grow(std::uint64_t to_bytes) {
@@ -82,11 +83,10 @@ result<journal_lane::growth> journal_lane::append_filler(std::uint64_t to_bytes)
     }
   }
   std::vector<std::byte> storage;
-  const mutable_bytes filler = aligned_part(storage, std::min(filler_bytes_per_sync, to_bytes - size_bytes_));
+  const mutable_bytes filler = aligned_part(storage, std::min(filler_bytes_per_sync, to_bytes - filled_bytes_));
   encode_journal_filler(id_, filler);
-  for (std::uint64_t at = size_bytes_; at < to_bytes; at += filler.size()) {
-    MOLDAU_TRY(file_->write_at(at, bytes_view(filler).first(std::min<std::uint64_t>(filler.size(), to_bytes - at))));
-  }
+  MOLDAU_TRY(file_->write_at(filled_bytes_, filler));
+  if (filled_bytes_ + filler.size() < to_bytes) return growth::unfinished;
   // After a failed sync the file can't be trusted, whatever the cause.
   if (const auto synced = file_->sync(); !synced) return fail(errc::io_error, synced.error().message);
   if (size_bytes_ == 0) MOLDAU_TRY(files_.sync_directory(rt::parent_path(path_)));
@@ -95,6 +95,7 @@ result<journal_lane::growth> journal_lane::append_filler(std::uint64_t to_bytes)
 
 void journal_lane::end_growth(std::uint64_t to_bytes, growth outcome) {
   if (outcome == growth::done) size_bytes_ = to_bytes;
+  filled_bytes_ = outcome == growth::unfinished ? filled_bytes_ + filler_bytes_per_sync : size_bytes_;
   if (outcome == growth::postponed || outcome == growth::disk_full) syncs_until_growth_ = syncs_until_retry;
   is_useless_ = outcome == growth::useless;
 }

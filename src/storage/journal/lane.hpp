@@ -9,6 +9,7 @@
 
 #include "moldau/core/result.hpp"
 #include "rt/file.hpp"
+#include "rt/world.hpp"
 #include "storage/journal/format.hpp"
 
 namespace moldau::storage {
@@ -35,6 +36,8 @@ class journal_lane {
   [[nodiscard]] std::uint64_t wanted_size() const;
   enum class growth : std::uint8_t {
     done,
+    /// A piece of the filler was written, and more are needed.
+    unfinished,
     /// Too little disk space, or no file descriptor.
     postponed,
     /// The disk became full meanwhile, and the new space was given back.
@@ -42,9 +45,11 @@ class journal_lane {
     /// The file system lies in memory.
     useless,
   };
-  /// Blocks. Errors: `io_error`.
+  /// Writes the next piece of filler. Blocks. Errors: `io_error`.
   [[nodiscard]] result<growth> grow(std::uint64_t to_bytes);
   void end_growth(std::uint64_t to_bytes, growth outcome);
+  void pause_growth(rt::time_point until) { next_growth_ = until; }
+  [[nodiscard]] bool may_grow(rt::time_point now) const { return now >= next_growth_; }
 
   /// The bytes of entries that the next record can take, `journal_entry_bytes` for each included.
   [[nodiscard]] std::uint64_t room_bytes() const;
@@ -52,7 +57,7 @@ class journal_lane {
   [[nodiscard]] std::uint64_t room_bytes_max() const { return record_bytes_max() - journal_header_bytes; }
   /// Whether a release has ended that no record has announced. A record without entries fits then, and makes room.
   [[nodiscard]] bool has_unannounced_release() const { return released_.sequence > announced_.sequence; }
-  /// Takes the space for a record. It must be durable before the next call of `room_bytes` or `begin_record`.
+  /// Takes the space for a record. It must be durable before the next call of `begin_record`.
   [[nodiscard]] journal_record_header begin_record(std::span<const journal_write> writes);
   /// Returns when the record is durable. Blocks. Errors: `io_error`, `disk_full`.
   [[nodiscard]] result<void> write(const journal_record_header& header, std::span<const journal_write> writes);
@@ -86,6 +91,9 @@ class journal_lane {
   /// For each block: whether a record has left zeros at its start. Only `write` uses it.
   std::vector<bool> starts_with_zeros_;
   std::uint64_t size_bytes_ = 0;
+  /// Beyond `size_bytes_` while a growth is unfinished.
+  std::uint64_t filled_bytes_ = 0;
+  rt::time_point next_growth_{};
   bool is_useless_ = false;
   std::uint64_t syncs_until_growth_;
   /// For the record that was begun last.

@@ -1,24 +1,38 @@
 // The rounds of a `sync_group` that use the journal, and the background work that grows and frees its lane.
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
 #include "base/assert.hpp"
 #include "rt/file.hpp"
+#include "storage/disk_scheduler.hpp"
 #include "storage/journal/lane.hpp"
 #include "storage/sync_group.hpp"
 
 namespace moldau::storage {
 namespace {
 
-/// Above this many bytes of one log in a round, its file is synced instead. Rounds grow when the disk is busy, and
-/// writing them twice would then take the bandwidth that is short. A producer's five requests in flight, with
+/// Above this many bytes of one log in a round, its file is synced instead. A producer's five requests in flight, with
 /// default batches of 16 KiB, stay below it.
 constexpr std::uint64_t journaled_bytes_max = 128U << 10U;
+/// The same on a saturated disk. Rented disks allow one operation for about 40 KB of their bandwidth, and a log's own
+/// sync takes one. So larger writes save bandwidth, and smaller ones save operations.
+constexpr std::uint64_t saturated_journaled_bytes_max = 24U << 10U;
+/// A directory's lanes together get a piece of filler at most this often, and a quarter of the disk's time.
+constexpr auto filler_interval = std::chrono::milliseconds(12);
+constexpr int filler_time_factor = 4;
+/// A saturated disk needs its journal too.
+constexpr auto filler_interval_max = std::chrono::milliseconds(100);
 /// A release syncs this many logs in one job, so that it keeps no worker for long.
 constexpr std::size_t logs_per_release_job = 8;
 /// A release of more logs than this uses two workers.
 constexpr std::size_t logs_per_release_worker = 32;
+
+bool is_small_write(std::uint64_t bytes, const disk_scheduler* disk) {
+  if (bytes <= saturated_journaled_bytes_max) return true;
+  return bytes <= journaled_bytes_max && (disk == nullptr || !disk->is_saturated());
+}
 
 }  // namespace
 
@@ -52,12 +66,12 @@ std::uint64_t sync_group::lane_id() const {
 }
 
 bool sync_group::suits_journal(const member& log) const {
-  return has_durable_lane() && log.queued_bytes_ <= journaled_bytes_max &&
+  return has_durable_lane() && is_small_write(log.queued_bytes_, scheduler_) &&
          log.queued_bytes_ + journal_entry_bytes <= lane_->room_bytes_max();
 }
 
 void sync_group::count_missed_sync(const member& log) {
-  if (lane_ == nullptr || log.queued_bytes_ == 0 || log.queued_bytes_ > journaled_bytes_max) return;
+  if (lane_ == nullptr || log.queued_bytes_ == 0 || !is_small_write(log.queued_bytes_, scheduler_)) return;
   lane_->count_missed_syncs(1);
   if (journal_metrics_ != nullptr) journal_metrics_->missed_writes->add();
 }
@@ -86,7 +100,9 @@ std::vector<sync_group::member*> sync_group::take_journal_logs() {
 
 void sync_group::start_journal_work() {
   if (lane_ == nullptr || journal_busy_) return;
-  if (const std::uint64_t size = lane_->wanted_size(); size > 0 && !growth_busy_) running_.spawn(grow_journal(size));
+  if (const std::uint64_t size = lane_->wanted_size(); size > 0 && !growth_busy_ && lane_->may_grow(world_.now())) {
+    running_.spawn(grow_journal(size));
+  }
   // No record is under way, so every entry below the head is in a segment's file.
   if (!release_busy_ && lane_->wants_release()) running_.spawn(release_journal());
   if (to_journal_.empty()) return;
@@ -144,9 +160,14 @@ rt::task<void> sync_group::journal_round(std::vector<member*> logs) {
 
 rt::task<void> sync_group::grow_journal(std::uint64_t to_bytes) {
   growth_busy_ = true;
+  const rt::time_point begun = world_.now();
   const auto grown = co_await world_.offload([&] { return lane_->grow(to_bytes); });
   growth_busy_ = false;
   if (!grown) co_return fail(grown.error());
+  if (*grown == journal_lane::growth::unfinished) {
+    const auto interval = std::max<rt::duration>(filler_interval, filler_time_factor * (world_.now() - begun));
+    lane_->pause_growth(begun + std::min<rt::duration>(interval, filler_interval_max) * world_.core_count());
+  }
   if (*grown == journal_lane::growth::disk_full) {
     world_.log().warn("the disk is full: {} can't grow, so more writes sync their own segments", lane_->path());
   }

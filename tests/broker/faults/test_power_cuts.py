@@ -75,9 +75,11 @@ class PowerCuts(WithDisks):
         _, text = self.broker.http_get("/metrics")
         return next(float(line.split()[1]) for line in text.splitlines() if line.startswith(name))
 
-    def cut_under_load(self, kind, properties=PROPERTIES, metric="moldau_journal_writes_total"):
+    def cut_under_load(self, kind, properties=PROPERTIES, metric="moldau_journal_writes_total", limits=None):
         """Most cuts wait until `metric` shows that the tested path takes writes."""
         disk = self.disk("disk", kind)
+        if limits:
+            disk.limit(*limits)
         self.start_on([disk], properties)
         self.assertEqual(self.health()["warnings"], [])
         for topic, configs in TOPICS.items():
@@ -110,6 +112,9 @@ class PowerCuts(WithDisks):
 
     def test_xfs_keeps_every_acknowledged_record(self):
         self.cut_under_load("xfs")
+
+    def test_a_saturated_disk_keeps_records_while_its_journal_grows(self):
+        self.cut_under_load("xfs", PROPERTIES | {"moldau.log.journal.bytes": 16 << 20}, limits=(8e6, 400))
 
     def test_ext4_keeps_records_without_the_journal(self):
         self.cut_under_load("ext4", WITHOUT_JOURNAL, "kafka_log_logflushstats_logflush_seconds_count")
