@@ -52,6 +52,7 @@ SEEDS = {
     "client_network": Goal(0.14, "src/client", 500),
     "client_storm": Goal(0.11, "src/client", 1000),
     "streams": Goal(2.4, "src/streams include/moldau/streams", 200),
+    "timed_topologies": Goal(0.15, "src/streams include/moldau/streams", 2000),
 }
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 LONG_RUN_SECONDS = 3600
@@ -76,15 +77,15 @@ PARTS = {
     "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples "
                         "apps/moldau-sim examples tests/interop"),
     "streams": Goal(200, "include/moldau/streams include/moldau/streams_testing docs/guide/streams/examples examples"),
-    "connect": Goal(600, "include/moldau/connect"),
+    "connect": Goal(600, "include/moldau/connect src/records"),
     "registry": Goal(60, "include/moldau/schema"),
     "console": Goal(150),
-    "cli": Goal(100, "apps/common apps/moldau"),
+    "cli": Goal(100, "apps/common apps/moldau src/copy src/records"),
     "tools": Goal(30, "dev tests/client/guide"),
-    "packaging": Goal(600, "apps cmake examples include packaging tools"),
+    "packaging": Goal(600, "apps cmake examples include packaging tools README.md"),
     # With the builds of the released commits.
-    "upgrade": Goal(2400, "connectors include python schemas src/backup src/connect src/coord src/metadata src/mirror "
-                          "src/raft src/registry src/storage src/streams src/tiering"),
+    "upgrade": Goal(2400, "connectors include python schemas src/backup src/connect src/coord src/copy src/metadata "
+                          "src/mirror src/raft src/registry src/storage src/streams src/tiering"),
 }
 
 # The first build of each part's preset.

@@ -32,6 +32,7 @@ THREADED = {
                ["src/client/tests", "tests/client", "tests/client/adapters"]),
     "broker": ("faults.kills", PROGRAM, SCRIPTS),
     "cli": ("cli", ["src/cli", *FAKES], ["src/cli/tests"]),
+    "sql": ("sql", ["src/sql", *FAKES], ["src/sql/tests"]),
     "registry": ("registry registry.nodes", [*PROGRAM, "tests/registry"], SCRIPTS),
     "rest": ("rest.listener", PROGRAM, ["src/rest/tests", *SCRIPTS]),
     "console": ("console console.api", PROGRAM, ["src/console/tests", *SCRIPTS]),
@@ -74,6 +75,10 @@ class Line(NamedTuple):
     targets: tuple[str, ...] = ()
     # Whether `run_slice` runs the seeds that follow its first argument.
     has_seeds: bool = False
+    # Whether `run_slice` runs the tests of a list, from the index in its first argument.
+    has_test_list: bool = False
+    # Returns a remark on the slice that has just passed. The tally keeps it, and the status shows it.
+    read_note: Callable[[], str] = str
 
 
 def binary(preset: str, name: str) -> str:
@@ -164,8 +169,9 @@ def seed_lines() -> list[Line]:
     lines = [seed_line(name, code, "tests/sim", [binary("release", "moldau-sim"), "run", name], "moldau-sim")
              for name in " ".join(lists).split()]
     code = sources.digest(ROOT, ["tests/sim", "src/streams_testing"], ["tests/streams/sim"])
-    streams = [binary("release", "streams_sim_tests"), "--gtest_filter=StreamsUnderFaults.*"]
-    lines.append(seed_line("streams", code, "tests/streams/sim", streams, "streams_sim_tests"))
+    for name, suite in (("streams", "StreamsUnderFaults"), ("timed_topologies", "TimedTopologies")):
+        streams = [binary("release", "streams_sim_tests"), f"--gtest_filter={suite}.*"]
+        lines.append(seed_line(name, code, "tests/streams/sim", streams, "streams_sim_tests"))
     code = sources.digest(ROOT, ["tests/sim", "src/mirror"], ["tests/cluster/mirror", "tests/cluster/backup"])
     mirrors = [binary("release", "mirror_model_tests"), "--gtest_filter=MirrorModel.*"]
     lines.append(seed_line("mirrors", code, "tests/cluster/mirror", mirrors, "mirror_model_tests"))
@@ -232,9 +238,9 @@ def suite_lines() -> list[Line]:
                   "librdkafka_kip848": (client_suites.LIBRDKAFKA_KIP_848, "consumer"),
                   "librdkafka_share": (client_suites.LIBRDKAFKA_SHARE, "classic")}
     return [Line("suites.franz", len(client_suites.FRANZ), "tests", code, subject,
-                 len(client_suites.FRANZ) * goals.SUITE_TEST_SECONDS, run_franz),
+                 len(client_suites.FRANZ) * goals.SUITE_TEST_SECONDS, run_franz, has_test_list=True),
             *(Line(f"suites.{name}", len(numbers), "tests", code, subject, len(numbers) * goals.SUITE_TEST_SECONDS,
-                   functools.partial(run_librdkafka, numbers, protocol))
+                   functools.partial(run_librdkafka, numbers, protocol), has_test_list=True)
               for name, (numbers, protocol) in librdkafka.items())]
 
 

@@ -10,12 +10,14 @@ import shutil
 import subprocess
 import threading
 
+from tests.interop.kafka_suite.table import count_second_tries
 from tests.soak import goals, soak, sources
 from tests.soak.lines import ROOT, Line, all_lines, run_dev
 from tests.soak.tally import EVIDENCE, Tally
 from tests.upgrade.releases import RELEASES
 from tools.checks.folders import locked
 
+KAFKA_SUITE_LOG = ROOT / "build" / "release" / "logs" / "interop.kafka_suite.log"
 MODES = {"--list": "only show the stage of every test, and the lines with their estimated times",
          "--freeze": "begin a feature freeze: a line that then passes in full expires only with its own folders",
          "--unfreeze": "end the freeze"}
@@ -39,13 +41,20 @@ def part_folders() -> dict[str, list[str]]:
             + f"{goals.PARTS[part].about} {goals.EVERY_PART_ABOUT}".split() + fuzz_files(part) for pattern, part in rows}
 
 
+def note_second_tries() -> str:
+    """There is no log if the suite's pass was reused from another build folder."""
+    count = count_second_tries(KAFKA_SUITE_LOG.read_text(errors="replace")) if KAFKA_SUITE_LOG.exists() else None
+    return f"{'an unknown number' if count is None else count} of Kafka's tests needed a second try"
+
+
 def release_lines() -> list[Line]:
     """Cheap and broad checks come first."""
     soak_lines = all_lines()
     checkout = sources.digest_files(ROOT, ["."])
     lines = [Line("ci", 1, "runs", checkout, checkout, goals.CI_SECONDS, lambda *_: run_dev("ci"))]
     lines += [Line(f"tests.{part}", 1, "runs", checkout, sources.digest_files(ROOT, folders), goals.PARTS[part].seconds,
-                   lambda *_, part=part: run_dev("test", "all", part)) for part, folders in part_folders().items()]
+                   lambda *_, part=part: run_dev("test", "all", part),
+                   read_note=note_second_tries if part == "broker" else str) for part, folders in part_folders().items()]
     return lines + soak_lines
 
 

@@ -20,7 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tests.soak.lines import ROOT, Failed, Line, all_lines
-from tests.soak.tally import Entry, Tally
+from tests.soak.tally import Entry, Tally, next_test
 from tools.checks.folders import locked
 from tools.checks.processes import descendants
 
@@ -58,6 +58,8 @@ class Soak:
 
     def run_slice(self, line: Line, entry: Entry, left: int) -> float:
         """A recheck begins with the seeds that have ever failed, and draws the others beyond those of the full run."""
+        if line.has_test_list:
+            return line.run_slice(next_test(line, entry), left)
         if not (line.has_seeds and entry.get("recheck")):
             return line.run_slice(entry["done"], left)
         failed = self.tally.failed_seeds(line)
@@ -71,6 +73,8 @@ class Soak:
             entry["commits"] = list(dict.fromkeys([*entry["commits"], at]))
             try:
                 entry["done"] = min(entry["of"], int(entry["done"] + self.run_slice(line, entry, left)))
+                if note := line.read_note():
+                    entry["note"] = note
             except Failed as failure:
                 # Ctrl-C also ends the slice's process, which is no failure of the product.
                 if self.stop.wait(0.2):

@@ -18,6 +18,11 @@ IN_FULL, RECHECKED, EARLIER_CODE = EVIDENCE = ("passed in full", "rechecked", "p
 Entry = dict[str, Any]
 
 
+def next_test(line: Line, entry: Entry) -> int:
+    """The index in the line's list of tests. Each recheck continues where the previous one ended."""
+    return (entry.get("first_test", 0) + entry["done"]) % line.goal
+
+
 class Tally:
     """A JSON file with an entry for each line, one for the freeze, and one for the seeds that have ever failed.
 
@@ -74,7 +79,7 @@ class Tally:
         elif not has_passed_in_full:
             entry = entry if entry.get("code") == line.code and not entry.get("recheck") else fresh
         elif entry.get("subject") != line.subject:
-            entry = fresh | {"recheck": True}
+            entry = fresh | {"recheck": True, **({"first_test": next_test(line, entry)} if line.has_test_list else {})}
         goal = math.ceil(line.goal * RECHECK_SHARE) if entry.get("recheck") else line.goal
         if entry.get("recheck") and line.has_seeds:
             goal += len(self.failed_seeds(line))
@@ -102,5 +107,7 @@ class Tally:
         state = self.state_of(line)
         if state != "current":
             return state
-        evidence = self.evidence_of(line)
-        return f"{evidence}, {self.progress(line)['done']} of {line.goal}" if evidence == RECHECKED else evidence
+        text, entry = self.evidence_of(line), self.progress(line)
+        if text == RECHECKED:
+            text += f", {entry['done']} of {line.goal}"
+        return f"{text}; {entry['note']}" if "note" in entry else text

@@ -11,6 +11,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
+from tests.interop.kafka_suite.table import describe_second_tries
 from tests.soak import client_suites, goals, lines, release, soak, sources
 from tests.soak.tally import Tally
 
@@ -200,6 +201,44 @@ class Rechecks(WithLines):
         self.assertIn("rechecked, 5 of 50", self.status())
         self.code = "third"
         self.assertIn("(0 passed in full, 0 rechecked, 1 passed on earlier code)", self.status())
+
+
+class SuiteRechecks(WithLines):
+    def lines(self) -> list[lines.Line]:
+        return [self.line._replace(code=self.code, subject=self.subject)]
+
+    def run_suite(self, _command, _pattern, wanted, **_settings) -> int:
+        self.runs += wanted
+        return len(wanted)
+
+    def test_take_the_tests_in_turn_even_if_they_are_interrupted(self) -> None:
+        self.line, = (line for line in lines.suite_lines() if line.name == "suites.librdkafka")
+        self.enterContext(mock.patch.object(lines, "run_suite", self.run_suite))
+        self.enterContext(mock.patch.object(soak, "check_tools"))
+        self.release("--freeze")
+        self.assertEqual(0, self.release())
+        for change in range(11):
+            self.code = self.subject = str(change)
+            self.assertEqual(1, self.release("--up-to", "1"))
+            self.assertEqual(0, self.release())
+        self.assertGreater(len(self.runs), 2 * self.line.goal)
+        self.assertEqual((client_suites.LIBRDKAFKA_CLASSIC * 3)[:len(self.runs)], self.runs)
+
+
+class SecondTries(unittest.TestCase):
+    def test_the_status_has_their_number_even_after_the_log_is_gone(self) -> None:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        tally, log = Tally(folder / "tally.json"), folder / "suite.log"
+        self.enterContext(mock.patch.multiple(release, KAFKA_SUITE_LOG=log, run_dev=lambda *_: 1))
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        line, = (line for line in release.release_lines() if line.name == "tests.broker")
+        for retried, count in ((["A.one", "B.two"], "2"), ([], "0"), (None, "an unknown number")):
+            tally.keep(line.name, None)
+            if retried is not None:
+                log.write_text(f"A.one 3 s ok\n{describe_second_tries(retried)}\n")
+            soak.Soak(tally, lambda: [line], None).run([line])
+            log.unlink(missing_ok=True)
+            self.assertEqual(f"passed in full; {count} of Kafka's tests needed a second try", tally.describe(line))
 
 
 class Lines(unittest.TestCase):

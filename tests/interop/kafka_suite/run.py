@@ -168,8 +168,7 @@ def main() -> int:
     problems = [f"{name} has no result" for name in chosen if name not in run.results]
     problems += table.find_problems(rows, tests, run.results)
     print("", *(problem[:1000] for problem in problems), table.summarize(rows, run.results), sep="\n")
-    if retried := table.find_second_tries(rows, earlier, run.results):
-        print(f"{len(retried)} passed only on a second try: {', '.join(retried)}")
+    print(table.describe_second_tries(table.find_second_tries(rows, earlier, run.results)))
     return 1 if problems else 0
 
 

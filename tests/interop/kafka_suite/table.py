@@ -1,5 +1,6 @@
 """Reads known_failures.table, and compares results with it."""
 
+import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -92,6 +93,16 @@ def find_second_tries(rows: Mapping[str, Row], earlier: Iterable[tuple[str, Resu
     failed = {name for name, result in earlier if result.failures or result.crashes}
     return sorted(name for name, result in results.items()
                   if name in failed and name not in rows and not result.failures and not result.crashes)
+
+
+def describe_second_tries(names: list[str]) -> str:
+    return f"{len(names)} passed only on a second try{': ' if names else ''}{', '.join(names)}"
+
+
+def count_second_tries(printed: str) -> int | None:
+    """Reads the line of `describe_second_tries` from a run's output."""
+    found = re.search(r"^(\d+) passed only on a second try", printed, re.MULTILINE)
+    return int(found[1]) if found else None
 
 
 def summarize(rows: Mapping[str, Row], results: Mapping[str, Result]) -> str:
