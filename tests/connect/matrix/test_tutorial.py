@@ -1,11 +1,10 @@
-"""Runs the files and commands of docs/guide/streams/pipeline.md and of the README. Only their addresses change."""
+"""Runs the files and commands of docs/guide/streams/pipeline.md, with other addresses, and the README's example."""
 
 import os
 import re
-import sqlite3
 import sys
 import unittest
-from contextlib import closing
+from pathlib import Path
 
 from servers import Program
 from testbed import ROOT
@@ -13,6 +12,7 @@ from testbed.cases import WithFolder
 from testbed.guide import fenced_blocks, run_shell
 from testbed.node import Node
 from testbed.ports import free_port
+from testbed.readme import check_readme_example
 from testbed.servers.databases import Postgres
 from testbed.tool import run
 from testbed.waiting import TIMEOUT_SECONDS, poll, wait_until
@@ -79,18 +79,4 @@ class Pipeline(WithFolder):
         self.check_revenue(shown | {"Austria": "8.50"})
 
     def test_the_readme_loads_asks_processes_and_stores(self):
-        (load, store), (code, _) = (fenced_blocks("../../README.md", language) for language in ("sh", "python"))
-        broker = self.enterContext(Node("moldau", self.folder / "broker", {}))
-        addresses = self.start_worker(broker)
-        self.assertRegex(run_shell(load, self.folder, addresses), r"Prague\W+2\b")
-        (self.folder / "totals.py").write_text(code.replace("localhost:9092", broker.bootstrap))
-        program = self.enterContext(Program(self.folder / "program.log", [sys.executable, "totals.py"]))
-        self.assertIn("Brno 7", run_shell(store, self.folder, addresses))
-
-        def totals():
-            with closing(sqlite3.connect(self.folder / "shop.db", timeout=TIMEOUT_SECONDS)) as database:
-                exists = database.execute("SELECT 1 FROM sqlite_master WHERE name = 'revenue'").fetchall()
-                return exists and set(map(frozenset, database.execute("SELECT * FROM revenue")))
-
-        wait_until("the table has the totals", lambda: totals() == {frozenset(("Prague", 42)), frozenset(("Brno", 7))},
-                   details=lambda: f"{totals()}\n{program.log_tail()}{self.worker.log_tail()}")
+        check_readme_example(Path(os.environ["MOLDAU_BIN"]), python_path=os.environ["PYTHONPATH"])

@@ -16,6 +16,7 @@ from support import check_parquet, check_sql
 from testbed.node import Node
 from testbed.ports import free_port, free_ports
 from testbed.process import die_with_parent
+from testbed.readme import check_readme_example
 from testbed.waiting import wait_until
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -220,6 +221,12 @@ class Packages(WithPrefix):
             served = run("curl", "--silent", "--fail", "--noproxy", "*", "--retry", 60, "--retry-delay", 1,
                          "--retry-connrefused", f"http://127.0.0.1:{port}/{name}")
             self.assertEqual(served, path.read_text(), path.name)
+
+    def test_the_readme_loads_asks_processes_and_stores(self):
+        # No Debian package has Streams for Python. This copy stands for the wheel, without the wheel's own program.
+        shutil.copytree(BUILD / "python/moldau", self.folder / "python/moldau",
+                        ignore=shutil.ignore_patterns("_program", "__pycache__"))
+        check_readme_example(self.moldau, python_path=self.folder / "python")
 
     def test_the_demo_runs(self):
         self.assertIn("The totals agree", run(self.moldau, "demo", "--seconds", 5, "--kill", cwd=self.folder))

@@ -16,6 +16,7 @@ from pathlib import Path
 from testbed import ROOT, install
 from testbed.ports import free_ports
 from testbed.probes import serves_clients
+from testbed.readme import check_readme_example
 from testbed.waiting import wait_until
 
 HERE = Path(__file__).resolve().parent
@@ -75,8 +76,12 @@ class InstalledWheel(unittest.TestCase):
         shutil.copy(HERE / file, self.work)
         self.pytest(file, *arguments)
 
-    def test_the_command_runs_sql(self):
-        self.assertEqual(output_of("moldau", "sql", "SELECT 6 * 7 AS answer", **self.options), "answer\n42\n")
+    def test_the_readme_loads_asks_processes_and_stores(self):
+        if self.find_python() == sys.executable:
+            check_readme_example(self.bin / "moldau", self.bin / "python")
+        else:
+            # The oldest supported Python runs the command, but is too old for Streams.
+            check_readme_example(self.bin / "moldau", python_path=next(self.bin.parent.glob("lib/python*/site-packages")))
 
     def test_tag_and_licences_come_from_the_archive(self):
         with tarfile.open(self.archive) as archive:
