@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "connect/converters/auto_converter.hpp"
+#include "connect/declared_keys.hpp"
 #include "connect/validation.hpp"
 
 namespace moldau::connect {
@@ -35,7 +36,7 @@ ignored_reason check_nested_key(const plugin* of, std::string_view key, std::str
 /// Nothing if the key isn't one of a converter.
 std::optional<ignored_reason> check_converter_key(plugins& known, const plugin& type, const settings& config,
                                                   std::string_view name) {
-  for (const std::string_view role : {"key.converter", "value.converter", "header.converter"}) {
+  for (const std::string_view role : converter_role_keys) {
     if (!name.starts_with(fmt::format("{}.", role))) continue;
     if (!config.has(role) && !has_detection_settings(type, config, role))
       return fmt::format("it applies only if the connector also sets {}", role);
@@ -47,7 +48,7 @@ std::optional<ignored_reason> check_converter_key(plugins& known, const plugin& 
 
 /// Nothing if the key isn't one of a transform or predicate.
 std::optional<ignored_reason> check_chain_key(plugins& known, const settings& config, std::string_view name) {
-  for (const std::string_view list : {"transforms", "predicates"}) {
+  for (const std::string_view list : chain_list_keys) {
     if (!name.starts_with(fmt::format("{}.", list))) continue;
     for (const std::string& alias : config.list(list)) {
       const std::string prefix = fmt::format("{}.{}.", list, alias);
@@ -69,14 +70,8 @@ ignored_reason check_connector_key(plugins& known, const plugin& type, const set
   if (name == "consumer.override.enable.auto.commit" && config.flag(name)) {
     return "the worker commits what a sink has written";
   }
-  const bool is_override = name.starts_with("producer.override.") || name.starts_with("consumer.override.") ||
-                           name.starts_with("admin.override.");
   const bool is_topic_rule = type.kind == abi::plugin_kind::source && name.starts_with("topic.creation.");
-  if (is_override || is_topic_rule || defined.contains(name)) return {};
-  // A declared name that ends with "*" stands for all that begin like it.
-  for (const std::string_view family : defined) {
-    if (family.ends_with('*') && name.starts_with(family.substr(0, family.size() - 1))) return {};
-  }
+  if (is_topic_rule || is_declared_key(defined, name)) return {};
   return fmt::format("{} declares no such property", type.class_name);
 }
 

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/assert.hpp"
 #include "config/text.hpp"
+#include "connect/declared_keys.hpp"
 #include "console/connect_cluster.hpp"
 #include "copy/applier.hpp"
 #include "manifest/batches.hpp"
@@ -139,20 +141,17 @@ struct change_sender {
   void check_connector(const std::string& name, const copy::setting_values& config) {
     const auto checked = workers.validate(name, config);
     if (!checked) return refuse({kind::connector, name}, checked.error(), "class");
-    // A name that ends with "*" stands for all that begin like it. The worker doesn't list these families in full.
-    std::vector<std::string> declared{"key.converter.*",     "value.converter.*", "header.converter.*",
-                                      "transforms.*",        "predicates.*",      "producer.override.*",
-                                      "consumer.override.*", "admin.override.*",  "topic.creation.*"};
+    // The worker lists neither this family nor the settings of nested plug-ins in full.
+    std::set<std::string, std::less<>> declared{"topic.creation.*"};
     for (const console::json& field : checked->at("fields")) {
-      const std::string setting = declared.emplace_back(console::text_member(field, "name"));
+      const std::string setting = console::text_member(field, "name");
+      declared.insert(setting);
       for (const console::json& cause : field.at("errors"))
         refuse({kind::connector, name}, {errc::invalid_config, setting + ": " + cause.get<std::string>()}, setting);
     }
+    if (!files.connectors.contains(name)) return;
     for (const auto& setting : config) {
-      const auto matches = [&](const std::string& one) {
-        return one.ends_with('*') ? setting.first.starts_with(one.substr(0, one.size() - 1)) : setting.first == one;
-      };
-      if (std::ranges::any_of(declared, matches) || !files.connectors.contains(name)) continue;
+      if (connect::is_nested_plugin_key(setting.first) || connect::is_declared_key(declared, setting.first)) continue;
       at.warn(fmt::format("{}: connector {} declares no setting '{}', so it may be ignored",
                           files.connectors.at(name).at.of(setting.first), name, setting.first));
     }
