@@ -124,6 +124,29 @@ class Profiles(FaultTest):
         self.assertIn("names no schema registry", self.call("--profile", "staging", "schema", "list", code=2).err)
         self.call("connect", "list", "-w", self.service()[0])
 
+    def test_a_profile_without_a_registry_reads_records_without_one(self):
+        self.call("profile", "set", "live", "-b", self.cluster_with_topic("live"))
+        self.call("produce", "live", stdin="plain\n")
+        self.assertEqual(self.call("consume", "live", "-e", "--rows").lines, ["plain"])
+        self.call("produce", "live", stdin="\0\0\0\0\7\2\n")
+        for words, code in (["--rows"], 1), (["--value-type", "registry"], 2):
+            self.assertIn("no schema registry is set", self.call("consume", "live", "-e", *words, code=code).err)
+        url, logins = self.service()
+        for words, variables in (([f"--schema-registry={url}"], {}), ([f"-Xschema.registry.url={url}"], {}),
+                                 ([], {"SCHEMA_REGISTRY": url})):
+            logins.clear()
+            self.call("consume", "live", "-e", "--rows", *words, code=1, **variables)
+            self.assertTrue(logins, words)
+
+    def test_show_hides_every_secret(self):
+        self.call("profile", "set", "live", "-b", "localhost:1")
+        names = ("sasl.jaas.config", "sasl.oauthbearer.config", "ssl.keystore.key", "ssl.key.pem", "basic.auth.user.info",
+                 "bearer.auth.token", "moldau.connect.user", "sasl.oauthbearer.assertion.private.key.passphrase")
+        with open(self.folder / "moldau/profiles/live.properties", "a") as file:
+            file.writelines(f"{name}=swordfish\n" for name in names)
+        shown = self.call("profile", "show").lines
+        self.assertEqual({line.partition("=")[0] for line in shown if line.endswith("=(hidden)")}, set(names))
+
     def test_a_mistake_stores_nothing(self):
         for words, cause in ((["../x", "-b", "localhost:1"], "name"), (["x"], "-b HOST:PORT"),
                              (["x", "-b", "localhost:1", "--ca", "gone.crt"], "gone.crt"),

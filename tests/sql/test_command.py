@@ -244,6 +244,15 @@ class Command(SqlTest):
             self.assertEqual(self.rows("--value-type", "bytes", *words), [("000000070102",)])
             self.assertIn("is the broker running", self.refusal("-b", address, "--timeout", "300", "FROM framed"))
 
+    def test_a_profile_without_a_registry_uses_none(self):
+        self.send("unregistered", [b"\0\0\0\7\1\2"])
+        profiles = self.folder / "config/moldau/profiles"
+        profiles.mkdir(parents=True)
+        (profiles / "live.properties").write_text(f"bootstrap.servers={self.broker.bootstrap}\n")
+        self.environment = {**self.environment, "XDG_CONFIG_HOME": str(self.folder / "config")}
+        del self.environment["MOLDAU_SCHEMA_REGISTRY"]
+        self.assertIn("no schema registry is set", self.sql("--profile", "live", "FROM unregistered")[1])
+
     def test_reads_scripts_as_editors_save_them(self):
         script = "\ufeff-- Größe;\r\nSET TimeZone = 'Europe/Prague';\r\nSELECT ';ü', to_timestamp(0);;\r\nSELECT 2\r\n"
         for encoding in ("utf-8", "utf-16"):

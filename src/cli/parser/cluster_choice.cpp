@@ -190,16 +190,18 @@ class cluster_chooser {
   }
 
   /// The registry and the worker on this machine's default ports belong to the broker there, not to every profile.
+  [[nodiscard]] bool may_use_default_services() const {
+    return source_ == source::named_file || source_ == source::variable_file ||
+           share_an_address(stored(profiles::brokers_key), "localhost:9092,127.0.0.1:9092");
+  }
+
   [[nodiscard]] result<void> check_default_service(const CLI::Option& option) const {
     const bool is_of_connect = option.get_envname() == "MOLDAU_CONNECT_URL";
     const bool is_needed = is_of_connect
                                ? command_.is_in({"connect"})
                                : !typed_.contains(profiles::registry_key) &&
                                      (command_.is_in({"schema"}) || command_.has({"--key-schema", "--value-schema"}));
-    if (!is_needed || source_ == source::named_file || source_ == source::variable_file ||
-        share_an_address(stored(profiles::brokers_key), "localhost:9092,127.0.0.1:9092")) {
-      return {};
-    }
+    if (!is_needed || may_use_default_services()) return {};
     return fail(errc::invalid_argument,
                 fmt::format("the profile in {} names no {}. Give {}, or store it with 'moldau profile set NAME {} URL'",
                             in_.config_file, is_of_connect ? "worker" : "schema registry", option.get_name(),
@@ -235,6 +237,8 @@ class cluster_chooser {
     MOLDAU_TRY_ASSIGN(const bool is_stored, choose_url("MOLDAU_SCHEMA_REGISTRY", url));
     client::properties& to = in_.file_registry_properties;
     if (!is_stored && source_ == source::current_profile) to.clear();
+    // An empty URL turns the default off. An option, a variable or -X still overrides it.
+    if (!may_use_default_services()) to.try_emplace(profiles::registry_key);
     if (!is_stored || stored(profiles::shares_login_key) != "true") return {};
     const auto has_own = [&](std::string_view part) {
       const auto matches = [&](const auto& one) { return one.first.contains(part); };

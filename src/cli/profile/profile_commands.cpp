@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <array>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -16,6 +15,7 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "config/text.hpp"
+#include "connect/setting_secrets.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -99,10 +99,9 @@ result<client::properties> changed_profile(const context& in, const profile_argu
 }
 
 std::string shown_profile_value(const std::string& name, const std::string& value) {
-  constexpr auto secret_endings =
-      std::to_array<std::string_view>({"password", "secret", "jaas.config", "oauthbearer.config", "user.info", ".token",
-                                       ".key", "key.pem", "connect.user"});
-  const bool is_secret = std::ranges::any_of(secret_endings, [&](std::string_view one) { return name.ends_with(one); });
+  // The last two hold a password, although their names don't say so.
+  const bool is_secret = connect::is_secret_setting(name, std::nullopt) || name == profiles::connect_user_key ||
+                         name == "sasl.oauthbearer.config";
   return is_secret || (name.ends_with(".url") && value.contains('@')) ? "(hidden)" : value;
 }
 

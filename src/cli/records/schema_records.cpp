@@ -63,23 +63,25 @@ result<std::string> schema_encoder::encode(std::string_view json_text) const {
 }
 
 struct schema_decoder::state {
-  explicit state(const schema::registry_client& registry)
+  explicit state(const std::optional<schema::registry_client>& registry)
       : schemas(registry), keys(make_row_reader(true, registry)), values(make_row_reader(false, registry)) {}
 
-  records::schema_resolver schemas;
+  std::optional<records::schema_resolver> schemas;
   records::reader keys;
   records::reader values;
 };
 
 result<schema_decoder> schema_decoder::open(const context& in) {
-  MOLDAU_TRY_ASSIGN(const schema::registry_client registry, open_registry(in));
+  MOLDAU_TRY_ASSIGN(const auto registry, open_registry_if_set(in));
   schema_decoder out;
   out.state_ = std::make_shared<state>(registry);
   return out;
 }
 
 result<std::string> schema_decoder::decode(bytes_view bytes, const header_view* id_header) {
-  const auto found = state_->schemas.resolve(bytes, id_header);
+  auto& schemas = state_->schemas;
+  if (!schemas) return missing_registry();
+  const auto found = schemas->resolve(bytes, id_header);
   if (!found) return decoding_failure(found.error());
   auto text = found->writer->parsed().to_json(found->payload);
   if (!text) return decoding_failure(text.error());

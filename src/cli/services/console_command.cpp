@@ -71,6 +71,7 @@ console::worker_transport console_transport(io::http_credentials credentials) {
 
 result<void> add_console_registry(const context& in, console::options& to) {
   MOLDAU_TRY_ASSIGN(const client::properties given, in.registry_properties());
+  if (given.at("schema.registry.url").empty()) return {};
   // Other commands default to this machine's registry. Here, binary records would be looked up there unasked.
   const auto is_url = [](const std::string& pair) { return pair.starts_with("schema.registry.url="); };
   if (in.registry_url.empty() && !in.file_registry_properties.contains("schema.registry.url") &&

@@ -80,9 +80,22 @@ int manage_setting(const context& in, const schema_arguments& told, std::string 
 
 }  // namespace
 
-result<schema::registry_client> open_registry(const context& in) {
+result<std::optional<schema::registry_client>> open_registry_if_set(const context& in) {
   MOLDAU_TRY_ASSIGN(const client::properties given, in.registry_properties());
+  if (given.at("schema.registry.url").empty()) return std::nullopt;
   return schema::registry_client::make(given);
+}
+
+std::unexpected<error> missing_registry() {
+  return fail(errc::invalid_argument,
+              "no schema registry is set. Give --schema-registry, or store it with "
+              "'moldau profile set NAME --schema-registry URL'");
+}
+
+result<schema::registry_client> open_registry(const context& in) {
+  MOLDAU_TRY_ASSIGN(auto registry, open_registry_if_set(in));
+  if (!registry) return missing_registry();
+  return *std::move(registry);
 }
 
 result<schema::definition> read_schema_file(const std::string& path, std::string_view type) {

@@ -37,6 +37,10 @@ int schema_delete(const context& in, const schema_arguments& told);
 int schema_compatibility(const context& in, const schema_arguments& told);
 int schema_mode(const context& in, const schema_arguments& told);
 
+/// Starts a thread. Nothing if the command has no registry, as with a profile that names none.
+[[nodiscard]] result<std::optional<schema::registry_client>> open_registry_if_set(const context& in);
+/// The error for a command that needs a registry and has none.
+[[nodiscard]] std::unexpected<error> missing_registry();
 /// Starts a thread.
 [[nodiscard]] result<schema::registry_client> open_registry(const context& in);
 /// Reads a schema from a file, or from standard input for "-". Without `type`, the file's name must tell it.

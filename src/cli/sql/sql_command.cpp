@@ -123,7 +123,7 @@ class sql_runner {
     MOLDAU_TRY(reader.finish());
     note_silence(options.consumer.client, in_.timeout_ms);
     note_silence(producer_.client, in_.timeout_ms);
-    MOLDAU_TRY_ASSIGN(options.registry, open_registry(in_));
+    MOLDAU_TRY_ASSIGN(options.registry, open_registry_if_set(in_));
     MOLDAU_TRY_ASSIGN(sql::session opened,
                       sql::session::open(std::move(options), {.spill_folder = spill_folder_.path()}));
     session_.emplace(std::move(opened));

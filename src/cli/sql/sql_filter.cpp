@@ -44,7 +44,7 @@ result<std::unique_ptr<record_filter>> open_record_filter(const context& in, con
   // These two only choose how the bytes are printed.
   const auto form = [](const std::string& type) { return type == "string" || type == "hex" ? "auto" : type; };
   sql::read_options options{.key_type = form(arguments.key_type), .value_type = form(arguments.value_type)};
-  MOLDAU_TRY_ASSIGN(options.registry, open_registry(in));
+  MOLDAU_TRY_ASSIGN(options.registry, open_registry_if_set(in));
   auto condition = sql::record_condition::make(arguments.where.value(), options);
   if (!condition) return fail(condition.error().code, "--where: " + condition.error().message);
   return std::make_unique<sql_filter>(*std::move(condition));
