@@ -293,6 +293,9 @@ void codec::read(std::string_view bytes, datum& into) const {
     refuse_value(fmt::format("a number has 8 bytes, and this has {}", bytes.size()));
   }
   if (is_json() && !python::is_json(bytes)) {
+    if (bytes.starts_with('\0')) {
+      refuse_value("it isn't JSON: it begins with a zero byte, so it may need the serde Avro, or INT64 for a count");
+    }
     const auto parsed = data::parse_json(bytes);
     refuse_value("it isn't JSON: " +
                  (parsed ? fmt::format("it has a byte-order mark, or more than {} levels of nesting", json_nesting_max)
@@ -409,8 +412,10 @@ std::string codec::encode_object(const object& value) const {
   PyObject* const raw = value.get();
   const auto expect = [&](bool fits, std::string_view serde_name, std::string_view type) {
     if (fits) return;
-    refuse_value(fmt::format("{} writes {}, not {}: give this step another serde with key= or value=", serde_name, type,
-                             value.type_name()));
+    refuse_value(fmt::format(
+        "{0} writes {1}, not {2}: convert it to {1}, or pass another serde, such as JSON, as key= or value= "
+        "to the step that returns it. A join's on= uses the key= of its table",
+        serde_name, type, value.type_name()));
   };
   if (is_json()) {
     std::string out;

@@ -9,9 +9,11 @@ from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
 from .. import _native
-from ._avro_floats import float_converter
 from ._avro_members import check_members_kept, schema_members
+from ._avro_times import time_reader, time_selector
+from ._avro_values import scalar_writer, schema_converter
 from ._dataclasses import Convert, Converters, converter_of
+from ._errors import StreamsError
 from ._forms import rebuild
 from ._serdes import Kind, Serde
 from ._tls import find_system_certificates
@@ -36,6 +38,14 @@ def _normal_schema(text: str) -> str:
 
 def _sort_map(_: object, plain: Any) -> Any:
     return dict(sorted(plain.items())) if isinstance(plain, dict) else plain
+
+
+def _with_times(read: Convert, of: type | None, schema: str) -> Convert:
+    select = time_selector(of, {})
+    if select is None:
+        return read
+    with_texts = schema_converter(schema, time_reader)
+    return lambda plain: read(select(plain, with_texts(plain)))
 
 
 class SchemaRegistry:
@@ -69,7 +79,10 @@ def _lossless_functions(registry: SchemaRegistry, avro: Callable[[], _native.Avr
 
 
 class Avro(Serde):
-    """Records are dicts, or instances of the dataclass `of`. Decimals are `Decimal`; other logical types are plain values.
+    """Records are dicts, or instances of the dataclass or pydantic model `of`. Decimals are `Decimal`.
+
+    Dates and times are read as `int`, unless there is a `schema`, and `of` declares them as `datetime`, `date` or `time`.
+    Both forms can be written.
 
     Without `schema` it only reads, and gives data as it was written. To write, it also needs the `subject`, usually
     `<topic>-value`. If the registry can't be reached, the application stops, whatever its error policy.
@@ -85,10 +98,13 @@ class Avro(Serde):
         text = schema if isinstance(schema, str) else json.dumps(schema)
         avro = _per_process(lambda: _native.avro(registry._client(), text, subject, auto_register))
         read, write = converter_of(Any if of is None else of, Converters(is_json=False))
-        with_floats = float_converter(text)
+        read = _with_times(read, of, text)
+        to_native = schema_converter(text, scalar_writer)
 
         def encode(value: Any) -> bytes:
-            return _native.write_avro(avro(), with_floats(write(value)))
+            if not text or not subject:
+                raise StreamsError('this serde only reads: to write, use Avro(registry, schema, subject="TOPIC-value")')
+            return _native.write_avro(avro(), to_native(write(value)))
 
         super().__init__(Kind.BYTES, lambda data: read(_native.read_avro(avro(), data)), encode)
         self._codec = _native.id_prefix_codec(self._codec)
@@ -96,7 +112,7 @@ class Avro(Serde):
         self._has_several_encodings = bool(text and subject)
         if self._has_several_encodings:
             self._key_schema = _normal_schema(text)
-            self._write_key = lambda key: _native.write_avro(avro(), with_floats(rebuild(None, write(key), _sort_map)))
+            self._write_key = lambda key: _native.write_avro(avro(), to_native(rebuild(None, write(key), _sort_map)))
         else:
             self._codec = _native.identifying_codec(
                 self._codec, lambda data: repr(rebuild(None, _native.read_avro(avro(), data), _sort_map)))

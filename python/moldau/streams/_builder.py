@@ -50,8 +50,8 @@ class Builder:
         """Reads a topic, or several as one stream.
 
         With `nulls`, functions are called for null values too, with None. `timestamp_of` takes the value, or key and
-        value, and returns the event's time: ms since 1970, or a datetime with a time zone. A null value that it isn't
-        called for gets its partition's time. `offset_reset` says where to begin without a committed offset.
+        value, and returns the event's time: ms since 1970, or a datetime or ISO 8601 text with a time zone. A null value
+        that it isn't called for gets its partition's time. `offset_reset` says where to begin without a committed offset.
         """
         names = [topics] if isinstance(topics, str) else list(topics)
         formats = self._formats(key, value)

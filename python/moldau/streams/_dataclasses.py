@@ -298,7 +298,7 @@ class _Alternative(NamedTuple):
 
 
 def _alternative_of(kind: Any, known: Converters) -> _Alternative:
-    hints = _member_hints(kind) if is_record_type(kind) else {}
+    hints = member_hints(kind) if is_record_type(kind) else {}
     tags = tuple((name, [getattr(each, "value", each) for each in typing.get_args(hint)])
                  for name, hint in hints.items() if typing.get_origin(hint) is typing.Literal)
     return _Alternative(converter_of(kind, known), frozenset(hints), tags)
@@ -444,7 +444,7 @@ def tuple_restorer(kind: Any) -> Convert:
     return restore
 
 
-def _member_hints(kind: Any) -> dict[str, Any]:
+def member_hints(kind: Any) -> dict[str, Any]:
     if is_model(kind):
         return {each.alias or name: each.annotation for name, each in kind.model_fields.items()}
     hints = type_hints(kind)
@@ -464,7 +464,7 @@ def describe_members(kind: Any, outer: tuple[Any, ...] = ()) -> str:
         return describe_members(present[0], outer)
     if kind in outer or not is_record_type(kind):
         return "number" if outer and kind in (int, float, Decimal) else "any"
-    members = sorted(f"{name}:{describe_members(hint, (*outer, kind))}" for name, hint in _member_hints(kind).items())
+    members = sorted(f"{name}:{describe_members(hint, (*outer, kind))}" for name, hint in member_hints(kind).items())
     return f"({','.join(members)})"
 
 
@@ -475,7 +475,7 @@ def type_members(kind: Any, *, are_kept: bool, outer: tuple[Any, ...] = ()) -> l
     paths = []
     fields = _fields_of(kind) if are_kept else {}
     former = {each.alias or name: input_names(each) for name, each in fields.items() if hasattr(each, "alias")}
-    for name, hint in sorted(_member_hints(kind).items()) if kind not in outer else ():
+    for name, hint in sorted(member_hints(kind).items()) if kind not in outer else ():
         inner = type_members(hint, are_kept=are_kept, outer=(*outer, kind))
         kinds = (hint, *typing.get_args(hint))
         has_digits = Decimal in kinds or (are_kept and float not in kinds)
@@ -492,7 +492,7 @@ def has_changing_defaults(kind: Any, outer: tuple[Any, ...] = ()) -> bool:
         return False
     constant = (None, dataclasses.MISSING, list, dict, set, tuple, frozenset)
     return (any(each.default_factory not in constant for each in _fields_of(kind).values())
-            or any(has_changing_defaults(hint, (*outer, kind)) for hint in _member_hints(kind).values()))
+            or any(has_changing_defaults(hint, (*outer, kind)) for hint in member_hints(kind).values()))
 
 
 def plain_form(value: Any) -> Any:

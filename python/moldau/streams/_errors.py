@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import enum
+import os
 import threading
 import traceback
 from collections.abc import Callable
@@ -73,10 +74,18 @@ def _is_caused_by_exit(exception: BaseException) -> bool:
     return is_exiting and isinstance(exception, RuntimeError)
 
 
+def _format_exception(exception: BaseException) -> str:
+    """Leaves out this package's frames, which would bury the reason. The exception itself keeps them."""
+    described = traceback.TracebackException.from_exception(exception, compact=True)
+    if isinstance(exception, Exception):
+        package = os.path.dirname(__file__)
+        described.stack[:] = [frame for frame in described.stack if os.path.dirname(frame.filename) != package]
+    return "".join(described.format()).rstrip()
+
+
 def describe_exception(exception: BaseException) -> tuple[str, bool]:
     """Returns the traceback, and whether a policy may skip the record."""
-    text = "".join(traceback.format_exception(type(exception), exception, exception.__traceback__)).rstrip()
-    text = text.encode(errors="backslashreplace").decode()
+    text = _format_exception(exception).encode(errors="backslashreplace").decode()
     _recent.append((text, exception))
     is_ordinary = isinstance(exception, Exception) and not isinstance(exception, (Unavailable, MemoryError))
     return text, is_ordinary and not _is_caused_by_exit(exception)

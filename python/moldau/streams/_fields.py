@@ -10,6 +10,7 @@ import decimal
 import enum
 import inspect
 import operator
+import re
 import uuid
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from datetime import date, time
@@ -25,6 +26,7 @@ _REQUIRED = object()
 _NEEDS_PARENTHESES = "& and | combine conditions, each in parentheses: (field('a') > 1) & (field('b') > 1)"
 _PLAIN_TYPES = (str, bytes, int, float, Decimal, list, Mapping)
 _WRITTEN_AS_TEXT = (uuid.UUID, date, time)
+_DECIMAL_TEXT = re.compile(r"-?[0-9]+(\.[0-9]+)?(E[-+][0-9]{1,3})?")
 _EXACT = decimal.Context(prec=1000, traps=[decimal.Inexact, decimal.InvalidOperation, decimal.Overflow])
 
 
@@ -139,7 +141,8 @@ class Field(NativeStep):
                 elif (found := _attribute(value, name)) is not _REQUIRED:
                     value = found
                 elif default is _REQUIRED:
-                    raise KeyError(f"the value has no field {'.'.join(path)}")
+                    advice = f": for a nested field, use field{tuple(name.split('.'))}" if "." in name else ""
+                    raise KeyError(f"the value has no field {'.'.join(path)}{advice}")
                 else:
                     return default
             return value
@@ -201,7 +204,8 @@ def field(*path: str, default: object = _REQUIRED) -> Field:
 
 
 def _number(value: object) -> int | Decimal:
-    value = from_numpy(value)
+    # pydantic writes a Decimal as text.
+    value = Decimal(value) if isinstance(value, str) and _DECIMAL_TEXT.fullmatch(value) else from_numpy(value)
     if isinstance(value, bool) or not isinstance(value, (int, float, Decimal)):
         raise TypeError(f"expected a number, not {value!r:.80}")
     return cast("int | Decimal", exact(value))

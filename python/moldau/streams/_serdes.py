@@ -37,8 +37,11 @@ class Kind(enum.IntEnum):
 def _refuse_other_type(value: object) -> Any:
     if (number := from_numpy(value)) is not value:
         return number
-    raise TypeError(f"plain JSON wouldn't give a {type(value).__name__} back: give this step a serde with key= or value=, "
-                    "such as a dataclass or Json(set[str])")
+    name = type(value).__name__
+    example = f"{name}[str]" if name in ("set", "frozenset", "Counter", "deque") else name
+    raise TypeError(f"plain JSON wouldn't give a {name} back: pass value={example} to the step whose function returns it, "
+                    "which may be an earlier step. If it is only a part of the result, name the whole type, such as "
+                    f"list[{example}] or a dataclass. For a key use key=, and for the state of map_with_state use state=")
 
 
 def _complete(converter: Converter, plain: Any, value: Any) -> Any:
@@ -244,6 +247,8 @@ def _has_floats(value: object) -> bool:
 
 def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:
     """The serde that gives an aggregate back with the types of its first value."""
+    if given is None and isinstance(default, Json) and isinstance(first, (type, types.FunctionType)):
+        raise TypeError(f"the first aggregate is a value, such as 0 or Totals(), not {first!r}: each key gets a copy of it")
     kind: type = Decimal if isinstance(first, Decimal) else type(first)
     if given is None and (kind is Decimal or _implies_serde(kind, default)):
         return _json_of(kind)._lossless()

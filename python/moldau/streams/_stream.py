@@ -387,6 +387,8 @@ class Stream(Generic[K, V]):
         elif isinstance(other, GlobalTable) and windows is None and grace is None and not store:
             choose = self._graph.function((lambda key, _: key) if on is None else on, nulls=self._nulls)
             at = _native.join_global_table(self._at, other._rows, choose, joiner, kind, name)
+        elif on is not None and not isinstance(other, GlobalTable):
+            raise TypeError("a stream's join takes on= only with a global table: call select_key with that function first")
         else:
             raise TypeError("a join with a stream needs windows, such as within(...), and may have store=; one with a "
                             "table may have grace=; one with a global table may have on=")

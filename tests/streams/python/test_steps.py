@@ -146,6 +146,8 @@ class Functions(unittest.TestCase):
                               (lambda s: s.map(lambda value: "ab"), "pair of key and value"),
                               (lambda s: s.flat_map_values(str), "returned a str"),
                               (lambda s: s.group_by(abs).count(), "TEXT writes str, not int"),
+                              (lambda s: s.group_by_key().sum("a.b"), r"use field\('a', 'b'\)"),
+                              (lambda s: s.to("out", value=ms.Avro(ms.SchemaRegistry("mock://a"), '"int"')), "subject="),
                               (lambda s: s.filter(ms.field("amuont") > 0), "no field amuont")):
             flow = ms.Builder()
             build(flow.stream("in"))
@@ -162,6 +164,8 @@ class Functions(unittest.TestCase):
                                 (lambda: ms.tumbling(60), "timedelta"),
                                 (lambda: ms.field("a") > 1 and ms.field("b") > 1, "chain filters"),
                                 (lambda: self.stream.join(self.stream, max), "needs windows"),
+                                (lambda: self.stream.join(self.flow.table("rows"), max, on=abs), "call select_key"),
+                                (lambda: grouped.aggregate(Total, max), "first aggregate is a value"),
                                 (lambda: self.stream.merge(ms.Builder().stream("in")), "different builders"),
                                 (lambda: self.flow.stream("in", value=ms.TEXT), "read twice"),
                                 (lambda: grouped.reduce(ms.field("a")), "two values"),
@@ -175,6 +179,53 @@ class Functions(unittest.TestCase):
         driver.send("timed", "k", "1970-01-01T01:00:01.5+01:00")
         self.assertEqual(driver.take("out")[0].timestamp_ms, 1500)
         self.assertRaisesRegex(ms.StreamsError, "time zone", driver.send, "timed", "k", "1970-01-01T01:00:01")
+
+    def test_the_events_time_comes_from_text_or_a_fraction_of_ms(self):
+        self.flow.stream("timed", timestamp_of=ms.field("at")).to("out")
+        driver = ms.TopologyDriver(self.flow)
+        for at in ("2024-01-01T10:00:00Z", "2024-01-01 11:00:00.0004+01:00", 1_704_103_200_000.5):
+            driver.send("timed", "k", {"at": at})
+            self.assertEqual(driver.take("out")[0].timestamp_ms, 1_704_103_200_000)
+        for at, reason in (("2024-01-01T10:00:00", "time zone"), ("soon", "'soon'"), (1_704_103_200.5, "like seconds")):
+            self.assertRaisesRegex(ms.StreamsError, reason, ms.TopologyDriver(self.flow).send, "timed", "k", {"at": at})
+
+    def test_aggregates_take_decimals_that_are_written_as_text(self):
+        self.stream.group_by_key().sum("amount", "sums")
+        self.stream.group_by_key().max("amount", "highest")
+        driver = ms.TopologyDriver(self.flow)
+        for amount in ("9.50", 1, "-0.25", "1E+1"):
+            driver.send("in", "k", {"amount": amount})
+        self.assertEqual((driver.table("sums"), driver.table("highest")), ({"k": Decimal("20.25")}, {"k": 10}))
+        self.assertRaisesRegex(ms.StreamsError, "expected a number", driver.send, "in", "k", {"amount": "NaN"})
+
+    def test_a_missing_serde_gets_advice_without_the_packages_traceback(self):
+        def run(**serde):
+            flow = ms.Builder()
+            flow.stream("in").map(lambda cents: ("all", Total(cents)), **serde).to_table("totals")
+            driver = ms.TopologyDriver(flow)
+            driver.send("in", "k", 5)
+            return driver.table("totals")
+
+        with self.assertRaisesRegex(ms.StreamsError, "pass value=Total to the step whose function returns it") as raised:
+            run()
+        self.assertNotIn("\n", str(raised.exception))
+        self.assertIsInstance(raised.exception.__cause__, TypeError)
+        self.assertEqual(run(value=Total), {"all": Total(5)})
+
+    def test_a_join_on_a_number_gets_advice_that_works(self):
+        def run(**serde):
+            flow = ms.Builder()
+            flow.stream("in").join(flow.global_table("names", **serde), lambda _, name: name, on=ms.field("id")).to("out")
+            driver = ms.TopologyDriver(flow)
+            driver.send_bytes("names", b"7", b'"tea"')
+            driver.send("in", "k", {"id": 7})
+            return values(driver.take("out"))
+
+        self.assertRaisesRegex(ms.StreamsError, "key= of its table", run)
+        self.assertEqual(run(key=ms.JSON), ["tea"])
+
+    def test_binary_input_gets_advice_on_its_serde(self):
+        self.assertRaisesRegex(ms.StreamsError, "Avro, or INT64", ms.JSON.decode, ms.INT64.encode(1))
 
     def test_a_function_cannot_call_its_driver(self):
         self.stream.for_each(lambda value: driver.restart())

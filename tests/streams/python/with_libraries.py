@@ -1,4 +1,4 @@
-"""Runs test_libraries.py and test_annotations.py in a virtual environment with pydantic and numpy."""
+"""Runs the tests that need pydantic or numpy in a virtual environment."""
 
 import subprocess
 import sys
@@ -11,5 +11,5 @@ HOME = install.PEERS / "streams-libraries"
 
 if __name__ == "__main__":
     install.step(HOME.name, [REQUIREMENTS], lambda: install.make_environment(HOME, REQUIREMENTS))
-    command = [HOME / "bin" / "python3", "-B", "-m", "unittest", "test_libraries", "test_annotations"]
+    command = [HOME / "bin" / "python3", "-B", "-m", "unittest", "test_libraries", "test_annotations", "test_avro_times"]
     sys.exit(subprocess.run(command, cwd=REQUIREMENTS.parent, check=False).returncode)
