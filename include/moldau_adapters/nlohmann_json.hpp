@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "moldau/core/serde.hpp"
@@ -59,7 +60,57 @@ inline std::optional<std::string> find_narrowed(const nlohmann::json& given, con
   return std::nullopt;
 }
 
+/// The path of the first NaN or infinity.
+inline std::optional<std::string> find_non_finite(const nlohmann::json& value) {
+  if (value.is_number_float() && !std::isfinite(value.get<double>())) return "";
+  if (!value.is_structured()) return std::nullopt;
+  for (const auto& item : value.items()) {
+    if (const auto path = find_non_finite(item.value())) return "/" + item.key() + *path;
+  }
+  return std::nullopt;
+}
+
+/// Never destroyed, since a global application may still run at exit.
+template <typename Enum>
+using json_enum_names = std::vector<std::pair<Enum, nlohmann::json>>;
+
+[[noreturn]] inline void refuse_enumerator(const std::string& type, const nlohmann::json& value) {
+  // The library's number for a value that its C++ type can't hold.
+  constexpr int wrong_type = 302;
+  throw nlohmann::json::type_error::create(wrong_type, "the enum " + type + " has no value " + value.dump(), nullptr);
+}
+
+template <typename Enum>
+nlohmann::json enum_to_json(const char* type, const json_enum_names<Enum>& names, Enum value) {
+  for (const auto& [each, name] : names) {
+    if (each == value) return name;
+  }
+  refuse_enumerator(type, std::to_underlying(value));
+}
+
+template <typename Enum>
+Enum enum_from_json(const char* type, const json_enum_names<Enum>& names, const nlohmann::json& given) {
+  for (const auto& [each, name] : names) {
+    if (name == given) return each;
+  }
+  refuse_enumerator(type, given);
+}
+
 }  // namespace moldau::detail
+
+/// As NLOHMANN_JSON_SERIALIZE_ENUM, but a value that isn't listed is an error instead of the first one. Write it in the
+/// enum's namespace:
+///
+///     MOLDAU_JSON_ENUM(status, {{status::placed, "placed"}, {status::paid, "paid"}})
+#define MOLDAU_JSON_ENUM(Enum, ...)                                                                 \
+  [[maybe_unused]] inline void to_json(::nlohmann::json& moldau_json, const Enum& moldau_value) {   \
+    static const auto& moldau_names = *new ::moldau::detail::json_enum_names<Enum> __VA_ARGS__;     \
+    moldau_json = ::moldau::detail::enum_to_json(#Enum, moldau_names, moldau_value);                \
+  }                                                                                                 \
+  [[maybe_unused]] inline void from_json(const ::nlohmann::json& moldau_json, Enum& moldau_value) { \
+    static const auto& moldau_names = *new ::moldau::detail::json_enum_names<Enum> __VA_ARGS__;     \
+    moldau_value = ::moldau::detail::enum_from_json(#Enum, moldau_names, moldau_json);              \
+  }
 
 namespace moldau::adapters {
 
@@ -74,14 +125,24 @@ namespace moldau::adapters {
 ///
 /// A number that its member can't hold, such as 12.99 for an `int`, is `errc::malformed` too. The serde finds it by
 /// converting the value back, so a type without `to_json` isn't checked.
+///
+/// The library writes NaN and infinity as null. That is `errc::invalid_argument` if `T` would fail to read the null.
 template <typename T>
 struct json_serde {
   using value_type = T;
 
   result<void> write(const T& value, std::vector<std::byte>& out) const {
     try {
-      const std::string text = nlohmann::json(value).dump();
+      const nlohmann::json held(value);
+      const std::string text = held.dump();
       const bytes_view bytes = as_bytes(text);
+      if constexpr (requires { held.template get<T>(); }) {
+        const auto path = text.contains("null") ? detail::find_non_finite(held) : std::nullopt;
+        if (path && !read(bytes)) {
+          return fail(errc::invalid_argument, "the number" + (path->empty() ? "" : " at " + *path) +
+                                                  " is NaN or infinite, which JSON can't hold");
+        }
+      }
       out.insert(out.end(), bytes.begin(), bytes.end());
       return {};
     } catch (const nlohmann::json::exception& failed) {
@@ -89,6 +150,10 @@ struct json_serde {
     }
   }
   result<T> read(bytes_view from) const {
+    if (as_text(from).starts_with('\0')) {
+      return fail(errc::malformed,
+                  "it isn't JSON: it begins with a zero byte, so it may be Avro, Protobuf or a binary number");
+    }
     try {
       const nlohmann::json given = nlohmann::json::parse(as_text(from));
       T value = given.template get<T>();

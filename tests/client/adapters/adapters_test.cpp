@@ -3,6 +3,7 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
+#include <cmath>
 #include <set>
 
 #include "moldau/client/admin.hpp"
@@ -89,6 +90,47 @@ TEST(JsonSerde, RefusesANumberThatItsTypeWouldChange) {
   EXPECT_TRUE(reads_as<order>(R"({"customer":"a","amount":12.0,"other":0.5})"));
   EXPECT_TRUE(reads_as<float>("0.1"));
   EXPECT_TRUE(reads_as<std::set<int>>("[257,1]"));
+}
+
+TEST(JsonSerde, RefusesToWriteANumberThatItCouldNotReadBack) {
+  std::vector<std::byte> bytes;
+  for (const double number : {std::nan(""), HUGE_VAL}) {
+    const auto written = json_serde<std::vector<double>>().write({1, number}, bytes);
+    ASSERT_FALSE(written);
+    EXPECT_THAT(written.error().message, HasSubstr("at /1 is NaN or infinite"));
+  }
+  ASSERT_TRUE(json_serde<nlohmann::json>().write(std::nan(""), bytes));
+  EXPECT_EQ(as_text(bytes), "null");
+}
+
+struct report {
+  double mean = 0;
+};
+void to_json(nlohmann::json& to, const report& from) {
+  to = from.mean;
+}
+
+TEST(JsonSerde, WritesATypeWithoutFromJson) {
+  std::vector<std::byte> bytes;
+  ASSERT_TRUE(json_serde<report>().write({.mean = 0.5}, bytes));
+  EXPECT_EQ(as_text(bytes), "0.5");
+}
+
+enum class stage { placed, paid, unlisted };
+MOLDAU_JSON_ENUM(stage, {{stage::placed, "placed"}, {stage::paid, "paid"}})
+
+TEST(JsonSerde, RefusesAnEnumValueThatIsNotListed) {
+  std::vector<std::byte> bytes;
+  EXPECT_FALSE(json_serde<stage>().write(stage::unlisted, bytes));
+  ASSERT_TRUE(json_serde<stage>().write(stage::paid, bytes));
+  EXPECT_EQ(as_text(bytes), R"("paid")");
+  EXPECT_EQ(json_serde<stage>().read(bytes).value(), stage::paid);
+  EXPECT_THAT(json_serde<stage>().read(as_bytes(R"("refunded")")).error().message,
+              HasSubstr(R"(stage has no value "refunded")"));
+}
+
+TEST(JsonSerde, SuggestsAvroForALeadingZeroByte) {
+  EXPECT_THAT(json_serde<order>().read(std::vector<std::byte>(5)).error().message, HasSubstr("Avro"));
 }
 
 TEST(JsonSerde, IsTheSerdeOfJsonItself) {
