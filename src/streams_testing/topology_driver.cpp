@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <deque>
 #include <map>
+#include <set>
 
 #include "streams/runtime/key_check.hpp"
 #include "streams/runtime/task.hpp"
@@ -58,9 +59,7 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     groups_ = streams::subtopologies_of(flow_->parts());
     // A language binding has a log of its own.
     if (!flow_->parts().interpreter) {
-      for (const std::string& warning : flow_->parts().warnings) {
-        fmt::print(stderr, "WARN {}: {}\n", options_.application_id, warning);
-      }
+      for (const std::string& warning : flow_->parts().warnings) warn_once(warning);
     }
     start();
   }
@@ -89,6 +88,9 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
 
   std::vector<topic_record> take(std::string_view topic) {
     const auto found = written_.find(topic);
+    if (found == written_.end() && !may_write(topic)) {
+      warn_once(fmt::format("the topology doesn't write the topic {}", topic));
+    }
     return found == written_.end() ? std::vector<topic_record>() : std::exchange(found->second, {});
   }
 
@@ -116,6 +118,18 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
     std::string topic;
     topic_record record;
   };
+
+  void warn_once(const std::string& warning) {
+    if (warned_.insert(warning).second) fmt::print(stderr, "WARN {}: {}\n", options_.application_id, warning);
+  }
+
+  [[nodiscard]] bool may_write(std::string_view topic) const {
+    const auto writes_it = [&](const auto& node) {
+      return node.second.sink.topic == topic || node.second.sink.topic_of;
+    };
+    return topic.starts_with(options_.application_id + "-") || topic == options_.dead_letter_topic ||
+           topic == flow_->parts().late_topic || std::ranges::any_of(flow_->parts().nodes, writes_it);
+  }
 
   void start() {
     // Processors find global stores when they start, so those come first.
@@ -331,7 +345,10 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   }
   [[nodiscard]] bool may_skip(streams::failed_step) const override { return static_cast<bool>(options_.on_error); }
   [[nodiscard]] std::string dead_letter_topic() const override { return options_.dead_letter_topic; }
-  void count_dropped(std::string_view, std::string_view) override {}
+  void count_dropped(std::string_view node, std::string_view why) override {
+    if (!std::exchange(has_dropped_, true))
+      warn_once(fmt::format("{} dropped a record: {}; further ones aren't reported", node, why));
+  }
   [[nodiscard]] std::int64_t wall_clock_ms() const override { return wall_clock_ms_; }
   [[nodiscard]] std::int64_t time_max_ms() const override { return streams::plausible_time_max_ms; }
 
@@ -346,6 +363,8 @@ class topology_driver::impl final : streams::task_surroundings, streams::record_
   std::shared_ptr<streams::topology> flow_;
   topology_driver_options options_;
   std::int64_t wall_clock_ms_;
+  std::set<std::string> warned_;
+  bool has_dropped_ = false;
   /// The wall clock's time of each topic's last record.
   std::map<std::string, std::int64_t> active_at_ms_;
   /// A restore keeps the windows of records that are held back.

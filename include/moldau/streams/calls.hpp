@@ -1,6 +1,7 @@
 #pragma once
 
 #include <concepts>
+#include <functional>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -91,6 +92,8 @@ decltype(auto) call(F& function, const void* key, const void* value) {
     }
   } else if constexpr (takes_both<F, K, V>) {
     return function(key_of<K>(key), present_value<V>(value));
+  } else if constexpr (std::is_member_pointer_v<F>) {
+    return std::invoke(function, present_value<V>(value));
   } else {
     return function(present_value<V>(value));
   }

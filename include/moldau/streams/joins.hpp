@@ -133,9 +133,9 @@ auto stream<K, V>::join_stream(const stream<K2, W>& other, F make, join_windows 
       detail::takes_sides<F, K, detail::side_type<V, left_may_miss>, detail::side_type<W, right_may_miss>>,
       "join: its function must take (left, right) or (key, left, right), and a side that may be missing by pointer");
   using made_type = typename detail::joined_type<K, V, W, left_may_miss, right_may_miss, F>::type;
-  return stream<K, made_type>(join_streams(with_serdes(), other.with_serdes(),
-                                           detail::join_with<K, V, W, left_may_miss, right_may_miss>(std::move(make)),
-                                           kind, windows, options));
+  return with_results<K, made_type>(
+      join_streams(with_serdes(), other.with_serdes(),
+                   detail::join_with<K, V, W, left_may_miss, right_may_miss>(std::move(make)), kind, windows, options));
 }
 
 template <typename K, typename V>
@@ -148,9 +148,9 @@ auto stream<K, V>::join_rows(const table<K2, W>& rows, F make, std::string name,
   static_assert(detail::takes_sides<F, K, const V&, detail::side_type<W, may_miss>>,
                 "join: its function must take (value, row) or (key, value, row); for left_join the row by pointer");
   using made_type = typename detail::joined_type<K, V, W, false, may_miss, F>::type;
-  return stream<K, made_type>(join_table(with_serdes(), rows.position(),
-                                         detail::join_with<K, V, W, false, may_miss>(std::move(make)), kind,
-                                         std::move(name), grace));
+  return with_results<K, made_type>(join_table(with_serdes(), rows.position(),
+                                               detail::join_with<K, V, W, false, may_miss>(std::move(make)), kind,
+                                               std::move(name), grace));
 }
 
 template <typename K, typename V>
@@ -165,7 +165,7 @@ auto stream<K, V>::join_global(const global_table<K2, W>& rows, C choose, F make
   static_assert(detail::takes_sides<F, K, const V&, detail::side_type<W, may_miss>>,
                 "join: its function must take (value, row) or (key, value, row); for left_join the row by pointer");
   using made_type = typename detail::joined_type<K, V, W, false, may_miss, F>::type;
-  return stream<K, made_type>(join_global_table(
+  return with_results<K, made_type>(join_global_table(
       at_, rows.position(), detail::choose_with<K, V, K2>(std::move(choose)),
       [] { return std::make_unique<value_of<K2>>(); }, detail::join_with<K, V, W, false, may_miss>(std::move(make)),
       kind, std::move(name)));

@@ -402,10 +402,19 @@ class stream {
 
  private:
   template <typename K2, typename V2>
-  static stream<K2, V2> on(flow_position at, bool key_changed, serde_ptr key = {}) {
+  stream<K2, V2> on(flow_position at, bool key_changed, serde_ptr key = {}) const {
     at.key_changed = key_changed;
     at.key = std::move(key);
     at.value = {};
+    return with_results<K2, V2>(std::move(at));
+  }
+
+  /// Results of this stream's value type keep its named serde, unless the type has a serde of its own.
+  template <typename K2, typename V2>
+  stream<K2, V2> with_results(flow_position at) const {
+    if constexpr (std::is_same_v<V2, V>) {
+      if constexpr (!has_serde<V>) at.value = at_.value;
+    }
     return stream<K2, V2>(std::move(at));
   }
 

@@ -1,12 +1,14 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -77,6 +79,11 @@ class topology_driver {
     send_bytes(topic, {.key = bytes_of(key, moldau::detail::in_context<K>(keys, {.topic = topic, .is_key = true})),
                        .value = bytes_of(value, moldau::detail::in_context<V>(values, {.topic = topic})),
                        .timestamp_ms = timestamp_ms});
+  }
+  /// The same for a key that is a string literal. The value may be one too.
+  template <std::size_t size, typename V>
+  void send(std::string_view topic, const char (&key)[size], const V& value, std::int64_t timestamp_ms) {
+    send<std::string, std::conditional_t<std::is_array_v<V>, std::string, V>>(topic, key, value, timestamp_ms);
   }
   MOLDAU_API void send_bytes(std::string_view topic, topic_record record);
 

@@ -33,6 +33,22 @@ TEST(TopologyDriver, RunsPartsThatATopicConnects) {
   EXPECT_EQ(driver.take_bytes("test-counts-changelog").size(), 3U);
 }
 
+TEST(TopologyDriver, WarnsOnceOfADroppedRecordAndOfAMisspeltTopic) {
+  streams::builder flow;
+  flow.stream<std::string, std::int64_t>("in").group_by_key().count().to_stream().to("counts");
+  topology_driver driver(flow);
+  ::testing::internal::CaptureStderr();
+  for (int i = 0; i < 2; ++i) {
+    driver.send_bytes("in", {.key = {}, .value = std::string(8, '1'), .timestamp_ms = 1});
+    EXPECT_THAT(driver.take_bytes("counts"), IsEmpty());
+    EXPECT_THAT(driver.take_bytes("cuonts"), IsEmpty());
+  }
+  EXPECT_THAT(::testing::internal::GetCapturedStderr(),
+              ::testing::MatchesRegex("[^\n]*dropped a record: its key[^\n]*\n[^\n]*doesn't write the topic cuonts\n"));
+  driver.send("in", "k", std::int64_t{5}, 2);
+  EXPECT_THAT((driver.take<std::string, std::int64_t>("counts")), ElementsAre(counted{"k", 1, 2}));
+}
+
 TEST(TopologyDriver, ThrowsWhatWouldStopTheApplication) {
   streams::builder flow;
   flow.stream<std::string, std::int64_t>("numbers").to("out");

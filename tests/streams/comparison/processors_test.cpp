@@ -159,6 +159,20 @@ TEST(NamedSerdes, ServeTypesThatHaveNoneOfTheirOwn) {
   EXPECT_THAT(flow.graph()->check().error().message, HasSubstr("need serdes: name them with serialized_with"));
 }
 
+TEST(NamedSerdes, LastThroughStepsThatKeepTheValuesType) {
+  builder flow;
+  flow.stream<text, label>("in", serde<text>(), label_serde())
+      .map([](const label& of) { return std::pair(of.name, of); })
+      .join(flow.table<text, text>("table"), [](const label& of, const text& row) { return label{of.name + row}; })
+      .map_values([](const label& of) { return label{of.name + "!"}; })
+      .select_key(&label::name)
+      .to("out");
+  topology_driver driver(flow);
+  driver.send("table", "a", "b", 1);
+  driver.send("in", "k", "a", 2);
+  EXPECT_THAT((driver.take<text, text>("out")), ElementsAre(text_row{"ab!", "ab!", 2}));
+}
+
 }  // namespace own_processors
 }  // namespace
 }  // namespace moldau::streams

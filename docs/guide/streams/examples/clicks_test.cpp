@@ -24,12 +24,12 @@ ms::builder clicks_per_minute() {
 
 bool a_minute_is_told_once_it_is_over() {
   topology_driver driver(clicks_per_minute());
-  driver.send<std::string, std::string>("clicks", "/shop", "anna", 1'000);
-  driver.send<std::string, std::string>("clicks", "/shop", "ben", 59'000);
+  driver.send("clicks", "/shop", "anna", 1'000);
+  driver.send("clicks", "/shop", "ben", 59'000);
   const bool told_early = !driver.take_bytes("clicks-per-minute").empty();
 
   driver.restart();  // another instance takes over
-  driver.send<std::string, std::string>("clicks", "/", "anna", 61'000);
+  driver.send("clicks", "/", "anna", 61'000);
   const auto told = driver.take<std::string, std::int64_t>("clicks-per-minute");
   return !told_early && told.size() == 1 && told[0].key == "/shop" && told[0].value == 2;
 }
