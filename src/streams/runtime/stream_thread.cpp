@@ -113,6 +113,8 @@ rt::task<result<void>> stream_thread::run() {
     if (outcome) outcome = co_await apply_events();
     if (outcome) outcome = co_await finish_batches();
     if (outcome) outcome = co_await commit(commit_scope::all_tasks);
+    with_.board.set_counts(with_.number, with_.counts);
+    warn_of_results();
   } catch (...) {
     outcome = fail(errc::unknown_server_error, current_exception_text());
   }

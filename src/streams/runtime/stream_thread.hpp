@@ -121,6 +121,8 @@ class stream_thread {
 
   // stream_thread_upkeep.cpp: periodic work.
   void do_upkeep();
+  /// Also at the stop, since a short run may end before its first upkeep.
+  void warn_of_results();
   void publish_metrics();
   void warn_if_stuck();
   void warn_of_other_topology();

@@ -46,6 +46,14 @@ void warn_of_expired_results(const thread_services& with, task& of) {
     if (time_ms < 0 || retention == with.plan.output_retentions_ms.end()) continue;
     const std::int64_t age_ms = with.home.wall_ms() - time_ms;
     if (age_ms <= retention->second || !with.held->placements().is_new_warning("retention of " + topic)) continue;
+    // As seconds, these are the years 2001 to 2286.
+    if (time_ms >= 1'000'000'000 && time_ms < 10'000'000'000) {
+      with.warn(
+          "the results in {} have timestamps from 1970, such as {}, so the brokers may delete them within minutes. "
+          "They look like seconds, but timestamp_of and the input's producers must give milliseconds",
+          topic, time_ms);
+      continue;
+    }
     with.warn(
         "the results in {0} have timestamps from {1} ms ago, and its retention.ms is {2}, so the brokers may delete "
         "them within minutes: `moldau topic alter {0} -c retention.ms=-1` keeps them",
@@ -61,13 +69,17 @@ void stream_thread::do_upkeep() {
   if (now - last_upkeep_ < upkeep_interval) return;
   publish_metrics();
   warn_if_stuck();
-  warn_of_join_misses(with_);
-  for (const task_slot* slot : tasks_.in_state(task_state::running))
-    warn_of_expired_results(with_, slot->task().core());
+  warn_of_results();
   warn_of_other_topology();
   delete_unused_state();
   sender_->refresh_partitions();
   last_upkeep_ = now;
+}
+
+void stream_thread::warn_of_results() {
+  warn_of_join_misses(with_);
+  for (const task_slot* slot : tasks_.in_state(task_state::running))
+    warn_of_expired_results(with_, slot->task().core());
 }
 
 void stream_thread::publish_metrics() {

@@ -127,6 +127,19 @@ TEST_F(WholeState, OpenWindowsOfOldEventTimesOutlastTheChangelogsRetention) {
   EXPECT_TRUE(a_.has_warned("the results in out have timestamps from"));
 }
 
+TEST_F(WholeState, AShortRunWarnsOfTimestampsInSeconds) {
+  cluster_.configure("out", "retention.ms", "3600000");
+  cluster_.write("in", {{"k", "v", 1'700'000'000}});
+  bool has_record = false;
+  builder flow;
+  flow.stream<text, text>("in").peek([&](const text&) { has_record = true; }).to("out");
+  a_.start(flow, cluster_.options());
+  ASSERT_TRUE(world_.run_until([&] { return has_record; }));
+  ASSERT_FALSE(a_.has_warned("look like seconds"));
+  ASSERT_EQ(cluster_.close(a_), "");
+  EXPECT_TRUE(a_.has_warned("look like seconds"));
+}
+
 TEST_F(WholeState, WatermarksPassALimitOnOldTimestamps) {
   EXPECT_EQ(run(counting_windows(), {{"topic.message.timestamp.before.max.ms", "60000"}}), "");
 }
