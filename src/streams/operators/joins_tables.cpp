@@ -12,6 +12,7 @@
 #include "streams/operators/table_join.hpp"
 #include "streams/operators/table_state.hpp"
 #include "streams/operators/windowed_tables.hpp"
+#include "streams/topology/table_loads.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -19,8 +20,8 @@ namespace {
 
 using key_chooser = std::function<const void*(const untyped_record& record, any_value& room)>;
 
-/// KStreamKTableJoin, also with global tables: a record meets the row of this moment, or in a versioned table
-/// the row of its own time.
+/// KStreamKTableJoin, also with global tables: a record meets the row of this moment, or in a versioned or
+/// leading table the row of its own time.
 class row_joiner final : public processor {
  public:
   row_joiner(std::shared_ptr<const table_rows> rows, value_joiner how, bool may_miss, key_chooser choose,
@@ -151,8 +152,9 @@ class joined_rows final : public processor {
 /// Joins rows when they are read, for a joined table that keeps none.
 class joined_reader final : public row_reader {
  public:
-  joined_reader(std::shared_ptr<const table_join> join, context& node)
+  joined_reader(std::shared_ptr<const table_join> join, bool has_versioned_side, context& node)
       : join_(std::move(join)),
+        has_versioned_side_(has_versioned_side),
         node_(as_operator_context(node)),
         left_(join_->left->read_from(node)),
         right_(join_->right->read_from(node)),
@@ -161,17 +163,30 @@ class joined_reader final : public row_reader {
         room_(join_->how.make_room()) {}
 
   bool get(const void* key, any_value& into, std::int64_t& timestamp_ms) override {
+    return join_rows(key, std::nullopt, into, timestamp_ms);
+  }
+  bool get_as_of(const void* key, std::int64_t time_ms, any_value& into, std::int64_t& timestamp_ms) override {
+    // As in Kafka Streams, a join of versioned tables isn't versioned.
+    return join_rows(key, has_versioned_side_ ? std::nullopt : std::optional(time_ms), into, timestamp_ms);
+  }
+
+ private:
+  bool join_rows(const void* key, std::optional<std::int64_t> time_ms, any_value& into, std::int64_t& timestamp_ms) {
+    const auto read = [&](row_reader& side, any_value& row, std::int64_t& row_ms) {
+      const bool is_found = time_ms ? side.get_as_of(key, *time_ms, row, row_ms) : side.get(key, row, row_ms);
+      return is_found ? row.get() : nullptr;
+    };
     std::int64_t left_ms = -1;
     std::int64_t right_ms = -1;
-    const void* left = left_->get(key, *left_row_, left_ms) ? left_row_->get() : nullptr;
-    const void* right = right_->get(key, *right_row_, right_ms) ? right_row_->get() : nullptr;
+    const void* left = read(*left_, *left_row_, left_ms);
+    const void* right = read(*right_, *right_row_, right_ms);
     into.assign(unless_skipped(node_, [&] { return join_->join(key, left, right, *room_); }));
     timestamp_ms = std::max(left_ms, right_ms);
     return into.get() != nullptr;
   }
 
- private:
   std::shared_ptr<const table_join> join_;
+  bool has_versioned_side_;
   const operator_context& node_;
   std::unique_ptr<row_reader> left_;
   std::unique_ptr<row_reader> right_;
@@ -183,7 +198,9 @@ class joined_reader final : public row_reader {
 class joined_table final : public table_rows {
  public:
   joined_table(std::shared_ptr<const table_join> join, std::shared_ptr<table_state> state)
-      : join_(std::move(join)), state_(std::move(state)) {}
+      : join_(std::move(join)),
+        state_(std::move(state)),
+        has_versioned_side_(join_->left->history_ms() || join_->right->history_ms()) {}
 
   bool send_old_values(bool) override {
     join_->left->send_old_values(true);
@@ -198,13 +215,14 @@ class joined_table final : public table_rows {
     return out;
   }
   [[nodiscard]] std::unique_ptr<row_reader> read_from(context& node) const override {
-    return std::make_unique<joined_reader>(join_, node);
+    return std::make_unique<joined_reader>(join_, has_versioned_side_, node);
   }
   [[nodiscard]] std::unique_ptr<any_value> make_value() const override { return join_->how.make_room(); }
 
  private:
   std::shared_ptr<const table_join> join_;
   std::shared_ptr<table_state> state_;
+  bool has_versioned_side_;
 };
 
 /// The same with rows in a store.
@@ -281,6 +299,7 @@ flow_position join_table(const flow_position& left, const table_position& right,
     added->second.has_join_buffer = grace.has_value();
     if (grace) added->second.result_delay_ms = grace->time_ms;
   }
+  add_replaced_rows(in);
   if (may_miss) want_null_keys(in, node);
   return {.in = left.in, .node = node, .key = left.key};
 }

@@ -7,6 +7,7 @@
 #include "moldau/streams/steps.hpp"
 #include "streams/operators/skipped_rows.hpp"
 #include "streams/operators/table_state.hpp"
+#include "streams/state/replaced_rows.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -24,6 +25,30 @@ class stored_reader final : public row_reader {
 
  private:
   typed_rows rows_;
+};
+
+class leading_reader final : public row_reader {
+ public:
+  leading_reader(leading_table& table, const serde_ptr& key, serde_ptr value)
+      : table_(table), key_(key), newest_(table, key, std::move(value)) {}
+  bool get(const void* key, any_value& into, std::int64_t& timestamp_ms) override {
+    return newest_.get(key, into, timestamp_ms);
+  }
+  bool get_as_of(const void* key, std::int64_t time_ms, any_value& into, std::int64_t& timestamp_ms) override {
+    if (!table_.get_as_of(*key_.write(key), time_ms, row_)) {
+      into.assign(nullptr);
+      return false;
+    }
+    read_stored(into, row_.bytes);
+    timestamp_ms = row_.timestamp_ms;
+    return true;
+  }
+
+ private:
+  leading_table& table_;
+  value_writer key_;
+  typed_rows newest_;
+  stored_value row_;
 };
 
 /// The stored row that an update replaces, or null. If the error handler skipped the update because that row can't be
@@ -230,7 +255,11 @@ processor_supplier supply_updater(const source_spec& source, const std::shared_p
 }  // namespace
 
 std::unique_ptr<row_reader> stored_table::read_from(context& node) const {
-  return std::make_unique<stored_reader>(node.store<key_value_store>(state_->store), key_, value_);
+  auto& store = node.store<key_value_store>(state_->store);
+  if (auto* const leading = dynamic_cast<leading_table*>(&store)) {
+    return std::make_unique<leading_reader>(*leading, key_, value_);
+  }
+  return std::make_unique<stored_reader>(store, key_, value_);
 }
 
 std::optional<std::int64_t> stored_table::history_ms() const {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "streams/runtime/store_formats.hpp"
+#include "streams/state/replaced_rows.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -104,7 +105,7 @@ result<void> check_changelog_ends(const application_plan& plan, task_id task, co
                                   const store_formats& committed) {
   for (const store_spec* store : plan.stores_of(task)) {
     const std::string topic = plan.changelog_of(*store);
-    if (topic.empty() || !store->source_topic.empty()) continue;
+    if (topic.empty() || !store->source_topic.empty() || holds_replaced_rows(*store)) continue;
     const std::int64_t end = changelogs.at({topic, partition_id(task.partition)}).end;
     const std::int64_t needed = committed_changelog_end(store->name, committed);
     if (end >= needed && !has_lost_changelog(store->name, committed)) continue;
@@ -125,6 +126,7 @@ void warn_of_lost_starts(const thread_services& with, live_task& task, const cha
   for (const auto& [name, store] : task.logged_stores()) {
     const std::int64_t begin = changelogs.at(store.changelog).begin;
     if (store.checkpoint.position > 0 || begin == 0 || store.is_input) continue;
+    if (holds_replaced_rows(with.plan.parts().stores.at(name))) continue;
     // Retention deletes the windows that have expired, but the latest ones were still needed.
     const std::int64_t end = committed_changelog_end(name, committed);
     if (store.expires && (end == 0 || begin < end)) continue;

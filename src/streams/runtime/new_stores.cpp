@@ -9,6 +9,7 @@
 #include "streams/runtime/abandoned_topics.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/store_formats.hpp"
+#include "streams/state/replaced_rows.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -84,6 +85,7 @@ void warn_of_new_stores(const application_plan& plan, const application_options&
   };
   for (const auto& [name, store] : plan.parts().stores) {
     if (!store.logged || !store.source_topic.empty() || plan.parts().batch_stores.contains(name)) continue;
+    if (holds_replaced_rows(store)) continue;
     if (mentions_store(formats, store)) {
       // Commits name the written topics since they name the ends of changelogs.
       if (committed_changelog_end(name, formats) == 0) continue;

@@ -8,6 +8,7 @@
 #include "streams/runtime/failures.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/task_node.hpp"
+#include "streams/state/replaced_rows.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
 #include "streams/topology/time_flow.hpp"
@@ -89,9 +90,14 @@ state_store* task::find_store(std::string_view name) {
 }
 
 void task::start() {
-  for (const auto& [name, store] : stores_) {
+  for (auto& [name, store] : stores_) {
     auto* const versioned = dynamic_cast<versioned_store*>(store.get());
     if (versioned != nullptr) versioned->use_clock(nodes_.front()->time_of_operator(name).time_ms);
+    const std::string replaced = replaced_rows_name(name);
+    auto* const windows = dynamic_cast<window_store*>(find_store(replaced));
+    if (windows == nullptr || !holds_replaced_rows(parts_.stores.at(replaced))) continue;
+    store = std::make_unique<leading_table>(std::move(store), *windows, time_named(replaced).time_ms,
+                                            [this] { return around_.wall_clock_ms(); });
   }
   for (const auto& node : nodes_) {
     if (!parts_.watermark_idle_ms || !node->spec().is_user_processor) continue;

@@ -10,6 +10,7 @@
 #include "streams/runtime/internal_topics.hpp"
 #include "streams/runtime/offset_metadata.hpp"
 #include "streams/runtime/store_formats.hpp"
+#include "streams/state/replaced_rows.hpp"
 #include "streams/topology/table_loads.hpp"
 
 namespace moldau::streams {
@@ -216,6 +217,7 @@ std::optional<std::string> task_opener::reopen_windows(live_task& task, const ch
   for (const auto& [name, store] : task.logged_stores()) {
     const changelog_facts& changelog = changelogs.at(store.changelog);
     if (!store.expires || changelog.begin == changelog.end) continue;
+    if (holds_replaced_rows(with_.plan.parts().stores.at(name))) continue;
     if (can_rebuild && store.checkpoint.position > 0)
       return fmt::format("store {} needs its closed windows again", name);
     with_.warn(

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "bytes/murmur2.hpp"
+#include "streams/state/replaced_rows.hpp"
 #include "streams/topology/plan.hpp"
 
 namespace moldau::streams {
@@ -22,7 +23,10 @@ std::set<std::string> input_names(const application_plan& plan, std::size_t subt
 }
 
 std::vector<const store_spec*> stores_in(const application_plan& plan, std::size_t subtopology) {
-  return plan.stores_of({.subtopology = static_cast<std::int32_t>(subtopology)});
+  std::vector<const store_spec*> out = plan.stores_of({.subtopology = static_cast<std::int32_t>(subtopology)});
+  // Release 0.6 runs the same program without these.
+  std::erase_if(out, [](const store_spec* store) { return holds_replaced_rows(*store); });
+  return out;
 }
 
 std::uint32_t hash_lines(const std::set<std::string>& lines) {

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "moldau/streams/topology.hpp"
+#include "streams/state/replaced_rows.hpp"
 #include "streams/topology/topology_parts.hpp"
 
 namespace moldau::streams {
@@ -71,7 +72,8 @@ void topology::optimize() {
     if (node == parts_->nodes.end()) continue;
     if (!node->second.table_topic.empty()) {
       for (const std::string& store : node->second.stores) {
-        parts_->stores.find(store)->second.source_topic = node->second.table_topic;
+        store_spec& spec = parts_->stores.at(store);
+        if (!holds_replaced_rows(spec)) spec.source_topic = node->second.table_topic;
       }
     }
     const std::vector<repartition_nodes> found = repartitions_after(*parts_, node->second);

@@ -58,6 +58,19 @@ class LoadFirst(ClusterCase):
         self.check_join(lambda number: f"old{number}", {"value": ms.ROWS}, 2,
                         derive=lambda _, table: table.to_stream().select_key(ms.field("id")).to_table("rekeyed"))
 
+    def test_a_backlog_finds_the_rows_that_were_replaced_meanwhile(self):
+        products = self.topic("products", 2)
+        for price in range(3):
+            self.tool("produce", products, "-K", "|", stdin=f'{{"id":7}}|{{"price":{price}}}\n')
+            self.write([{"product": "7"}])
+        flow = ms.Builder()
+        orders = flow.stream(self.input).select_key(ms.field("product"))
+        orders.join(flow.table(products, "prices", value=ms.ROWS), lambda _, row: row["price"]).to(self.output)
+        with ms.Application(flow, self.name, self.cluster.bootstrap_servers, state_dir=self.folder) as app:
+            wait_until("every order is joined", lambda: len(self.read()) == 3)
+            self.assertEqual(app.store("prices").find("7"), {"price": 2})
+        self.assertEqual(self.read(), [0, 1, 2])
+
     def check_foreign_key_join(self, table_options, **options):
         self.tool("produce", makers := self.topic("makers"), "-K", "|", stdin='acme|{"city":"Brno"}\n')
         self.check_join(str, table_options, 2, **options, derive=lambda flow, table: table.join(

@@ -4,8 +4,11 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/streams/sim/streams_world.hpp"
 
@@ -56,6 +59,67 @@ TEST_F(SnapshotJoin, LoadFirstIsRefusedWhereItHasNoEffect) {
   EXPECT_THAT(flow_.graph()->check().error().message, ::testing::HasSubstr("doesn't read"));
   flow_.stream<std::string, std::string>("other").to("out");
   EXPECT_THAT(flow_.graph()->check().error().message, ::testing::HasSubstr("read no other topic"));
+}
+
+/// A product changes every two hours, and is then deleted. Its orders reach the join only after all of that.
+class BacklogJoin : public ::testing::Test {
+ protected:
+  using text = std::string;
+
+  void SetUp() override {
+    for (const char* topic : {"orders", "products", "makers", "out"}) cluster_.create(topic, 2);
+    cluster_.write("products", {{"k", "old", at_hour(0)}, {"k", "new", at_hour(2)}, {"k", std::nullopt, at_hour(4)}});
+  }
+  [[nodiscard]] std::int64_t at_hour(std::int64_t hour) const { return start_ms_ + (hour * 3'600'000); }
+  void join_orders(const table<text, text>& products) {
+    flow_.stream<text, text>("orders").repartition().join(products, std::plus<text>()).to("out");
+  }
+  std::vector<text> run(bool loses_disk = false) {
+    instance_.start(flow_, cluster_.options());
+    EXPECT_TRUE(cluster_.await([&] { return cluster_.is_committed("products"); }));
+    EXPECT_EQ(cluster_.close(instance_), "");
+    if (loses_disk) instance_.replace_disk();
+    for (const int hour : {3, 1, 5, 2}) cluster_.write("orders", {{"k", std::to_string(hour), at_hour(hour)}});
+    instance_.start(flow_, cluster_.options());
+    cluster_.live(std::chrono::seconds(20));
+    EXPECT_FALSE(instance_.has_warned("store"));
+    std::vector<text> out;
+    for (const text_record& each : cluster_.read("out")) out.push_back(each.value.value_or("null"));
+    return out;
+  }
+
+  moldau::testing::sim::simulator world_{1};
+  streams_world cluster_{world_, 1};
+  simulated_instance& instance_ = cluster_.add_instance();
+  std::int64_t start_ms_ = cluster_.wall_ms() - 200'000'000;
+  builder flow_;
+};
+
+TEST_F(BacklogJoin, LoadFirstGivesEachRecordTheRowOfItsTime) {
+  join_orders(flow_.table<text, text>("products"));
+  load_first(flow_, "products");
+  EXPECT_THAT(run(), ::testing::ElementsAre("3new", "1old", "2new"));
+}
+
+TEST_F(BacklogJoin, WatermarksGiveEachRecordTheRowOfItsTimeOnAnotherDisk) {
+  join_orders(flow_.table<text, text>("products"));
+  flow_.use_watermarks();
+  flow_.graph()->optimize();
+  EXPECT_THAT(run(/*loses_disk=*/true), ::testing::ElementsAre("3new", "1old", "2new"));
+}
+
+TEST_F(BacklogJoin, AJoinOfTablesCombinesEarlierRowsWithALaterSnapshot) {
+  cluster_.write("makers", {{"k", "?", at_hour(8)}, {"k", "!", at_hour(9)}});
+  load_first(flow_, "products");
+  load_first(flow_, "makers");
+  const auto products = flow_.table<text, text>("products").filter([](const text& row) { return row == "old"; });
+  join_orders(products.join(flow_.table<text, text>("makers"), std::plus<text>()));
+  EXPECT_THAT(run(), ::testing::ElementsAre("1old!"));
+}
+
+TEST_F(BacklogJoin, OtherProgramsGetTheNewestRowAsInKafkaStreams) {
+  join_orders(flow_.table<text, text>("products"));
+  EXPECT_THAT(run(), ::testing::IsEmpty());
 }
 
 }  // namespace
