@@ -107,7 +107,8 @@ result<void> json_converter::append(std::string& to, const schema& type, const v
   if (!type && is_time) return bad_data("a date or time needs a schema to become JSON");
   if (!type && in.kind() != value_kind::structure) return append_plain(to, type, in);
   const schema& known = type ? type : in.type();
-  const value_kind kind = data::kind_of(known);
+  // Most fields have no logical type, and a call into another library for each of them is slow.
+  const value_kind kind = known.name().empty() ? static_cast<value_kind>(known.type()) : data::kind_of(known);
   if (in.kind() != kind) {
     return bad_data("a value isn't what its schema says: " + std::string(data::json_type_name(known.type())));
   }
