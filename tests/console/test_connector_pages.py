@@ -95,6 +95,9 @@ class ConnectorPagesTest(BrowserTest):
             expect(self.button("Reset offsets")).to_be_disabled()
             self.button("Stop").click()
             self.button("Set").click()
+            if name == "replayer":
+                self.field("Offset").fill("9")
+                expect(self.page.get_by_role("dialog")).to_contain_text("to 8, which it may not have written")
             self.field("Offset").fill(offset)
             self.button("Save").click()
             expect(self.rows("Offsets").locator("code")).to_have_text(shown)

@@ -28,13 +28,27 @@ function partitionText(partition) {
   return topic && number ? `${topic[1]}-${number[1]}` : partition;
 }
 
+/**
+ * A task that fails on a record hasn't written the earlier records of its batch either.
+ * @param {string} current
+ * @param {string} wanted
+ */
+function skippedText(current, wanted) {
+  if (!/^\d+$/.test(current) || !/^\d+$/.test(wanted) || BigInt(wanted) - BigInt(current) < 2n) return null;
+  return `The sink will skip the offsets ${current} to ${BigInt(wanted) - 1n}, which it may not have written. `
+    + "To skip only bad records, use errors.tolerance=all instead.";
+}
+
 /** @param {{ row: ConnectorOffset, isSink: boolean, save: (offset: string) => Promise<void>, close: () => void }} props */
 function SetDialog({ row, isSink, save, close }) {
-  const { values, bind } = useFields({ offset: offsetText(row.offset ?? row.target) ?? "" });
+  // A sink continues at the position in its target, if it has one.
+  const current = offsetText(row.target ?? row.offset) ?? "";
+  const { values, bind } = useFields({ offset: current });
+  const skipped = isSink ? skippedText(current, values.offset) : null;
   const send = () => save(isSink ? `{"kafka_offset":${BigInt(values.offset)}}` : values.offset);
   const body = [
     (isSink ? numberField : textArea)("Offset", { required: true, ...bind("offset") }, userText(partitionText(row.partition))),
-    lossNotice("The connector continues there when you resume it. An earlier offset repeats records, and a later one skips them."),
+    lossNotice(skipped ?? "The connector continues there when you resume it. An earlier offset repeats records, and a later one skips them."),
   ];
   return h(ActionDialog, { title: "Set the offset", verb: "Save", body, send, close });
 }
