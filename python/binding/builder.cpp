@@ -187,7 +187,10 @@ class shared_record_reader {
  public:
   explicit shared_record_reader(codec_ptr with) : with_(std::move(with)) {}
 
-  datum read(std::optional<bytes_view> from) {
+  datum read(const record_view& record, bool is_key) {
+    std::string room;
+    std::optional<bytes_view> from = is_key ? record.key : record.value;
+    if (with_->reads_id_headers()) from = value_or_throw(streams::join_id_header(record, is_key, room));
     // The lock isn't held while reading, which may wait for the GIL.
     std::unique_ptr<streams::row_decoder> decoder = with_->options().plain_rows ? take_decoder() : nullptr;
     datum out;
@@ -233,11 +236,11 @@ streams::source_spec make_source(const std::vector<std::string>& topics, const s
                         keeps_deletion_time](const record_view& record, std::int64_t partition_time_ms) {
       if (checks_key) value_or_throw(streams::check_id_prefix(record, true));
       if (checks_value) value_or_throw(streams::check_id_prefix(record, false));
-      const datum value = value_reader->read(record.value);
+      const datum value = value_reader->read(record, false);
       if (value.is_null() && keeps_deletion_time) return record.timestamp_ms;
       // A deletion has no value to take the time from. Its own timestamp may be far ahead, and would close windows.
       if (value.is_null() && !time_of->takes_nulls) return std::max<std::int64_t>(partition_time_ms, 0);
-      return event_time_ms(*time_of, time_of->takes_key ? key_reader->read(record.key) : datum(), value);
+      return event_time_ms(*time_of, time_of->takes_key ? key_reader->read(record, true) : datum(), value);
     };
   }
   if (reset) {

@@ -126,7 +126,6 @@ codec_ptr make_row_codec(const codec_ptr& plain, std::int64_t part, bool needs_k
   options.plain_rows = plain;
   options.rows = {.part = static_cast<streams::row_part>(part), .needs_key = needs_key};
   if (read_avro) {
-    options.needs_id_prefix = true;
     options.rows.registry = [read = std::make_shared<object>(*read_avro)](bytes_view data) -> result<std::string> {
       const with_gil held;
       return std::string((*read)(make_bytes(as_text(data))).text());

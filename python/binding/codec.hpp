@@ -121,6 +121,7 @@ class codec final : public streams::id_prefix_serde {
   [[nodiscard]] const std::type_info* value_type() const override;
   [[nodiscard]] bool writes_like(const any_serde& other) const override;
   [[nodiscard]] bool needs_id_prefix() const override { return options_.needs_id_prefix; }
+  [[nodiscard]] bool reads_id_headers() const override { return options_.rows.registry != nullptr; }
 
   [[nodiscard]] codec_kind kind() const { return options_.kind; }
   [[nodiscard]] bool is_json() const { return kind() == codec_kind::json || kind() == codec_kind::json_floats; }

@@ -72,9 +72,10 @@ def _after_parsing(parse: Callable[[Any], Any], strict: Converter) -> Converter:
 class Rows(Json, Generic[V]):
     """The rows of a connector's topic, as dicts or as the type `of`. Use it as the `value=` of a stream or a table.
 
-    It reads JSON with or without Connect's schema, and with a `registry` also Avro. A change event gives the row after
-    the change, and a deletion gives null. In a dict, dates and times are ISO 8601 text, and bytes are base64. A type's
-    members are also read from text, as a CSV file has them. Rows are stored and written as plain JSON.
+    It reads JSON with or without Connect's schema, and with a `registry` also Avro and JSON Schema.
+    A change event gives the row after the change, and a deletion gives null. In a dict, dates and times are ISO 8601
+    text, and bytes are base64. A type's members are also read from text, as a CSV file has them.
+    Rows are stored and written as plain JSON.
 
     Keys are text: `{"id": 7}` becomes "7", which the key 7 finds too. A tuple finds a key of several columns. With
     `key=JSON`, a key keeps its columns.

@@ -8,6 +8,7 @@
 #include "data/json_detection.hpp"
 #include "data/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
+#include "streams/topology/id_prefix_serde.hpp"
 
 namespace moldau::streams {
 namespace {
@@ -15,11 +16,6 @@ namespace {
 using connect::bad_data;
 using connect::value;
 using connect::value_kind;
-
-bool has_schema_id(bytes_view data) {
-  constexpr std::size_t prefix_bytes = 5;
-  return data.size() >= prefix_bytes && data[0] == std::byte{0};
-}
 
 /// PostgreSQL doesn't log a large value that an update left unchanged, so change data capture sends a placeholder.
 bool is_placeholder(const value& column) {
@@ -88,10 +84,9 @@ result<std::optional<bytes_view>> row_decoder::decode(std::optional<bytes_view> 
 }
 
 result<connect::typed_value> row_decoder::read_content(bytes_view from) {
-  if (has_schema_id(from)) {
+  if (begins_with_schema_id(as_text(from))) {
     if (!how_.registry) {
-      return bad_data(
-          "the data is binary, and seems to begin with a schema id. For Avro, set the rows' option registry");
+      return bad_data("the data is binary, and seems to begin with a schema id. Set the rows' option registry");
     }
     MOLDAU_TRY_ASSIGN(const std::string json, how_.registry(from));
     MOLDAU_TRY_ASSIGN(value parsed, json_.parse(json));

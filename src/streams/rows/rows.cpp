@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <mutex>
+#include <string>
 #include <typeinfo>
 #include <vector>
 
@@ -41,7 +42,8 @@ class decoding_serde final : public id_prefix_serde {
   }
   result<void> write(const void* from, std::vector<std::byte>& out) const override { return plain_->write(from, out); }
   [[nodiscard]] const std::type_info* value_type() const override { return plain_->value_type(); }
-  [[nodiscard]] bool needs_id_prefix() const override { return how_.registry != nullptr; }
+  [[nodiscard]] bool needs_id_prefix() const override { return false; }
+  [[nodiscard]] bool reads_id_headers() const override { return how_.registry != nullptr; }
 
  private:
   row_decoding how_;
@@ -58,8 +60,9 @@ class column_clock {
 
   std::int64_t read_time_ms(const record_view& record, std::int64_t partition_time_ms) {
     const std::lock_guard held(mutex_);
-    result<void> done = has_registry_ ? check_id_prefix(record, false) : result<void>();
-    if (done) done = row_.read(record.value);
+    std::string room;
+    const auto data = has_registry_ ? join_id_header(record, false, room) : record.value;
+    const result<void> done = data ? row_.read(*data) : std::unexpected(data.error());
     if (!done) throw record_refused(done.error().code, done.error().message);
     // A deletion's own timestamp may be far ahead of the rows' times, and would close windows.
     if (row_.get() == nullptr) return std::max<std::int64_t>(partition_time_ms, 0);

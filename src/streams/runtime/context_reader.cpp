@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 
 #include "streams/runtime/failures.hpp"
 #include "streams/topology/id_prefix_serde.hpp"
@@ -13,6 +14,11 @@ namespace {
 bool needs_id_prefix(const serde_ptr& serde) {
   const auto* const found = dynamic_cast<const id_prefix_serde*>(serde.get());
   return found != nullptr && found->needs_id_prefix();
+}
+
+bool reads_id_headers(const serde_ptr& serde) {
+  const auto* const found = dynamic_cast<const id_prefix_serde*>(serde.get());
+  return found != nullptr && found->reads_id_headers();
 }
 
 result<void> read_in_context(const detail::context_serde* with, any_value& into, std::optional<bytes_view> from,
@@ -39,7 +45,11 @@ std::unique_ptr<context_reader> context_reader::make(const topology_parts& parts
   // A key without the id has other bytes than those that Streams writes, and so another partition.
   out->keys_need_prefix_ = out->keys_ != nullptr || needs_id_prefix(source.key);
   out->values_need_prefix_ = needs_id_prefix(source.value);
-  if (!out->keys_need_prefix_ && !out->values_need_prefix_ && out->values_ == nullptr) return nullptr;
+  out->joins_key_ids_ = reads_id_headers(source.key);
+  out->joins_value_ids_ = reads_id_headers(source.value);
+  const bool reads_ids =
+      out->keys_need_prefix_ || out->values_need_prefix_ || out->joins_key_ids_ || out->joins_value_ids_;
+  if (!reads_ids && out->values_ == nullptr) return nullptr;
   out->is_changelog_ = std::ranges::any_of(
       parts.stores, [&](const auto& each) { return std::ranges::count(source.topics, each.second.source_topic) > 0; });
   return out;
@@ -56,14 +66,19 @@ result<void> context_reader::read(std::string_view topic, const record_view& rec
                   "as a stream, and call to_table()");
     }
   }
-  MOLDAU_TRY(read_in_context(keys_, key, record.key, {.topic = topic, .is_key = true, .headers = record.headers}));
-  return read_in_context(values_, value, record.value, {.topic = topic, .headers = record.headers});
+  std::string room;
+  MOLDAU_TRY_ASSIGN(const auto key_data, joins_key_ids_ ? join_id_header(record, true, room) : record.key);
+  MOLDAU_TRY(read_in_context(keys_, key, key_data, {.topic = topic, .is_key = true, .headers = record.headers}));
+  MOLDAU_TRY_ASSIGN(const auto value_data, joins_value_ids_ ? join_id_header(record, false, room) : record.value);
+  return read_in_context(values_, value, value_data, {.topic = topic, .headers = record.headers});
 }
 
 std::span<const header_view> context_reader::headers_to_forward(const record_view& record) {
-  if (values_ == nullptr) return record.headers;
+  if (values_ == nullptr && !joins_value_ids_) return record.headers;
   headers_.assign(record.headers.begin(), record.headers.end());
-  std::erase_if(headers_, [](const header_view& each) { return each.key == value_id_header; });
+  std::erase_if(headers_, [&](const header_view& each) {
+    return each.key == value_id_header || (joins_key_ids_ && each.key == key_id_header);
+  });
   return headers_;
 }
 

@@ -28,6 +28,8 @@ class context_reader {
   const detail::context_serde* values_ = nullptr;
   bool keys_need_prefix_ = false;
   bool values_need_prefix_ = false;
+  bool joins_key_ids_ = false;
+  bool joins_value_ids_ = false;
   /// A store is restored from the topic's bytes, without their headers.
   bool is_changelog_ = false;
   std::vector<header_view> headers_;

@@ -1,5 +1,8 @@
 #pragma once
 
+#include <optional>
+#include <ranges>
+#include <string>
 #include <string_view>
 
 #include "moldau/core/record.hpp"
@@ -11,12 +14,35 @@ namespace moldau::streams {
 inline constexpr std::string_view key_id_header = "__key_schema_id";
 inline constexpr std::string_view value_id_header = "__value_schema_id";
 
+/// A zero byte and an id of 4 bytes, or a byte 1 and a GUID of 16.
+[[nodiscard]] inline bool begins_with_schema_id(std::string_view data) {
+  return (data.starts_with('\0') && data.size() > 4) || (data.starts_with('\1') && data.size() > 16);
+}
+
 /// A serde that sees no headers, but may read data of a schema registry.
 class id_prefix_serde : public any_serde {
  public:
   /// Whether it takes the first bytes of the data for a schema's id.
   [[nodiscard]] virtual bool needs_id_prefix() const = 0;
+  /// Whether it reads the result of `join_id_header`. Such a serde writes its data without any id.
+  [[nodiscard]] virtual bool reads_id_headers() const = 0;
 };
+
+/// The key or the value. If a header has its schema's id or GUID, the result is a copy in `room` that begins with that.
+[[nodiscard]] inline result<std::optional<bytes_view>> join_id_header(const record_view& record, bool is_key,
+                                                                      std::string& room) {
+  const std::optional<bytes_view>& data = is_key ? record.key : record.value;
+  for (const header_view& header : std::views::reverse(record.headers)) {
+    if (!data || header.key != (is_key ? key_id_header : value_id_header)) continue;
+    room = as_text(header.value.value_or(bytes_view()));
+    if (!begins_with_schema_id(room)) {
+      return fail(errc::malformed,
+                  "the header " + std::string(header.key) + " holds neither a schema's id nor its GUID");
+    }
+    return as_bytes(room.append(as_text(*data)));
+  }
+  return data;
+}
 
 /// Refuses a key or value whose schema id is in a header, since its first fields could pass for another id.
 [[nodiscard]] inline result<void> check_id_prefix(const record_view& record, bool is_key) {

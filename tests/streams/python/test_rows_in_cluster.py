@@ -2,6 +2,8 @@
 
 import itertools
 import json
+import urllib.request
+import uuid
 from datetime import timedelta
 
 import moldau.streams as ms
@@ -85,13 +87,31 @@ class AvroInput(ClusterCase):
         driver.send_bytes("in", self.data, self.data)
         self.assertEqual(driver.table("rows"), {"1970-01-02": {"day": "1970-01-02"}})
 
+    def test_rows_take_a_schemas_id_or_guid_from_a_header(self):
+        with urllib.request.urlopen(f"{self.cluster.schema_registry_url}/subjects/rows/versions/1") as response:
+            guid = b"\1" + uuid.UUID(json.load(response)["guid"]).bytes
+        rows, row, payload = ms.Rows(registry=self.registry), {"day": "1970-01-02"}, self.data[5:]
+        self.flow.table("local", "local", value=rows)
+        self.flow.global_table("global", "global", value=rows)
+        self.flow.stream("timed", value=rows, timestamp_of=lambda one: len(one["day"])).to("copied")
+        # A forwarded header would make the plain JSON there unreadable.
+        self.flow.table("copied", "timed", value=rows)
+        for header in (self.data[:5], guid):
+            driver = ms.TopologyDriver(self.flow)
+            for topic in ("local", "global", "timed"):
+                headers = [("__key_schema_id", header), ("__value_schema_id", header)]
+                driver.send_bytes(topic, payload, payload, headers=headers)
+                self.assertEqual(driver.table(topic), {"1970-01-02": row}, topic)
+        with self.assertRaisesRegex(ms.StreamsError, "neither a schema's id nor its GUID"):
+            driver.send_bytes("local", self.data, self.data, headers=[("__value_schema_id", b"")])
+
     def test_a_schema_id_in_a_header_is_refused_although_the_data_looks_like_another_schemas(self):
         own = ms.Avro(self.registry, self.SCHEMA, subject="rows")
-        for serde in (ms.Rows(registry=self.registry), ms.Avro(self.registry), own):
+        for serde in (ms.Avro(self.registry), own):
             for source, part in itertools.product(("stream", "table", "global_table", "timed"), ("key", "value")):
                 with self.subTest(serde=serde, source=source, part=part):
                     flow, seen = ms.Builder(), []
-                    serdes = {"value": serde} if isinstance(serde, ms.Rows) else {"key": serde, "value": serde}
+                    serdes = {"key": serde, "value": serde}
                     if source == "timed":
                         flow.stream("in", **serdes, timestamp_of=seen.append)
                     elif source == "stream":
