@@ -5,6 +5,7 @@
 
 #include "common/assert.hpp"
 #include "data/json.hpp"
+#include "data/wrapped_rows.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 #include "row_binary.hpp"
@@ -66,6 +67,35 @@ result<std::optional<value>> take_tsv_field(std::string_view& line, const row_wr
   return value(text);
 }
 
+/// For a table that has no column for any of the event's own fields.
+result<value> open_event(const value& event, const row_writer::options& with) {
+  const auto refuse = [](const std::string& why) {
+    return bad_data(why + ", add " + std::string(data::rows_settings) + " to the connector");
+  };
+  // Without its schema, an event has decimals in base64 and times without a unit.
+  if (!with.opens_events || (!event.type() && !data::is_document_event(event))) {
+    return refuse("it is a change event, and none of its fields has a column. To write its row");
+  }
+  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_event_row({event.type(), event}));
+  if (change.operation == data::row_operation::truncate) return bad_data("it says that its table was truncated");
+  if (change.operation == data::row_operation::remove) {
+    return refuse("it deletes a row, but this sink only adds rows. To skip deletions");
+  }
+  MOLDAU_TRY_ASSIGN(const connect::typed_value row, data::to_plain_document(change.row));
+  return row.value;
+}
+
+/// The substitute for a value that its column refuses: null for a CSV file's empty cell, and the field's default for a
+/// null.
+std::optional<value> find_substitute(const column& into, const connect::schema& row_type, const value& refused) {
+  if (into.type.kind == type_kind::nullable && refused.kind() == value_kind::string && refused.text().empty())
+    return value();
+  const auto index = refused.is_null() && row_type ? row_type.index_of(into.name) : std::nullopt;
+  const auto instead = index ? row_type.field_type(*index).default_value() : std::nullopt;
+  if (!instead) return std::nullopt;
+  return with_iso_times(into.type, row_type.field_type(index.value()), *instead);
+}
+
 }  // namespace
 
 row_writer::row_writer(std::vector<column> columns, options with)
@@ -107,16 +137,23 @@ std::string row_writer::header() const {
 result<void> row_writer::append(std::string& to, const value& row, std::set<std::string>& unknown_fields) {
   std::ranges::fill(fields_, nullptr);
   value parsed;
-  if (row.kind() != value_kind::string) {
-    MOLDAU_TRY(match_fields(row, unknown_fields));
-  } else if (options_.text == text_format::json) {
-    MOLDAU_TRY_ASSIGN(parsed, data::parse_record_json(row.text()));
-    MOLDAU_TRY(match_fields(parsed, unknown_fields));
-  } else {
+  const bool is_text = row.kind() == value_kind::string;
+  if (is_text && options_.text != text_format::json) {
     MOLDAU_TRY(match_text(row.text()));
+  } else {
+    if (is_text) {
+      MOLDAU_TRY_ASSIGN(parsed, data::parse_record_json(row.text()));
+    }
+    const value& object = is_text ? parsed : row;
+    if (auto matched = match_fields(object, unknown_fields); !matched) {
+      const bool has_match = std::ranges::any_of(fields_, [](const value* one) { return one != nullptr; });
+      if (has_match || (!data::is_change_event(object) && !data::is_document_event(object))) return matched;
+      MOLDAU_TRY_ASSIGN(const value opened, open_event(object, options_));
+      return append(to, opened, unknown_fields);
+    }
   }
   const std::size_t start = to.size();
-  auto done = append_columns(to, row.kind() == value_kind::structure);
+  auto done = append_columns(to, row.type());
   if (!done) to.resize(start);
   return done;
 }
@@ -198,7 +235,7 @@ result<void> row_writer::match_text(std::string_view line) {
   return {};
 }
 
-result<void> row_writer::append_columns(std::string& to, bool has_schema) const {
+result<void> row_writer::append_columns(std::string& to, const connect::schema& row_type) const {
   const value null;
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     const column& one = columns_[i];
@@ -215,9 +252,13 @@ result<void> row_writer::append_columns(std::string& to, bool has_schema) const 
     MOLDAU_CONNECTOR_ASSERT(has_defaults_ || !takes_default);
     if (has_defaults_) to.push_back(takes_default ? '\1' : '\0');
     if (takes_default) continue;
-    if ((is_omitted && !has_schema) || (replaces_null && options_.null_as_default == true)) {
+    const std::size_t start = to.size();
+    if ((is_omitted && !row_type) || (replaces_null && options_.null_as_default == true)) {
       append_empty_value(to, one.type);
     } else if (const auto done = append_value(to, one.type, field); !done) {
+      to.resize(start);
+      if (const auto instead = find_substitute(one, row_type, field); instead && append_value(to, one.type, *instead))
+        continue;
       return bad_data("column " + one.name + ": " +
                       (is_omitted ? "the record has no such field" : done.error().message));
     }

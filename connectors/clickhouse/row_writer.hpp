@@ -37,6 +37,8 @@ class row_writer {
     bool trims_csv_fields = false;
     bool omits_empty_csv_fields = true;
     bool omits_empty_tsv_fields = false;
+    /// A table without the columns of a change event gets the event's row.
+    bool opens_events = false;
   };
 
   row_writer(std::vector<column> columns, options with);
@@ -56,7 +58,7 @@ class row_writer {
   result<void> match_fields(const connect::value& row, std::set<std::string>& unknown_fields);
   result<void> match_text(std::string_view line);
   bool match_nested(std::string_view name, const connect::value& items, std::vector<std::string>& unknown);
-  result<void> append_columns(std::string& to, bool has_schema) const;
+  result<void> append_columns(std::string& to, const connect::schema& row_type) const;
 
   std::vector<column> columns_;
   options options_;

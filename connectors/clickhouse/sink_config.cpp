@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/http/http_settings.hpp"
+#include "data/wrapped_rows.hpp"
 #include "parsing_settings.hpp"
 #include "table.hpp"
 
@@ -348,6 +349,7 @@ sink_options sink_options::from(const settings& with) {
   for (const required_setting& one : required_settings) {
     if (one.value != nullptr && (out.is_exactly_once || !one.is_for_exactly_once)) given[one.name] = one.value;
   }
+  out.rows.opens_events = data::allows_implicit_rows(with);
   out.rows.text = read_text_format(with);
   out.unsupported_settings = apply_parsing_settings(given, out.rows);
   return out;

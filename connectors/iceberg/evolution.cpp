@@ -5,6 +5,7 @@
 #include <span>
 
 #include "conversion.hpp"
+#include "data/wrapped_rows.hpp"
 #include "members.hpp"
 #include "moldau/connect/utf8.hpp"
 
@@ -55,8 +56,10 @@ value_kind kind_of_schema(const schema& type) {
 
 class column_deriver {
  public:
-  column_deriver(const schema_rules& rules, std::span<const std::int32_t> identifiers)
-      : rules_(rules), identifiers_(identifiers) {}
+  column_deriver(const schema_rules& rules, std::span<const std::int32_t> identifiers, const schema& row_type)
+      : rules_(rules),
+        identifiers_(identifiers),
+        scale_min_(data::has_inferred_scales(row_type) ? data::inferred_decimal_scale : 0) {}
 
   result<maybe_field> infer(const schema& given, const value& one, int depth) {
     if (depth > column_depth_max) return bad_data("The record is nested too deeply for a table");
@@ -65,7 +68,7 @@ class column_deriver {
     if (const auto named = logical_column_kind(type)) return field{.kind = *named};
     const value_kind kind = type ? kind_of_schema(type) : one.kind();
     if (kind < value_kind::array || kind > value_kind::structure) {
-      return primitive_column(kind, type ? type.scale() : one.scale());
+      return primitive_column(kind, std::max(type ? type.scale() : one.scale(), scale_min_));
     }
     field out;
     if (kind == value_kind::array) {
@@ -179,16 +182,17 @@ class column_deriver {
 
   const schema_rules& rules_;
   std::span<const std::int32_t> identifiers_;
+  std::int32_t scale_min_;
 };
 
 }  // namespace
 
 result<std::optional<field>> infer_column(const schema& type, const value& one, const schema_rules& rules) {
-  return column_deriver(rules, {}).infer(type, one, 0);
+  return column_deriver(rules, {}, type).infer(type, one, 0);
 }
 
 result<void> evolve_schema(table_schema& table, const schema& type, const value& row, const schema_rules& rules) {
-  return column_deriver(rules, table.identifier_ids).merge(table.root, type, row, 0);
+  return column_deriver(rules, table.identifier_ids, type).merge(table.root, type, row, 0);
 }
 
 }  // namespace moldau::connectors::iceberg

@@ -41,6 +41,12 @@ bool holds_items(const value& one) {
   return false;
 }
 
+/// A CSV file has an empty cell for a missing number or date.
+bool is_empty_cell(const field& column, const value& one) {
+  return one.kind() == value_kind::string && one.text().empty() && column.kind != type_kind::string &&
+         column.kind != type_kind::binary && !column.is_nested();
+}
+
 bool has_time_column(const field& of) {
   return (of.kind >= type_kind::time && of.kind <= type_kind::timestamptz) ||
          std::ranges::any_of(of.children, has_time_column);
@@ -100,6 +106,11 @@ std::optional<scalar> row_encoder::watched(std::size_t index, const std::string&
 }
 
 result<void> row_encoder::encode_column(const field& column, const schema& type, const value& one, std::string& out) {
+  if (one.is_null() && column.is_required && type && !rules_.evolves) {
+    const value instead = type.default_value().value_or(value());
+    if (!instead.is_null()) return encode_column(column, type, instead, out);
+  }
+  if (!column.is_required && is_empty_cell(column, one)) return encode_column(column, type, {}, out);
   if (!column.is_required) out.push_back(one.is_null() ? '\0' : '\1');
   if (one.is_null()) {
     if (column.is_required) return bad_data("The column " + column.name + " is required, but is null or missing");

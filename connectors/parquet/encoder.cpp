@@ -117,6 +117,12 @@ result<column> column_of(std::string name, const schema& type, int depth) {
   } else if (type.name() == connect::timestamp_name) {
     out.kind = value_kind::timestamp;
     out.arrow_type = arrow::timestamp(arrow::TimeUnit::MILLI, "UTC");
+  } else if (const auto digits = type.parameter("moldau.timestamp.digits"); digits && out.kind == value_kind::int64) {
+    // The worker gives Debezium's timestamps these parameters if the sink wants rows.
+    const auto unit = digits == "3"   ? arrow::TimeUnit::MILLI
+                      : digits == "6" ? arrow::TimeUnit::MICRO
+                                      : arrow::TimeUnit::NANO;
+    out.arrow_type = arrow::timestamp(unit, std::string(type.parameter("moldau.timestamp.zone").value_or("")));
   } else {
     const std::shared_ptr<arrow::DataType> plain[] = {arrow::boolean(), arrow::int8(),  arrow::int16(),
                                                       arrow::int32(),   arrow::int64(), arrow::float32(),
@@ -223,6 +229,7 @@ struct row_appender {
       case value_kind::int32:
         return number<arrow::Int32Builder>(to, one.integer());
       case value_kind::int64:
+        if (in.arrow_type->id() == arrow::Type::TIMESTAMP) return number<arrow::TimestampBuilder>(to, one.integer());
         return number<arrow::Int64Builder>(to, one.integer());
       case value_kind::float32:
         return number<arrow::FloatBuilder>(to, one.number());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/assert.hpp"
+#include "data/wrapped_rows.hpp"
 #include "type_names.hpp"
 
 namespace moldau::connectors::sql {
@@ -149,6 +150,8 @@ result<void> record_layout::add_values(const record& one, const sink_options& op
     if (!options.value_fields.empty() && !has(options.value_fields, name)) return;
     fields_.push_back({std::string(name), type, false, from, index});
     fields_.back().is_inferred = !one.value_schema && (from == origin::map_entry || from == origin::value);
+    fields_.back().has_inferred_scale =
+        type && type.name() == decimal_name && data::has_inferred_scales(one.value.type());
   };
   if (is_structure(one.value)) {
     const schema& type = one.value.type();

@@ -25,6 +25,8 @@ struct layout_field {
   bool is_unavailable = false;
   /// The type is that of one value without a schema.
   bool is_inferred = false;
+  /// The next record's decimal may have another scale.
+  bool has_inferred_scale = false;
 };
 
 /// Which columns the records of a topic have, worked out once for a schema.

@@ -7,6 +7,7 @@
 #include "common/sink_inspection.hpp"
 #include "common/task_note.hpp"
 #include "common/topic_lookup.hpp"
+#include "data/change_event.hpp"
 #include "target_check.hpp"
 
 namespace moldau::connectors::sql {
@@ -399,6 +400,7 @@ result<void> sql_sink_task::put(std::span<const record> records) {
   if (records.empty()) return {};
   if (dry_run_) return dry_run_->put(records);
   const result<void> written = write(records);
+  opened_events_.clear();
   if (written) {
     failures_ = 0;
     return written;
@@ -449,6 +451,12 @@ result<std::shared_ptr<const sql_sink_task::topic_plan>> sql_sink_task::plan(con
 
 result<sql_sink_task::pending_row> sql_sink_task::make_row(const record& one, conversion when, current_plan& how) {
   if (!how.plan || how.plan->statement.text.empty() || !how.plan->layout.fits(one, options_)) {
+    if (one.value.type() && data::is_change_event(one.value)) {
+      const std::string name = options_.table_for(one.topic);
+      target_table& table = tables_.try_emplace(name, database_->table_from(name)).first->second;
+      MOLDAU_TRY_ASSIGN(auto opened, table.open_event(*database_, one, options_));
+      if (opened) return make_row(opened_events_.emplace_back(*std::move(opened)), when, how);
+    }
     how = {};
     MOLDAU_TRY_ASSIGN(how.plan, plan(one));
     const auto known = bulk_inserts_.find(how.plan->statement.text);

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -151,6 +152,8 @@ class sql_sink_task final : public connect::sink_task {
   std::optional<offset_table> offsets_;
   std::map<partition_name, owned_partition> partitions_;
   std::map<std::string, target_table> tables_;
+  /// The rows that `write` has taken out of change events.
+  std::deque<connect::record> opened_events_;
   name_collisions table_names_;
   name_collisions column_names_;
   field_types field_types_;

@@ -1,6 +1,7 @@
 #include "sink_config.hpp"
 
 #include "access.hpp"
+#include "data/wrapped_rows.hpp"
 
 namespace moldau::connectors::sql {
 
@@ -206,6 +207,7 @@ sink_options sink_options::from(const settings& with) {
                    .folds_names = sql::folds_names(with),
                    .may_round = with.flag("allow.rounding"),
                    .placeholder = value_placeholder(with.text("unavailable.value.placeholder"))};
+  out.opens_events = !out.evolves && out.value_fields.empty() && data::allows_implicit_rows(with);
   const auto is = [&](std::string_view key, std::string_view name) {
     return connect::detail::equals_without_case(connect::detail::trim(with.text(key)), name);
   };

@@ -27,6 +27,8 @@ struct sink_options {
   bool evolves = false;
   /// A first record without a schema doesn't show all columns, so `auto.create` adds the others as they appear.
   bool evolves_without_schema = false;
+  /// A table without the columns of a change event gets the event's row.
+  bool opens_events = false;
   bool drops_not_null = false;
   bool replaces_null = true;
   /// A NOT NULL column gets the field's default even without `replaces_null`.

@@ -20,10 +20,12 @@ result<void> sink_dry_run::put(std::span<const connect::record> records) {
 result<void> sink_dry_run::show_row(const connect::record& one) {
   using connect::value;
   const sink_inspection inspection(*context_);
-  MOLDAU_TRY_ASSIGN(const record_layout layout, record_layout::of(one, options_));
   const std::string name = options_.table_for(one.topic);
   const auto show_change = [inspection](const std::string& change) { inspection.show(change + ";"); };
   target_table& table = tables_.try_emplace(name, database_->table_from(name), show_change).first->second;
+  MOLDAU_TRY_ASSIGN(const auto opened, table.open_event(*database_, one, options_));
+  if (opened) return show_row(*opened);
+  MOLDAU_TRY_ASSIGN(const record_layout layout, record_layout::of(one, options_));
   MOLDAU_TRY_ASSIGN(const row_statement statement, table.statement_for(*database_, layout, options_));
   if (statement.text.empty()) return {};
   row values;

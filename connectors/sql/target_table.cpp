@@ -7,6 +7,7 @@
 #include "column_fit.hpp"
 #include "common/assert.hpp"
 #include "common/padded_number.hpp"
+#include "data/wrapped_rows.hpp"
 #include "debezium_types.hpp"
 
 namespace moldau::connectors::sql {
@@ -27,6 +28,14 @@ bool contains_all(const std::vector<std::string>& all, const std::vector<std::st
 
 std::string new_column(const database& to, const layout_field& field, const sink_options& options) {
   return to.quoted(std::string_view(options.folds_names ? to.folded(field.name) : field.name));
+}
+
+/// Whether the server would refuse an empty text for the column. SQLite's columns hold any text.
+bool refuses_empty_text(const database& to, const column& into) {
+  constexpr std::string_view types[] = {"uuid", "json", "jsonb", "interval", "inet"};
+  const bool is_typed =
+      (into.type >= column_type::boolean && into.type <= column_type::numeric) || into.type >= column_type::date;
+  return to.has_time_types() && (is_typed || std::ranges::count(types, into.declared) > 0);
 }
 
 /// The parameter that stores a field's value in that column.
@@ -56,12 +65,11 @@ result<value> column_parameter(const database& to, value given, const layout_fie
         "the leading zeros, plus sign or spaces of this text; change the column's type, or set allow.rounding=true");
   }
   result<value> fitted = to.fit(given, into, options.may_round);
-  if (!fitted && given.kind() == value_kind::string && given.text().empty()) {
-    return refuse_value(into,
-                        "an empty text. To read a CSV file's empty cells as null, add csv.null=empty to its source, "
-                        "and load the file into a new topic");
-  }
-  return fitted;
+  const bool is_empty_text = given.kind() == value_kind::string && given.text().empty();
+  if (!is_empty_text || (fitted && !refuses_empty_text(to, into))) return fitted;
+  // A CSV file has an empty cell for a missing number or date.
+  if (into.is_nullable && !field.is_key) return value();
+  return refuse_value(into, "an empty text, and it can't be null");
 }
 
 bool has_change_event_fields(const record_layout& layout) {
@@ -163,6 +171,25 @@ result<bool> target_table::exists(database& to, const sink_options& options) {
   return !columns_->empty();
 }
 
+result<std::optional<record>> target_table::open_event(database& to, const record& one, const sink_options& options) {
+  // Without its schema, an event has decimals in base64 and times without a unit.
+  if (!options.opens_events || !one.value.type() || !data::is_change_event(one.value) ||
+      data::is_document_event(one.value)) {
+    return std::nullopt;
+  }
+  MOLDAU_TRY_ASSIGN(const bool is_there, exists(to, options));
+  if (!is_there || find("after") != nullptr) return std::nullopt;
+  MOLDAU_TRY_ASSIGN(const data::row_change change, data::read_row({one.value.type(), one.value}));
+  if (change.operation == data::row_operation::truncate) {
+    return bad_data("The record says that its table was truncated. Empty " + name_.full() +
+                    " yourself, and skip the record with value.converter.rows=true and errors.tolerance=all");
+  }
+  record out = one;
+  out.value_schema = change.row.schema;
+  out.value = change.operation == data::row_operation::remove ? value() : change.row.value;
+  return out;
+}
+
 result<std::string> target_table::column_text(const database& to, const layout_field& field,
                                               const sink_options& options) const {
   std::string type = field.type ? to.type_for(column_schema_for(field.type, to.has_time_types()), field.is_key) : "";
@@ -172,6 +199,8 @@ result<std::string> target_table::column_text(const database& to, const layout_f
   if (field.is_inferred && field.type.type() == schema_type::int64 && field.type.name().empty()) {
     type = to.any_number_type();
   }
+  if (field.has_inferred_scale)
+    type = to.type_for(schema::decimal(std::max(field.type.scale(), data::inferred_decimal_scale)), false);
   const bool may_be_null =
       !field.is_key && (options.drops_not_null || field.type.is_optional() || field.type.default_value());
   return new_column(to, field, options) + " " + type + (may_be_null ? " NULL" : " NOT NULL");
@@ -336,8 +365,13 @@ result<row_statement> target_table::statement_for(database& to, const record_lay
       if (!show_change_) columns_.reset();  // Somebody may add it by hand.
       if (is_event_for_rows) {
         return bad_data("The record is a change event, and the table " + name_.full() + " has no column " + name +
-                        ". To write its row, add transforms=unwrap and "
-                        "transforms.unwrap.type=io.debezium.transforms.ExtractNewRecordState to the connector");
+                        ". To write its row, add " + std::string(data::rows_settings) + " to the connector");
+      }
+      if (missing.front()->from == layout_field::origin::value && missing.front()->type.type() == schema_type::string) {
+        return bad_data("The table " + name_.full() + " has no column " + name +
+                        " for a value that is one text. If that "
+                        "text is a JSON document, add " +
+                        std::string(data::rows_settings) + " to the connector");
       }
       return bad_data("The table " + name_.full() + " has no column " + name + ": add it, or set auto.evolve=true");
     }

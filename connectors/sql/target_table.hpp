@@ -38,6 +38,9 @@ class target_table {
 
   [[nodiscard]] const table_name& name() const { return name_; }
   result<bool> exists(database& to, const sink_options& options);
+  /// The row of a change event, or a tombstone for a deletion. Nothing unless the table exists and is one of rows.
+  result<std::optional<connect::record>> open_event(database& to, const connect::record& one,
+                                                    const sink_options& options);
   /// The statement that writes, or deletes, records of this layout. Creates the table and adds columns first, if the
   /// settings allow it; else errors say what is missing. Call outside of a transaction.
   result<row_statement> statement_for(database& to, const record_layout& layout, const sink_options& options);

@@ -37,6 +37,7 @@ std::optional<ignored_reason> check_converter_key(plugins& known, const plugin& 
                                                   std::string_view name) {
   for (const std::string_view role : {"key.converter", "value.converter", "header.converter"}) {
     if (!name.starts_with(fmt::format("{}.", role))) continue;
+    if (name == "key.converter.rows") return "value.converter.rows also covers the keys";
     if (!config.has(role) && !has_detection_settings(type, config, role))
       return fmt::format("it applies only if the connector also sets {}", role);
     const std::string_view converter = config.has(role) ? config.text(role) : auto_converter::class_name;
@@ -84,7 +85,8 @@ ignored_reason check_connector_key(plugins& known, const plugin& type, const set
 
 bool has_detection_settings(const plugin& type, const settings& config, std::string_view role) {
   return type.kind == abi::plugin_kind::sink &&
-         (config.has(fmt::format("{}.form", role)) || config.has(fmt::format("{}.schema.registry.url", role)));
+         (config.has(fmt::format("{}.form", role)) || config.has(fmt::format("{}.rows", role)) ||
+          config.has(fmt::format("{}.schema.registry.url", role)));
 }
 
 std::vector<std::string> ignored_connector_keys(plugins& known, const plugin& type, const properties& config) {

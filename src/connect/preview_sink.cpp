@@ -41,6 +41,7 @@ class sink_preview {
     MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
     MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
     MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
+    rows_ = make_sink_rows(env_, value_, [this](const std::string& advice) { to_.remark(advice); });
     result<void> done = start_dry_run();
     if (done) done = read();
     if (task_) task_->stop();
@@ -139,10 +140,14 @@ class sink_preview {
       return convert_part(*value_.by, current_.topic, raw, raw.value);
     }));
     if (!content) return {};
+    MOLDAU_TRY_ASSIGN(const auto is_kept, errors_.run(stage::value_converter, value_.class_name, current_,
+                                                      [&] { return rows_.open(current_.topic, raw, *key, *content); }));
+    if (!is_kept.value_or(false)) return {};
     MOLDAU_TRY_ASSIGN(auto whole, make_sink_record(current_, *std::move(key), *std::move(content), header_, errors_));
     if (!whole) return {};
-    MOLDAU_TRY_ASSIGN(const auto one, chain_->apply(*std::move(whole), errors_, current_));
+    MOLDAU_TRY_ASSIGN(auto one, chain_->apply(*std::move(whole), errors_, current_));
     if (!one) return {};
+    rows_.finish(raw, *one);
     ++passed_;
     if (task_) return task_->put(std::span<const record>(&*one, 1));
     to_.show(data::to_json(value::map({{"topic", one->topic},
@@ -163,6 +168,7 @@ class sink_preview {
   named_converter key_;
   named_converter value_;
   named_converter header_;
+  sink_rows rows_;
   std::optional<sink_inspector> inspector_;
   std::unique_ptr<loaded_task> task_;
   handled_record current_;

@@ -8,6 +8,8 @@
 #include "data/json.hpp"
 #include "data/json_detection.hpp"
 #include "data/logical_types.hpp"
+#include "data/wrapped_rows.hpp"
+#include "data/written_numbers.hpp"
 #include "moldau/connect/connector.hpp"
 
 namespace moldau::data {
@@ -46,7 +48,7 @@ result<row_change> read_mongodb_event(const value& event) {
                              "change.stream.full.document=updateLookup");
   }
   return row_change{operation == "insert" ? row_operation::insert : row_operation::update,
-                    open_document({{}, event["fullDocument"]})};
+                    open_document({event["fullDocument"].type(), event["fullDocument"]})};
 }
 
 }  // namespace
@@ -75,10 +77,24 @@ value simplify_extended_json(const value& from) {
   return value::map(entries);
 }
 
+bool is_document_event(const value& one) {
+  return is_mongodb_event(one) || (is_change_event(one) && one["source"]["connector"].text() == "mongodb");
+}
+
+result<row_change> read_event_row(const typed_value& event) {
+  return is_mongodb_event(event.value) ? read_mongodb_event(event.value) : read_row(event);
+}
+
+result<typed_value> to_plain_document(const typed_value& row) {
+  if (row.value.kind() != value_kind::map) return row;
+  const value simple = row.value.find("_id") != nullptr ? simplify_extended_json(row.value) : row.value;
+  // Otherwise each fraction would be a decimal with a scale of its own.
+  MOLDAU_TRY_ASSIGN(value plain, parse_record_json(to_json(simple)));
+  return typed_value{.value = std::move(plain)};
+}
+
 result<row_change> read_readable_row(const typed_value& from) {
-  const typed_value content = open_document(from);
-  MOLDAU_TRY_ASSIGN(row_change out,
-                    is_mongodb_event(content.value) ? read_mongodb_event(content.value) : read_row(content));
+  MOLDAU_TRY_ASSIGN(row_change out, read_event_row(open_document(from)));
   const value row = to_readable(out.row.schema, out.row.value);
   // Every document of MongoDB has this field.
   out.row = {.value = row.find("_id") != nullptr ? simplify_extended_json(row) : row};

@@ -1,5 +1,7 @@
 #include <gmock/gmock.h>
 
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -57,6 +59,36 @@ TEST(RowBinary, RefusesValuesThatWouldChange) {
       EXPECT_FALSE(append_value(bytes, parse_type(type), one)) << type << " took " << data::to_json(one);
     }
   }
+}
+
+/// The bytes of a row whose only column is `n`, or the error's message.
+std::string write_one_column(const char* type, const value& row) {
+  std::string out;
+  std::set<std::string> unknown;
+  const auto done =
+      row_writer({{.name = "n", .type = parse_type(type)}}, {.opens_events = true}).append(out, row, unknown);
+  return done ? out : done.error().message;
+}
+
+TEST(RowWriter, GivesANullItsFieldsDefaultOnlyIfTheColumnCannotHoldIt) {
+  const auto null_of = [](const connect::schema& type) {
+    return value::structure(connect::schema::structure("t.Value").field("n", type.optional()), {value()});
+  };
+  EXPECT_EQ(write_one_column("Int8", null_of(connect::schema::int32().with_default(7))), "\7");
+  EXPECT_EQ(write_one_column("Nullable(Int8)", null_of(connect::schema::int32().with_default(7))), "\1");
+  EXPECT_THAT(write_one_column("Int8", null_of(connect::schema::int32())), HasSubstr("column n"));
+}
+
+TEST(RowWriter, TakesAnEmptyCellForNullUnlessTheColumnHoldsText) {
+  EXPECT_EQ(write_one_column("Nullable(Date)", json(R"({"n":""})")), "\1");
+  EXPECT_EQ(write_one_column("Nullable(String)", json(R"({"n":""})")), std::string(2, '\0'));
+  EXPECT_THAT(write_one_column("Int8", json(R"({"n":""})")), HasSubstr("column n"));
+}
+
+TEST(RowWriter, WritesTheRowOfAnEventAndRefusesADeletion) {
+  EXPECT_EQ(write_one_column("Int8", R"({"_id":1,"ns":{},"operationType":"insert","fullDocument":{"n":7}})"), "\7");
+  EXPECT_THAT(write_one_column("Int8", R"({"_id":1,"ns":{},"operationType":"delete","documentKey":{"n":7}})"),
+              HasSubstr("only adds rows"));
 }
 
 /// Removes one value from the front of `bytes`, as the server reads it. Throws if they end too early.

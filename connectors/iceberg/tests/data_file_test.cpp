@@ -18,6 +18,22 @@ std::string bound_of(Number number) {
   return {reinterpret_cast<const char*>(&number), sizeof number};
 }
 
+TEST(IcebergRows, OnlyARequiredColumnGetsItsFieldsDefaultAndOnlyAnOptionalOneTakesAnEmptyCell) {
+  const auto encode = [](bool is_required, const schema& type, const value& one) {
+    field root = parse_schema(json(R"({"type":"struct","fields":[{"id":1,"name":"n","type":"int"}]})")).value().root;
+    root.children[0].is_required = is_required;
+    const schema row = schema::structure("t.Value").field("n", type.optional());
+    std::string out;
+    return row_encoder(root, {}).encode(row, value::structure(row, {one}), out) ? out : "refused";
+  };
+  const std::string null(1, '\0');
+  EXPECT_EQ(encode(true, schema::int32().with_default(7), value()), bound_of(7));
+  EXPECT_EQ(encode(false, schema::int32().with_default(7), value()), null);
+  EXPECT_EQ(encode(true, schema::int32(), value()), "refused");
+  EXPECT_EQ(encode(false, schema::string(), ""), null);
+  EXPECT_EQ(encode(true, schema::string(), ""), "refused");
+}
+
 TEST(IcebergDataFile, KeepsTheValuesNullsAndBoundsOfManyRows) {
   const field root = parse_schema(json(R"({"type":"struct","fields":[
       {"id":1,"name":"id","type":"long","required":true},{"id":2,"name":"name","type":"string"},

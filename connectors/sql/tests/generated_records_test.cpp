@@ -215,7 +215,9 @@ class SqlGeneratedRecords : public SqlPipeline {
       value read = one->size() > 1 ? one->at(1) : value();
       if (is_raw && !read.is_null()) read = as_text(read.bytes());
       if (one->size() > 1 && cursor->columns()[1].type == column_type::timestamp) read = as_timestamps(read);
-      EXPECT_TRUE(means_the_same(written, read))
+      const column_type kind = cursor->columns().back().type;
+      const bool is_empty_cell = written == value("") && read.is_null() && kind != column_type::text;
+      EXPECT_TRUE(is_empty_cell || means_the_same(written, read))
           << data::to_json(written) << " became " << data::to_json(read) << " in " << cursor->columns().back().declared;
       ids.insert(one->at(0).integer());
     }

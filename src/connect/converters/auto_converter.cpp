@@ -27,12 +27,19 @@ config_definition auto_converter::definition() {
                  .importance = importance::low,
                  .doc = "Whether a null in JSON with its schema becomes its field's default. True if no converter is "
                         "named, except for change data capture."});
+  out.push_back(
+      {.name = "rows",
+       .type = config_type::boolean,
+       .importance = importance::high,
+       .doc = "For a sink's values: whether it gets the rows in change events and documents, with readable dates, "
+              "times and decimals. Unset: only for a registry's formats, and for records that it would refuse."});
   return out;
 }
 
 result<void> auto_converter::configure(const settings& with, bool is_key) {
   MOLDAU_TRY(check_settings(definition(), with));
   is_key_ = is_key;
+  if (!with.text("rows").empty()) wants_rows_ = with.flag("rows");
   has_registry_ = !with.text("schema.registry.url").empty();
   MOLDAU_TRY_ASSIGN(configured_form_, records::parse_form(detail::trim(with.text("form"))));
   records::reader_options options{

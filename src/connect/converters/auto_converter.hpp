@@ -34,6 +34,8 @@ class auto_converter final : public record_converter {
   [[nodiscard]] result<void> keep_captured_nulls();
   /// `log` gets a line for each topic's form, on the thread that converts.
   void set_log(std::function<void(std::string)> log) { log_ = std::move(log); }
+  /// The setting `rows`, which `sink_rows` applies.
+  [[nodiscard]] std::optional<bool> wants_rows() const { return wants_rows_; }
 
  private:
   [[nodiscard]] result<typed_value> open_envelope(std::string_view topic, std::optional<bytes_view> bytes);
@@ -47,6 +49,7 @@ class auto_converter final : public record_converter {
   bool has_registry_ = false;
   bool allows_mixed_forms_ = false;
   bool keeps_text_ = false;
+  std::optional<bool> wants_rows_;
   records::form configured_form_ = records::form::detect;
   std::optional<records::reader> reader_;
   json_converter envelopes_;

@@ -19,10 +19,13 @@ bool skips_bad_records(const environment& in) {
   return detail::trim(settings({}, in.config).text("errors.tolerance")) == "all";
 }
 
-/// Detection replaces the default JsonConverter only where that would fail the task.
+/// Detection replaces the default JsonConverter only where that would fail the task, or if the sink asks for rows.
 bool detects_by_default(const environment& in, const std::string& role) {
-  if (in.connector->kind != abi::plugin_kind::sink || role == "header.converter" || skips_bad_records(in)) return false;
-  if (in.config.contains(role) || in.worker->is_given(role)) return false;
+  if (in.connector->kind != abi::plugin_kind::sink || role == "header.converter") return false;
+  if (in.config.contains(role)) return false;
+  const bool wants_rows = settings({}, in.config).flag("value.converter.rows");
+  if (wants_rows && role == "value.converter") return true;
+  if ((skips_bad_records(in) && !wants_rows) || in.worker->is_given(role)) return false;
   return std::ranges::none_of(json_converter::definition(),
                               [&](const config_key& key) { return in.worker->is_given(role + "." + key.name); });
 }
@@ -183,6 +186,9 @@ result<named_converter> make_converter(const environment& in, const std::string&
       if (is_of_registry(one)) given.insert(one);
     }
   }
+  if (const auto rows = in.worker->all().find(role + ".rows"); detects && rows != in.worker->all().end()) {
+    given.try_emplace("rows", rows->second);
+  }
   // This is the default of JsonConverter, whose place it takes.
   const bool has_default_nulls = detects && given.try_emplace("replace.null.with.default", "true").second;
   // A captured NULL is the table's value, so the column's default would be wrong.
@@ -200,6 +206,13 @@ result<named_converter> make_converter(const environment& in, const std::string&
   }
   out.lender = dynamic_cast<lending_converter*>(out.by.get());
   return out;
+}
+
+sink_rows make_sink_rows(const environment& in, const named_converter& values,
+                         std::function<void(const std::string&)> advise) {
+  const auto* const detecting = dynamic_cast<const auto_converter*>(values.by.get());
+  if (detecting == nullptr) return {};
+  return {in.connector->class_name, settings({}, in.config), detecting->wants_rows(), std::move(advise)};
 }
 
 result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key, typed_value content,

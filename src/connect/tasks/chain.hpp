@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -10,6 +11,7 @@
 #include "connect/converters/lending_converter.hpp"
 #include "connect/plugins.hpp"
 #include "connect/tasks/errors.hpp"
+#include "connect/tasks/sink_rows.hpp"
 
 namespace moldau::connect {
 
@@ -79,6 +81,10 @@ struct named_converter {
 };
 /// `role` is "key.converter", "value.converter" or "header.converter".
 [[nodiscard]] result<named_converter> make_converter(const environment& in, const std::string& role);
+
+/// It is inactive unless `values` is an AutoConverter.
+[[nodiscard]] sink_rows make_sink_rows(const environment& in, const named_converter& values,
+                                       std::function<void(const std::string&)> advise);
 
 /// Adds a fetched record's place and headers to its converted key and value. Nothing if the record is skipped.
 [[nodiscard]] result<std::optional<record>> make_sink_record(const handled_record& which, typed_value key,

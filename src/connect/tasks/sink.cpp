@@ -113,6 +113,7 @@ result<void> sink_runner::open() {
   MOLDAU_TRY_ASSIGN(key_, make_converter(env_, "key.converter"));
   MOLDAU_TRY_ASSIGN(value_, make_converter(env_, "value.converter"));
   MOLDAU_TRY_ASSIGN(header_, make_converter(env_, "header.converter"));
+  rows_ = make_sink_rows(env_, value_, [this](const std::string& advice) { status_.set_note(note::rows, advice); });
   may_read_ahead_ = dynamic_cast<json_converter*>(value_.by.get()) != nullptr ||
                     dynamic_cast<auto_converter*>(value_.by.get()) != nullptr;
   MOLDAU_TRY_ASSIGN(auto options, env_.worker->consumer_options(env_.id, env_.config));
@@ -253,7 +254,9 @@ result<void> sink_runner::transform_batch() {
   if (untransformed_.empty()) return {};
   MOLDAU_TRY(chain_->apply_all(untransformed_, errors_));
   for (chained_record& one : untransformed_) {
-    if (one.content) pending_.add(*std::move(one.content));
+    if (!one.content) continue;
+    rows_.finish(*one.original.original, *one.content);
+    pending_.add(*std::move(one.content));
   }
   untransformed_.clear();
   return {};
@@ -362,6 +365,12 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
                                            [&] { return convert_part(*value_.by, topic, raw, raw.value); }));
     if (!content) return {};
   }
+  if (rows_.is_active()) {
+    MOLDAU_TRY_ASSIGN(const auto is_kept, errors_.run(stage::value_converter, value_.class_name, which,
+                                                      [&] { return rows_.open(topic, raw, *key, *content); }));
+    if (!is_kept.value_or(false)) return {};
+    if (chain_->empty()) rows_.finish(topic, raw, *key, *content);
+  }
   if (raw.headers.empty() && chain_->empty()) {
     pending_.add(topic, batch.partition().value(), raw, *std::move(key), *std::move(content));
     return {};
@@ -378,7 +387,9 @@ result<void> sink_runner::convert(const client::record_batch& batch, const recor
     return {};
   }
   MOLDAU_TRY_ASSIGN(auto changed, chain_->apply(std::move(out), errors_, which));
-  if (changed) pending_.add(*std::move(changed));
+  if (!changed) return {};
+  rows_.finish(raw, *changed);
+  pending_.add(*std::move(changed));
   return {};
 }
 
@@ -591,7 +602,8 @@ result<void> sink_runner::report(const record& which, const error& why) {
   if (raw == nullptr && deferred_offsets_.contains(place.first)) raw = find_original(deferred_raw_, which);
   result<void> done = raw == nullptr ? report_late(which, why)
                                      : errors_.give_up(stage::task_put, sink_task_class,
-                                                       {which.original_topic, which.original_partition, raw}, why);
+                                                       {which.original_topic, which.original_partition, raw},
+                                                       rows_.explain(which.original_topic, why));
   // The task may store an offset past this record as soon as this returns.
   if (done) done = errors_.flush();
   if (done) {

@@ -97,6 +97,7 @@ class sink_runner {
   error_handler errors_;
   task_loop loop_;
   std::optional<transform_chain> chain_;
+  sink_rows rows_;
   /// The converted records of one poll, if the chain wants batches.
   std::vector<chained_record> untransformed_;
   named_converter key_;

@@ -17,7 +17,7 @@ namespace moldau::connect {
 enum class stall : unsigned char { plugin, conversion, dead_letters, brokers, flush, commit };
 
 /// The subjects of notes, which explain why no records flow although the task works. They raise no alarm.
-enum class note : unsigned char { plugin, topics, skipped, expired, bad_records };
+enum class note : unsigned char { plugin, topics, skipped, expired, bad_records, rows };
 
 /// The key of a plug-in's note in `abi::host::stored_offset`; see connectors/common/task_note.hpp.
 inline constexpr std::string_view note_query = "moldau.note";

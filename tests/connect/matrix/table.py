@@ -10,7 +10,6 @@ from decimal import Decimal
 LINES = ['{"id":1,"name":"Müller","price":12,"day":"2024-02-29","seen":"2024-02-29T23:30:15.250Z","note":null}',
          '{"id":2,"name":"Ada","price":1234567.89,"day":"1969-12-31","seen":"2001-09-09T01:46:40Z","note":"a, b"}']
 JSON_LINES = "".join(f"{line}\n" for line in LINES)
-EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 
 
 def parse_lines(text):
@@ -18,17 +17,16 @@ def parse_lines(text):
     return [json.loads(line, parse_float=Decimal) for line in text.split("\n")[:-1] if line]
 
 
-def as_time(value, units):
-    if isinstance(value, int) and units:
-        return EPOCH + value * units
+def as_time(value):
+    assert not isinstance(value, int), f"the date or time {value} is a plain number"
     time = datetime.datetime.fromisoformat(str(value))
     return time if time.tzinfo else time.replace(tzinfo=datetime.UTC)
 
 
-def meaning(rows, day_unit=None, time_unit=None):
-    """Without a unit, a date or a time must not be a plain number. A sink may repeat a row."""
-    return sorted({(Decimal(row["id"]), row["name"], Decimal(str(row["price"])), as_time(row["day"], day_unit),
-                    as_time(row["seen"], time_unit), row["note"]) for row in rows})
+def meaning(rows):
+    """A sink may repeat a row."""
+    return sorted({(Decimal(row["id"]), row["name"], Decimal(str(row["price"])), as_time(row["day"]),
+                    as_time(row["seen"]), row["note"]) for row in rows})
 
 
 ROWS = parse_lines(JSON_LINES)

@@ -1,7 +1,6 @@
 """Pipelines into PostgreSQL with every default, and the mistakes that new users make in them."""
 
 import json
-import re
 
 from testbed.cases import FaultTest
 from testbed.ports import free_port
@@ -45,14 +44,14 @@ class FirstPipelines(FaultTest):
     def wait_for_status(self, text, is_shown=True):
         self.until(f"'{text}' in the status is {is_shown}", lambda: (text in self.connect("status")) == is_shown)
 
+    def read_rows(self, table):
+        return self.database.try_run(f"SELECT t FROM {table} t ORDER BY id", "shop").stdout.split()
+
     def check_rows(self, table, expected):
-        def read():
-            return self.database.try_run(f"SELECT t FROM {table} t ORDER BY id", "shop").stdout.split()
+        self.until("the rows arrive", lambda: len(self.read_rows(table)) >= len(expected))
+        self.assertEqual(self.read_rows(table), expected)
 
-        self.until("the rows arrive", lambda: len(read()) >= len(expected))
-        self.assertEqual(read(), expected)
-
-    def test_change_capture_keeps_nulls_and_explains_a_missing_table_transform_and_slot_name(self):
+    def test_change_capture_keeps_nulls_and_explains_a_missing_table_and_slot_name(self):
         source = {"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "topic.prefix": "shop",
                   "database.hostname": "127.0.0.1", "database.port": str(self.database.port), "database.user": "owner",
                   "database.password": "secret", "database.dbname": "shop", "table.include.list": "public.people"}
@@ -67,11 +66,22 @@ class FirstPipelines(FaultTest):
         self.wait_for_status("No table matches", False)
 
         self.create_sink("shop.public.people", "copied")
-        self.wait_for_status("The record is a change event")
-        self.create_sink("shop.public.people", "copied", dict(re.findall(r"(transforms\S*)=(\S+)", self.connect("status"))))
         self.check_rows("copied", ["(1,)", "(2,basic)", "(3,)"])
         event = json.loads(self.tool(self.broker, "consume", "shop.public.people", "-c", "1").out)
         self.assertEqual(event["payload"]["source"]["snapshot"], "false")
+
+        self.create_sink("shop.public.people", "events", {"auto.create": "true"})
+        self.wait_for_status("add value.converter.rows=true")
+        self.until("the events arrive whole", lambda: self.database.try_run("SELECT op FROM events", "shop").stdout.strip())
+
+        follows = {"insert.mode": "upsert", "pk.mode": "record_key", "delete.enabled": "true"}
+        self.database.run("CREATE TABLE existing (LIKE people INCLUDING ALL); DELETE FROM people WHERE id = 1;"
+                          "UPDATE people SET tier = 'gold' WHERE id = 3;", "shop")
+        self.create_sink("shop.public.people", "existing", follows)
+        self.create_sink("shop.public.people", "created", follows | {"auto.create": "true", "value.converter.rows": "true"})
+        for table in ("existing", "created"):
+            self.until("the last change arrives", lambda table=table: "(3,gold)" in self.read_rows(table))
+            self.check_rows(table, ["(2,basic)", "(3,gold)"])
 
         self.create("second", source | {"topic.prefix": "other"})
         self.wait_for_status("is in use. Give each connector its own slot.name")
@@ -93,14 +103,14 @@ class FirstPipelines(FaultTest):
         self.create_sink("mixed", "mixed", {"auto.create": "true"})
         self.check_rows("mixed", ["(1,)", "(2,7)", "(3,)"])
 
-    def test_the_advice_for_empty_cells_works(self):
-        self.database.run("CREATE TABLE orders (id int, day date, count int)", "shop")
-        (self.folder / "orders.csv").write_text("id,day,count\n1,,\n")
-        source = {"connector.class": "FileStreamSource", "format": "csv", "files": str(self.folder / "orders.csv")}
-        self.tool(self.broker, "topic", "create", "old", "new")
-        self.create("old", source | {"topic": "old"})
-        self.create_sink("old", "orders")
-        self.wait_for_status("add csv.null=empty to its source")
-        self.create("new", source | {"topic": "new", "csv.null": "empty"})
-        self.create_sink("new", "orders")
-        self.check_rows("orders", ["(1,,)"])
+    def test_an_empty_cell_is_null_unless_its_column_holds_text_or_no_null(self):
+        self.database.run("CREATE TABLE orders (id int, day date, count int, paid bool, code uuid, note text);"
+                          "CREATE TABLE strict (LIKE orders); ALTER TABLE strict ALTER count SET NOT NULL;", "shop")
+        file = self.folder / "orders.csv"
+        file.write_text("id,day,count,paid,code,note\n1,,,,,\n")
+        self.tool(self.broker, "topic", "create", "cells")
+        self.create("cells", {"connector.class": "FileStreamSource", "format": "csv", "files": str(file), "topic": "cells"})
+        self.create_sink("cells", "orders")
+        self.check_rows("orders", ['(1,,,,,"")'])
+        self.create_sink("cells", "strict")
+        self.wait_for_status("an empty text, and it can't be null")

@@ -1,6 +1,7 @@
 """Every writer against every reader: one small table arrives unchanged.
 
-Writers and readers have their defaults. A comment explains each exception, and docs/guide/connect/formats.md lists them.
+Writers and readers have their defaults. Where a sink keeps the output that JsonConverter gives, `connect check` must name
+the one setting for rows. Each test lists those writers, as docs/guide/connect/formats.md does.
 """
 
 import contextlib
@@ -8,7 +9,6 @@ import json
 import sqlite3
 import unittest
 import urllib.request
-from datetime import timedelta
 from decimal import Decimal
 
 import table
@@ -19,27 +19,11 @@ from testbed.tool import run
 from testbed.waiting import wait_until
 from testbed.worker import call
 
-DAY, MS = timedelta(days=1), timedelta(milliseconds=1)
 COLUMNS = list(table.ROWS[0])
-# As in Kafka Connect, a sink stores a change event itself unless a transform takes the row out.
-UNWRAP = {name: "io.debezium.transforms.ExtractNewRecordState" for name in ("postgres_cdc", "avro_cdc", "mariadb_cdc")}
-UNWRAP["mongodb_cdc"] = "io.debezium.connector.mongodb.transforms.ExtractNewDocumentState"
-# These write one text or bytes, which sinks store as they are. `mqtt_bytes` and `mongodb_documents` write columns.
-OPAQUE = ("mqtt_source", "mongodb_source")
-
-
-def no_units(_writer):
-    return ()
-
-
-def json_units(writer):
-    """As in Kafka Connect, JSON has a schema's dates and times as numbers. MongoDB has only timestamps."""
-    return (MS if writer.startswith("mongodb") else DAY), MS
-
-
-def debezium_units(writer):
-    """Like their Java counterparts, some sinks keep the numbers of Debezium's dates and times."""
-    return (DAY, MS) if writer in UNWRAP and writer != "mongodb_cdc" else ()
+# The writers of JSON with its schema.
+EVENTS = {"postgres_cdc", "mariadb_cdc", "mongodb_cdc"}
+TYPED = {"from_sqlite", "postgres_source", "mariadb_source", "mongodb_inferred"}
+TEXT, BYTES = {"mongodb_source"}, {"mqtt_source"}
 
 
 class Light(unittest.TestCase):
@@ -62,26 +46,29 @@ class Light(unittest.TestCase):
         offsets = run("consume", cls.topics[name], "-e", "-f", "%o\\n", bootstrap=cls.at.broker.bootstrap).lines
         return len(offsets) >= len(table.ROWS)
 
-    def check(self, rows_of, units=no_units, names=None):
-        for name in names or self.topics:
+    def check(self, rows_of):
+        for name in self.topics:
             with self.subTest(name):
                 rows = rows_of(name)
                 try:
-                    self.assertEqual(table.meaning(rows, *units(name)), table.EXPECTED)
+                    self.assertEqual(table.meaning(rows), table.EXPECTED)
                 except (ArithmeticError, KeyError, TypeError, ValueError) as error:
                     self.fail(f"{error!r} in {rows}")
 
-    def check_sink(self, settings_of, rows_of, units=no_units):
+    def check_sink(self, settings_of, rows_of, needs_setting=()):
         """Runs a connector for each topic. Both functions take the writer's name, which is also the target's."""
-        connectors = {name: f"{self._testMethodName}-{name}" for name in self.topics if name not in OPAQUE}
+        connectors = {name: f"{self._testMethodName}-{name}" for name in self.topics}
         for name, connector in connectors.items():
-            settings = settings_of(name) | ({"transforms.row.type": UNWRAP[name]} if name in UNWRAP else {}) | {
-                "topics": self.topics[name], "consumer.override.fetch.max.wait.ms": 100,
+            settings = settings_of(name) | {
+                "topics": self.topics[name], "consumer.override.fetch.max.wait.ms": 100, "transforms": "route",
                 "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
                 "transforms.route.regex": ".*", "transforms.route.replacement": name}
-            transforms = [each for each in ("row", "rename", "route") if f"transforms.{each}.type" in settings]
+            if name in needs_setting:
+                with self.subTest(name):
+                    self.assertIn("add value.converter.rows=true", self.at.preview(connector, settings))
+                settings["value.converter.rows"] = "true"
             self.addCleanup(self.at.worker.ask, "DELETE", f"/connectors/{connector}")
-            self.at.worker.create(connector, settings | {"transforms": ",".join(transforms)})
+            self.at.worker.create(connector, settings)
 
         def has_committed(name):
             self.at.check_connector(connectors[name])
@@ -90,9 +77,10 @@ class Light(unittest.TestCase):
 
         def committed_rows(name):
             wait_until("the sink has committed", lambda: has_committed(name), details=self.at.worker.log_tail)
+            self.assertNotIn("converter.rows", self.at.worker.ask("GET", f"/connectors/{connectors[name]}/status").text)
             return rows_of(name)
 
-        self.check(committed_rows, units, connectors)
+        self.check(committed_rows)
 
     def check_streams(self, copy):
         targets = {topic: f"{copy.__name__}-{name}" for name, topic in self.topics.items()}
@@ -100,9 +88,9 @@ class Light(unittest.TestCase):
         copy(self.at, copy.__name__, targets)
         self.check(lambda name: table.parse_lines(self.at.tool("consume", targets[self.topics[name]], "-c", 2)))
 
-    def check_sql_sink(self, connection_of, rows_of, units=no_units):
+    def check_sql_sink(self, connection_of, rows_of, needs_setting=EVENTS | TEXT):
         settings = {"connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "auto.create": "true"}
-        self.check_sink(lambda name: settings | connection_of(name), rows_of, units)
+        self.check_sink(lambda name: settings | connection_of(name), rows_of, needs_setting)
 
     def test_consume(self):
         options = ("-e", "--rows", "--schema-registry", self.at.registry)
@@ -129,13 +117,14 @@ class Light(unittest.TestCase):
         folder = self.at.folder
         settings = {"connector.class": "FileStreamSink", "format": "json"}
         self.check_sink(lambda name: settings | {"file": folder / f"{name}.out"},
-                        lambda name: table.parse_lines((folder / f"{name}.out").read_text("utf-8")), json_units)
+                        lambda name: table.parse_lines((folder / f"{name}.out").read_text("utf-8")),
+                        EVENTS | TYPED | TEXT | BYTES)
 
     def test_http_sink(self):
         api = self.at.api
         settings = {"connector.class": "moldau.connect.http.HttpSinkConnector", "http.api.url": api.url + "/${topic}"}
         self.check_sink(lambda _: settings, lambda name: table.parse_lines("\n".join([*api.bodies[f"/{name}"], ""])),
-                        json_units)
+                        EVENTS | TYPED | TEXT | BYTES)
 
     def test_mqtt_sink(self):
         def subscribe(name, *options):
@@ -146,7 +135,7 @@ class Light(unittest.TestCase):
             return {"connector.class": "io.confluent.connect.mqtt.MqttSinkConnector", "mqtt.qos": 1,
                     "mqtt.retained.enabled": "false", "mqtt.server.uri": f"tcp://127.0.0.1:{self.at.mosquitto.port}"}
 
-        self.check_sink(settings, lambda name: table.parse_lines(subscribe(name, "-C", 2)), json_units)
+        self.check_sink(settings, lambda name: table.parse_lines(subscribe(name, "-C", 2)), EVENTS | TYPED | TEXT)
 
     def test_sqlite_sink(self):
         def rows(name):
@@ -154,9 +143,8 @@ class Light(unittest.TestCase):
                 database.row_factory = sqlite3.Row
                 return list(map(dict, database.execute(f"SELECT * FROM {name}")))
 
-        # SQLite has no types for dates and times.
         self.check_sql_sink(lambda name: {"connection.url": f"jdbc:sqlite:{self.at.folder}/{name}.db"}, rows,
-                            lambda name: debezium_units(name) or (MS, MS))
+                            EVENTS | TYPED | TEXT)
 
     def test_postgres_sink(self):
         def rows(name):
@@ -183,8 +171,7 @@ class Whole(Light):
         def rows(name):
             return table.parse_lines(b"".join(self.at.minio.objects("lake", f"JsonFormat/{name}/").values()).decode())
 
-        # Confluent's default is base64.
-        self.check_sink(lambda _: self.s3_settings("JsonFormat") | {"json.decimal.format": "NUMERIC"}, rows, json_units)
+        self.check_sink(lambda _: self.s3_settings("JsonFormat"), rows, EVENTS | TYPED | TEXT | BYTES)
 
     def test_s3_sink_with_parquet(self):
         def rows(name):
@@ -193,13 +180,13 @@ class Whole(Light):
             files = f"read_parquet('{self.at.folder}/{name}-*.parquet', union_by_name=true)"
             return [json.loads(text, parse_float=Decimal) for text, in minio.duckdb(f"SELECT to_json(t) FROM {files} t")]
 
-        self.check_sink(lambda _: self.s3_settings("ParquetFormat"), rows, debezium_units)
+        self.check_sink(lambda _: self.s3_settings("ParquetFormat"), rows, EVENTS | {"mongodb_inferred"})
 
     def test_iceberg_sink(self):
         settings = self.at.iceberg.access | {"connector.class": iceberg.SINK, "iceberg.control.commit.interval-ms": 500,
                                              "iceberg.tables.auto-create-enabled": "true"}
         self.check_sink(lambda name: settings | {"iceberg.tables": f"db.{name}"},
-                        lambda name: self.at.iceberg.rows(f"db.{name}"))
+                        lambda name: self.at.iceberg.rows(f"db.{name}"), EVENTS)
 
     def test_clickhouse_sink(self):
         server = self.at.clickhouse
@@ -223,14 +210,11 @@ class Whole(Light):
             hits = call(url, "GET", f"/{name}/_search{query}").json["hits"]["hits"]
             return [hit["_source"] | {field: times[0] for field, times in hit.get("fields", {}).items()} for hit in hits]
 
-        # An index reserves the name of MongoDB's key.
-        rename = {"transforms.rename.type": "org.apache.kafka.connect.transforms.ReplaceField$Value",
-                  "transforms.rename.renames": "_id:mongodb_id"}
         self.check_sink(lambda _: {"connector.class": "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
-                                   "connection.url": url, "key.ignore": "true", **rename}, rows)
+                                   "connection.url": url, "key.ignore": "true"}, rows, EVENTS)
 
     def test_mongodb_sink(self):
         server = self.at.mongodb
         self.check_sink(lambda name: {"connector.class": "com.mongodb.kafka.connect.MongoSinkConnector",
                                       "connection.uri": server.uri, "database": "copies", "collection": name},
-                        lambda name: list(server.client.copies[name].find()), debezium_units)
+                        lambda name: list(server.client.copies[name].find()), EVENTS | TEXT)

@@ -61,16 +61,11 @@ def http_source(at, name):
     at.worker.create(name, {"connector.class": "moldau.connect.http.HttpSourceConnector", "url": at.api.url, "topic": name})
 
 
-def mqtt_source(at, name, **settings):
+def mqtt_source(at, name):
     for number, line in enumerate(table.LINES):
         at.mosquitto.publish(f"in/{name}/{number}", line.encode(), "--retain")
     at.worker.create(name, {"connector.class": "io.confluent.connect.mqtt.MqttSourceConnector", "kafka.topic": name,
-                            "mqtt.server.uri": f"tcp://127.0.0.1:{at.mosquitto.port}", "mqtt.topics": f"in/{name}/#",
-                            **settings})
-
-
-def mqtt_bytes(at, name):
-    mqtt_source(at, name, **{"value.converter": "org.apache.kafka.connect.converters.ByteArrayConverter"})
+                            "mqtt.server.uri": f"tcp://127.0.0.1:{at.mosquitto.port}", "mqtt.topics": f"in/{name}/#"})
 
 
 def from_database(at, name, connection):
@@ -98,7 +93,15 @@ def postgres_cdc(at, name, **settings):
 
 
 def avro_cdc(at, name):
-    converter = {"": "io.confluent.connect.avro.AvroConverter", ".schema.registry.url": at.registry}
+    return registry_cdc(at, name, "io.confluent.connect.avro.AvroConverter")
+
+
+def json_schema_cdc(at, name):
+    return registry_cdc(at, name, "io.confluent.connect.json.JsonSchemaConverter")
+
+
+def registry_cdc(at, name, converter_class):
+    converter = {"": converter_class, ".schema.registry.url": at.registry}
     return postgres_cdc(at, name, **{f"{part}.converter{key}": text for part in ("key", "value")
                                      for key, text in converter.items()})
 
@@ -122,10 +125,10 @@ def mongodb_source(at, name, **settings):
     return f"{name}.shop.items"
 
 
-def mongodb_documents(at, name):
-    return mongodb_source(at, name, **{
-        "publish.full.document.only": "true", "value.converter": "org.apache.kafka.connect.storage.StringConverter",
-        "output.json.formatter": "com.mongodb.kafka.connect.source.json.formatter.SimplifiedJson"})
+def mongodb_inferred(at, name):
+    """Each document has its own schema, so the price has the scale 0 and then 2."""
+    return mongodb_source(at, name, **{"publish.full.document.only": "true", "output.format.value": "schema",
+                                       "output.schema.infer.value": "true"})
 
 
 def mongodb_cdc(at, name):
@@ -134,6 +137,6 @@ def mongodb_cdc(at, name):
     return f"{name}.shop.items"
 
 
-LIGHT = (produce, over_http, python_streams, cpp_streams, json_file, csv_file, http_source, mqtt_source, mqtt_bytes,
-         from_sqlite, postgres_source, postgres_cdc, avro_cdc)
-HEAVY = (mariadb_source, mariadb_cdc, s3_source, mongodb_source, mongodb_documents, mongodb_cdc)
+LIGHT = (produce, over_http, python_streams, cpp_streams, json_file, csv_file, http_source, mqtt_source,
+         from_sqlite, postgres_source, postgres_cdc, avro_cdc, json_schema_cdc)
+HEAVY = (mariadb_source, mariadb_cdc, s3_source, mongodb_source, mongodb_inferred, mongodb_cdc)

@@ -1,0 +1,117 @@
+#include "connect/tasks/sink_values.hpp"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "data/logical_types.hpp"
+#include "data/wrapped_rows.hpp"
+#include "moldau/connect/decimal.hpp"
+
+namespace moldau::connect {
+namespace {
+
+/// A value that is invalid for its schema stays, and the sink decides about it.
+value to_styled_leaf(const schema& given, const schema& styled, const value& one) {
+  if (styled.name() == date_name) return value::date(static_cast<std::int32_t>(one.integer()));
+  if (styled.name() == timestamp_name) return value::timestamp(one.integer());
+  if (styled.type() == schema_type::int64) return one;
+  value readable = data::to_readable(given, one);
+  if (readable.kind() != value_kind::decimal) return readable;
+  if (styled.type() == schema_type::string) return decimal_text(readable);
+  return given.name() == decimal_name ? parse_decimal(decimal_text(one), styled.scale()).value_or(one) : readable;
+}
+
+value to_styled_value(const schema& given, const schema& styled, const value& one) {
+  if (one.is_null() || given.is(styled)) return one;
+  if (styled.type() < schema_type::array) return to_styled_leaf(given, styled, one);
+  if (styled.type() == schema_type::map) {
+    std::vector<value::entry> entries(one.map_size());
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      entries[i] = {one.map_key(i), to_styled_value(given.items(), styled.items(), one.map_value(i))};
+    }
+    return value::map(entries);
+  }
+  std::vector<value> items(one.items().begin(), one.items().end());
+  if (styled.type() == schema_type::array) {
+    for (value& item : items) item = to_styled_value(given.items(), styled.items(), item);
+    return value::array(items);
+  }
+  if (items.size() != given.field_count()) return one;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    items[i] = to_styled_value(given.field_type(i), styled.field_type(i), items[i]);
+  }
+  return value::structure(styled, items);
+}
+
+}  // namespace
+
+schema value_styler::styled_leaf(const schema& type) const {
+  using enum data::logical_kind;
+  const data::logical_type logical = data::logical_type_of(type);
+  if (type.type() == schema_type::string) return type;
+  if (type.name() == decimal_name) {
+    // Query engines round the decimals of all files to the scale of one of them.
+    const bool widens = style_ == value_style::parquet && data::has_inferred_scales(given_);
+    return widens && type.scale() < data::inferred_decimal_scale ? schema::decimal(data::inferred_decimal_scale) : type;
+  }
+  if (logical.kind == decimal) {
+    if (style_ == value_style::sqlite) return type;
+    // Each decimal of BSON has its own scale.
+    return style_ == value_style::bson ? schema::decimal(0) : schema::string();
+  }
+  if (style_ == value_style::json || style_ == value_style::sqlite) return schema::string();
+  if (!type.name().starts_with("io.debezium.")) return type;
+  if (logical.kind == date) return schema::date();
+  if (logical.kind != local_timestamp && logical.kind != instant) return schema::string();
+  if (style_ == value_style::bson) return logical.fraction_digits == 3 ? schema::timestamp() : schema::string();
+  // The encoder in connectors/parquet reads these two.
+  return schema::int64()
+      .parameter("moldau.timestamp.digits", std::to_string(logical.fraction_digits))
+      .parameter("moldau.timestamp.zone", logical.kind == instant ? "UTC" : "");
+}
+
+schema value_styler::styled_schema(const schema& type) const {
+  if (!type) return type;
+  schema out;
+  if (data::logical_type_of(type).kind != data::logical_kind::none) {
+    out = styled_leaf(type);
+    if (out.is(type)) return type;
+    out = out.optional(type.is_optional());
+  } else {
+    if (type.type() < schema_type::array) return type;
+    schema_parts parts = type.parts();
+    parts.items = styled_schema(type.items());
+    bool is_same = parts.items.is(type.items());
+    for (std::size_t i = 0; i < parts.fields.size(); ++i) {
+      parts.fields[i].second = styled_schema(type.field_type(i));
+      is_same &= parts.fields[i].second.is(type.field_type(i));
+    }
+    if (is_same) return type;
+    parts.default_value.reset();
+    out = schema(parts);
+  }
+  const auto instead = type.default_value();
+  return instead ? out.with_default(to_styled_value(type, out, *instead)) : out;
+}
+
+bool value_styler::changes(const schema& type) {
+  if (style_ == value_style::unchanged || !type) return false;
+  if (!type.is(given_)) {
+    given_ = type;
+    styled_ = styled_schema(type);
+  }
+  return !styled_.is(given_);
+}
+
+void value_styler::apply(schema& type, value& content) {
+  if (style_ == value_style::json) {
+    if (type) content = data::to_readable(std::exchange(type, schema()), content);
+  } else if (changes(type)) {
+    content = to_styled_value(given_, styled_, content);
+    type = styled_;
+  }
+}
+
+}  // namespace moldau::connect
