@@ -218,10 +218,10 @@ TEST_P(SqlValues, TextBecomesADateOrTimeOnlyIfItHasOneMeaning) {
   expect_all_arrive(
       "DATE", {"2024-02-01", " 2024/2/1 ", "2024.02.01", "20240201", "1 February 2024", "Feb 1, 2024", "01-FEB-2024"},
       is_february_first);
-  const std::vector<value> unclear = {"01.02.2024", "01/02/2024",       "01-02-24", "24-02-01",
-                                      "240201",     "01022024",         "1 Feb 24", "today",
-                                      "2024-02-30", "2024/02/01 10:00", ""};
+  const std::vector<value> unclear = {"01.02.2024", "01/02/2024", "01-02-24", "24-02-01",   "240201",
+                                      "01022024",   "1 Feb 24",   "today",    "2024-02-30", "2024/02/01 10:00"};
   EXPECT_EQ(round_trip("DATE", unclear), unclear.size());
+  expect_all_arrive("DATE", {""}, [](const value&, const value& read) { return read.is_null(); });
 
   const std::string timestamp = pick("", "timestamp", "DATETIME(3)");
   expect_all_arrive(
