@@ -14,6 +14,25 @@
 namespace moldau::coord {
 namespace {
 
+/// Whether this is a Streams application that still has state. Without its offsets, it would add its input to that
+/// state a second time.
+bool has_streams_state(const std::string& group, const offset_store& offsets, const metadata::image& cluster) {
+  // The metadata is Base64 of a small version number and a time.
+  const auto has_stream_time = [](const auto& commit) {
+    constexpr std::size_t min_bytes = 12;
+    return commit.second.metadata.size() >= min_bytes && commit.second.metadata.starts_with('A');
+  };
+  const auto is_streams_input = [&](const auto& topic) { return std::ranges::any_of(topic.second, has_stream_time); };
+  const auto* topics = offsets.find(group);
+  if (topics == nullptr || std::ranges::none_of(*topics, is_streams_input)) return false;
+  const std::string prefix = group + "-";
+  bool has_changelog = false;
+  cluster.topic_ids.for_each([&](const std::string& name, const topic_id&) {
+    has_changelog |= name.starts_with(prefix) && name.ends_with("-changelog");
+  });
+  return has_changelog;
+}
+
 namespace records = wire::coordinator;
 
 /// KIP-1043: from here on a group that isn't there is an error; before, it is dead.
@@ -194,6 +213,7 @@ void group_coordinator::drop_expired() {
     if (entry.share) continue;
     // A group of members that isn't empty expires only what no member consumes, and only where that can be told.
     const bool empty = entry.is_empty();
+    if (empty && has_streams_state(id, offsets_, image())) continue;
     if (!empty && classic != nullptr &&
         !(classic->uses_consumer_protocol() && classic->subscribed_topics() && classic->is(classic_state::stable))) {
       continue;

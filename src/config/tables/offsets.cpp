@@ -16,7 +16,8 @@ constexpr definition offsets_table[] = {
     {"offsets.retention.check.interval.ms", int64, "600000", at_least(1), high, read_only, built,
      "Milliseconds between checks for offsets that have expired."},
     {"offsets.retention.minutes", int32, "10080", at_least(1), high, read_only, built,
-     "Minutes for which the offsets of an empty group are kept."},
+     "Minutes for which the offsets of an empty group are kept; unlike in Kafka, those of a Streams application stay "
+     "as long as its changelogs."},
     {"offsets.topic.compression.codec", int32, "0", any, high, read_only, built,
      "The codec of committed offsets by number: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."},
     {"offsets.topic.num.partitions", int32, "50", at_least(1), high, read_only, built,

@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "coord/tests/consumer_driver.hpp"
 #include "coord/tests/driver.hpp"
 #include "coord/utf16.hpp"
 #include "wire/coordinator/offset_commit_key.hpp"
@@ -234,6 +235,20 @@ TEST(GroupExpiry, CountsFromWhenTheGroupBecameEmpty) {
   on.advance(2 * day_ms);
   EXPECT_EQ(on.fetched(), -1);
   EXPECT_EQ(on->find_classic("g"), nullptr);
+}
+
+TEST(GroupExpiry, KeepsAStreamsApplicationUntilItsChangelogsAreDeleted) {
+  testing::consumer_driver on;
+  on.set_topic("g-counts-changelog", 1);
+  on.commit_code({.offset = 1});
+  on.advance(8 * day_ms);
+  EXPECT_EQ(on.fetched(), -1);
+  on.commit_code({.offset = 2, .metadata = "AgAAAAAAAAAB"});
+  on.advance(8 * day_ms);
+  EXPECT_EQ(on.fetched(), 2);
+  on.delete_topic("g-counts-changelog");
+  on.advance(day_ms);
+  EXPECT_EQ(on.fetched(), -1);
 }
 
 TEST(GroupExpiry, HonoursARetentionOfTheCommitsOwn) {
