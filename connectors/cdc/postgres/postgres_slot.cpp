@@ -320,7 +320,9 @@ result<std::optional<slot_state>> check_slot(postgres_session& session, const ca
     if (is_set_to(setup.options.all, "offset.mismatch.strategy", "trust_offset")) {
       const char* const sharing = out.is_active ? ". The slot is in use: give each connector its own slot.name" : "";
       return fail(position_lost,
-                  gap + sharing + ". If you know that there are none, set offset.mismatch.strategy=trust_slot");
+                  gap + sharing +
+                      ". If you know that there are none, set offset.mismatch.strategy=trust_slot. If the offset is "
+                      "from a standby Kafka cluster, lsn.flush.delay.ms prevents this next time");
     }
     setup.warn(gap + ". Continuing from the slot, as offset.mismatch.strategy allows");
   }

@@ -79,6 +79,8 @@ config_definition postgres_source::definition() {
                  "With trust_offset, an offset from another server or behind the slot fails the task"),
       choice_key("lsn.flush.mode", {"connector", "connector_and_driver", "manual"},
                  "With manual, the slot is never advanced"),
+      number_key("lsn.flush.delay.ms", 0, 0,
+                 "Keeps the slot this far behind the stored offset, for a standby Kafka cluster with an older one"),
       flag_key("flush.lsn.source", true, "False means lsn.flush.mode=manual"),
       choice_key("interval.handling.mode", {"numeric", "string"}, "The form of intervals"),
       choice_key("varbit.handling.mode", {"bits", "string"},

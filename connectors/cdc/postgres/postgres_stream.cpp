@@ -1,3 +1,4 @@
+#include <deque>
 #include <set>
 #include <unordered_map>
 
@@ -116,7 +117,13 @@ class postgres_stream final : public change_reader, private change_position {
     if (!confirms_ || !stored || stored->committed <= confirmed_ || stored->committed > at_.committed) return;
     // Until this reader's first offset is stored, the stored one may point into another server's log.
     if (!stored->log_identity.is_null() && stored->log_identity != at_.log_identity) return;
-    confirmed_ = stored->committed;
+    if (!unconfirmed_.empty() && stored->committed <= unconfirmed_.back().second) return;
+    // Only a newly stored offset moves the slot, so the slot stands still while the Kafka cluster is down.
+    const steady_time now = steady_now();
+    unconfirmed_.emplace_back(now, stored->committed);
+    const std::chrono::milliseconds delay(setup_.options.all.integer("lsn.flush.delay.ms"));
+    for (; !unconfirmed_.empty() && now - unconfirmed_.front().first >= delay; unconfirmed_.pop_front())
+      confirmed_ = unconfirmed_.front().second;
     status_at_ = {};
   }
 
@@ -318,6 +325,8 @@ class postgres_stream final : public change_reader, private change_position {
     }
     if (!message_.flag) return {};
     is_server_waiting_ = true;
+    // A server that shuts down waits until everything is confirmed.
+    if (!unconfirmed_.empty()) confirmed_ = std::exchange(unconfirmed_, {}).back().second;
     return send_status();
   }
 
@@ -628,6 +637,8 @@ class postgres_stream final : public change_reader, private change_position {
   lsn end_at_open_ = 0;
   lsn received_ = 0;
   lsn confirmed_ = 0;
+  /// The stored offsets that `lsn.flush.delay.ms` holds back, with their times.
+  std::deque<std::pair<steady_time, lsn>> unconfirmed_;
   bool confirms_ = true;
   bool is_server_waiting_ = false;
   steady_time status_at_;

@@ -105,6 +105,25 @@ TEST_F(PostgresCapture, ConfirmsTheSlotOnlyUpToTheStoredOffset) {
   EXPECT_EQ(confirmed(), stored["lsn_commit"].integer());
 }
 
+TEST_F(PostgresCapture, ADelayedSlotServesTheOlderOffsetOfAStandbyCluster) {
+  start({{"status.update.interval.ms", "1"}, {"lsn.flush.delay.ms", "3600000"}});
+  snapshot();
+  changes();
+  const value copied = last_offset_;
+  changes();
+  changes();
+  worker_.store(value::map({{"server", "p"}}), last_offset_);
+  ASSERT_TRUE(task_->commit());
+  changes();
+  // Wait until the server has handled a status from after the commit.
+  const std::string has_status =
+      "SELECT count(*) FROM pg_stat_replication JOIN pg_replication_slots ON pid = active_pid WHERE slot_name = '" +
+      name_ + "' AND reply_time > '" + run("SELECT now()") + "'";
+  poll_until([&](const record&) { return run(has_status) == "1"; });
+  start({}, copied);
+  EXPECT_THAT(shown(changes()), ::testing::Contains(R"(marker c {"id":2})"));
+}
+
 TEST_F(PostgresCapture, ASlotThatWasCreatedAnewFailsTheTaskUnlessTheSettingsSayHowToContinue) {
   run("CREATE TABLE t (id int PRIMARY KEY)");
   start();
