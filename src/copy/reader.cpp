@@ -56,7 +56,7 @@ rt::task<result<void>> read_group_settings(const session& at, std::set<std::stri
 }
 
 /// The rules that are set for the cluster, or else for one of its brokers, which may be in its file.
-rt::task<result<setting_values>> read_rules(const session& at) {
+rt::task<result<setting_values>> read_rules(const session& at, std::vector<std::string>& unread) {
   MOLDAU_CO_TRY_ASSIGN(const auto cluster, co_await at.wait(at.admin().describe_cluster()));
   resource_list broker{{client::resource_type::broker, ""}};
   MOLDAU_CO_TRY_ASSIGN(auto described, co_await at.wait_for_all(at.admin().describe_configs(broker)));
@@ -70,12 +70,19 @@ rt::task<result<setting_values>> read_rules(const session& at) {
     break;
   }
   setting_values out;
+  bool is_moldau = false;
+  bool is_controller = true;
   for (const auto& [resource, entries] : described) {
     for (const client::config_entry& one : *entries) {
       const bool is_set = one.value && one.source != client::config_source::default_value;
       if (is_set && one.name.starts_with(config::topic_rules_prefix)) out.emplace(one.name, *one.value);
+      if (one.value && one.name.starts_with(config::topic_rules_prefix)) is_moldau = true;
+      if (one.value && one.name == "process.roles") is_controller = one.value->contains("controller");
     }
   }
+  // Brokers don't know a controller's file, and clients can't reach its listener.
+  if (is_moldau && !is_controller)
+    unread.emplace_back("any rules for topics that are set only in the controllers' files");
   co_return out;
 }
 
@@ -95,7 +102,7 @@ rt::task<result<description>> read_settings(const session& at, std::set<part> wa
     MOLDAU_CO_TRY(take(std::move(quotas), out.quotas, part::quotas, "the quotas"));
   }
   if (wanted.erase(part::rules) > 0) {
-    auto rules = co_await read_rules(at);
+    auto rules = co_await read_rules(at, out.unread);
     MOLDAU_CO_TRY(take(std::move(rules), out.rules, part::rules, "the rules for topics"));
   }
   MOLDAU_ASSERT(wanted.empty());

@@ -61,6 +61,8 @@ class Nodes(ClusterTest):
         broker = self.broker_only(2).start()
         self.create_topic(broker, "orders", "-r", 1)
         self.assertEqual(set(broker.metadata()), {2})
+        saved = self.tool(broker, "--output", "json", "backup", "create", self.folder / "backups").json
+        self.assertIn("any rules for topics that are set only in the controllers' files", saved["left_out"])
         self.assertEqual(broker.stop(), 0, broker.log_tail())
         self.assertEqual(controller.stop(), 0, controller.log_tail())
 
