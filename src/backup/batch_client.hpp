@@ -4,16 +4,19 @@
 #include <string>
 #include <vector>
 
-#include "backup/batches.hpp"
 #include "backup/rights_probe.hpp"
-#include "backup/topic_survey.hpp"
+#include "copy/log/batches.hpp"
+#include "copy/survey/topic_survey.hpp"
 #include "copy/timing.hpp"
 #include "moldau/client/options.hpp"
 #include "moldau/core/topic_partition.hpp"
 
 namespace moldau::backup {
 
+using copy::fetched_batches;
+using copy::read_position;
 using copy::timing;
+using copy::topic_survey;
 
 /// Reads and writes whole batches, unchanged. Calls block, follow the leader, and retry within `api_timeout_ms`.
 class batch_client {
@@ -23,16 +26,16 @@ class batch_client {
   batch_client& operator=(const batch_client&) = delete;
   ~batch_client();
 
-  /// With `read_committed`; returns at least one batch. Errors: `offset_out_of_range`; `timed_out` if none comes;
+  /// With `read_committed`. It returns at least one batch, unless `may_be_at_end`. Errors: `offset_out_of_range`;
   /// `unknown_topic_or_partition` if `topic` is given, and the leader that was found is that of another topic.
   [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes,
-                                              topic_id topic = {});
+                                              topic_id topic = {}, bool may_be_at_end = false);
   /// As wire/restored_batches.hpp says. Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
   [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
   /// Requests the metadata from every broker.
   [[nodiscard]] result<topic_survey> survey_topics();
   [[nodiscard]] result<probed_rights> probe_rights(std::vector<std::string> topics, std::vector<std::string> groups);
-  /// As backup/current_settings.hpp says.
+  /// As copy/survey/current_settings.hpp says.
   [[nodiscard]] result<std::vector<client::acl_binding>> describe_acls();
   [[nodiscard]] result<client::outcomes<std::string, std::vector<client::config_entry>>> describe_settings(
       std::vector<std::string> topics);

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "copy/log/batches.hpp"
 #include "moldau/client/admin.hpp"
 
 /// Backups of a cluster in an object store. docs/internals/tiered-storage.md has the format.
@@ -27,22 +28,13 @@ struct piece {
   friend bool operator==(const piece&, const piece&) = default;
 };
 
-/// Identifies a batch as the cluster holds it. The checksum covers its producer, its times and its records.
-struct batch_mark {
-  offset base{0};
-  offset end{0};
-  std::uint32_t crc = 0;
-
-  friend bool operator==(const batch_mark&, const batch_mark&) = default;
-};
-
 struct saved_partition {
   offset start{0};
   /// The last stable offset.
   offset end{0};
   /// Both are of the last batch that was read. The next backup shares the pieces only if the log still has that batch.
   leader_epoch last_epoch = no_leader_epoch;
-  std::optional<batch_mark> last_batch;
+  std::optional<copy::batch_mark> last_batch;
   std::vector<piece> pieces;
   /// The log had a batch for every offset. Otherwise it may have had records that its broker didn't serve.
   bool is_gapless = false;

@@ -13,8 +13,8 @@
 #include "backup/cluster_state.hpp"
 #include "backup/earlier_copies.hpp"
 #include "backup/forgotten_records.hpp"
-#include "backup/hidden_topics.hpp"
 #include "base/assert.hpp"
+#include "copy/survey/hidden_topics.hpp"
 
 namespace moldau::backup {
 namespace {
@@ -76,20 +76,10 @@ class backup_run {
   }
 
   result<void> note_hidden_topics() {
-    hidden_topic_search search;
-    if (search.take_acls(with_.time.wait(with_.admin.describe_acls().within(hidden_topic_search::timeout)))) {
-      search.take_log_dirs(with_.time.wait(with_.admin.describe_log_dirs().within(hidden_topic_search::timeout)));
-      MOLDAU_TRY_ASSIGN(const auto listed, with_.time.wait(with_.admin.list_topics()));
-      MOLDAU_TRY_ASSIGN(auto unlisted, search.take_listing(
-                                           listed, [this](const std::string& name) { return chosen_.includes(name); }));
-      if (!unlisted.empty()) {
-        MOLDAU_TRY_ASSIGN(const auto described, with_.time.wait(with_.admin.describe_topics(std::move(unlisted))));
-        search.take_descriptions(described);
-      }
-    }
-    if (!search.gap().empty()) out_.left_out.push_back("any topics that its user may not describe, " + search.gap());
-    if (!search.hidden().empty()) {
-      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(search.hidden()));
+    MOLDAU_TRY_ASSIGN(const auto hidden, copy::run_inline(copy::find_hidden_topics(with_.session(), chosen_)));
+    if (!hidden.gap.empty()) out_.left_out.push_back("any topics that its user may not describe, " + hidden.gap);
+    if (!hidden.names.empty()) {
+      out_.left_out.push_back("the records of topics that its user may not describe: " + join_some(hidden.names));
     }
     return {};
   }

@@ -3,7 +3,6 @@
 #include <string>
 #include <vector>
 
-#include "backup/topic_survey.hpp"
 #include "backup/workers.hpp"
 
 namespace moldau::backup {

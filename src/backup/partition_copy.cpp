@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "backup/deleted_keys.hpp"
-#include "backup/record_counts.hpp"
+#include "backup/logs.hpp"
 #include "bytes/crc32c.hpp"
+#include "copy/log/history.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::backup {
@@ -18,7 +18,14 @@ constexpr int copy_attempts_max = 10;
 class partition_copier {
  public:
   partition_copier(const surroundings& with, worker& by, const copy_request& request, partition_copy& copy)
-      : with_(with), by_(by), request_(request), copy_(copy), start_(request.start), end_(request.end) {}
+      : with_(with),
+        by_(by),
+        request_(request),
+        copy_(copy),
+        log_(with, by, request.of, copy.topic),
+        pieces_(by.store, request.of, copy.saved),
+        start_(request.start),
+        end_(request.end) {}
 
   result<copy_outcome> run() {
     adopt_or_restart();
@@ -45,7 +52,7 @@ class partition_copier {
       }
       if (!std::exchange(has_gap_, false)) return outcome_;
       // Compaction removes a record only for a later one below the last stable offset.
-      MOLDAU_TRY_ASSIGN(const offset latest, find_offset(client::offset_spec::latest()));
+      MOLDAU_TRY_ASSIGN(const offset latest, log_.find_offset(client::offset_spec::latest()));
       if (latest <= end_) return outcome_;
       if (!request_.follows_compaction) return std::max(outcome_, copy_outcome::needs_new_end);
       end_ = latest;
@@ -57,11 +64,6 @@ class partition_copier {
   }
 
  private:
-  [[nodiscard]] result<offset> find_offset(client::offset_spec which) const {
-    MOLDAU_TRY_ASSIGN(const auto found, list_offsets(with_, {request_.of}, which, client::isolation::read_committed));
-    return found.at(request_.of)->offset;
-  }
-
   void restart() {
     copy_.restart_at(start_);
     copy_.since_ms = with_.time.wall_ms();
@@ -80,16 +82,17 @@ class partition_copier {
   /// Continues "its earlier copy ...". Empty if that is undamaged and complete.
   result<std::string> find_flaw() {
     saved_partition& saved = copy_.saved;
-    const auto records = count_saved_records(by_.store, saved, start_, saved.end);
-    if (!records && is_store_outage(records.error())) return std::unexpected(records.error());
-    if (!records) return "can't be read: " + records.error().message;
+    const auto in_copy = copy::run_inline(pieces_.count(start_, saved.end));
+    if (!in_copy && is_store_outage(in_copy.error())) return std::unexpected(in_copy.error());
+    if (!in_copy) return "can't be read: " + in_copy.error().message;
     // A broker may have served tiered segments that it didn't know of as a gap.
     if (saved.is_gapless || !request_.is_tiered) return std::string();
-    const auto in_log = count_log_records(by_.cluster, request_.of, start_, saved.end, copy_.topic);
+    const auto in_log = copy::run_inline(log_.count(start_, saved.end));
     if (!in_log && in_log.error().code == errc::offset_out_of_range)
       return std::string("can't be compared with the log");
     MOLDAU_TRY(in_log);
-    if (in_log->records > *records) return fmt::format("lacks {} record(s)", in_log->records - *records);
+    if (in_log->records > in_copy->records)
+      return fmt::format("lacks {} record(s)", in_log->records - in_copy->records);
     saved.is_gapless = !in_log->has_gap;
     return std::string();
   }
@@ -100,8 +103,8 @@ class partition_copier {
       restart();
       return {};
     }
-    MOLDAU_TRY_ASSIGN(start_, find_offset(client::offset_spec::earliest()));
-    MOLDAU_TRY_ASSIGN(const offset latest, find_offset(client::offset_spec::latest()));
+    MOLDAU_TRY_ASSIGN(start_, log_.find_offset(client::offset_spec::earliest()));
+    MOLDAU_TRY_ASSIGN(const offset latest, log_.find_offset(client::offset_spec::latest()));
     end_ = std::max(start_, latest);
     const bool was_deleted = start_ > break_at_;
     outcome_ = std::max(outcome_, was_deleted ? copy_outcome::later_state : copy_outcome::other_history);
@@ -131,17 +134,13 @@ class partition_copier {
   /// when a disk is put back to a snapshot.
   result<bool> has_last_batch(const read_position& at) {
     if (!at.last_batch) return true;
-    const batch_mark& mark = *at.last_batch;
+    const copy::batch_mark& mark = *at.last_batch;
     break_at_ = mark.end - 1;
     MOLDAU_TRY_ASSIGN(const auto got, fetch(break_at_, 1));
     if (!got) return false;
     MOLDAU_TRY_ASSIGN(const wire::batch_view found, wire::first_batch(got->bytes));
-    const bool has_same_place =
-        found.base_offset() == mark.base && found.next_offset() == mark.end && found.leader_epoch() == at.last_epoch;
-    if (has_same_place && found.crc() == mark.crc) return true;
-    const bool is_compacted = has_same_place ? has_lost_records(found) || found.delete_horizon_ms().has_value()
-                                             : found.base_offset() >= mark.end;
-    if (is_unproven_ || !is_compacted) return false;
+    const copy::history verdict = copy::compare_batches(mark, at.last_epoch, found);
+    if (is_unproven_ || verdict != copy::history::unknown) return verdict == copy::history::same;
     // Within one run, the leader epoch has to stand in for a batch that compaction has changed.
     if (at.last_epoch == no_leader_epoch) return true;
     MOLDAU_TRY_ASSIGN(const auto ends, with_.wait_for_all(with_.admin.epoch_ends({{request_.of, at.last_epoch}})));
@@ -199,19 +198,30 @@ class partition_copier {
     // own cleaner.
     const bool may_have_expired = is_compacted && (has_changed_leader_ || with_.time.wall_ms() - copy_.since_ms >=
                                                                               *copy_.tombstone_retention_ms / 2);
-    if (has_unchecked_gap || (has_gap_ && may_have_expired)) {
+    const bool needs_all_records = has_unchecked_gap || (has_gap_ && may_have_expired);
+    // The topic may have had other settings for a while, as for a forced purge.
+    if (needs_all_records || (has_gap_ && (is_compacted || copy_.from != partition_copy::origin::this_run))) {
       // A tombstone goes only after its key's values, so none is missing while the log has all copied records.
       for (const piece& one : copy_.saved.pieces) {
         MOLDAU_TRY_ASSIGN(const bool is_there, is_in_log(one));
-        if (!is_there) return false;
+        if (is_there) continue;
+        if (needs_all_records) return false;
+        MOLDAU_TRY_ASSIGN(const bool has_same_keys, compare_keys(one.base));
+        if (!has_same_keys) return false;
+        break;
       }
-    } else if (has_gap_ && (is_compacted || copy_.from != partition_copy::origin::this_run)) {
-      // The topic may have had other settings for a while, as for a forced purge.
-      MOLDAU_TRY_ASSIGN(const bool has_missed, has_deleted_key(with_, by_, request_.of, copy_.topic, copy_.saved));
-      if (has_missed) return false;
     }
     copy_.from = partition_copy::origin::this_run;
     return true;
+  }
+
+  /// False also if a piece is damaged, or the log loses a part of the range meanwhile.
+  result<bool> compare_keys(offset from) {
+    const auto found = copy::run_inline(
+        copy::check_history(log_, pieces_, {.from = from, .end = copy_.saved.end, .allowed = copy::gaps::in_source}));
+    if (!found && (pieces_.is_damaged() || found.error().code == errc::offset_out_of_range)) return false;
+    MOLDAU_TRY(found);
+    return !copy::has_diverged(found->verdict);
   }
 
   result<bool> is_in_log(const piece& which) {
@@ -229,6 +239,8 @@ class partition_copier {
   worker& by_;
   const copy_request& request_;
   partition_copy& copy_;
+  cluster_log log_;
+  saved_log pieces_;
   offset start_;
   offset end_;
   copy_outcome outcome_ = copy_outcome::exact;

@@ -1,49 +1,40 @@
 #include "backup/position_topics.hpp"
 
 #include <mutex>
-#include <nlohmann/json.hpp>
 #include <string_view>
 #include <vector>
+
+#include "backup/logs.hpp"
 
 namespace moldau::backup {
 namespace {
 
 constexpr std::string_view redrive_progress_topic = "moldau-redrive-progress";
 
-result<bool> begins_with_position(batch_client& cluster, const topic_partition& of, const saved_topic& topic) {
+result<bool> begins_with_position(const surroundings& with, worker& by, const topic_partition& of,
+                                  const saved_topic& topic) {
   constexpr std::int32_t fetch_bytes = 16 << 10;
   const saved_partition& range = topic.partitions.at(static_cast<std::size_t>(of.partition.value()));
-  wire::codec_context codecs;
+  cluster_log log(with, by, of, topic.id, fetch_bytes);
   bool has_record = false;
   bool has_position = false;
-  for (read_position at{.next = range.start}; !has_record && at.next < range.end;) {
-    const auto got = cluster.fetch(of, at.next, fetch_bytes, topic.id);
+  const auto classify = [&](const record_view& one) {
+    has_record = true;
+    has_position = has_position || (one.key && copy::is_position_key(*one.key));
+  };
+  for (cluster_log::cursor at(range.start); !has_record && at.next < range.end;) {
+    const auto got = copy::run_inline(log.scan_once(at, range.end, classify));
     if (!got && got.error().code == errc::offset_out_of_range) {
       // Connect accepts no topic whose records expire.
       if (topic.has_policy("delete")) return false;
       return fail(errc::unknown_topic_or_partition, name_of(of) + " was truncated or replaced");
     }
     MOLDAU_TRY(got);
-    const offset before = at.next;
-    std::vector<std::byte> batches;
-    MOLDAU_TRY(take_committed(*got, at, range.end, batches));
-    if (at.next == before) return fail(errc::corrupt_message, name_of(of) + ": a fetch has returned no whole batch");
-    MOLDAU_TRY(for_each_record(batches, codecs, [&](const record_view& one) {
-      has_record = true;
-      has_position = has_position || (one.key && is_position_key(*one.key));
-    }));
   }
   return has_position;
 }
 
 }  // namespace
-
-bool is_position_key(bytes_view key) {
-  auto parsed = nlohmann::json::parse(as_text(key), nullptr, false);
-  // Workers before Kafka 2.0 could wrap it.
-  const nlohmann::json& pair = parsed.contains("payload") ? parsed["payload"] : parsed;
-  return pair.is_array() && pair.size() == 2 && pair[0].is_string() && (pair[1].is_object() || pair[1].is_null());
-}
 
 result<std::set<std::string>> find_position_topics(const surroundings& with,
                                                    const std::map<std::string, saved_topic>& topics) {
@@ -53,7 +44,7 @@ result<std::set<std::string>> find_position_topics(const surroundings& with,
   std::mutex mutex;
   MOLDAU_TRY(with.run_each(compacted.size(), [&](worker& by, std::size_t i) -> result<void> {
     const topic_partition& at = compacted[i];
-    MOLDAU_TRY_ASSIGN(const bool has_position, begins_with_position(by.cluster, at, topics.at(at.topic)));
+    MOLDAU_TRY_ASSIGN(const bool has_position, begins_with_position(with, by, at, topics.at(at.topic)));
     const std::lock_guard held(mutex);
     if (has_position || at.topic == redrive_progress_topic) out.insert(at.topic);
     return {};

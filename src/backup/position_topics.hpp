@@ -10,9 +10,6 @@
 /// position without the records that it stands for makes their writer skip those.
 namespace moldau::backup {
 
-/// Whether it is a JSON array of a connector's name and a source partition. Such topics can have any name.
-[[nodiscard]] bool is_position_key(bytes_view key);
-
 /// Tells them by the first records in the partitions' ranges.
 [[nodiscard]] result<std::set<std::string>> find_position_topics(const surroundings& with,
                                                                  const std::map<std::string, saved_topic>& topics);

@@ -19,6 +19,7 @@
 #include "config/definition.hpp"
 #include "config/mirror_marker.hpp"
 #include "copy/acl_matching.hpp"
+#include "copy/applier.hpp"
 #include "copy/scope.hpp"
 #include "wire/record_batch.hpp"
 
@@ -278,7 +279,8 @@ class restore_run {
     MOLDAU_TRY(read_histories());
     std::erase_if(present, [&](const topic_partition& one) { return ends_.at(one) == offset(0); });
     MOLDAU_TRY(with_.run_each(present.size(), [&](worker& by, std::size_t i) {
-      return check_continuable(by, {present[i], starts.at(present[i])->offset, ends_.at(present[i])}, backup_, older_);
+      return check_continuable(with_, by, {present[i], starts.at(present[i])->offset, ends_.at(present[i])}, backup_,
+                               older_);
     }));
     std::vector<std::string> trimmed;
     for (const topic_partition& one : present) {
@@ -331,9 +333,12 @@ class restore_run {
       origin.ancestors = topic.ancestors;
       origin.add_ancestor(topic.id);
     }
-    MOLDAU_TRY_ASSIGN(takes_origins_, write_origin(with_, name, origin, older_.history_of(name)));
-    if (!takes_origins_) with_.note(std::string(origin_refusal_note));
-    return {};
+    const auto note_refusal = [this](const std::string& line) {
+      takes_origins_ = false;
+      with_.note(line);
+    };
+    const std::string text = origin.to_text() + older_.history_of(name).to_text();
+    return copy::run_inline(copy::write_origin(with_.session(), name, text, note_refusal));
   }
 
   result<void> finish_groups() {
@@ -413,7 +418,7 @@ class restore_run {
         first = at;
       }
     }
-    if (end < from.end) MOLDAU_TRY(append(by, to, end, empty_batch_at(from.end - 1)));
+    if (end < from.end) MOLDAU_TRY(append(by, to, end, copy::empty_batch_at(from.end - 1)));
     if (from.start == offset(0) || is_only_compacted(to.topic)) return {};
     const auto trimmed = with_.wait_for_all(with_.admin.delete_records({{to, from.start}}));
     if (trimmed) return {};

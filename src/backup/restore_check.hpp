@@ -14,7 +14,7 @@ struct present_partition {
 
 /// Checks that the partition holds the result of an earlier restore, and that appending the backup's later records
 /// makes it equal to the backup. Errors: `topic_already_exists` otherwise.
-[[nodiscard]] result<void> check_continuable(worker& by, const present_partition& present, const catalog& backup,
-                                             older_backups& older);
+[[nodiscard]] result<void> check_continuable(const surroundings& with, worker& by, const present_partition& present,
+                                             const catalog& backup, older_backups& older);
 
 }  // namespace moldau::backup

@@ -2,7 +2,7 @@
 
 #include <string>
 
-#include "backup/log_reader.hpp"
+#include "backup/logs.hpp"
 #include "copy/planner.hpp"
 #include "copy/schema_table.hpp"
 
@@ -10,42 +10,29 @@ namespace moldau::backup {
 namespace {
 
 using copy::registry_topic;
-using copy::schema_table;
 
-result<void> add_schemas(bytes_view batches, schema_table& to) {
-  wire::codec_context codecs;
-  return for_each_record(batches, codecs, [&](const record_view& one) { to.apply(one); });
-}
-
-result<void> read_present_schemas(const surroundings& with, schema_table& into) {
-  const topic_partition of{std::string(registry_topic), partition_id(0)};
+result<copy::description> read_present_schemas(const surroundings& with) {
+  const topic_partition of = copy::registry_partition();
+  copy::description out{.parts = {copy::part::schemas}};
   MOLDAU_TRY_ASSIGN(const auto described, with.time.wait(with.admin.describe_topics({of.topic})));
   const auto& topic = described.at(of.topic);
-  if (!topic && topic.error().code == errc::unknown_topic_or_partition) return {};
+  if (!topic && topic.error().code == errc::unknown_topic_or_partition) return out;
   MOLDAU_TRY(topic);
-  MOLDAU_TRY_ASSIGN(const auto starts, list_offsets(with, {of}, client::offset_spec::earliest()));
-  MOLDAU_TRY_ASSIGN(const auto ends,
-                    list_offsets(with, {of}, client::offset_spec::latest(), client::isolation::read_committed));
-  const log_range all{of, starts.at(of)->offset, ends.at(of)->offset};
-  return with.run_each(1, [&](worker& by, std::size_t) -> result<void> {
-    MOLDAU_TRY(read_log(by.cluster, all, [&](bytes_view batches) { return add_schemas(batches, into); }));
+  MOLDAU_TRY(with.run_each(1, [&](worker& by, std::size_t) -> result<void> {
+    cluster_log log(with, by, of);
+    MOLDAU_TRY_ASSIGN(const offset end, log.find_offset(client::offset_spec::latest()));
+    MOLDAU_TRY_ASSIGN(out, copy::run_inline(copy::read_schemas(log, end)));
     return {};
-  });
+  }));
+  return out;
 }
 
 result<void> compare_schemas(const surroundings& with, const saved_topic& left_out) {
-  schema_table saved;
-  for (const saved_partition& partition : left_out.partitions) {
-    for (const piece& one : partition.pieces) {
-      MOLDAU_TRY_ASSIGN(const shared_bytes content, with.store.read_piece(one));
-      MOLDAU_TRY(add_schemas(content, saved));
-    }
-  }
-  const copy::description source{.parts = {copy::part::schemas}, .schemas = saved.definitions_by_id()};
+  if (left_out.partitions.empty()) return {};
+  saved_log saved(with.store, copy::registry_partition(), left_out.partitions.front());
+  MOLDAU_TRY_ASSIGN(const auto source, copy::run_inline(copy::read_schemas(saved, copy::open_end)));
   if (source.schemas.empty()) return {};
-  schema_table present;
-  MOLDAU_TRY(read_present_schemas(with, present));
-  const copy::description cluster{.parts = {copy::part::schemas}, .schemas = present.definitions_by_id()};
+  MOLDAU_TRY_ASSIGN(const copy::description cluster, read_present_schemas(with));
   MOLDAU_TRY_ASSIGN(const copy::plan plan, copy::make_plan({.source = source,
                                                             .destination = cluster,
                                                             .before = {},
@@ -58,12 +45,11 @@ result<void> compare_schemas(const surroundings& with, const saved_topic& left_o
 result<void> note_unknown_schemas(const surroundings& with, const catalog& backup, bool had_schemas) {
   MOLDAU_TRY_ASSIGN(const auto cluster, with.time.wait(with.admin.describe_cluster()));
   if (cluster.id == backup.cluster_id) return {};
-  schema_table in_cluster;
-  const auto read = had_schemas ? result<void>() : read_present_schemas(with, in_cluster);
+  const auto read = had_schemas ? copy::description() : read_present_schemas(with);
   // Brokers say that also if there is no such topic.
   if (!read && read.error().code == errc::topic_authorization_failed) return {};
   MOLDAU_TRY(read);
-  if (!had_schemas && in_cluster.definitions_by_id().empty()) return {};
+  if (!had_schemas && read->schemas.empty()) return {};
   with.note(
       "warning: the backup is of another cluster, and has no schemas. If its records have schema ids, this cluster's "
       "registry may decode them with other schemas");

@@ -158,14 +158,4 @@ result<std::map<std::string, std::string>> read_origins(const surroundings& with
   return out;
 }
 
-result<bool> write_origin(const surroundings& with, const std::string& topic, const config::topic_origin& origin,
-                          const restore_history& history) {
-  const auto done = copy::run_inline(copy::apply_settings(
-      with.session(), {.name = topic},
-      {{.name = std::string(config::origin_property), .value = origin.to_text() + history.to_text()}}));
-  if (!done && done.error().code == errc::invalid_config) return false;
-  MOLDAU_TRY(done);
-  return true;
-}
-
 }  // namespace moldau::backup

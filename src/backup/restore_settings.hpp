@@ -29,14 +29,5 @@ namespace moldau::backup {
 /// out.
 [[nodiscard]] result<std::map<std::string, std::string>> read_origins(const surroundings& with,
                                                                       const std::vector<std::string>& topics);
-/// Returns false if the controller is of a release without that property.
-[[nodiscard]] result<bool> write_origin(const surroundings& with, const std::string& topic,
-                                        const config::topic_origin& origin, const restore_history& history);
-
-/// For the operator, when `write_origin` returns false.
-inline constexpr std::string_view origin_refusal_note =
-    "the destination runs an older moldau, which can't record where a topic comes from. So sinks take the copies for "
-    "new topics and write them again, and producer and schema ids may repeat. Upgrade it, and then run this "
-    "command again before sinks and producers start";
 
 }  // namespace moldau::backup

@@ -1,2 +1,3 @@
 find_package(nlohmann_json REQUIRED)
-moldau_library(copy DEPS client config SYSTEM nlohmann_json::nlohmann_json COLD .)
+file(GLOB parts CONFIGURE_DEPENDS log/*.cpp survey/*.cpp)
+moldau_library(copy DEPS client config SOURCES ${parts} SYSTEM nlohmann_json::nlohmann_json COLD .)

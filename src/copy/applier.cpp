@@ -50,6 +50,18 @@ rt::task<result<std::map<std::string, error>>> apply_accepted_settings(const ses
   co_return refused;
 }
 
+rt::task<result<void>> write_origin(const session& at, std::string topic, std::string origin, note_sink note) {
+  const client::config_resource resource{.name = std::move(topic)};
+  std::vector<client::config_change> change{{.name = std::string(config::origin_property), .value = std::move(origin)}};
+  auto done = co_await apply_settings(at, resource, std::move(change));
+  if (done || done.error().code != errc::invalid_config) co_return done;
+  note(
+      "the destination runs an older moldau, which can't record where a topic comes from. So sinks take the copies for "
+      "new topics and write them again, and producer and schema ids may repeat. Upgrade it, and then run this "
+      "command again before sinks and producers start");
+  co_return result<void>();
+}
+
 rt::task<result<void>> apply_offsets(const session& at, std::string group, offset_changes changes) {
   if (!changes.deletions.empty() && changes.is_share_group) {
     std::vector<std::string> topics;

@@ -37,6 +37,10 @@ using acl_recorder = std::function<rt::task<result<void>>(const acl_set&)>;
 [[nodiscard]] rt::task<result<std::map<std::string, error>>> apply_accepted_settings(
     const session& at, client::config_resource of, std::vector<client::config_change> changes);
 
+/// Sets a topic's `moldau.origin`. A destination of an older release refuses that; `note` then gets a line.
+[[nodiscard]] rt::task<result<void>> write_origin(const session& at, std::string topic, std::string origin,
+                                                  note_sink note);
+
 /// Applies the deletions and the commits, but not the renewals.
 [[nodiscard]] rt::task<result<void>> apply_offsets(const session& at, std::string group, offset_changes changes);
 

@@ -45,8 +45,12 @@ struct ledger {
   /// A mirror in the other direction keeps these at the source. Copying them back would undo a removal.
   acl_set reverse_acls = {};
 
+  /// The promotions of these topics haven't recorded which groups had their own offsets.
+  std::set<std::string> unknown_readers = {};
   /// The rest is by group.
   std::map<std::string, std::map<topic_partition, std::vector<offset>>> offsets = {};
+  /// For a rejoin: the topics in which the group doesn't follow the source.
+  std::map<std::string, std::set<std::string>> own_offsets = {};
   /// No run has set these offsets yet. A member that has joined meanwhile may have begun at the partition's end.
   std::map<std::string, std::set<topic_partition>> pending_offsets = {};
   std::map<std::string, copied_settings> group_settings = {};

@@ -103,6 +103,10 @@ result<plan> make_plan(const plan_request& asked) {
     return asked.source.parts.contains(which) && asked.destination.parts.contains(which);
   };
   plan out;
+  if (asked.how == mode::end_rehearsal || asked.how == mode::go_back) {
+    if (is_known(part::offsets)) MOLDAU_TRY(plan_rejoined_offsets(asked, out));
+    return out;
+  }
   // The ACLs depend on the planned offsets, and new topics on the ACLs.
   if (is_known(part::offsets) && asked.filters.has_groups) MOLDAU_TRY(plan_group_offsets(asked, out));
   if (is_known(part::acls) && asked.filters.has_acls) MOLDAU_TRY(plan_acls(asked, out));

@@ -20,6 +20,14 @@ enum class mode : std::uint8_t {
   /// The same for single topics, into a cluster in use. They get their denials but no grants, and groups keep their own
   /// settings.
   merge,
+  /// A rejoin of a standby that was promoted for a rehearsal: groups go back to the last offsets in the ledger. This
+  /// mode
+  /// and the next plan only offsets, in the destination's `topics`. A mirror replaces just those that the source has,
+  /// so
+  /// any other would make its group skip records after the next promotion.
+  end_rehearsal,
+  /// A rejoin of the former primary: it loses the offsets that neither the source nor the source's ledger has.
+  go_back,
 };
 
 struct plan_request {
@@ -50,5 +58,9 @@ struct settings_plan {
 
 /// Whether a copy gets this setting also where its source only inherits it.
 [[nodiscard]] bool is_inherited_by_copies(std::string_view setting);
+
+/// "'billing' (orders-0 at 7, orders-1 at 9)", with the group's offsets in these topics. Empty without any.
+[[nodiscard]] std::string describe_offsets(const std::string& name, const group_offsets& group,
+                                           const std::set<std::string>& topics);
 
 }  // namespace moldau::copy

@@ -7,6 +7,7 @@ namespace moldau::copy {
 
 [[nodiscard]] result<void> plan_topics(const plan_request& asked, plan& into);
 [[nodiscard]] result<void> plan_group_offsets(const plan_request& asked, plan& into);
+[[nodiscard]] result<void> plan_rejoined_offsets(const plan_request& asked, plan& into);
 [[nodiscard]] result<void> plan_group_settings(const plan_request& asked, plan& into);
 [[nodiscard]] result<void> plan_acls(const plan_request& asked, plan& into);
 /// Reports each way in which the planned ACLs may allow more than the source's, or open the destination's own topics.

@@ -1,23 +1,16 @@
 #pragma once
 
-#include <map>
-#include <string>
-#include <utility>
-
-#include "moldau/core/record.hpp"
+#include "copy/description.hpp"
+#include "copy/log/log_reader.hpp"
 
 namespace moldau::copy {
 
-/// The schemas that the records of the registry's topic define.
-class schema_table {
- public:
-  void apply(const record_view& record);
-  /// An id outside the default context has the context before it.
-  [[nodiscard]] std::map<std::string, std::string> definitions_by_id() const;
+[[nodiscard]] inline topic_partition registry_partition() {
+  return {std::string(registry_topic), partition_id(0)};
+}
 
- private:
-  /// Each version's id and definition, by its record's key.
-  std::map<std::string, std::pair<std::string, std::string>> versions_;
-};
+/// The schemas that the registry's log defines below `end`. An id outside the default context has the context before
+/// it. The log need not exist if `end` is 0.
+[[nodiscard]] rt::task<result<description>> read_schemas(log_reader& registry, offset end);
 
 }  // namespace moldau::copy

@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
-#include "backup/current_settings.hpp"
 #include "copy/acl_scope.hpp"
 #include "copy/applier.hpp"
+#include "copy/survey/current_settings.hpp"
 
 namespace moldau::mirror {
 
@@ -88,7 +88,7 @@ rt::task<result<void>> acl_copier::copy(link_record link, const topic_table& sou
   // A reverse mirror records an ACL before it creates it, and forgets it after it has deleted it. So one of the two
   // reads has each that the list between them has.
   MOLDAU_CO_TRY_ASSIGN(acl_set reverse, co_await read_reverse_copies());
-  const auto wanted = co_await backup::describe_current_acls(*source_.cluster(), how);
+  const auto wanted = co_await copy::describe_current_acls(*source_.cluster(), how);
   if (!wanted) co_return std::unexpected(source_.named(wanted.error()));
   MOLDAU_CO_TRY_ASSIGN(acl_set reverse_later, co_await read_reverse_copies());
   reverse.merge(reverse_later);

@@ -7,7 +7,7 @@
 #include <map>
 #include <set>
 
-#include "backup/workers.hpp"
+#include "copy/messages.hpp"
 #include "mirror/problems.hpp"
 
 namespace moldau::mirror {
@@ -61,7 +61,7 @@ rt::task<result<blocked_partitions>> checkpoints::await_copies(std::vector<parti
       if (options_.copied.has_groups && source_.world().now() > slow_at && link_.offsets_ms >= 0) {
         hooks_.set_problem("groups",
                            fail(errc::timed_out, fmt::format("their offsets wait for the records of {}, which lags",
-                                                             backup::name_of(copy->name))));
+                                                             copy::name_of(copy->name))));
       }
       if (options_.runs_once && !copy->progress.problem.empty() && !copy->is_offline())
         co_return fail(errc::timed_out, copy->progress.problem);
@@ -124,7 +124,7 @@ rt::task<result<void>> checkpoints::report_passed_partitions(const group_snapsho
                                                              const std::vector<partition_ptr>& incomplete) {
   std::set<std::string> passed;
   for (const partition_ptr& copy : incomplete) {
-    std::string name = backup::name_of(copy->name);
+    std::string name = copy::name_of(copy->name);
     if (!groups.groups.empty() || link_.passed_partitions.contains(name)) passed.insert(std::move(name));
   }
   const bool has_changed = std::exchange(link_.passed_partitions, passed) != passed;
@@ -179,7 +179,7 @@ rt::task<result<void>> checkpoints::make() {
   std::map<topic_partition, missing_head> heads;
   for (const partition_ptr& copy : copies) {
     if (copy->is_active()) ends[copy->name] = copy->progress.end;
-    if (copy->is_active() && copy->tail) heads[copy->name] = {copy->source_start, copy->tail->start};
+    if (copy->is_active() && copy->tail()) heads[copy->name] = {copy->source_start, copy->tail()->start};
   }
   const bool renews = !groups.groups.empty() && source_.world().now() >= renewal_due_;
   hooks_.set_problem("unread records", check_unread_offsets(groups, heads));
@@ -194,7 +194,7 @@ rt::task<result<void>> checkpoints::make() {
   link_.kept_groups = std::move(written.kept);
   if (options_.copied.has_groups) co_await copy_group_settings(groups);
   written.failures.insert(written.failures.end(), groups.failures.begin(), groups.failures.end());
-  if (!written.failures.empty()) co_return fail(errc::unknown_server_error, backup::join_some(written.failures, "; "));
+  if (!written.failures.empty()) co_return fail(errc::unknown_server_error, copy::join_some(written.failures, "; "));
   if (options_.copied.has_groups) link_.offsets_ms = began_ms;
   // A rewound group needs its input again.
   if (!link_.passed_partitions.empty()) co_return result<void>();

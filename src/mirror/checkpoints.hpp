@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "mirror/copier.hpp"
 #include "mirror/group_settings.hpp"
 #include "mirror/missing_results.hpp"
+#include "mirror/records/copier.hpp"
 #include "mirror/service.hpp"
 
 namespace moldau::mirror {

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "backup/current_settings.hpp"
 #include "copy/applier.hpp"
 #include "copy/reader.hpp"
+#include "copy/survey/current_settings.hpp"
 
 namespace moldau::mirror {
 namespace {
@@ -25,7 +25,7 @@ rt::task<result<settings_by_group>> read_group_settings(site& at, const std::set
                                                         const note_sink& note) {
   settings_by_group out;
   std::vector<std::string> names(groups.begin(), groups.end());
-  const auto described = co_await backup::describe_current_settings(
+  const auto described = co_await copy::describe_current_settings(
       *at.cluster(), std::move(names), client::persistence::once, client::resource_type::group);
   if (!described) {
     MOLDAU_CO_TRY(note_refused_settings("the settings of groups", at.named(described.error()), note));

@@ -7,9 +7,9 @@
 #include <cstdlib>
 #include <utility>
 
-#include "backup/workers.hpp"
 #include "client/concurrently.hpp"
 #include "copy/applier.hpp"
+#include "copy/messages.hpp"
 #include "copy/reader.hpp"
 #include "mirror/log_calls.hpp"
 
@@ -197,7 +197,7 @@ result<void> check_unread_offsets(const group_snapshot& groups, const std::map<t
       return fail(errc::offset_out_of_range,
                   fmt::format("the group '{}' has yet to read the offsets of {} below {}, which the destination has "
                               "deleted. Let it read them, or delete the copy to have it copied in full",
-                              name, backup::name_of(partition), head->second.copy_start.value()));
+                              name, copy::name_of(partition), head->second.copy_start.value()));
     }
   }
   return {};
@@ -218,14 +218,6 @@ rt::task<result<group_snapshot>> read_groups(site& at, std::set<std::string> top
       out.failures.push_back(fmt::format("the group '{}' can't be read at {}", group.id, done.error().message));
   });
   co_return out;
-}
-
-const std::vector<offset>* find_written_offsets(const stored_state& state, const std::string& group,
-                                                const topic_partition& at) {
-  const auto record = state.groups.find(group_key(at.topic, group));
-  if (record == state.groups.end()) return nullptr;
-  const auto recent = record->second.by_partition.find(at.partition.value());
-  return recent == record->second.by_partition.end() || recent->second.empty() ? nullptr : &recent->second;
 }
 
 rt::task<result<bool>> is_in_use(site& at, client::listed_group group) {
@@ -258,7 +250,7 @@ rt::task<group_snapshot> renew_offsets(site& destination, std::set<std::string> 
     if (!done) present.failures.push_back(fmt::format("'{}': {}", group.first, done.error().message));
   });
   if (!present.failures.empty())
-    note("the offsets of idle groups may expire early: " + backup::join_some(present.failures, "; "));
+    note("the offsets of idle groups may expire early: " + copy::join_some(present.failures, "; "));
   co_return present;
 }
 

@@ -39,10 +39,6 @@ struct group_snapshot {
 [[nodiscard]] rt::task<result<void>> commit_sealed_offsets(site& destination, std::string group,
                                                            copy::offset_changes changes);
 
-/// The mirror's record of a group's offsets in that partition, the newest last. Null if it has written none.
-[[nodiscard]] const std::vector<offset>* find_written_offsets(const stored_state& state, const std::string& group,
-                                                              const topic_partition& at);
-
 struct group_outcome {
   /// These are in use at the destination, and were left as they are.
   std::set<std::string> kept;

@@ -1,21 +1,21 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <map>
 #include <string_view>
 #include <vector>
 
-#include "backup/batches.hpp"
-#include "client/cluster/leader_calls.hpp"
-#include "mirror/history.hpp"
+#include "copy/log/last_batch.hpp"
+#include "copy/log/log_reader.hpp"
+#include "copy/log/requests.hpp"
 #include "mirror/site.hpp"
-#include "wire/protocol/fetch_response.hpp"
 
 /// Requests to partitions' leaders. Each gives an outcome for every partition.
 namespace moldau::mirror {
 
 using client::persistence;
+using copy::begin_append;
+using copy::log_tail;
 template <typename T>
 using partition_outcomes = client::outcomes<topic_partition, T>;
 
@@ -34,8 +34,6 @@ constexpr std::string_view open_transaction_advice =
 [[nodiscard]] rt::task<partition_outcomes<log_tail>> read_tails(site& at, std::vector<topic_partition> of,
                                                                 persistence how);
 
-/// The start of a mirrored append (wire/restored_batches.hpp). The batches go behind it.
-[[nodiscard]] std::vector<std::byte> begin_append(offset expected_end);
 /// Returns once the appends are committed. Errors: `offset_out_of_range` if the log doesn't end where it was expected
 /// to; `policy_violation` if the site doesn't own the topic.
 [[nodiscard]] rt::task<partition_outcomes<void>> append_batches(site& to, std::map<topic_partition, bytes_view> appends,
@@ -43,32 +41,24 @@ constexpr std::string_view open_transaction_advice =
 /// Appends nothing. The leader checks the owner and the end all the same, and waits until that end is committed.
 [[nodiscard]] rt::task<partition_outcomes<void>> probe_leaders(site& at, std::map<topic_partition, offset> ends);
 
-/// One partition of a fetch response, whose bytes are `body`.
-[[nodiscard]] backup::fetched_batches batches_of(const shared_bytes& body,
-                                                 const wire::protocol::fetch_response::partition_data& data);
+/// A partition of a site. With `read_uncommitted`, it also has the records of open and aborted transactions.
+class site_log final : public copy::log_reader {
+ public:
+  site_log(site& at, topic_partition of, client::isolation level = client::isolation::read_committed)
+      : log_reader(std::move(of)), site_(at), level_(level) {}
 
-/// Visits the committed records from `from` on, until it has reached the last stable offset or `until`. Returns the
-/// offset behind them. Errors: `offset_out_of_range`, `corrupt_message`, `timed_out`.
-[[nodiscard]] rt::task<result<offset>> scan_records(site& at, topic_partition of, offset from,
-                                                    std::function<void(const record_view&)> visit,
-                                                    offset until = offset(INT64_MAX));
+  rt::task<result<offset>> find_start() override {
+    return find_offset(site_, partition(), client::offset_spec::earliest());
+  }
+  rt::task<result<offset>> find_end() override {
+    return find_offset(site_, partition(), client::offset_spec::latest());
+  }
+  rt::task<result<copy::fetched_batches>> fetch(offset from, offset until) override;
+  [[nodiscard]] error named(const error& why) const override { return site_.named(why); }
 
-/// The batches of one fetch as they are, also those of open transactions and markers. The last may be cut short.
-[[nodiscard]] rt::task<result<shared_bytes>> fetch_uncommitted(site& at, topic_partition of, offset from);
-/// Visits the records from `from` up to `until`, whether they are committed, aborted or in an open transaction.
-[[nodiscard]] rt::task<result<void>> scan_all_records(site& at, topic_partition of, offset from, offset until,
-                                                      std::function<void(const record_view&)> visit);
-/// Counts them.
-[[nodiscard]] rt::task<result<std::int64_t>> count_all_records(site& at, topic_partition of, offset from, offset until);
-
-struct scan_step {
-  offset next{0};
-  /// It has reached the last stable offset.
-  bool is_at_end = false;
+ private:
+  site& site_;
+  client::isolation level_;
 };
-/// One fetch of `scan_records`.
-[[nodiscard]] rt::task<result<scan_step>> scan_once(site& at, topic_partition of, offset from,
-                                                    std::function<void(const record_view&)> visit,
-                                                    offset until = offset(INT64_MAX));
 
 }  // namespace moldau::mirror

@@ -4,9 +4,9 @@
 
 #include <utility>
 
-#include "backup/current_settings.hpp"
-#include "backup/workers.hpp"
 #include "copy/acl_matching.hpp"
+#include "copy/messages.hpp"
+#include "copy/survey/current_settings.hpp"
 #include "mirror/groups.hpp"
 
 namespace moldau::mirror {
@@ -26,7 +26,7 @@ rt::task<result<compared_acls>> compare_acls(site& source, site& destination, co
     if (!*one && one->error().code == errc::security_disabled) co_return out;
     MOLDAU_CO_TRY(*one);
   }
-  const auto listed = co_await backup::describe_current_acls(*source.cluster(), client::persistence::until_timeout);
+  const auto listed = co_await copy::describe_current_acls(*source.cluster(), client::persistence::until_timeout);
   if (!listed) co_return std::unexpected(source.named(listed.error()));
   const acl_set wanted(listed->begin(), listed->end());
   for (const client::acl_binding& one : *present) {
@@ -56,7 +56,7 @@ rt::task<result<acl_set>> recover_lost_state(site& source, site& destination, st
   if (copied.has_groups) {
     MOLDAU_CO_TRY_ASSIGN(const name_filter chosen_groups, name_filter::of_groups(copied));
     MOLDAU_CO_TRY_ASSIGN(groups, co_await read_groups(destination, copies, false, chosen_groups));
-    if (!groups.failures.empty()) co_return fail(errc::timed_out, backup::join_some(groups.failures, "; "));
+    if (!groups.failures.empty()) co_return fail(errc::timed_out, copy::join_some(groups.failures, "; "));
     std::erase_if(groups.groups, [](const auto& group) { return group.second.has_members; });
   }
   MOLDAU_CO_TRY(co_await log.write([&](const stored_state& state, state_changes& changes) -> result<void> {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "mirror/copier.hpp"
+#include "mirror/records/copier.hpp"
 #include "mirror/state.hpp"
 
 namespace moldau::mirror {

@@ -14,7 +14,7 @@ constexpr int held_fetches_per_checkpoint = 64;
 bool is_abort_marker(const wire::batch_view& marker) {
   wire::codec_context codecs;
   bool out = false;
-  const auto read = backup::for_each_record(marker.bytes(), codecs, [&](const record_view& record) {
+  const auto read = copy::for_each_record(marker.bytes(), codecs, [&](const record_view& record) {
     out = wire::decode_control_key(record.key) == wire::control_record_type::abort;
   });
   return read && out;
@@ -30,11 +30,12 @@ bool is_ongoing(producer_id producer, const topic_partition& in, const transacti
 }  // namespace
 
 rt::task<result<bool>> missing_results::read_held_batches(topic_partition of, held_batches& held) {
-  MOLDAU_CO_TRY_ASSIGN(const offset end, co_await find_offset(source_, of, client::offset_spec::latest()));
+  site_log log(source_, std::move(of), client::isolation::read_uncommitted);
+  MOLDAU_CO_TRY_ASSIGN(const offset end, co_await log.find_end());
   if (end < held.next) co_return fail(errc::offset_out_of_range);
   for (int i = 0; i < held_fetches_per_checkpoint && held.next < end && !held.has_committed_records; ++i) {
-    MOLDAU_CO_TRY_ASSIGN(const shared_bytes batches, co_await fetch_uncommitted(source_, of, held.next));
-    for (wire::batch_iterator walk(batches);;) {
+    MOLDAU_CO_TRY_ASSIGN(const auto fetched, co_await log.fetch(held.next, copy::open_end));
+    for (wire::batch_iterator walk(fetched.bytes);;) {
       MOLDAU_CO_TRY_ASSIGN(const auto batch, walk.next());
       if (!batch) break;
       if (batch->next_offset() <= held.next) continue;

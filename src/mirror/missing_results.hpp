@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "mirror/partition_copy.hpp"
+#include "mirror/records/partition_copy.hpp"
 #include "mirror/waiting_groups.hpp"
 
 namespace moldau::mirror {

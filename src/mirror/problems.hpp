@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "backup/workers.hpp"
+#include "copy/messages.hpp"
 #include "mirror/site.hpp"
 
 namespace moldau::mirror {
@@ -22,7 +22,7 @@ inline void update_problem(std::map<std::string, std::string>& problems, const s
 
 /// The end of a single run that has left something out.
 [[nodiscard]] inline result<void> fail_as_incomplete(const std::vector<std::string>& problems) {
-  return fail(errc::unknown_server_error, "the copy is incomplete: " + backup::join_some(problems, "; "));
+  return fail(errc::unknown_server_error, "the copy is incomplete: " + copy::join_some(problems, "; "));
 }
 
 }  // namespace moldau::mirror

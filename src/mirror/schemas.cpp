@@ -9,7 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "backup/workers.hpp"
+#include "copy/messages.hpp"
 #include "copy/planner.hpp"
 #include "copy/schema_table.hpp"
 #include "mirror/log_calls.hpp"
@@ -19,20 +19,17 @@ namespace {
 
 rt::task<result<std::set<std::int64_t>>> read_schema_ids(site& at, topic_partition schemas, offset from) {
   std::set<std::int64_t> out;
-  const auto start = co_await find_offset(at, schemas, client::offset_spec::earliest());
+  site_log log(at, std::move(schemas), client::isolation::read_uncommitted);
+  const auto start = co_await log.find_start();
   if (!start && start.error().code == errc::unknown_topic_or_partition) co_return out;
   MOLDAU_CO_TRY(start);
-  MOLDAU_CO_TRY_ASSIGN(const offset end, co_await find_offset(at, schemas, client::offset_spec::latest()));
+  MOLDAU_CO_TRY_ASSIGN(const offset end, co_await log.find_end());
   const auto visit = [&out](const record_view& record) {
     const auto value = nlohmann::json::parse(as_text(record.value.value_or(bytes_view())), nullptr, false);
     if (value.contains("id") && value["id"].is_number_integer()) out.insert(value["id"].get<std::int64_t>());
   };
-  MOLDAU_CO_TRY(co_await scan_all_records(at, schemas, std::max(from, *start), end, visit));
+  MOLDAU_CO_TRY(co_await log.scan(std::max(from, *start), end, visit));
   co_return out;
-}
-
-topic_partition registry_partition() {
-  return {std::string(copy::registry_topic), partition_id(0)};
 }
 
 /// 0 if the cluster doesn't list the registry's topic.
@@ -40,34 +37,25 @@ rt::task<result<offset>> find_registry_end(site& at) {
   MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
   if (std::ranges::count(listed, copy::registry_topic, &client::listed_topic::name) == 0) co_return offset(0);
   // Retries for an offline topic that isn't copied would hold up the others.
-  std::vector<topic_partition> one{registry_partition()};
+  std::vector<topic_partition> one{copy::registry_partition()};
   const auto ends = co_await list_offsets(at, std::move(one), client::offset_spec::latest(), persistence::once);
   co_return ends.begin()->second;
-}
-
-rt::task<result<copy::description>> describe_schemas(site& at, offset end) {
-  copy::schema_table table;
-  if (end > offset(0)) {
-    MOLDAU_CO_TRY_ASSIGN(const offset start,
-                         co_await find_offset(at, registry_partition(), client::offset_spec::earliest()));
-    const auto visit = [&table](const record_view& record) { table.apply(record); };
-    MOLDAU_CO_TRY(co_await scan_all_records(at, registry_partition(), start, end, visit));
-  }
-  co_return copy::description{.parts = {copy::part::schemas}, .schemas = table.definitions_by_id()};
 }
 
 }  // namespace
 
 rt::task<result<void>> schema_check::compare(site& source, site& destination, const scope& filters) {
   MOLDAU_CO_TRY_ASSIGN(const name_filter chosen, name_filter::make(filters));
-  MOLDAU_CO_TRY_ASSIGN(const bool are_copied, chosen.includes(registry_partition().topic));
+  MOLDAU_CO_TRY_ASSIGN(const bool are_copied, chosen.includes(copy::registry_partition().topic));
   if (are_copied) co_return result<void>();
   MOLDAU_CO_TRY_ASSIGN(const offset source_end, co_await find_registry_end(source));
   if (source_end == offset(0)) co_return result<void>();
   MOLDAU_CO_TRY_ASSIGN(const offset destination_end, co_await find_registry_end(destination));
   if (compared_ends_ == std::pair(source_end, destination_end)) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const copy::description from, co_await describe_schemas(source, source_end));
-  MOLDAU_CO_TRY_ASSIGN(const copy::description to, co_await describe_schemas(destination, destination_end));
+  site_log originals(source, copy::registry_partition(), client::isolation::read_uncommitted);
+  site_log present(destination, copy::registry_partition(), client::isolation::read_uncommitted);
+  MOLDAU_CO_TRY_ASSIGN(const copy::description from, co_await copy::read_schemas(originals, source_end));
+  MOLDAU_CO_TRY_ASSIGN(const copy::description to, co_await copy::read_schemas(present, destination_end));
   MOLDAU_CO_TRY_ASSIGN(copy::plan plan, copy::make_plan({from, to, {}, filters}));
   warnings_ = std::move(plan.reports);
   compared_ends_ = {source_end, destination_end};
@@ -87,7 +75,7 @@ rt::task<std::vector<std::string>> schema_check::run(site& source, site& destina
 }
 
 rt::task<result<void>> check_late_schemas(site& source, site& destination, const stored_state& state) {
-  const topic_partition schemas = registry_partition();
+  const topic_partition schemas = copy::registry_partition();
   if (!state.is_promoted(schemas.topic, source.id()) || state.promotions.at(schemas.topic).partitions.empty())
     co_return result<void>();
   const offset shared_end = state.promotions.at(schemas.topic).partitions.front().end;
@@ -103,7 +91,7 @@ rt::task<result<void>> check_late_schemas(site& source, site& destination, const
       errc::not_found,
       fmt::format("the source has given out the ids {} since '_schemas' was promoted, so copied records with "
                   "them can't be read. Register them at the destination with those ids, in IMPORT mode",
-                  backup::join_some(missing)));
+                  copy::join_some(missing)));
 }
 
 }  // namespace moldau::mirror

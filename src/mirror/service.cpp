@@ -7,18 +7,17 @@
 #include <set>
 #include <utility>
 
-#include "backup/workers.hpp"
 #include "base/metrics.hpp"
+#include "copy/messages.hpp"
 #include "http/server.hpp"
 #include "mirror/acls.hpp"
 #include "mirror/checkpoints.hpp"
-#include "mirror/copier.hpp"
 #include "mirror/filters.hpp"
-#include "mirror/key_check.hpp"
 #include "mirror/lost_state.hpp"
 #include "mirror/metrics.hpp"
-#include "mirror/plain_service.hpp"
+#include "mirror/plain/plain_service.hpp"
 #include "mirror/problems.hpp"
+#include "mirror/records/copier.hpp"
 #include "mirror/schemas.hpp"
 #include "mirror/state_log.hpp"
 #include "mirror/topic_follower.hpp"
@@ -323,7 +322,7 @@ class mirror_service {
     std::vector<std::string> problems;
     for (const auto& [subject, problem] : link_.problems) problems.push_back(fmt::format("{}: {}", subject, problem));
     for (const auto& [name, copy] : copier_.partitions()) {
-      if (copy->progress.is_stopped) problems.push_back(fmt::format("{} is stopped", backup::name_of(name)));
+      if (copy->progress.is_stopped) problems.push_back(fmt::format("{} is stopped", copy::name_of(name)));
     }
     if (has_only_promoted_topics_) problems.emplace_back("all chosen topics were promoted, so nothing was copied");
     if (problems.empty()) co_return result<void>();
@@ -340,14 +339,14 @@ class mirror_service {
   /// A failing copy may send no fetches, which would show the source's range.
   rt::task<void> read_ranges_of_failing_copies() {
     std::vector<partition_ptr> copies = copier_.active_partitions();
-    std::erase_if(copies, [](const partition_ptr& copy) { return !copy->is_failing() || copy->tail; });
+    std::erase_if(copies, [](const partition_ptr& copy) { return !copy->is_failing() || copy->tail(); });
     if (copies.empty()) co_return;
     const auto starts =
         co_await list_offsets(source_, names_of(copies), client::offset_spec::earliest(), persistence::once);
     const auto ends =
         co_await list_offsets(source_, names_of(copies), client::offset_spec::latest(), persistence::once);
     for (const partition_ptr& copy : copies) {
-      if (copy->tail) continue;
+      if (copy->tail()) continue;
       copy->source_start = starts.at(copy->name).value_or(copy->source_start);
       copy->progress.source_end = ends.at(copy->name).value_or(copy->progress.source_end);
     }
@@ -359,8 +358,8 @@ class mirror_service {
     std::map<topic_partition, offset> starts;
     for (const partition_ptr& copy : copies) {
       // A copy whose appends fail has no tail.
-      if (!copy->tail && !is_overdue) continue;
-      const log_tail known = copy->tail.value_or(log_tail{.end = copy->progress.end});
+      if (!copy->tail() && !is_overdue) continue;
+      const log_tail known = copy->tail().value_or(log_tail{.end = copy->progress.end});
       const offset start = std::min(is_overdue ? copy->source_start : copy->wanted_start, known.end);
       if (start > known.start) starts[copy->name] = start;
     }
@@ -371,8 +370,7 @@ class mirror_service {
                   [](const auto& one) { return !one.second && one.second.error().code == errc::policy_violation; });
     for (const partition_ptr& copy : copies) {
       const auto done = moved.find(copy->name);
-      if (done != moved.end() && done->second && copy->tail)
-        copy->tail->start = std::max(copy->tail->start, starts.at(copy->name));
+      if (done != moved.end() && done->second) copy->note_trimmed(starts.at(copy->name));
     }
     co_return client::first_failure(moved);
   }
@@ -380,9 +378,9 @@ class mirror_service {
   /// An append notices that the destination has lost records, but an idle partition has none.
   rt::task<void> check_ends() {
     std::vector<partition_ptr> copies = copier_.active_partitions();
-    std::erase_if(copies, [](const partition_ptr& copy) { return !copy->tail; });
+    std::erase_if(copies, [](const partition_ptr& copy) { return !copy->tail(); });
     std::vector<offset> expected;
-    for (const partition_ptr& copy : copies) expected.push_back(copy->tail->end);
+    for (const partition_ptr& copy : copies) expected.push_back(copy->tail()->end);
     const auto ends =
         co_await list_offsets(destination_, names_of(copies), client::offset_spec::latest(), persistence::once);
     for (std::size_t i = 0; i < copies.size(); ++i) {
@@ -443,15 +441,7 @@ class mirror_service {
         const partition_progress& progress = copy->progress;
         const bool is_current = source_.world().wall_ms() - progress.caught_up_ms < options_.commit_interval_ms + 1000;
         if (!progress.needs_key_check || !copy->is_active() || !is_current) continue;
-        const std::uint64_t requests = copy->key_check_requests;
-        const auto found = co_await compare_keys(source_, destination_, copy->name);
-        if (!found) {
-          outcome = std::unexpected(found.error());
-        } else if (found->difference && copy->is_active()) {
-          copier_.stop_partition(*copy, *found->difference);
-        } else if (copy->key_check_requests == requests) {
-          copy->progress.needs_key_check = false;
-        }
+        if (auto done = co_await copier_.check_keys(*copy); !done) outcome = std::move(done);
       }
       set_problem("key checks", outcome);
     }

@@ -4,7 +4,7 @@
 #include <functional>
 #include <optional>
 
-#include "mirror/plain_options.hpp"
+#include "mirror/plain/plain_options.hpp"
 #include "mirror/site.hpp"
 #include "mirror/state.hpp"
 

@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "backup/workers.hpp"
 #include "copy/messages.hpp"
 
 template <typename Tag, typename Rep>
@@ -42,11 +41,6 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(scope, topics, patterns, exclude
                                                 excluded_groups, excluded_principals)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(copied_settings, names, is_handed_over)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(topic_layout, source_cluster, replicas, settings, inherited)
-
-}  // namespace moldau::copy
-
-namespace moldau::mirror {
-
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(fingerprint, base, end, epoch, max_timestamp_ms, crc, has_records,
                                                 is_marker, is_whole)
 
@@ -60,6 +54,10 @@ void from_json(const nlohmann::json& from, log_tail& tail) {
   from.at("end").get_to(tail.end);
   if (from.contains("last")) tail.last = from.at("last").get<fingerprint>();
 }
+
+}  // namespace moldau::copy
+
+namespace moldau::mirror {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(link_record, owner, copied, is_promoted, reported_ms, offsets_ms,
                                                 problems, kept_groups, report_interval_ms, unexplained_acls,
@@ -94,7 +92,7 @@ std::optional<std::string> link_record::describe_passed_partitions() const {
   return fmt::format(
       "the groups' offsets are newer than the records of {}, which may be their results. So a forced promotion "
       "rewinds the groups, unless it has --no-rewind",
-      backup::join_some({passed_partitions.begin(), passed_partitions.end()}));
+      copy::join_some({passed_partitions.begin(), passed_partitions.end()}));
 }
 
 std::optional<std::string> link_record::describe_unexplained_acls() const {
@@ -103,7 +101,7 @@ std::optional<std::string> link_record::describe_unexplained_acls() const {
   for (const client::acl_binding& one : unexplained_acls) lines.push_back(copy::describe_acl(one));
   return "the mirror's state was lost, and the source lacks these ACLs. Remove them unless they are the destination's "
          "own: " +
-         backup::join_some(lines, "; ");
+         copy::join_some(lines, "; ");
 }
 
 result<void> stored_state::apply(std::string_view key, std::optional<std::string_view> value) {

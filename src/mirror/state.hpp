@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "copy/ledger.hpp"
+#include "copy/log/last_batch.hpp"
 #include "copy/scope.hpp"
-#include "mirror/history.hpp"
 #include "moldau/client/access.hpp"
 #include "moldau/core/result.hpp"
 
@@ -18,6 +18,9 @@ namespace moldau::mirror {
 
 using copy::acl_set;
 using copy::copied_settings;
+using copy::fingerprint;
+using copy::history;
+using copy::log_tail;
 using copy::name_filter;
 using copy::scope;
 using copy::topic_layout;

@@ -143,8 +143,8 @@ rt::task<result<void>> state_log::read_new_records() {
     records.emplace_back(as_text(*record.key), std::nullopt);
     if (record.value) records.back().second = as_text(*record.value);
   };
-  MOLDAU_CO_TRY_ASSIGN(const offset reached,
-                       co_await scan_records(site_, partition, restarts ? offset(0) : end_, collect, end));
+  site_log log(site_, partition);
+  MOLDAU_CO_TRY_ASSIGN(const offset reached, co_await log.scan(restarts ? offset(0) : end_, end, collect));
   if (restarts) {
     state_ = {};
     records_.clear();

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "backup/workers.hpp"
 #include "client/concurrently.hpp"
 #include "config/topic_rules.hpp"
 #include "copy/applier.hpp"
+#include "copy/messages.hpp"
 
 namespace moldau::mirror {
 
@@ -116,7 +116,7 @@ std::vector<client::config_change> topic_follower::plan_changes(const std::strin
                                                                 const topic_facts& copy) {
   settings_plan plan = copy::plan_settings(source, copy, log_.state().find_layout(name, source_.id()));
   if (!plan.left_out.empty())
-    note_once(fmt::format("the copy of '{}' doesn't get {}", name, backup::join_some(plan.left_out)));
+    note_once(fmt::format("the copy of '{}' doesn't get {}", name, copy::join_some(plan.left_out)));
   return std::move(plan.changes);
 }
 
@@ -151,7 +151,7 @@ rt::task<result<void>> topic_follower::record_origin(const std::string& name, co
   // A promotion may have come meanwhile, and its time must not be replaced by none.
   origin.copied_ms = destination_.world().wall_ms();
   const note_sink note = [this](const std::string& line) { note_once(line); };
-  co_return co_await write_origin(destination_, name, std::move(origin), note);
+  co_return co_await copy::write_origin(destination_, name, origin.to_text(), note);
 }
 
 rt::task<result<void>> topic_follower::create_copy(const std::string& name, const topic_facts& source) {

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "mirror/copier.hpp"
+#include "mirror/records/copier.hpp"
 #include "mirror/state_log.hpp"
 #include "mirror/topics.hpp"
 

@@ -4,12 +4,11 @@
 
 #include <utility>
 
-#include "backup/current_settings.hpp"
-#include "backup/hidden_topics.hpp"
-#include "backup/restore_settings.hpp"
-#include "backup/topic_survey.hpp"
 #include "copy/applier.hpp"
 #include "copy/reader.hpp"
+#include "copy/survey/current_settings.hpp"
+#include "copy/survey/hidden_topics.hpp"
+#include "copy/survey/topic_survey.hpp"
 
 namespace moldau::mirror {
 
@@ -34,27 +33,14 @@ rt::task<result<void>> check_hidden_topics(site& at, const name_filter& chosen, 
     MOLDAU_CO_TRY_ASSIGN(const topic_table visible, co_await list_topics(at, chosen));
     if (visible.size() == chosen.names().size()) co_return result<void>();
   }
-  constexpr auto timeout = backup::hidden_topic_search::timeout;
-  backup::hidden_topic_search search;
-  const auto acls = co_await at.wait(at.admin().describe_acls().within(timeout));
-  if (search.take_acls(acls)) {
-    const auto directories = co_await at.wait(at.admin().describe_log_dirs().within(timeout));
-    search.take_log_dirs(directories);
-    MOLDAU_CO_TRY_ASSIGN(const auto listed, co_await at.wait(at.admin().list_topics()));
-    MOLDAU_CO_TRY_ASSIGN(auto unlisted,
-                         search.take_listing(listed, [&](const std::string& name) { return chosen.includes(name); }));
-    if (!unlisted.empty()) {
-      MOLDAU_CO_TRY_ASSIGN(const auto described, co_await at.wait(at.admin().describe_topics(std::move(unlisted))));
-      search.take_descriptions(described);
-    }
-  }
-  if (!search.gap().empty() && !at.cluster()->is_closed())
-    note("the copy lacks any topics that this user may not describe at the source, " + search.gap());
-  if (search.hidden().empty()) co_return result<void>();
+  MOLDAU_CO_TRY_ASSIGN(const auto hidden, co_await copy::find_hidden_topics(at, chosen));
+  if (!hidden.gap.empty() && !at.cluster()->is_closed())
+    note("the copy lacks any topics that this user may not describe at the source, " + hidden.gap);
+  if (hidden.names.empty()) co_return result<void>();
   co_return fail(errc::topic_authorization_failed,
                  fmt::format("this user may not describe {} at the source, so the copy lacks them: grant the right, or "
                              "exclude them",
-                             backup::join_some(search.hidden())));
+                             copy::join_some(hidden.names)));
 }
 
 rt::task<result<topic_table>> describe_topics(site& at, const name_filter& chosen) {
@@ -63,7 +49,7 @@ rt::task<result<topic_table>> describe_topics(site& at, const name_filter& chose
 }
 
 rt::task<result<void>> confirm_topics(site& at, const name_filter& chosen, const topic_table& known) {
-  const auto survey = co_await backup::survey_topics(*at.cluster());
+  const auto survey = co_await copy::survey_topics(*at.cluster());
   if (!survey) co_return std::unexpected(at.named(survey.error()));
   std::vector<client::listed_topic> listed;
   for (const auto& [name, topic] : known)
@@ -96,7 +82,7 @@ rt::task<result<topic_table>> describe_confirmed_topics(site& at, const name_fil
 
 rt::task<result<void>> find_newest_leaders(site& at, std::set<std::string> topics) {
   if (topics.empty()) co_return result<void>();
-  const auto survey = co_await backup::survey_leaders(*at.cluster(), std::move(topics));
+  const auto survey = co_await copy::survey_leaders(*at.cluster(), std::move(topics));
   if (!survey) co_return std::unexpected(at.named(survey.error()));
   if (const auto all = survey->require_all_brokers(); !all) co_return std::unexpected(at.named(all.error()));
   co_return result<void>();
@@ -105,7 +91,7 @@ rt::task<result<void>> find_newest_leaders(site& at, std::set<std::string> topic
 rt::task<result<void>> confirm_settings(site& at, topic_table& topics, client::persistence how) {
   std::vector<std::string> names;
   for (const auto& [name, topic] : topics) names.push_back(name);
-  const auto described = co_await backup::describe_current_settings(*at.cluster(), std::move(names), how);
+  const auto described = co_await copy::describe_current_settings(*at.cluster(), std::move(names), how);
   if (!described) co_return std::unexpected(at.named(described.error()));
   for (const auto& [name, entries] : *described) {
     topic_facts& topic = topics.at(name);
@@ -137,15 +123,6 @@ rt::task<result<void>> read_copies(site& source, site& destination, const stored
                    : topic.failure->code != errc::unknown_topic_or_partition))
       before.leftovers.insert(name);
   }
-  co_return result<void>();
-}
-
-rt::task<result<void>> write_origin(site& at, std::string topic, config::topic_origin origin, note_sink note) {
-  const client::config_resource resource{.name = std::move(topic)};
-  std::vector<client::config_change> change{{.name = std::string(config::origin_property), .value = origin.to_text()}};
-  const auto done = co_await copy::apply_settings(at, resource, std::move(change));
-  if (!done && done.error().code != errc::invalid_config) co_return std::unexpected(done.error());
-  if (!done) note(std::string(backup::origin_refusal_note));
   co_return result<void>();
 }
 

@@ -54,10 +54,6 @@ using copy::topic_table;
 [[nodiscard]] rt::task<result<void>> read_copies(site& source, site& destination, const stored_state& state,
                                                  copy::description& from, copy::description& to, copy::ledger& before);
 
-/// Records where a copy comes from. A destination of an older release refuses that, and `note` then gets a line.
-[[nodiscard]] rt::task<result<void>> write_origin(site& at, std::string topic, config::topic_origin origin,
-                                                  note_sink note);
-
 /// Sets the marker, or removes it, together with `changes`. Errors: `invalid_config`, also if its generation doesn't
 /// follow the present one.
 [[nodiscard]] rt::task<result<void>> write_marker(site& at, std::string topic,

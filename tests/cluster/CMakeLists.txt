@@ -23,7 +23,8 @@ moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients
 moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})
 
 moldau_test_program(node_report SOURCES reports/node_report_test.cpp DEPS moldau_rt)
-moldau_test_program(copy_planner SOURCES copy/planner_test.cpp DEPS moldau_copy moldau_broker moldau_client_factory)
+moldau_test_program(copy_planner SOURCES copy/planner_test.cpp copy/history_test.cpp
+                    DEPS moldau_copy moldau_broker moldau_client_factory)
 
 # Backups and restores of simulated clusters. MOLDAU_SIM_SEEDS sets the seeds of the model test.
 if(TARGET moldau_scenarios)
@@ -32,5 +33,5 @@ if(TARGET moldau_scenarios)
   # The same for two clusters and their mirrors.
   file(GLOB mirror_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/mirror/*.cpp)
   moldau_test_program(mirror_model SOURCES ${mirror_tests} backup/rig.cpp
-                      DEPS moldau_mirror moldau_scenarios moldau_client_factory)
+                      DEPS moldau_mirror moldau_backup moldau_scenarios moldau_client_factory)
 endif()

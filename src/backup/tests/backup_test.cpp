@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
-#include "backup/batches.hpp"
 #include "backup/catalog.hpp"
+#include "copy/log/batches.hpp"
 #include "wire/record_batch.hpp"
 
 namespace moldau::backup {
@@ -66,8 +66,9 @@ TEST(BackupBatches, KeepOnlyCommittedRecordsWithoutTheirProducers) {
   // Producer 7 aborts a transaction that began before the fetch, and commits the next.
   const std::string log = batch_at(10, 7, data) + batch_at(11, 8, data) + batch_at(12, 7, marker) +
                           batch_at(13, 7, data) + batch_at(14, -1, 0) + batch_at(15, 7, marker) + batch_at(16, -1, 0);
-  const fetched_batches got{.bytes = shared_bytes::copy_of(as_bytes(log)), .aborted = {{offset(4), producer_id(7)}}};
-  read_position at{.next = offset(10)};
+  const copy::fetched_batches got{.bytes = shared_bytes::copy_of(as_bytes(log)),
+                                  .aborted = {{offset(4), producer_id(7)}}};
+  copy::read_position at{.next = offset(10)};
   std::vector<std::byte> kept;
   ASSERT_TRUE(take_committed(got, at, offset(16), kept));
   EXPECT_EQ(at.next, offset(16));

@@ -1,4 +1,4 @@
-#include "backup/topic_survey.hpp"
+#include "copy/survey/topic_survey.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,6 +10,8 @@
 
 namespace moldau::backup {
 namespace {
+
+using copy::topic_survey;
 
 using ::testing::HasSubstr;
 

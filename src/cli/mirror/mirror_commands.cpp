@@ -14,8 +14,8 @@
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
 #include "mirror/blocking.hpp"
-#include "mirror/promote.hpp"
-#include "mirror/rejoin.hpp"
+#include "mirror/handover/promote.hpp"
+#include "mirror/handover/rejoin.hpp"
 #include "mirror/status.hpp"
 
 namespace moldau::cli {

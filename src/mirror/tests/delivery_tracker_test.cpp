@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "mirror/resume_store.hpp"
+#include "mirror/plain/resume_store.hpp"
 
 namespace moldau::mirror {
 namespace {

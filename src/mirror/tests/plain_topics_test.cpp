@@ -1,4 +1,4 @@
-#include "mirror/plain_topics.hpp"
+#include "mirror/plain/plain_topics.hpp"
 
 #include <gtest/gtest.h>
 

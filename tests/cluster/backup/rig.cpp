@@ -121,10 +121,10 @@ record_map cluster_client::read(const topic_partition& from) {
   const offset end(end_of(from));
   std::vector<std::byte> batches;
   for (read_position at{.next = start}; at.next < end;)
-    must(take_committed(must(reader.fetch(from, at.next, 1 << 20)), at, end, batches));
+    must(copy::take_committed(must(reader.fetch(from, at.next, 1 << 20)), at, end, batches));
   record_map out;
   wire::codec_context codecs;
-  must(for_each_record(batches, codecs, [&](const record_view& one) {
+  must(copy::for_each_record(batches, codecs, [&](const record_view& one) {
     if (one.offset < start) return;
     plain_record& record = out[one.offset.value()];
     record.key = as_text(one.key.value());

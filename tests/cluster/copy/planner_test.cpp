@@ -369,6 +369,33 @@ TEST(CopyPlanner, AGrantForAPrefixBringsTheDenialOfATopicThatIsLeftOut) {
   EXPECT_TRUE(make_plan({source, {.parts = {part::acls}}, {}, {.excluded = {"pay"}}})->acls.created == source.acls);
 }
 
+TEST(CopyPlanner, ARejoinUndoesOnlyTheCommitsThatTheSourceLacksAndASecondPlanIsEmpty) {
+  const topic_partition pay{"pay", partition_id(0)};
+  const description source{.parts = {part::offsets}};
+  ledger before;
+  before.offsets["copied"][pay] = {offset(2), offset(4)};
+  before.own_offsets["own"] = {"pay"};
+  for (const mode how : {mode::end_rehearsal, mode::go_back}) {
+    description present{.parts = {part::offsets}, .topics = {{"pay", {}}}};
+    for (const char* name : {"copied", "excluded", "new", "own", "running"})
+      present.groups[name].offsets[pay].offset = offset(9);
+    present.groups["running"].has_members = true;
+    const plan_request asked{source, present, before, {.excluded_groups = {"excluded"}}, how};
+    const plan first = make_plan(asked).value();
+    std::vector<std::int64_t> after;
+    for (auto& [name, group] : present.groups) {
+      for (const topic_partition& at : first.offsets.at(name).deletions) group.offsets.erase(at);
+      for (const auto& [at, position] : first.offsets.at(name).commits) group.offsets[at] = position;
+      after.push_back(group.offsets.empty() ? -1 : group.offsets.at(pay).offset.value());
+      EXPECT_TRUE(first.offsets.at(name).claims == (name == "own" ? offset_map() : group.offsets)) << name;
+    }
+    EXPECT_THAT(after, ElementsAre(how == mode::go_back ? 9 : 4, 9, -1, 9, 9));
+    const plan second = make_plan(asked).value();
+    EXPECT_FALSE(second.has_changes());
+    EXPECT_THAT(second.reports, ElementsAre(HasSubstr("'running' has members")));
+  }
+}
+
 TEST(CopyFilters, TheWayBackInheritsEachKindUnlessItChoosesItsOwn) {
   const scope first{.topics = {"a.b"}, .excluded = {"x"}, .has_acls = false, .excluded_groups = {"cache"}};
   EXPECT_EQ(describe_scope(inherit_scope({.excluded = {"y"}}, first)),

@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "mirror/log_calls.hpp"
-#include "mirror/partition_copy.hpp"
+#include "mirror/records/partition_copy.hpp"
 #include "mirror/topics.hpp"
 #include "moldau/client/transaction.hpp"
 #include "tests/cluster/mirror/sites.hpp"

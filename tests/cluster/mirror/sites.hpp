@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "mirror/promote.hpp"
-#include "mirror/rejoin.hpp"
+#include "mirror/handover/promote.hpp"
+#include "mirror/handover/rejoin.hpp"
 #include "mirror/service.hpp"
 #include "mirror/status.hpp"
 #include "tests/cluster/backup/rig.hpp"
