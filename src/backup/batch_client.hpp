@@ -18,7 +18,11 @@ using copy::read_position;
 using copy::timing;
 using copy::topic_survey;
 
-/// Reads and writes whole batches, unchanged. Calls block, follow the leader, and retry within `api_timeout_ms`.
+/// Removes the times at which the source's cleaner may drop the tombstones of these whole batches (KIP-534). After a
+/// restore they may be long past, and a consumer could read a key's value and then miss its deletion.
+void clear_delete_horizons(mutable_bytes batches);
+
+/// Reads and writes whole batches. Calls block, follow the leader, and retry within `api_timeout_ms`.
 class batch_client {
  public:
   batch_client(client::client_options options, timing time);
@@ -30,7 +34,8 @@ class batch_client {
   /// `unknown_topic_or_partition` if `topic` is given, and the leader that was found is that of another topic.
   [[nodiscard]] result<fetched_batches> fetch(const topic_partition& from, offset at, std::int32_t max_bytes,
                                               topic_id topic = {}, bool may_be_at_end = false);
-  /// As wire/restored_batches.hpp says. Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
+  /// As wire/restored_batches.hpp says, after `clear_delete_horizons`.
+  /// Errors: `offset_out_of_range` if the log doesn't end at `expected_end`.
   [[nodiscard]] result<void> append(const topic_partition& to, offset expected_end, bytes_view batches);
   /// Requests the metadata from every broker.
   [[nodiscard]] result<topic_survey> survey_topics();

@@ -15,6 +15,13 @@ namespace {
 using copy::batch_mark;
 using copy::history;
 
+batch_mark mark_as_restored(const wire::batch_view& batch) {
+  if (!batch.delete_horizon_ms()) return copy::mark_of(batch);
+  std::vector<std::byte> restored(batch.bytes().begin(), batch.bytes().end());
+  clear_delete_horizons(restored);
+  return copy::mark_of(wire::batch_view(restored));
+}
+
 class continuation_check {
  public:
   continuation_check(const surroundings& with, worker& by, const present_partition& present, const catalog& backup,
@@ -50,7 +57,7 @@ class continuation_check {
       MOLDAU_TRY(wire::first_batch(got.bytes));
       wire::batch_iterator walk(got.bytes);
       for (auto batch = walk.next(); batch && *batch && at < present_.end; batch = walk.next()) {
-        if ((*batch)->record_count() != 0 && !copy::is_placeholder(**batch)) return copy::mark_of(**batch);
+        if ((*batch)->record_count() != 0 && !copy::is_placeholder(**batch)) return mark_as_restored(**batch);
         at = (*batch)->next_offset();
       }
     }
@@ -65,7 +72,7 @@ class continuation_check {
     std::optional<batch_mark> out;
     wire::batch_iterator walk(content);
     for (auto batch = walk.next(); batch && *batch && (*batch)->base_offset() < present_.end; batch = walk.next())
-      out = copy::mark_of(**batch);
+      out = mark_as_restored(**batch);
     return out;
   }
 

@@ -112,6 +112,25 @@ TEST_F(Backups, DoNotReviveAKeyWhoseTombstoneExpiresMeanwhile) {
   EXPECT_EQ(values_of(target().read(table_)), values_of(source().read(table_)));
 }
 
+TEST_F(Backups, ARestoredTombstoneGetsItsFullRetentionAgain) {
+  start();
+  create_table("60000");
+  write_keys(table_, 0, 1, std::nullopt);
+  compact();
+  must(rig_->back_up());
+  world_.run_for(70s);
+  must(rig_->restore());
+  const auto has_tombstone_after = [&](std::chrono::seconds time) {
+    for (; time > 0s; time -= 5s) {
+      target().write(table_, {{"filler", "y"}});
+      world_.run_for(5s);
+    }
+    return target().read(table_).contains(0);
+  };
+  EXPECT_TRUE(has_tombstone_after(35s));
+  EXPECT_FALSE(has_tombstone_after(90s));
+}
+
 class BackupsAfterAPurge : public Backups, public ::testing::WithParamInterface<const char*> {};
 
 /// The parameter is the topic's policy at both backups.
