@@ -8,6 +8,7 @@
 #include "streams/runtime/abandoned_topics.hpp"
 #include "streams/runtime/failures.hpp"
 #include "streams/runtime/store_formats.hpp"
+#include "streams/runtime/table_loader.hpp"
 #include "streams/state/big_endian.hpp"
 #include "streams/state/saturated.hpp"
 #include "streams/state/timed_store.hpp"
@@ -113,6 +114,11 @@ void live_task::add_input(const topic_partition& partition, const client::commit
   if (const auto load = with_.plan.table_loads.find(partition.topic); load != with_.plan.table_loads.end()) {
     first_queues_.push_back(&queues_.at(partition));
     queues_.at(partition).load = {.stages = load->second};
+  }
+  if (std::ranges::count(first_queues_, &queues_.at(partition)) == 0 &&
+      joins_loaded_table(with_.plan, static_cast<std::size_t>(id().subtopology))) {
+    // The first load covers the records that exist by now.
+    queues_.at(partition).barrier = {.open_until = end, .requested = end};
   }
   // A topic must not hold back its own stages.
   std::ranges::sort(first_queues_, {},
@@ -233,7 +239,7 @@ task_queue* live_task::choose_queue() {
   if (!has_records()) return nullptr;
   for (task_queue* queue : first_queues_) {
     if (queue->buffered() > 0) return queue;
-    if (queue->load || !queue->has_passed_initial_end()) return nullptr;
+    if ((queue->load && !queue->load->is_catch_up) || !queue->has_passed_initial_end()) return nullptr;
   }
   const rt::duration idle_max = std::chrono::milliseconds(with_.options.task_idle_max_ms);
   for (auto& [partition, queue] : queues_) {
@@ -254,7 +260,8 @@ task_queue* live_task::choose_queue() {
       }
     }
   }
-  return watermarks_ && oldest != nullptr && waits_for_table(*oldest) ? choose_table_feeder() : oldest;
+  if (watermarks_ && oldest != nullptr && waits_for_table(*oldest)) oldest = choose_table_feeder();
+  return oldest != nullptr && oldest->barrier && oldest->is_at_barrier() ? nullptr : oldest;
 }
 
 std::int64_t live_task::head_time_ms(const task_queue& queue) const {

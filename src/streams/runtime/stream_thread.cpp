@@ -174,10 +174,14 @@ rt::task<result<void>> stream_thread::work() {
     MOLDAU_CO_TRY(co_await open_tasks());
     MOLDAU_CO_TRY(co_await restorer_->read(is_busy ? milliseconds(0) : idle_wait()));
     MOLDAU_CO_TRY(co_await start_restored());
-    if (tables.is_due()) co_await tables.check(assignment_number_);
+    const bool checks_tables = tables.is_due();
+    if (checks_tables) co_await tables.check(assignment_number_);
     MOLDAU_CO_TRY_ASSIGN(is_busy, co_await process());
-    if (!is_busy) co_await find_ends();
-    if (!is_busy) co_await skip_markers();
+    // Other threads may wait until a table's markers are committed, even while this one is busy.
+    if (!is_busy || checks_tables) {
+      co_await find_ends();
+      co_await skip_markers();
+    }
     co_await confirm_ends();
     if (is_commit_due()) {
       MOLDAU_CO_TRY(co_await commit(commit_scope::changed_tasks));

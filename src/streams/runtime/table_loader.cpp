@@ -5,6 +5,8 @@
 #include <map>
 #include <utility>
 
+#include "streams/topology/time_flow.hpp"
+
 namespace moldau::streams {
 namespace {
 
@@ -27,33 +29,94 @@ bool is_stage(const application_plan& plan, const std::string& topic) {
                              [&](const auto& each) { return std::ranges::count(each.second, topic) > 0; });
 }
 
+bool is_loading(live_task& task) {
+  return std::ranges::any_of(task.queues(), [](const auto& each) { return each.second.load.has_value(); });
+}
+
+/// One catch-up covers all records that are known to exist, so a backlog doesn't wait at every fetch.
+void start_catch_up(const application_plan& plan, live_task& task) {
+  const auto is_waiting = [](const auto& each) { return each.second.is_at_barrier(); };
+  if (is_loading(task) || std::ranges::none_of(task.queues(), is_waiting)) return;
+  for (auto& [partition, queue] : task.queues()) {
+    if (queue.barrier) queue.barrier->requested = queue.known_end();
+    if (const auto found = plan.table_loads.find(partition.topic); found != plan.table_loads.end()) {
+      queue.load = {.stages = found->second, .is_catch_up = true};
+    }
+  }
+}
+
+void open_barriers(live_task& task) {
+  if (is_loading(task)) return;
+  for (auto& [partition, queue] : task.queues()) {
+    if (queue.barrier) queue.barrier->open_until = queue.barrier->requested;
+  }
+}
+
 }  // namespace
+
+bool joins_loaded_table(const application_plan& plan, std::size_t subtopology) {
+  if (plan.table_loads.empty()) return false;
+  const auto is_loaded_here = [&](const std::string& topic) {
+    const std::string name = plan.topic_in_cluster(topic);
+    return plan.table_loads.contains(name) && plan.inputs.at(name).subtopology == subtopology;
+  };
+  for (const auto& [name, join] : plan.parts().nodes) {
+    if (join.joined_table.empty()) continue;
+    for (const node_spec* node : ancestors_of(plan.parts(), plan.parts().at(join.joined_table))) {
+      if (std::ranges::any_of(node->source.topics, is_loaded_here)) return true;
+    }
+  }
+  return false;
+}
+
+table_loader::table_loader(thread_services& with, task_set& tasks, client::consumer& member, client::admin& admin)
+    : with_(with), tasks_(tasks), member_(member), admin_(admin) {
+  for (const auto& [topic, stages] : with.plan.table_loads) {
+    if (!joins_loaded_table(with.plan, with.plan.inputs.at(topic).subtopology)) continue;
+    joined_stages_.insert(stages.begin(), stages.end());
+  }
+}
 
 rt::task<void> table_loader::check(std::uint64_t assignment_number) {
   std::map<std::string, std::vector<task_queue*>> loading;
+  bool has_first_load = false;
   for (const task_slot* slot : tasks_.in_state(task_state::running)) {
+    start_catch_up(with_.plan, slot->task());
     for (auto& entry : slot->task().queues()) {
       std::optional<table_load>& load = entry.second.load;
       if (slot->task().queues().size() == 1) load.reset();
       if (!load) continue;
+      has_first_load |= !load->is_catch_up;
       std::erase_if(load->stages, [&](const std::string& stage) { return may_wait_itself(with_.plan, stage); });
       loading[load->stages.empty() ? std::string() : load->stages.front()].push_back(&entry.second);
     }
   }
   const bool is_new_assignment = std::exchange(assignment_number_, assignment_number) != assignment_number;
-  hurry_commits(is_new_assignment || !loading.empty());
-  if (is_new_assignment || loading.empty()) next_warning_ = with_.home.now() + load_warning_interval;
+  hurry_commits(is_new_assignment || has_first_load);
   for (const auto& entry : loading) {
     const result<void> done = co_await advance(entry.first, entry.second);
-    if (with_.home.now() >= next_warning_) {
-      next_warning_ = with_.home.now() + load_warning_interval;
-      with_.warn("{} tasks still wait until the table of {} is loaded{}", entry.second.size(),
-                 entry.first.empty() ? entry.second.front()->partition().topic : entry.first,
-                 done ? std::string() : ": " + done.error().message);
-    }
+    warn_if_overdue(entry.first, entry.second, done);
     if (!done) break;
   }
+  for (const task_slot* slot : tasks_.in_state(task_state::running)) open_barriers(slot->task());
   next_check_ = with_.home.now() + load_check_interval;
+}
+
+void table_loader::warn_if_overdue(const std::string& stage, const std::vector<task_queue*>& queues,
+                                   const result<void>& outcome) {
+  const rt::time_point now = with_.home.now();
+  int overdue = 0;
+  for (task_queue* queue : queues) {
+    if (!queue->load) continue;
+    std::optional<rt::time_point>& due = queue->load->next_warning;
+    if (due && now < *due) continue;
+    if (due) ++overdue;
+    due = now + load_warning_interval;
+  }
+  if (overdue == 0) return;
+  with_.warn("{} tasks still wait until the table of {} is loaded{}", overdue,
+             stage.empty() ? queues.front()->partition().topic : stage,
+             outcome ? std::string() : ": " + outcome.error().message);
 }
 
 void table_loader::hurry_commits(bool is_awaited) {
@@ -64,7 +127,7 @@ void table_loader::hurry_commits(bool is_awaited) {
       if (!is_stage(with_.plan, partition.topic)) continue;
       if (!queue.has_passed_initial_end()) {
         hurry_until_ = now + load_hurry_time;
-      } else if (now < hurry_until_ && queue.position()) {
+      } else if ((now < hurry_until_ || joined_stages_.contains(partition.topic)) && queue.position()) {
         slot->task().core().request_commit();
       }
     }

@@ -25,6 +25,17 @@ struct table_load {
   std::map<topic_partition, offset> stage_ends = {};
   /// The end of this partition once all stages were committed.
   std::optional<offset> end = {};
+  /// The table has been loaded before, so only records behind a `table_barrier` wait.
+  bool is_catch_up = false;
+  std::optional<rt::time_point> next_warning = {};
+};
+
+/// Keeps a stream's records from overtaking the table changes that are still on their way through internal topics.
+struct table_barrier {
+  /// The task has fetched all table changes that were written before the records below this offset.
+  offset open_until;
+  /// Becomes `open_until` when the task's current loads end.
+  offset requested;
 };
 struct input_progress;
 
@@ -48,6 +59,8 @@ class task_queue {
   }
   /// Keeps the head alive.
   [[nodiscard]] const std::shared_ptr<const client::record_batch>& head_batch() const { return batches_.front(); }
+  /// Whether the head must wait until the task's tables have caught up.
+  [[nodiscard]] bool is_at_barrier() const;
   /// The head has been processed.
   void pop();
 
@@ -56,6 +69,8 @@ class task_queue {
   [[nodiscard]] const client::committed_offset& start() const { return start_; }
   /// The offset behind the last batch that was added.
   [[nodiscard]] offset next_fetched() const { return next_fetched_; }
+  /// The partition's end at the last fetch.
+  [[nodiscard]] offset known_end() const { return std::max(end_, next_fetched_); }
   [[nodiscard]] std::int64_t lag() const {
     return std::max<std::int64_t>(end_.value() - (head() == nullptr ? next_fetched_ : head()->offset).value(), 0);
   }
@@ -99,6 +114,7 @@ class task_queue {
   std::optional<key_check> keys = {};
   /// The other inputs of the task wait while this is set.
   std::optional<table_load> load = {};
+  std::optional<table_barrier> barrier = {};
   /// Null without watermarks.
   input_progress* progress = nullptr;
 

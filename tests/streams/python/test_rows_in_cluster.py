@@ -73,6 +73,29 @@ class LoadFirst(ClusterCase):
             self.assertEqual(app.store("prices").find("7"), {"price": 2})
         self.assertEqual(self.read(), [0, 1, 2])
 
+    def check_changes_while_running(self, has_watermarks=False, **options):
+        products, orders, joined = self.topic("products"), self.topic("orders", 2), {}
+        flow = ms.Builder()
+        if has_watermarks:
+            flow.use_watermarks(timedelta(milliseconds=100))
+        prices = flow.stream(orders).left_join(flow.table(products, value=ms.ROWS), lambda number, row: [number, row])
+        prices.for_each(lambda pair: joined.update([pair]))
+        rows = [{"price": 1}, {"price": 2}, None, {"price": 3}]
+        # The changes linger on their way to the table.
+        with ms.Application(flow, self.name, self.cluster.bootstrap_servers, state_dir=self.folder, **options,
+                            properties={"linger.ms": "500"}):
+            for number, row in enumerate(rows):
+                self.tool("produce", products, "-K", "|", "-Z", stdin=f'{{"id":7}}|{json.dumps(row) if row else ""}\n')
+                self.tool("produce", orders, "-K", "|", stdin=f"7|{number}\n")
+                wait_until("the order is joined", lambda: number in joined)
+        self.assertEqual(joined, dict(enumerate(rows)))
+
+    def test_a_record_waits_for_an_earlier_change_but_not_for_the_commit_interval(self):
+        self.check_changes_while_running(threads=2, commit_interval=timedelta(hours=1))
+
+    def test_a_record_waits_for_an_earlier_change_with_transactions_and_watermarks(self):
+        self.check_changes_while_running(has_watermarks=True, guarantee="exactly_once")
+
     def check_foreign_key_join(self, table_options, **options):
         self.tool("produce", makers := self.topic("makers"), "-K", "|", stdin='acme|{"city":"Brno"}\n')
         self.check_join(str, table_options, 2, **options, derive=lambda flow, table: table.join(
