@@ -41,16 +41,18 @@ adder make_adder(const function_ptr& add, bool is_reduce) {
   };
 }
 
-/// `first` is encoded, so that every key begins with an object of its own.
-aggregate_functions make_aggregating(const codec_ptr& values, const std::optional<std::string>& first, bool is_reduce,
+/// `first` is encoded with `first_format`, so that every key begins with an object of its own.
+aggregate_functions make_aggregating(const codec_ptr& values, const codec_ptr& first_format,
+                                     const std::optional<std::string>& first, bool is_reduce,
                                      const std::optional<function_ptr>& add,
                                      const std::optional<function_ptr>& subtract,
                                      const std::optional<function_ptr>& merge) {
   aggregate_functions out{.how = {.key = {}, .value = values, .add = add ? make_adder(*add, is_reduce) : adder()}};
   if (first) {
     datum start;
-    values->read(*first, start);
-    out.how.begin = [start](any_value& room) { room.assign(&start); };
+    first_format->read(*first, start);
+    // The datum points to its format.
+    out.how.begin = [start, first_format](any_value& room) { room.assign(&start); };
   }
   if (subtract) {
     out.how.subtract = [subtract = *subtract](any_value& so_far, const untyped_record& in) {

@@ -152,6 +152,8 @@ class Batcher(Processor):
 def compute_batch(change: Callable[[list[Any]], Iterable[Any]], records: list[Record]) -> list[Any]:
     try:
         returned = change([record.value for record in records])
+        if returned is None:
+            raise TypeError("the function returned None instead of a list: if it has no results, return its argument")
         if isinstance(returned, (str, bytes, dict)) or not isinstance(returned, Iterable):
             raise TypeError(f"the function must return a list of results, and returned a {type(returned).__name__}")
         results = list(returned)

@@ -80,7 +80,10 @@ def _format_exception(exception: BaseException) -> str:
     if isinstance(exception, Exception):
         package = os.path.dirname(__file__)
         described.stack[:] = [frame for frame in described.stack if os.path.dirname(frame.filename) != package]
-    return "".join(described.format()).rstrip()
+    text = "".join(described.format()).rstrip()
+    if isinstance(exception, TypeError) and "JsonNumber" in "".join(described.format_exception_only()):
+        text += "\nA JsonNumber is a Decimal. To get floats instead, read the topic with value=Json(floats=True)"
+    return text
 
 
 def describe_exception(exception: BaseException) -> tuple[str, bool]:

@@ -12,7 +12,7 @@ from ._fields import AS_FLOATS, FINISH_MEAN, MERGE_MEANS, Operation, field_name,
 from ._graph import Formats, Function, Graph
 from ._options import Store, Windows
 from ._records import Windowed
-from ._serdes import INT64, JSON, JSON_FLOATS, Serde, SerdeLike, WindowedKeys, aggregate_serde, reads_floats
+from ._serdes import INT64, JSON, JSON_FLOATS, Serde, SerdeLike, WindowedKeys, aggregate_serde, first_serde, reads_floats
 from ._support import Delete
 from ._table import Table
 from ._types import K, R, Untyped, V, W
@@ -22,6 +22,12 @@ Number = Union[str, Callable[[V], Any], None]
 
 # As `built_in_aggregate` in src/streams/topology/value_kinds.hpp.
 _BUILT_IN = {"count": 1, Operation.ADD: 2, Operation.MINIMUM: 3, Operation.MAXIMUM: 4, Operation.ADD_TO_MEAN: 5}
+
+
+def _aggregating(serde: Serde, first: object, add: _native.Function | None, subtract: _native.Function | None,
+                 merge: _native.Function | None) -> _native.Aggregation:
+    start = first_serde(first, serde)
+    return _native.aggregating(serde._codec, start._codec, start.encode(first), False, add, subtract, merge)
 
 
 def _remembered_as(aggregate: str | Operation, table: Table, of: object = None, formerly: str = "") -> Table:
@@ -124,7 +130,7 @@ class GroupedStream(Generic[K, V]):
         """Makes one value of all: `join(so_far, value)` returns the next."""
         function = self._graph.function(join, 2, nulls=self._nulls, may_take_key=False)
         serde = self._graph.state_serde(self._formats.value)
-        how = _native.aggregating(serde._codec, None, True, function, None, function)
+        how = _native.aggregating(serde._codec, serde._codec, None, True, function, None, function)
         return self._table("KSTREAM-REDUCE", how, serde, store)
 
     @overload
@@ -148,8 +154,8 @@ class GroupedStream(Generic[K, V]):
         aggregate in place, but must return it too. Sessions also need `merge(aggregate, other)`.
         """
         serde = aggregate_serde(first, value, self._graph.defaults.value)
-        how = _native.aggregating(serde._codec, serde.encode(first), False, self._graph.function(add, 2, nulls=self._nulls),
-                                  None, self._windowing.merger(self._graph, merge))
+        how = _aggregating(serde, first, self._graph.function(add, 2, nulls=self._nulls), None,
+                           self._windowing.merger(self._graph, merge))
         return self._table("KSTREAM-AGGREGATE", how, serde, store)
 
     @overload
@@ -165,7 +171,7 @@ class GroupedStream(Generic[K, V]):
         return _with_numbers_like(self._formats.value, self._fold(operation, of, fold(operation), store, formerly))
 
     def _fold(self, operation: Operation, of: Number[V], merge: Function, store: Store | str, formerly: str) -> Table:
-        how = _native.aggregating(JSON._codec, None, False, self._graph.function(fold(operation, of), 2), None,
+        how = _native.aggregating(JSON._codec, JSON._codec, None, False, self._graph.function(fold(operation, of), 2), None,
                                   self._graph.function(merge, 2))
         return _remembered_as(operation, self._table("KSTREAM-AGGREGATE", how, JSON, store), of, formerly)
 
@@ -222,8 +228,7 @@ class CogroupedStream(Generic[K]):
         """A table of the aggregates, as from `GroupedStream.aggregate`."""
         formats = Formats(self._windowing.result_key(self._graph, self._key),
                           aggregate_serde(first, value, self._graph.defaults.value))
-        how = _native.aggregating(formats.value._codec, formats.value.encode(first), False, None, None,
-                                  self._windowing.merger(self._graph, merge))
+        how = _aggregating(formats.value, first, None, None, self._windowing.merger(self._graph, merge))
         rows = _native.cogroup(self._inputs, how, self._windowing.native(formats.key), self._graph.store(store, formats))
         return Table(self._graph, rows, formats)
 
@@ -252,7 +257,7 @@ class GroupedTable(Generic[K, V]):
                store: Store | str = "") -> Table[K, V]:
         """Makes one value of all rows of a key: `add(so_far, row)` and `subtract(so_far, old_row)` return the next."""
         serde = self._graph.state_serde(self._formats.value)
-        how = _native.aggregating(serde._codec, None, True, self._graph.function(add, 2, may_take_key=False),
+        how = _native.aggregating(serde._codec, serde._codec, None, True, self._graph.function(add, 2, may_take_key=False),
                                   self._graph.function(subtract, 2, may_take_key=False), None)
         return self._table("KTABLE-REDUCE", how, serde, store)
 
@@ -273,8 +278,7 @@ class GroupedTable(Generic[K, V]):
                   value: SerdeLike = None) -> Table:
         """As `GroupedStream.aggregate`, and `subtract` takes an old row back."""
         serde = aggregate_serde(first, value, self._graph.defaults.value)
-        how = _native.aggregating(serde._codec, serde.encode(first), False, self._graph.function(add, 2),
-                                  self._graph.function(subtract, 2), None)
+        how = _aggregating(serde, first, self._graph.function(add, 2), self._graph.function(subtract, 2), None)
         return self._table("KTABLE-AGGREGATE", how, serde, store)
 
     def _table(self, kind: str, how: _native.Aggregation, value: Serde, store: Store | str) -> Table:

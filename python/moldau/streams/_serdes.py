@@ -7,6 +7,7 @@ import copy
 import dataclasses
 import enum
 import functools
+import math
 import types
 import typing
 from collections.abc import Callable
@@ -39,6 +40,8 @@ def _refuse_other_type(value: object) -> Any:
         return number
     name = type(value).__name__
     example = f"{name}[str]" if name in ("set", "frozenset", "Counter", "deque") else name
+    if name in ("defaultdict", "OrderedDict"):
+        example = f"{name}[str, int]"
     raise TypeError(f"plain JSON wouldn't give a {name} back: pass value={example} to the step whose function returns it, "
                     "which may be an earlier step. If it is only a part of the result, name the whole type, such as "
                     f"list[{example}] or a dataclass. For a key use key=, and for the state of map_with_state use state=")
@@ -221,6 +224,8 @@ def result_serde(function: Callable[..., Any], given: SerdeLike, default: Serde,
     if given is not None:
         return as_serde(given, default)
     try:
+        if getattr(function, "__name__", "") in ("model_validate", "model_validate_json"):
+            function = getattr(function, "__self__", function)
         returned = function if isinstance(function, type) else typing.get_type_hints(function).get("return")
         if returns_list:
             returned = next(iter(typing.get_args(returned)), None)
@@ -243,6 +248,24 @@ def _contains(value: object, kind: type) -> bool:
 def _has_floats(value: object) -> bool:
     """Beside a Decimal they don't count, because reading floats would round it."""
     return _contains(value, float) and not _contains(value, Decimal)
+
+
+def _has_infinity(value: Any) -> bool:
+    if isinstance(value, (dict, list, tuple)):
+        return any(map(_has_infinity, value.values() if isinstance(value, dict) else value))
+    if dataclasses.is_dataclass(type(value)):
+        return any(_has_infinity(getattr(value, each.name, None)) for each in dataclasses.fields(value))
+    if is_model(type(value)):
+        return _has_infinity(vars(value))
+    return isinstance(value, (float, Decimal)) and abs(value) == math.inf
+
+
+def first_serde(first: object, serde: Serde) -> Serde:
+    """The serde that gives each key its copy of a first state. A minimum may begin at infinity, which JSON can't hold."""
+    if not isinstance(serde, Json) or not _has_infinity(first):
+        return serde
+    original = copy.deepcopy(first)
+    return Custom(lambda _: copy.deepcopy(original), lambda _: b"")
 
 
 def aggregate_serde(first: object, given: SerdeLike, default: Serde) -> Serde:

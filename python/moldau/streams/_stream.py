@@ -16,7 +16,8 @@ from ._options import JoinWindows, Store, as_store, to_ms
 from ._processors import Processor, processor_starter
 from ._records import Headers, Record, RecordDetails
 from ._rows import ROW_KEYS
-from ._serdes import BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, reads_floats, result_serde
+from ._serdes import (BYTES, INT64, TEXT, Json, JsonTuples, SerdeLike, aggregate_serde, as_serde, first_serde, reads_floats,
+                      result_serde)
 from ._stateful import StatefulMapper
 from ._support import Delete
 from ._table import GlobalTable, Table
@@ -123,8 +124,9 @@ class Stream(Generic[K, V]):
         serde = aggregate_serde(first, state, self._graph.defaults.value)
         options = as_store(store)
         self._add_store(options, Formats(self._formats.key, serde), has_any_keys=False)
-        make = functools.partial(StatefulMapper, change, count_parameters(change, 2, 3) == 3, options.name, serde,
-                                 serde.encode(first))
+        start = first_serde(first, serde)
+        make = functools.partial(StatefulMapper, change, count_parameters(change, 2, 3) == 3, options.name, start,
+                                 start.encode(first))
         gathered = self._next(_native.gather_keys(self._at, options.name), self._formats)
         return gathered.process_values(make, stores=[options.name], value=value, name=name)
 

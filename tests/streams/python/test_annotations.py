@@ -1,7 +1,9 @@
 """Annotations as serdes, and the values that batch steps and stores keep. with_libraries.py runs it."""
 
+import collections
 import dataclasses
 import ipaddress
+import math
 import typing
 import unittest
 import uuid
@@ -133,3 +135,32 @@ class StoredValues(unittest.TestCase):
             driver.restart()
             driver.send_bytes("in", b"k", data)
         self.assertEqual([each[:2] for each in driver.take("out")], [("k", 100), ("k", 200)])
+
+
+class Aggregates(unittest.TestCase):
+    def aggregate(self, first, add, **options):
+        flow = ms.Builder()
+        dogs = flow.stream("in").map_values(Dog.model_validate)
+        dogs.group_by(lambda dog: dog.kind).aggregate(first, add, "dogs", **options)
+        driver = ms.TopologyDriver(flow)
+        for price in (3, 5):
+            driver.send("in", None, {"kind": "dog", "price": price})
+        return driver.table("dogs")["dog"]
+
+    def test_model_validate_names_its_result_type(self):
+        self.assertEqual(self.aggregate(0, lambda total, dog: total + dog.price), 8)
+
+    def test_a_model_may_begin_at_infinity(self):
+        class Least(pydantic.BaseModel):
+            price: float = math.inf
+
+        self.assertEqual(self.aggregate(Least(), lambda least, dog: Least(price=min(least.price, dog.price))).price, 3)
+
+    def test_the_advice_for_a_defaultdict_works(self):
+        def count(counts, dog):
+            counts[str(dog.price)] += 1
+            return counts
+
+        first = collections.defaultdict(int)
+        self.assertRaisesRegex(TypeError, r"value=defaultdict\[str, int\]", self.aggregate, first, count)
+        self.assertEqual(self.aggregate(first, count, value=collections.defaultdict[str, int]), {"3": 1, "5": 1})

@@ -1,10 +1,13 @@
 """A step's results have the same types and values, whichever way they take."""
 
+import json
+import math
 import random
 import unittest
 import uuid
 from collections import Counter
 from dataclasses import dataclass, field
+from datetime import timedelta
 from decimal import Decimal
 from operator import add, sub
 from typing import NamedTuple
@@ -42,6 +45,37 @@ def results(build, values, **options):
 
 
 class Results(unittest.TestCase):
+    def test_each_key_gets_its_own_copy_of_an_infinite_first_aggregate(self):
+        def lower(least, number):
+            least.amount = min(least.amount, number)
+            return least
+
+        def minima(stream):
+            return stream.group_by(lambda number: str(number % 2)).aggregate(Payment(math.inf), lower).to_stream()
+
+        self.assertEqual(results(minima, [b"3", b"8", b"5", b"2"]), [Payment(3), Payment(8), Payment(3), Payment(2)])
+
+    def test_a_state_may_begin_at_infinity(self):
+        def is_record(stream):
+            return stream.map_with_state(-math.inf, lambda most, number: (max(most, number), number > most), "most")
+
+        self.assertEqual(results(is_record, [b"-3", b"-4", b"1.5"]), [True, False, True])
+
+    def test_an_aggregate_that_stays_infinite_is_refused(self):
+        with self.assertRaisesRegex(ms.StreamsError, "JSON can't hold the float inf"):
+            results(lambda stream: stream.group_by_key().aggregate([math.inf], lambda same, _: same).to_stream(), [b"1"])
+
+    def test_a_library_that_refuses_decimals_leads_to_advice_that_works(self):
+        def dumped(stream):
+            return stream.map_values(lambda value: json.dumps(value))
+
+        self.assertRaisesRegex(ms.StreamsError, r"value=Json\(floats=True\)", results, dumped, [b"[2.5]"])
+        self.assertEqual(results(dumped, [b"[2.5]"], value=ms.Json(floats=True)), ["[2.5]"])
+
+    def test_a_batch_without_results_is_told_to_return_its_argument(self):
+        with self.assertRaisesRegex(ms.StreamsError, "return its argument"):
+            results(lambda stream: stream.map_batches(lambda _: None, size=1, wait=timedelta(hours=1)), [b"1"])
+
     def test_numbers_that_python_has_folded_compare_with_floats(self):
         payments = [b'{"amount":0.5}', b'{"amount":0.3}']
         for of, options in (("amount", {}), (lambda payment: payment["amount"], {}), ("amount", {"value": Payment})):
