@@ -12,6 +12,7 @@
 #include "data/java_text.hpp"
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
+#include "data/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 
@@ -128,7 +129,7 @@ std::optional<std::string_view> text_of(const value& one, std::string& scratch) 
   if (one.kind() == value_kind::string) return connect::is_utf8(one.text()) ? std::optional(one.text()) : std::nullopt;
   if (one.kind() == value_kind::bytes || one.kind() > value_kind::decimal) return std::nullopt;
   scratch.clear();
-  if (one.kind() == value_kind::decimal) return scratch = connect::decimal_text(one);
+  if (one.kind() == value_kind::decimal) return scratch = connect::decimal_text(data::remove_decimal_padding(one));
   if (is_float(one)) return scratch = data::java_text(one);
   if (!data::append_json(scratch, one)) return std::nullopt;
   return scratch;

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "conversion.hpp"
+#include "data/padded_decimals.hpp"
 #include "data/wrapped_rows.hpp"
 #include "members.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -38,6 +39,7 @@ result<field> primitive_column(value_kind kind, std::int32_t scale) {
     case value_kind::timestamp:
       return field{.kind = type_kind::timestamptz};
     case value_kind::decimal:
+      if (scale == data::padded_decimal_scale) return field{.kind = type_kind::string};
       if (scale > decimal_precision_max) return bad_data("Iceberg has no decimal of scale " + std::to_string(scale));
       return field{.kind = type_kind::decimal, .precision = decimal_precision_max, .scale = std::max(scale, 0)};
     default:

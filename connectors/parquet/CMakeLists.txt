@@ -16,7 +16,7 @@ add_dependencies(parquet arrow_libraries)
 set_target_properties(parquet PROPERTIES
   PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${folder} CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON
   BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN")
-target_include_directories(parquet PRIVATE ${PROJECT_SOURCE_DIR}/connectors)
+target_include_directories(parquet PRIVATE ${PROJECT_SOURCE_DIR}/connectors ${PROJECT_SOURCE_DIR}/src)
 target_include_directories(parquet SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/include)
 # Arrow's headers must declare what its release build has.
 target_compile_definitions(parquet PRIVATE NDEBUG)

@@ -15,7 +15,9 @@
 #include <utility>
 #include <vector>
 
+#include "data/padded_decimals.hpp"
 #include "moldau/connect/connector.hpp"
+#include "moldau/connect/decimal.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "output.hpp"
 #include "parquet.hpp"
@@ -61,6 +63,12 @@ struct column {
 result<column> column_of(std::string name, const schema& type, int depth);
 
 result<void> choose_decimal(column& to) {
+  to.kind = value_kind::decimal;
+  if (to.type.scale() == data::padded_decimal_scale) {
+    // No decimal of one scale holds all values of such a field.
+    to.arrow_type = arrow::utf8();
+    return {};
+  }
   const auto declared = to.type.parameter("connect.decimal.precision");
   // 38 digits are the most that query engines read exactly.
   to.precision = declared ? connect::detail::parse<std::int32_t>(*declared).value_or(0) : 38;
@@ -69,7 +77,6 @@ result<void> choose_decimal(column& to) {
     return connect::bad_data("Parquet has no decimal with the precision " + std::to_string(to.precision) +
                              " and the scale " + std::to_string(scale) + " of the field " + to.name);
   }
-  to.kind = value_kind::decimal;
   to.arrow_type = to.precision > 38 ? arrow::decimal256(to.precision, scale) : arrow::decimal128(to.precision, scale);
   return {};
 }
@@ -146,6 +153,9 @@ arrow::Result<Decimal> decimal_of(const value& one) {
 }
 
 bool fits_decimal(const column& in, const value& one) {
+  if (in.arrow_type->id() == arrow::Type::STRING) {
+    return one.scale() == in.type.scale() && std::cmp_less_equal(one.bytes().size(), connect::decimal_digits_max);
+  }
   const auto number = decimal_of<arrow::Decimal256>(one);
   return number.ok() && number->FitsInPrecision(in.precision) && one.scale() == in.type.scale();
 }
@@ -245,6 +255,9 @@ struct row_appender {
       case value_kind::bytes:
         return static_cast<arrow::BinaryBuilder&>(to).Append(as_text(one.bytes()));
       case value_kind::decimal:
+        if (in.arrow_type->id() == arrow::Type::STRING)
+          return static_cast<arrow::BinaryBuilder&>(to).Append(
+              connect::decimal_text(data::remove_decimal_padding(one)));
         if (in.precision > 38)
           return static_cast<arrow::Decimal256Builder&>(to).Append(*decimal_of<arrow::Decimal256>(one));
         return static_cast<arrow::Decimal128Builder&>(to).Append(*decimal_of<arrow::Decimal128>(one));
@@ -328,7 +341,8 @@ class parquet_writing final : public s3::object_format {
     if (row_ && row_->type.is(type)) return {};
     if (!type || type.type() != schema_type::structure) {
       return connect::bad_data(
-          "Parquet needs a structure with a schema, such as JsonConverter gives with schemas.enable=true");
+          "Parquet needs a value with fields. To put a text or a number into a field, add the transform "
+          "HoistField$Value");
     }
     MOLDAU_TRY_ASSIGN(column row, column_of("value", type, 0));
     row_ = std::make_shared<const column>(std::move(row));

@@ -4,6 +4,7 @@
 #include "data/calendar.hpp"
 #include "data/field_path.hpp"
 #include "data/java_text.hpp"
+#include "data/logical_types.hpp"
 #include "moldau/connect/connector.hpp"
 #include "moldau/connect/utf8.hpp"
 #include "object_names.hpp"
@@ -33,8 +34,10 @@ result<std::string> folder_text(const connect::value* field, const std::string& 
   using enum connect::value_kind;
   if (field == nullptr) return connect::bad_data("The record has no field " + name + " (partition.field.name)");
   if (field->kind() <= int64) return data::java_text(*field);
+  if (field->kind() == date) return std::string(data::to_readable(connect::schema::date(), *field).text());
   if (field->kind() == string && connect::is_utf8(field->text())) return escape_folder(field->text());
-  return connect::bad_data("The field " + name + " (partition.field.name) isn't text, a whole number or a boolean");
+  return connect::bad_data("The field " + name +
+                           " (partition.field.name) isn't text, a whole number, a date or a boolean");
 }
 
 }  // namespace

@@ -100,7 +100,8 @@ result<const routed_record*> record_router::route(const connect::record& one, st
   result<void> done;
   if (routed_.is_tombstone && options_.nulls != tombstones::write) {
     if (options_.nulls == tombstones::ignore && !options_.reports_ignored_nulls) return nullptr;
-    done = connect::bad_data("The record has no value (behavior.on.null.values)");
+    done = connect::bad_data(
+        "The record has no value, as after a deletion. To drop such records, set behavior.on.null.values=ignore");
   }
   if (done) done = find_folder(one, now_ms);
   if (done) done = prepare_parts(one);

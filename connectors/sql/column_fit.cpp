@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "data/json.hpp"
+#include "data/padded_decimals.hpp"
 #include "data/written_numbers.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "time_texts.hpp"
@@ -327,6 +328,10 @@ template std::optional<double> same_float<double>(std::string_view);
 
 result<value> fit_to_column(const database& in, const value& one, const column& into, bool may_round) {
   if (one.is_null()) return one;
+  if (into.type == column_type::numeric && one.kind() == value_kind::decimal) {
+    const value shorter = data::remove_decimal_padding(one);
+    if (shorter.scale() != one.scale()) return fit_to_column(in, shorter, into, may_round);
+  }
   if (one.kind() == value_kind::timestamp && !microseconds_from_ms(one.integer())) {
     return refuse_value(into, "a time this far from 1970");
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "column_fit.hpp"
+#include "data/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 #include "postgres_literals.hpp"
 #include "value_text.hpp"
@@ -15,9 +16,6 @@ namespace moldau::connectors::sql {
 namespace {
 
 using namespace connect;  // NOLINT(google-build-using-namespace)
-
-/// Digits behind the point of a numeric that was declared without: as many as Java's connector gives them.
-constexpr std::int32_t unbounded_scale = 127;
 
 /// By the name in pg_type; `modifier` is its atttypmod.
 column_type type_named(std::string_view name, std::string_view kind, int modifier) {
@@ -275,7 +273,7 @@ column postgres_column(std::string_view name, std::string_view type, std::string
   }
   if (out.type != column_type::numeric) return out;
   out.is_java_numeric = true;
-  out.scale = unbounded_scale;
+  out.scale = data::padded_decimal_scale;
   if (modifier >= 4) {
     // Eleven bits with a sign.
     out.precision = ((modifier - 4) >> 16) & 0xffff;

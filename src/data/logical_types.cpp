@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "data/padded_decimals.hpp"
 #include "moldau/connect/decimal.hpp"
 
 namespace moldau::data {
@@ -77,7 +78,7 @@ logical_type logical_type_of(const connect::schema& type) {
 }
 
 result<value> read_decimal(const value& from) {
-  if (from.kind() == value_kind::decimal) return from;
+  if (from.kind() == value_kind::decimal) return remove_decimal_padding(from);
   const value& scale = from["scale"];
   const value& unscaled = from["value"];
   if (scale.kind() != value_kind::int32 || std::abs(scale.integer()) > connect::decimal_digits_max ||

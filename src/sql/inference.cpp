@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "data/padded_decimals.hpp"
 #include "moldau/connect/config.hpp"
 #include "sql/numbers.hpp"
 
@@ -105,7 +106,7 @@ void type_inference::add_schema(const connect::schema& schema) {
   } else if (logical == data::logical_kind::decimal) {
     widen(type_kind::decimal);
     is_declared_decimal_ = true;
-    scale_ = std::max<std::int64_t>(scale_, schema.scale());
+    if (schema.scale() != data::padded_decimal_scale) scale_ = std::max<std::int64_t>(scale_, schema.scale());
     const auto precision =
         connect::detail::parse<std::int32_t>(schema.parameter("connect.decimal.precision").value_or(""));
     declared_whole_digits_ = std::max(declared_whole_digits_, std::int64_t{precision.value_or(0)} - schema.scale());

@@ -6,6 +6,7 @@
 #include "common/tests/scripted_server.hpp"
 #include "fake_lake.hpp"
 #include "iceberg/conversion.hpp"
+#include "iceberg/evolution.hpp"
 #include "iceberg/rest_catalog.hpp"
 #include "moldau/connect/decimal.hpp"
 
@@ -28,6 +29,14 @@ std::string converted(const std::string& type, const value& one, const schema& o
   if (!out) return "refused";
   if (column.is_floating()) return data::to_json(out->real);
   return has_bytes(column.kind) ? std::string(out->bytes) : std::to_string(static_cast<std::int64_t>(out->integer));
+}
+
+TEST(IcebergValues, APolledNumericWithoutAScaleBecomesText) {
+  const schema type = schema::decimal(127);
+  const value number = connect::parse_decimal("1.5", 127).value();
+  EXPECT_EQ(infer_column(type, number, {}).value().value_or(field()).kind, type_kind::string);
+  EXPECT_EQ(converted("string", number, type), "1.5");
+  EXPECT_EQ(converted("decimal(9, 2)", number, type), "150");
 }
 
 TEST(IcebergValues, TheShortcutWritesTheBytesOfTheFullConversion) {

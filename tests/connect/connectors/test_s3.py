@@ -248,6 +248,19 @@ class S3(ExampleTest):
         self.assertEqual([[26.5]], duckdb(f"SELECT sum(n) FROM read_parquet({files})"))
         self.assertEqual([[2.5]], duckdb(f'SELECT sum("none") FROM read_parquet({files}, union_by_name = true)'))
 
+    def test_a_polled_numeric_without_a_scale_reaches_parquet_in_the_folder_of_its_date(self) -> None:
+        fields = [{"field": "day", "type": "int32", "name": "org.apache.kafka.connect.data.Date"},
+                  {"field": "kg", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal",
+                   "parameters": {"scale": "127"}}]
+        row = {"day": 1, "kg": base64.b64encode((15 * 10**126).to_bytes(54, "big")).decode()}
+        self.produce("orders", [{"schema": {"type": "struct", "fields": fields}, "payload": row}])
+        self.start(self.sink | {"format.class": PARQUET, "flush.size": 1, "value.converter": "AutoConverter",
+                                "partitioner.class": "FieldPartitioner", "partition.field.name": "day"})
+        self.until_there("the object is written", lambda: self.object_count() == 1)
+        (body,) = self.minio.objects(BUCKET, "topics/orders/day=1970-01-02/").values()
+        (self.folder / "day.parquet").write_bytes(body)
+        self.assertEqual([["1.5"]], duckdb(f"SELECT kg FROM '{self.folder}/day.parquet'"))
+
     def test_duckdb_and_the_source_read_the_sinks_parquet_and_the_source_reads_duckdbs(self) -> None:
         def field(name: str, kind: str, logical: str = "", **more: Any) -> dict[str, Any]:
             named = {"name": f"org.apache.kafka.connect.data.{logical}", "version": 1} if logical else {}
