@@ -61,7 +61,12 @@ class Commands(FaultTest):
     def create(self, name, config):
         file = self.folder / f"{name}.json"
         file.write_text(json.dumps({"name": name, "config": config}))
-        self.connect("create", file)
+        return self.connect("create", file)
+
+    def test_create_warns_of_ignored_settings(self):
+        sink = {"connector.class": "FileStreamSink", "topics": "lines", "file": str(self.folder / "out")}
+        self.assertEqual("", self.create("copy", sink).err)
+        self.assertIn("warning: fromat is ignored", self.create("copy", sink | {"fromat": "json"}).err)
 
     def test_an_option_wins_over_its_variable(self):
         nowhere = f"127.0.0.1:{free_port()}"

@@ -156,9 +156,15 @@ int connect_create(const context& in, const connector_arguments& told) {
   const auto connector = read_connector(told);
   if (!connector) return report(connector.error());
   const auto& [name, config] = *connector;
-  const auto made =
-      ask_worker(in, told, "PUT", fmt::format("/connectors/{}/config", data::percent_encode(name)), to_line(config));
+  auto made = ask_worker(
+      in, told, "PUT", fmt::format("/connectors/{}/config?warnings=true", data::percent_encode(name)), to_line(config));
   if (!made) return report(made.error());
+  if (made->contains("warnings")) {
+    for (const json& one : made->at("warnings")) {
+      if (one.is_string()) io::tell(fmt::format("moldau: warning: {}\n", printable(one.get<std::string>())));
+    }
+    made->erase("warnings");
+  }
   if (in.output == output_form::json) print_json(*made);
   return exit_ok;
 }

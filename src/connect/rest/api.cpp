@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "connect/connector_keys.hpp"
 #include "connect/rest/answers.hpp"
 #include "connect/rest/json_body.hpp"
 #include "data/percent_encoding.hpp"
@@ -208,7 +209,17 @@ rest_api::answer rest_api::put_config(const http::request& asked) {
   const std::string name(asked.parameter("connector"));
   MOLDAU_CO_TRY_ASSIGN(const json given, read_object(asked.body));
   MOLDAU_CO_TRY_ASSIGN(properties config, read_properties(given));
-  co_return co_await store(name, std::move(config), std::nullopt, in_.configs.find(name) == nullptr ? 201 : 200);
+  MOLDAU_CO_TRY_ASSIGN(http::response out,
+                       co_await store(name, config, std::nullopt, in_.configs.find(name) == nullptr ? 201 : 200));
+  if (asked.query_value("warnings") != "true") co_return out;
+  const auto warnings = co_await in_.home.offload([&] {
+    const auto type = in_.known.find_connector(config["connector.class"]);
+    return type ? ignored_connector_keys(in_.known, **type, config) : std::vector<std::string>();
+  });
+  json body = json::parse(out.body);
+  body["warnings"] = warnings;
+  out.body = json_response(200, body).body;
+  co_return out;
 }
 
 rest_api::answer rest_api::patch_config(const http::request& asked) {
