@@ -13,7 +13,9 @@ using namespace connect;  // NOLINT(google-build-using-namespace)
 
 std::string query_in(const settings& with) {
   const std::string_view plain = with.text("query");
-  return std::string(connect::detail::trim(plain.empty() ? with.text("query.masked") : plain));
+  std::string_view query = connect::detail::trim(plain.empty() ? with.text("query.masked") : plain);
+  if (query.size() > 1 && query.ends_with(';')) query.remove_suffix(1);
+  return std::string(query);
 }
 
 /// How long a task sleeps at most before it says that there was nothing.
@@ -66,7 +68,8 @@ void sql_source::watch(const std::stop_token& until) {
 result<std::vector<properties>> sql_source::task_configs(std::int32_t most) {
   if (has_query()) return std::vector{settings_.all()};
   const std::scoped_lock lock(mutex_);
-  if (tables_.empty()) context_->log(severity::warning, "There is no table to read yet");
+  // Only a task can explain in the status why no records flow.
+  if (tables_.empty()) return std::vector{settings_.all()};
   name_collisions topics;
   for (const table_name& one : tables_) {
     const std::string topic = std::string(settings_.text("topic.prefix")) + one.name;
@@ -100,7 +103,19 @@ result<void> sql_source_task::start(const settings& with, source_context& contex
   MOLDAU_TRY_ASSIGN(access_, access_from(with));
   log_ignored_parameters(*access_, context);
   waiting_ = query_in(with).empty() ? get_tables(with) : std::vector<table_name>(1);
+  note_.emplace(context);
+  if (waiting_.empty()) {
+    report_unreadable_table(
+        "No table matches the connector's filters yet. In table.include.list, a name includes its schema, as in "
+        "public.orders. To read views, add VIEW to table.types");
+  }
   return {};
+}
+
+void sql_source_task::report_unreadable_table(const std::string& line) {
+  context_->log(severity::warning, line);
+  // A preview prints notes as warnings.
+  if (note_ && !context_->is_preview()) note_->set(line);
 }
 
 result<void> sql_source_task::connect_and_prepare() {
@@ -121,7 +136,7 @@ result<void> sql_source_task::add_waiting_tables() {
       continue;
     }
     if (added.error().code != table_changed) return added;
-    context_->log(severity::warning, added.error().message + "; trying again later");
+    report_unreadable_table(added.error().message + "; trying again later");
     ++at;
   }
   waiting_due_ = clock::now() + std::chrono::milliseconds(settings_.integer("poll.interval.ms"));
@@ -182,6 +197,8 @@ result<std::vector<record>> sql_source_task::poll() {
   from.has_worked = true;
   from.failures = 0;
   outages_ = 0;
+  const auto is_failing = [](const source_table& one) { return one.failures > 0; };
+  if (note_ && waiting_.empty() && std::ranges::none_of(tables_, is_failing)) note_->set("");
   for (const std::string& one : from.reader.take_left_out()) {
     context_->log(severity::warning, from.topic + ": the column " + one +
                                          " has a type without a counterpart, and is "
@@ -225,7 +242,7 @@ result<std::vector<record>> sql_source_task::after_failure(const error& why) {
   // The worker would retry a retriable error for ever.
   if (most >= 0 && from.failures > most)
     return fatal(from.topic + ": " + why.message + "; given up (query.retry.attempts)");
-  context_->log(severity::warning, from.topic + ": " + why.message + "; trying again");
+  report_unreadable_table(from.topic + ": " + why.message + "; trying again");
   from.due = clock::now() +
              std::chrono::milliseconds(
                  why.code == database_busy ? 100 : std::max<std::int64_t>(settings_.integer("poll.interval.ms"), 1));

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "access.hpp"
+#include "common/task_note.hpp"
 #include "source_config.hpp"
 #include "table_reader.hpp"
 
@@ -67,10 +68,12 @@ class sql_source_task final : public connect::source_task {
   result<void> add(const table_name& table, const std::string& query);
   [[nodiscard]] read_position first_position(const std::vector<connect::value>& partitions) const;
   result<std::vector<connect::record>> after_failure(const error& why);
+  void report_unreadable_table(const std::string& line);
   void disconnect();
 
   connect::settings settings_;
   connect::source_context* context_ = nullptr;
+  std::optional<task_note> note_;
   std::optional<access> access_;
   std::unique_ptr<database> database_;
   bool was_connected_ = false;

@@ -179,8 +179,7 @@ config_definition source_definition() {
        .group = "Mode"},
       {.name = "query",
        .default_value = "",
-       .doc = "A query to read instead of tables; except with bulk it may not end in a WHERE of its own: write "
-              "SELECT * FROM (...) q",
+       .doc = "A query to read instead of tables. Except with bulk, a LIMIT belongs in query.suffix",
        .group = "Mode"},
       {.name = "query.masked", .type = config_type::password, .doc = "The same, kept out of answers", .group = "Mode"},
       {.name = "query.suffix",

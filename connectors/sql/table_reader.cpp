@@ -65,6 +65,24 @@ bool limits_rows(std::string_view suffix) {
   return lower.contains("limit") || lower.contains("fetch");
 }
 
+/// Returns the query in a form that a WHERE can follow: as a subquery, if it ends in a clause such as its own WHERE.
+result<std::string> make_filterable(database& from, const std::string& query) {
+  const auto tried = from.query(query + " WHERE 1 = 0", {}, 0);
+  if (tried) return query;
+  if (tried.error().code != not_possible) return std::unexpected(tried.error());
+  std::string nested = "SELECT * FROM (" + query + "\n) polled";
+  if (const auto again = from.query(nested + " WHERE 1 = 0", {}, 0); !again) return std::unexpected(again.error());
+  // In a subquery, a limit would hide all later rows.
+  std::string words = lower_case(query);
+  std::ranges::replace_if(words, [](char one) { return one != '_' && (one < 'a' || one > 'z'); }, ' ');
+  if (words.contains(" limit ") || words.contains(" fetch ")) {
+    return fail(not_possible,
+                "The query's limit would hide later rows. Move it to query.suffix. If it should apply first, write "
+                "SELECT * FROM (...) q");
+  }
+  return nested;
+}
+
 }  // namespace
 
 read_position read_position::from(const value& stored) {
@@ -184,6 +202,9 @@ result<void> table_reader::compare_with_highest_number(database& from) {
 
 result<void> table_reader::begin(database& from) {
   MOLDAU_TRY(from.update_session_zone());
+  if (!is_described_ && !query_.empty() && (options_.by_number || options_.by_time)) {
+    MOLDAU_TRY_ASSIGN(query_, make_filterable(from, query_));
+  }
   if (!is_described_ && options_.by_number && !options_.by_time) {
     MOLDAU_TRY(compare_with_highest_number(from));
   }

@@ -232,7 +232,11 @@ result<void> target_table::create(database& to, const record_layout& layout, con
     }
     return {};
   }
-  const result<void> made = to.run(statement);
+  result<void> made = to.run(statement);
+  if (!made && made.error().code == table_changed && !name_.schema.empty()) {
+    made.error().message +=
+        ". Create the schema of the table " + name_.full() + ", or choose another table with table.name.format";
+  }
   is_created_ = made.has_value();
   MOLDAU_TRY(look(to));
   // Another task may have been quicker.

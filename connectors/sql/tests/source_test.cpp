@@ -129,6 +129,21 @@ TEST_P(SqlSource, IncrementingGivesEachNewRowOnceAndGoesOnAfterARestart) {
   EXPECT_EQ(count_warnings(), 2);
 }
 
+TEST_P(SqlSource, AQueryMayHaveItsOwnConditionAndOrderButNoLimit) {
+  run("CREATE TABLE people (id INTEGER PRIMARY KEY, name VARCHAR(20), credit_limit INTEGER)");
+  run("INSERT INTO people VALUES (1, 'Ada', 5), (2, 'Bob', 0), (3, 'Cem', 0)");
+  start({{"mode", "incrementing"},
+         {"incrementing.column.name", "id"},
+         {"query", "SELECT * FROM people WHERE credit_limit > 0 OR id > 2 ORDER BY name DESC;"}});
+  EXPECT_EQ(names(read()), "Ada Cem ");
+  run("INSERT INTO people VALUES (4, 'Dan', 0)");
+  EXPECT_EQ(names(read()), "Dan ");
+  start({{"query", "SELECT * FROM people LIMIT 2"}});
+  const auto refused = task_->poll();
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().message.contains("query.suffix")) << refused.error().message;
+}
+
 TEST_P(SqlSource, TimestampGivesChangedRowsAgainAndSplitsNoGroupOfEqualTimes) {
   run("CREATE TABLE people (name VARCHAR(20), changed TIMESTAMP NOT NULL)");
   run("INSERT INTO people VALUES ('Ada', '2024-01-01 10:00:00'), ('Bob', '2024-01-02 10:00:00'), "

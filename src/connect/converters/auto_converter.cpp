@@ -136,7 +136,9 @@ std::unexpected<error> auto_converter::undetected(const records::decoded& got, b
   const std::string note = got.note.empty() ? "" : fmt::format(" ({})", got.note);
   if (got.form == records::form::text) {
     return bad_data(
-        fmt::format("the value isn't JSON{}. {}, if the topic holds plain text", note, advice("form=string")));
+        fmt::format("the value isn't JSON{0}. To skip such records, set errors.tolerance=all, key.converter={1} and "
+                    "value.converter={1}. {2}, if the whole topic holds plain text",
+                    note, class_name, advice("form=string")));
   }
   const std::string cause = fmt::format("the {} is binary data of {} bytes{}", role(), bytes.size(), note);
   if (!has_registry_ && records::apparent_schema_id(bytes)) {

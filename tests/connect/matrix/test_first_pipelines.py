@@ -1,6 +1,7 @@
 """Pipelines into PostgreSQL with every default, and the mistakes that new users make in them."""
 
 import json
+import re
 
 from testbed.cases import FaultTest
 from testbed.ports import free_port
@@ -114,3 +115,43 @@ class FirstPipelines(FaultTest):
         self.check_rows("orders", ['(1,,,,,"")'])
         self.create_sink("cells", "strict")
         self.wait_for_status("an empty text, and it can't be null")
+
+    def create_polling_source(self, name, more):
+        url = f"jdbc:postgresql://127.0.0.1:{self.database.port}/shop?user=owner&password=secret"
+        self.create(name, {"connector.class": "JdbcSource", "connection.url": url, "mode": "incrementing",
+                           "incrementing.column.name": "id", "poll.interval.ms": "100", **more})
+
+    def test_a_polled_numeric_without_a_scale_is_read_without_padding(self):
+        self.database.run("CREATE TABLE parcels (id int PRIMARY KEY, kg numeric);"
+                          "INSERT INTO parcels VALUES (1, 1.5), (2, -0.125), (3, 100), (4, 0);", "shop")
+        self.tool(self.broker, "topic", "create", "parcels")
+        self.create_polling_source("parcels", {"table.whitelist": "parcels"})
+        self.create_sink("parcels", "weights", {"auto.create": "true"})
+        self.check_rows("weights", ["(1,1.5)", "(2,-0.125)", "(3,100)", "(4,0)"])
+        self.assertEqual(self.tool(self.broker, "consume", "parcels", "--rows", "-c", "1").lines, ['{"id":1,"kg":1.5}'])
+        self.assertIn("101.375", self.tool(self.broker, "sql", "SELECT sum(kg) FROM parcels").out)
+        self.create_sink("parcels", "doubled", {
+            "auto.create": "true", "transforms": "q", "transforms.q.type": "moldau.connect.transforms.Sql",
+            "transforms.q.query": "SELECT id, kg * 2 AS kg FROM record"})
+        self.check_rows("doubled", ["(1,3.0)", "(2,-0.250)", "(3,200)", "(4,0)"])
+        self.assertNotIn("has changed from", self.worker.log_tail())
+
+    def test_polling_explains_a_missing_table_until_it_exists(self):
+        self.create_polling_source("listed", {"table.include.list": "public.late", "table.poll.interval.ms": "200"})
+        self.create_polling_source("queried", {"query": "SELECT * FROM late WHERE id > 0", "topic.prefix": "queried"})
+        self.wait_for_status("Note: No table matches")
+        self.wait_for_status('relation "late" does not exist')
+        self.database.run("CREATE TABLE late (id int PRIMARY KEY)", "shop")
+        self.wait_for_status("Note:", False)
+        self.assertNotIn("FAILED", self.connect("status"))
+
+    def test_the_advice_for_a_damaged_record_and_a_missing_schema_works(self):
+        self.tool(self.broker, "produce", "damaged", stdin='{"id":\n{"id":2}\n')
+        self.create_sink("damaged", "staging.kept", {"auto.create": "true"})
+        self.wait_for_status("To skip such records")
+        advice = re.search(r"To skip such records, set (\S+), (\S+) and (\S+)\. ", self.connect("status")).groups()
+        self.create_sink("damaged", "staging.kept", {"auto.create": "true", "retry.backoff.ms": "200", "max.retries": "999",
+                                                     **dict(line.split("=") for line in advice)})
+        self.wait_for_status("Create the schema of the table staging.kept")
+        self.database.run("CREATE SCHEMA staging", "shop")
+        self.check_rows("staging.kept", ["(2)"])
