@@ -187,7 +187,7 @@ rt::task<result<void>> topic_follower::check_copy(const std::string& name, const
   if (copy.origin && std::ranges::count(copy.origin->ancestors, source.id) > 0) {
     co_return refuse(
         "the destination has promoted or restored this topic. Exclude it, or delete it there to have it mirrored "
-        "again");
+        "again. After a failover, run 'moldau mirror rejoin' for it instead");
   }
   // A topic that never had a record is taken over, since clients and the schema registry create topics by asking.
   if (copy.partitions > source.partitions) co_return refuse("the destination has this topic, with more partitions");

@@ -329,8 +329,15 @@ class rejoin_run {
     for (const auto& [name, record] : state.promotions) {
       if (record.source_cluster != source_.id()) continue;
       MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen_.includes(name));
-      if (is_chosen) changes.set_promotion(name, std::nullopt);
-      if (!is_chosen) still_promoted.insert(name);
+      // The record of an earlier way back would make mirrors and promotions skip a topic that has failed over again.
+      const stored_state& theirs = source_log_.state();
+      const bool is_outdated =
+          theirs.is_promoted(name, site_.id()) && theirs.promotions.at(name).time_ms > record.time_ms;
+      if (is_chosen || is_outdated) {
+        changes.set_promotion(name, std::nullopt);
+      } else {
+        still_promoted.insert(name);
+      }
     }
     if (state.handed_over_acls.contains(source_.id())) {
       std::set<client::acl_binding> acls = state.handed_over_acls.at(source_.id());

@@ -160,6 +160,34 @@ TEST_F(MirrorHandover, TheWayBackInheritsTheFiltersButTheFirstDirectionDoesNot) 
   EXPECT_EQ(west().offsets_of("later"), east().offsets_of("later"));
 }
 
+TEST_F(MirrorHandover, ASecondWayBackNamesATopicThatItsRejoinLeftOut) {
+  start();
+  const auto go_back = [&] {
+    must(sites->rejoin(sites->west, sites->east, false));
+    must(sites->mirror_once(sites->west, sites->east));
+    must(sites->promote(&sites->west, sites->east));
+  };
+  east().write(payments, {{"a", "1"}});
+  must(mirror_once());
+  promote();
+  go_back();
+  must(sites->rejoin(sites->east, sites->west, false));
+  must(mirror_once());
+  promote();
+  west().write(payments, {{"b", "2"}});
+  must(sites->run_command(&sites->west, sites->east, [](site* from, site& to) -> rt::task<result<void>> {
+    scope chosen{.topics = {"orders"}};
+    MOLDAU_CO_TRY(co_await rejoin(*from, to, std::move(chosen), {}));
+    co_return result<void>();
+  }));
+  EXPECT_FALSE(sites->mirror_once(sites->west, sites->east));
+  const auto refused = sites->promote(&sites->west, sites->east, {.wait_ms = 1000});
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().message, HasSubstr("'payments' isn't mirrored"));
+  go_back();
+  EXPECT_EQ(east().read(payments), west().read(payments));
+}
+
 TEST_F(MirrorHandover, TheWayBackTakesTheTopicsOfAllWaves) {
   start();
   for (const char* name : {"orders", "payments"}) {
