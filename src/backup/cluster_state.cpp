@@ -268,6 +268,8 @@ class state_reader {
     out_.notes.insert(out_.notes.end(), rewound.begin(), rewound.end());
     for (auto& [at, position] : group.offsets) {
       position.leader_epoch = no_leader_epoch;
+      // A plain mirror's position is an offset of its source.
+      if (position.metadata.starts_with(copy::resume_format)) continue;
       if (position.offset > high_watermarks_.at(at)) {
         out_.notes.push_back(
             fmt::format("the group '{}' is beyond the end of {}, so it is saved at the start", name, name_of(at)));

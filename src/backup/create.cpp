@@ -14,6 +14,7 @@
 #include "backup/earlier_copies.hpp"
 #include "backup/forgotten_records.hpp"
 #include "base/assert.hpp"
+#include "copy/description.hpp"
 #include "copy/survey/hidden_topics.hpp"
 
 namespace moldau::backup {
@@ -101,7 +102,8 @@ class backup_run {
     out_.groups = std::move(state_.groups);
     out_.topic_defaults = std::move(state_.topic_defaults);
     for (const auto& [name, group] : out_.groups) {
-      for (const auto& [at, position] : group.offsets) MOLDAU_ASSERT(position.offset <= out_.partition(at).end);
+      for (const auto& [at, position] : group.offsets)
+        MOLDAU_ASSERT(position.offset <= out_.partition(at).end || position.metadata.starts_with(copy::resume_format));
     }
     MOLDAU_TRY_ASSIGN(const auto stored, with_.store.list_pieces());
     for (const piece& one : out_.pieces()) {

@@ -14,7 +14,8 @@ namespace {
 client::committed_offset plan_offset(const catalog& backup, const saved_group& group, const topic_partition& at) {
   const auto saved = group.offsets.find(at);
   client::committed_offset out = saved == group.offsets.end() ? client::committed_offset() : saved->second;
-  out.offset = std::clamp(out.offset, backup.partition(at).start, backup.partition(at).end);
+  if (!out.metadata.starts_with(copy::resume_format))
+    out.offset = std::clamp(out.offset, backup.partition(at).start, backup.partition(at).end);
   return out;
 }
 

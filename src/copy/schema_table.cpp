@@ -1,6 +1,7 @@
 #include "copy/schema_table.hpp"
 
 #include <nlohmann/json.hpp>
+#include <set>
 
 namespace moldau::copy {
 
@@ -22,7 +23,10 @@ rt::task<result<description>> read_schemas(log_reader& registry, offset end) {
   };
   MOLDAU_CO_TRY_ASSIGN(const offset start, co_await registry.find_start());
   MOLDAU_CO_TRY(co_await registry.scan(start, end, apply));
-  for (const auto& [key, version] : versions) out.schemas.insert(version);
+  // An id has several definitions if a mirror and a registry have both written to the topic.
+  std::set<std::pair<std::string, std::string>> distinct;
+  for (const auto& [key, version] : versions) distinct.insert(version);
+  for (const auto& [id, definition] : distinct) out.schemas[id] += definition;
   co_return out;
 }
 

@@ -44,29 +44,34 @@ rt::task<result<offset>> find_registry_end(site& at) {
 
 }  // namespace
 
-rt::task<result<void>> schema_check::compare(site& source, site& destination, const scope& filters) {
-  MOLDAU_CO_TRY_ASSIGN(const name_filter chosen, name_filter::make(filters));
-  MOLDAU_CO_TRY_ASSIGN(const bool are_copied, chosen.includes(copy::registry_partition().topic));
-  if (are_copied) co_return result<void>();
+bool mirrors_schemas(const link_record& link) {
+  const std::string topic(copy::registry_topic);
+  const auto chosen = name_filter::make(link.copied);
+  return chosen && chosen->includes(topic).value_or(false) && !link.problems.contains("topic " + topic);
+}
+
+rt::task<result<void>> schema_check::compare(site& source, site& destination, bool are_copied) {
   MOLDAU_CO_TRY_ASSIGN(const offset source_end, co_await find_registry_end(source));
   if (source_end == offset(0)) co_return result<void>();
   MOLDAU_CO_TRY_ASSIGN(const offset destination_end, co_await find_registry_end(destination));
   if (compared_ends_ == std::pair(source_end, destination_end)) co_return result<void>();
   site_log originals(source, copy::registry_partition(), client::isolation::read_uncommitted);
   site_log present(destination, copy::registry_partition(), client::isolation::read_uncommitted);
-  MOLDAU_CO_TRY_ASSIGN(const copy::description from, co_await copy::read_schemas(originals, source_end));
+  MOLDAU_CO_TRY_ASSIGN(copy::description from, co_await copy::read_schemas(originals, source_end));
   MOLDAU_CO_TRY_ASSIGN(const copy::description to, co_await copy::read_schemas(present, destination_end));
+  if (are_copied) std::erase_if(from.schemas, [&](const auto& one) { return !to.schemas.contains(one.first); });
+  const scope filters{.excluded = {std::string(copy::registry_topic)}};
   MOLDAU_CO_TRY_ASSIGN(copy::plan plan, copy::make_plan({from, to, {}, filters}));
   warnings_ = std::move(plan.reports);
   compared_ends_ = {source_end, destination_end};
   co_return result<void>();
 }
 
-rt::task<std::vector<std::string>> schema_check::run(site& source, site& destination, scope filters) {
+rt::task<std::vector<std::string>> schema_check::run(site& source, site& destination, bool are_copied) {
   if (is_refused_) co_return warnings_;
-  const auto done = co_await compare(source, destination, filters);
+  const auto done = co_await compare(source, destination, are_copied);
   std::vector<std::string> out = warnings_;
-  if (!done && out.empty() && done.error().code != errc::closed)
+  if (!done && !are_copied && out.empty() && done.error().code != errc::closed)
     out.push_back("warning: _schemas isn't copied, and the schemas of both clusters can't be compared: " +
                   done.error().message);
   is_refused_ = !done && done.error().code == errc::topic_authorization_failed;

@@ -143,7 +143,8 @@ class mirror_service {
 
   rt::task<void> check_schemas() {
     set_problem("schemas", co_await check_late_schemas(source_, destination_, log_.state()));
-    auto warnings = co_await schemas_.run(source_, destination_, options_.copied);
+    std::vector<std::string> warnings;
+    if (!mirrors_schemas(link_)) warnings = co_await schemas_.run(source_, destination_);
     if (outcome_) co_return;
     link_.schema_warnings = std::move(warnings);
     for (const std::string& line : link_.schema_warnings) note_once()(line);
@@ -243,7 +244,6 @@ class mirror_service {
     if (options_.copied.has_acls) acls = co_await follow_acls(sources);
     set_problem("ACLs", acls);
     co_await prune_unexplained_acls();
-    co_await check_schemas();
     const auto is_promoted = [this](const auto& topic) { return log_.state().is_promoted(topic.first, source_.id()); };
     MOLDAU_CO_TRY_ASSIGN(const auto followed, co_await follower_.follow(sources, acls.has_value()));
     has_only_promoted_topics_ = !sources.empty() && std::ranges::all_of(sources, is_promoted);
@@ -253,6 +253,7 @@ class mirror_service {
     }
     for (const auto& [topic, problem] : followed.problems)
       set_problem(std::string(topic_subject) + topic, fail(errc::unknown_server_error, problem));
+    co_await check_schemas();
     co_return followed.has_new_topics;
   }
 

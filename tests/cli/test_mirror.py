@@ -339,12 +339,35 @@ class Mirror(unittest.TestCase):
         self.assertIn("deleted offsets 10 to 14", done.err)
         self.assertEqual(done.json["topics"][0]["records"], 5)
 
+    @with_moldau_only
+    def test_goes_on_after_its_copy_was_restored(self):
+        self.at(self.source, "topic", "create", self.name, "-p", 1)
+        self.at(self.source, "produce", self.name, stdin="a\nb\nc\n")
+        # The position in the source then lies beyond the copy's end.
+        self.at(self.source, "topic", "delete-records", self.name, "0:2")
+        self.copied("-t", self.name)
+        self.at(self.target, "backup", "create", self.folder / self.name, "-t", self.name)
+        restored = self.start("restored", "moldau")
+        self.at(restored, "restore", self.folder / self.name)
+        self.at(self.source, "produce", self.name, stdin="d\n")
+        done = tool.run("mirror", self.source.bootstrap, restored.bootstrap, "-g", self.name, "-t", self.name, "--once")
+        self.assertEqual(done.code, 0, done.err)
+        self.assertEqual(self.records(restored, self.name), self.records(self.source, self.name))
+
+    @with_moldau_only
+    def test_a_rejoin_names_the_filters_that_match_nothing(self):
+        empty = self.start("rejoined", "moldau")
+        done = tool.run("mirror", "rejoin", self.source.bootstrap, empty.bootstrap, "-t", "typo", "--exclude", "slip")
+        for name in ("typo", "slip"):
+            self.assertIn(f"'{name}' matches no topic", done.err)
+
     def test_a_destination_that_refuses_a_record_stops_it(self):
         self.at(self.source, "topic", "create", self.name, "-p", 1)
         self.at(self.target, "topic", "create", self.name, "-p", 1, "-c", "max.message.bytes=500")
         self.at(self.source, "produce", self.name, stdin="x" * 1000 + "\n")
         done = self.mirror("-t", self.name, "--once", code=1)
         self.assertIn(f"writing to partition 0 of '{self.name}'", done.err)
+        self.assertIn("--codec", done.err)
         copied, = done.json["topics"]
         self.assertEqual((copied["records"], copied["bytes"]), (0, 0))
 

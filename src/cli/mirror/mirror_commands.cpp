@@ -14,6 +14,7 @@
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
 #include "mirror/blocking.hpp"
+#include "mirror/filters.hpp"
 #include "mirror/handover/promote.hpp"
 #include "mirror/handover/rejoin.hpp"
 #include "mirror/status.hpp"
@@ -166,6 +167,16 @@ bool confirm_discarding(const mirror::rejoin_plan& plan, bool is_confirmed) {
   return lines && (*lines)->next('\n', answer).value_or(false) && answer == "discard";
 }
 
+rt::task<result<mirror::rejoin_plan>> run_rejoin(mirror::site& source, mirror::site& destination, mirror::scope filters,
+                                                 bool is_confirmed) {
+  // A misspelled exclusion must show before the question.
+  mirror::scope checked{.patterns = filters.patterns, .excluded = filters.excluded};
+  checked.patterns.insert(checked.patterns.end(), filters.topics.begin(), filters.topics.end());
+  co_await mirror::report_unmatched_filters(source, std::move(checked), print_mirror_note);
+  const auto confirm = [is_confirmed](const mirror::rejoin_plan& of) { return confirm_discarding(of, is_confirmed); };
+  co_return co_await mirror::rejoin(source, destination, std::move(filters), confirm);
+}
+
 }  // namespace
 
 int mirror_with_offsets(const context& in, const mirror_arguments& told, const offset_mirror_arguments& more) {
@@ -247,8 +258,7 @@ int mirror_rejoin(const context& in, const mirror_arguments& told, const offset_
   if (!settings) return report(settings.error());
   mirror::rejoin_plan plan;
   const auto done = mirror::run_blocking(settings->sites, [&](mirror::site* source, mirror::site& destination) {
-    const auto confirm = [&more](const mirror::rejoin_plan& of) { return confirm_discarding(of, more.is_confirmed); };
-    return mirror::store_result(mirror::rejoin(*source, destination, settings->service.copied, confirm), plan);
+    return mirror::store_result(run_rejoin(*source, destination, settings->service.copied, more.is_confirmed), plan);
   });
   if (!done) return report(done.error());
   if (plan.discarded.empty()) print_destination_notes(plan.other_starts);

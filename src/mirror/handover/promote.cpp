@@ -65,7 +65,7 @@ class promotion_run {
       const auto schemas = co_await check_late_schemas(*source_, site_, log_.state());
       if (!schemas) options_.note("schemas: " + schemas.error().message);
       schema_check check;
-      schema_warnings = co_await check.run(*source_, site_, link().copied);
+      if (!mirrors_schemas(link())) schema_warnings = co_await check.run(*source_, site_);
     } else {
       MOLDAU_CO_TRY(co_await seal_topics(chosen_));
       tails_ = co_await sealed_.read_final_tails();

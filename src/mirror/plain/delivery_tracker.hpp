@@ -25,6 +25,8 @@ struct resume_point {
   /// A side has lost records below this point. These stay set until `--restart`, because later writes hide the loss.
   bool has_lost_source = false;
   bool has_lost_copy = false;
+  /// The source's records from `source_next` on were written after this time. -1 for points of releases up to 0.6.
+  std::int64_t caught_up_ms = -1;
 };
 
 /// The records that a killed mirror wrote behind its resume point. They are skipped when the source returns them again.

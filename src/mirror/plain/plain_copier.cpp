@@ -21,8 +21,11 @@ bool is_lasting_fetch_error(errc code) {
 }
 
 error name_write_error(const topic_partition& target, const error& why) {
-  return {why.code,
-          fmt::format("writing to partition {} of '{}': {}", target.partition.value(), target.topic, why.message)};
+  const std::string_view advice = why.code == errc::message_too_large
+                                      ? " (if the source has it compressed, add --codec; otherwise raise that limit)"
+                                      : "";
+  return {why.code, fmt::format("writing to partition {} of '{}': {}{}", target.partition.value(), target.topic,
+                                why.message, advice)};
 }
 
 }  // namespace
@@ -48,7 +51,9 @@ bool sent_timestamps::is_kept(const client::delivery_report& report) {
 void plain_partition::advance(offset to) {
   tracker.finished_batch(to, last_read);
   note_passed(tracker.position());
-  if (next() >= stop_at) drop();
+  if (next() < stop_at) return;
+  progress.caught_up_ms = std::max(progress.caught_up_ms, started_ms);
+  drop();
 }
 
 rt::task<result<void>> compare_last_record(site& source, const plain_partition& of) {
@@ -131,7 +136,9 @@ resume_points plain_copier::reached() const {
   resume_points out;
   for (const auto& [name, copy] : partitions_) {
     plain_partition& one = as_plain(*copy);
-    (out[one.target] = one.tracker.reached()).has_lost_source = one.has_lost_source;
+    resume_point& point = out[one.target] = one.tracker.reached();
+    point.has_lost_source = one.has_lost_source;
+    if (one.tombstone_retention_ms) point.caught_up_ms = one.progress.caught_up_ms;
   }
   return out;
 }
@@ -203,11 +210,23 @@ rt::task<result<bool>> plain_copier::check_last_batch(fetch_round& round, fetch_
 
 result<void> plain_copier::collect(fetch_slot& slot, const copy::fetched_batches& fetched,
                                    copy::read_position& position) {
-  const plain_partition& copy = as_plain(*slot.copy);
+  plain_partition& copy = as_plain(*slot.copy);
   position.last_epoch = copy.last_read.epoch;
   MOLDAU_TRY(copy::take_committed(fetched, position, copy.stop_at, slot.field));
   slot.last = {.end = position.next, .epoch = position.last_epoch};
+  if (position.has_gap) warn_of_expired_tombstones(copy);
   return {};
+}
+
+void plain_copier::warn_of_expired_tombstones(plain_partition& of) const {
+  const std::int64_t since_ms = of.progress.caught_up_ms;
+  if (!of.tombstone_retention_ms || of.last_read.at < offset(0)) return;
+  if (source_.world().wall_ms() - since_ms < *of.tombstone_retention_ms) return;
+  if (std::exchange(of.warned_outage_ms, since_ms) == since_ms) return;
+  note_(
+      fmt::format("warning: the copy of {} was behind for longer than delete.retention.ms, so it may have missed "
+                  "tombstones and still have deleted keys. Delete '{}' at the destination to have it copied in full",
+                  copy::name_of(of.name), of.target.topic));
 }
 
 rt::task<std::size_t> plain_copier::append(fetch_round& round) {

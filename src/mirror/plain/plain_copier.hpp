@@ -43,6 +43,10 @@ struct plain_partition : partition_copy {
   sent_timestamps timestamps;
   /// The end of a single run.
   offset stop_at{INT64_MAX};
+  /// When this run read the source's end.
+  std::int64_t started_ms = -1;
+  /// The `caught_up_ms` at the last warning of expired tombstones, so that each outage gets one.
+  std::int64_t warned_outage_ms = -1;
   source_evidence last_read;
   /// The start of a run compares the last records of all partitions at once, so the first fetch need not.
   bool is_first_fetch = true;
@@ -82,6 +86,8 @@ class plain_copier final : public fetcher {
   rt::task<std::size_t> append(fetch_round& round) override;
   void note_failure(partition_copy& copy, const error& why, bool backs_off) override;
 
+  /// Call it if compaction has removed records that weren't copied.
+  void warn_of_expired_tombstones(plain_partition& of) const;
   rt::task<result<void>> send_batches(fetch_slot& slot, wire::codec_context& codecs);
   rt::task<result<void>> send_batch(plain_partition& to, wire::batch_view batch, wire::codec_context& codecs);
   void on_delivery(const client::delivery_report& report);

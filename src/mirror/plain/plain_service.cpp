@@ -70,17 +70,23 @@ class plain_service {
     }
     if (sources.empty()) options_.note("no topic of the source matches yet");
     if (!sources.empty()) co_await report_unmatched_filters(source_, options_.copied, options_.note);
-    const std::string schemas(copy::registry_topic);
-    if (source_.id() != destination_.id() && !(sources.contains(schemas) && plain_.prefix.empty())) {
-      const scope without_schemas{.excluded = {schemas}};
-      schema_check check;
-      const auto warnings = co_await check.run(source_, destination_, without_schemas);
-      for (const std::string& line : warnings) options_.note(line);
-    }
     co_return co_await add_topics(sources, true);
   }
 
+  rt::task<result<void>> check_schemas(const topic_table& sources, bool is_first) {
+    if (source_.id() == destination_.id()) co_return result<void>();
+    const bool are_copied = sources.contains(std::string(copy::registry_topic)) && plain_.prefix.empty();
+    const auto warnings = co_await schemas_.run(source_, destination_, are_copied);
+    for (const std::string& line : warnings) {
+      if (!outcome_ && schema_warnings_.insert(line).second) options_.note(line);
+    }
+    if (warnings.empty() || !are_copied || !is_first || !plain_.restarts) co_return result<void>();
+    co_return fail(errc::invalid_argument,
+                   "--restart would mix the source's schemas with the destination's own. Add --exclude _schemas");
+  }
+
   rt::task<result<void>> add_topics(topic_table sources, bool is_first) {
+    MOLDAU_CO_TRY(co_await check_schemas(sources, is_first));
     std::erase_if(sources, [](const auto& topic) { return topic.second.partitions == 0; });
     MOLDAU_CO_TRY_ASSIGN(const copy_ids ids, co_await copies_.prepare(sources, followed_topics()));
     co_return co_await start_plain_partitions(source_, destination_, sources, ids, options_, is_first, store_, copier_);
@@ -236,6 +242,8 @@ class plain_service {
   resume_store store_;
   written_points written_;
   plain_copier copier_;
+  schema_check schemas_;
+  std::set<std::string> schema_warnings_;
   std::map<std::string, std::string> problems_;
   /// Set when the service is to end.
   std::optional<result<void>> outcome_;

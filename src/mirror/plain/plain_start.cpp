@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "client/concurrently.hpp"
@@ -38,12 +39,31 @@ result<void> check_unknown_copy(const plain_partition& of, const log_tail& sourc
   const std::string finding =
       fmt::format("partition {} of '{}' at the destination holds records, but group '{}' has no position for it",
                   of.target.partition.value(), of.target.topic, options.plain->group);
+  if (position < source.end && of.target.topic == copy::registry_topic) {
+    return fail(errc::invalid_argument,
+                finding +
+                    ": if they are the destination's own schemas, add --exclude _schemas. If an earlier mirror "
+                    "has copied them, add --restart");
+  }
   if (position < source.end) {
     return fail(errc::invalid_argument,
                 finding + ": --restart copies again from --offset and appends to the records that are already there");
   }
   if (!source.is_empty()) options.note(fmt::format("{}: copying begins at offset {}", finding, position.value()));
   return {};
+}
+
+/// A topic that the user may not describe counts as not compacted.
+rt::task<result<void>> read_tombstone_retention(site& source, const std::vector<plain_ptr>& partitions) {
+  topic_table topics;
+  for (const plain_ptr& one : partitions) topics.try_emplace(one->name.topic);
+  MOLDAU_CO_TRY_ASSIGN(const topic_table described, co_await copy::read_topic_settings(source, std::move(topics)));
+  for (const plain_ptr& one : partitions) {
+    const topic_facts& topic = described.at(one->name.topic);
+    if (topic.is_compacted())
+      one->tombstone_retention_ms = std::strtoll(topic.setting("delete.retention.ms").c_str(), nullptr, 10);
+  }
+  co_return result<void>();
 }
 
 /// Reads the records that a killed run wrote in these ranges of the copies.
@@ -138,8 +158,10 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
     const log_tail& copy = copies.at(targets[i]);
     const bool is_fresh = !stored.contains(targets[i]);
     if (is_fresh) {
+      // New records need old schemas, so --offset doesn't apply to those.
+      const bool takes_all = targets[i].topic == copy::registry_topic && copy.is_empty();
       // It is negative if no record is as late as the timestamp.
-      const offset found = beginnings.at(names[i]);
+      const offset found = takes_all ? original.start : beginnings.at(names[i]);
       fresh[targets[i]] = {.source_next = found < offset(0) ? original.end : std::min(found, original.end),
                            .target_end = copy.end,
                            .source_id = sources.at(names[i].topic).id,
@@ -164,12 +186,15 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
     one->target = targets[i];
     one->source_id = point.source_id;
     one->progress.source_end = original.end;
+    one->started_ms = source.world().wall_ms();
+    one->progress.caught_up_ms = point.caught_up_ms >= 0 ? point.caught_up_ms : one->started_ms;
     if (options.runs_once) one->stop_at = original.end;
     if (is_fresh && is_first && !plain.restarts && !copy.is_empty())
       MOLDAU_CO_TRY(check_unknown_copy(*one, original, options));
     const log_tail behind{.start = std::max(point.target_end, copy.start), .end = copy.end};
     if (!behind.is_empty()) tails.emplace_back(one, behind);
   }
+  MOLDAU_CO_TRY(co_await read_tombstone_retention(source, made));
   MOLDAU_CO_TRY(co_await read_copied_tails(destination, tails));
   MOLDAU_CO_TRY(co_await check_sources(source, store, copier, made, originals));
   // Without a point, a killed run's records would be copied twice.

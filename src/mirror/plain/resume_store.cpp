@@ -74,7 +74,8 @@ result<resume_point> resume_store::parse(const topic_partition& target, const cl
                                     .at = offset(find_resume_number(text, "last")),
                                     .timestamp_ms = find_resume_number(text, "time")},
                       .has_lost_source = find_resume_field(text, "lost") == "source",
-                      .has_lost_copy = find_resume_field(text, "lost") == "copy"};
+                      .has_lost_copy = find_resume_field(text, "lost") == "copy",
+                      .caught_up_ms = find_resume_number(text, "caught_up")};
 }
 
 rt::task<result<resume_points>> resume_store::read(const topic_table& sources, const std::string& prefix,
@@ -95,7 +96,7 @@ rt::task<result<resume_points>> resume_store::read(const topic_table& sources, c
     if (has_source_moved) point.last_read.epoch = no_leader_epoch;
     MOLDAU_CO_TRY_ASSIGN(const bool has_copy_moved,
                          co_await has_moved(destination_, target.topic, copies.at(target.topic), point.target_id));
-    // A backup, or a mirror of release 0.6, may have lowered the position to an offset of the copy.
+    // A backup or a mirror of release 0.6 may have lowered the position to an offset of the copy.
     const bool is_carried_over = has_copy_moved && point.last_read.at < point.source_next;
     // A mirror may have committed just after the copy was created again.
     if (!is_carried_over && are_different_topics(point.target_id, copies.at(target.topic))) {
@@ -132,6 +133,7 @@ rt::task<result<void>> resume_store::write(const resume_points& points) {
             fmt::format("{} cluster={} topic={} end={} copy={} epoch={} last={} time={}", resume_format, source_.id(),
                         point.source_id.to_string(), point.target_end.value(), point.target_id.to_string(),
                         point.last_read.epoch.value(), point.last_read.at.value(), point.last_read.timestamp_ms)};
+    if (point.caught_up_ms >= 0) offsets[target].metadata += fmt::format(" caught_up={}", point.caught_up_ms);
     if (point.has_lost_source || point.has_lost_copy)
       offsets[target].metadata += point.has_lost_source ? " lost=source" : " lost=copy";
     // A commit that fails may take effect all the same, and must not look like another mirror's.

@@ -92,6 +92,96 @@ TEST_F(PlainMirror, GoesOnAfterItsSourceAndItsCopyHaveMoved) {
   EXPECT_EQ(read_without_offsets(sites->west, {"copy.orders", partition_id(0)}), read_without_offsets(sites->west));
 }
 
+class PlainMirrorSchemas : public PlainMirror {
+ protected:
+  void SetUp() override {
+    start(1);
+    east().create("_schemas", 1, {{"cleanup.policy", "compact"}});
+  }
+  void add_schema(backup::cluster_client& at, int id, const std::string& type) const {
+    at.write(schemas, {{type, fmt::format(R"({{"id":{},"schema":"{}"}})", id, type)}});
+  }
+  result<void> mirror_all(plain_options options = {}) {
+    return sites->mirror_once(sites->east, sites->west, {.plain = std::move(options)});
+  }
+
+  const topic_partition schemas{"_schemas", partition_id(0)};
+};
+
+TEST_F(PlainMirrorSchemas, NamesASchemaThatIsRegisteredWhileItRuns) {
+  start_mirror();
+  EXPECT_FALSE(sites->has_noted("schemas"));
+  add_schema(east(), 7, "int");
+  sites->await("the schema is named", [&] { return sites->has_noted("lacks the schemas with the ids 7"); });
+}
+
+TEST_F(PlainMirrorSchemas, CopiesAllSchemasWhereverTheOtherTopicsBegin) {
+  add_schema(east(), 1, "int");
+  east().write(plain_orders, {{"a", "1"}});
+  must(mirror_all({.from = client::offset_spec::latest()}));
+  EXPECT_EQ(west().read(schemas), east().read(schemas));
+  EXPECT_EQ(west().end_of(plain_orders), 0);
+  must(mirror_all({.restarts = true}));
+  EXPECT_FALSE(sites->has_noted("warning"));
+}
+
+TEST_F(PlainMirrorSchemas, DoesNotRestartIntoTheDestinationsOwnSchemas) {
+  west().create("_schemas", 1, {{"cleanup.policy", "compact"}});
+  add_schema(east(), 1, "int");
+  add_schema(west(), 1, "long");
+  for (const bool restarts : {false, true}) {
+    const auto refused = mirror_all({.restarts = restarts});
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().message, ::testing::HasSubstr("--exclude _schemas"));
+  }
+  EXPECT_EQ(west().end_of(schemas), 1);
+}
+
+TEST_F(PlainMirrorSchemas, NamesAnIdThatBothRegistriesGaveOutAlsoAfterItIsCopied) {
+  must(mirror_all());
+  add_schema(east(), 1, "int");
+  add_schema(west(), 1, "long");
+  for (int run = 0; run < 2; ++run) {
+    sites->notes.clear();
+    must(mirror_all());
+    EXPECT_TRUE(sites->has_noted("under the ids 1"));
+  }
+}
+
+class PlainMirrorTable : public PlainMirror {
+ protected:
+  void SetUp() override {
+    sites.emplace(world, 1);
+    east().create("orders", 1,
+                  {{"cleanup.policy", "compact"},
+                   {"segment.ms", "1"},
+                   {"min.cleanable.dirty.ratio", "0"},
+                   {"delete.retention.ms", "60000"}});
+  }
+  void compact_away(const backup::record_map& written) {
+    const auto is_gone = [&] {
+      sites->time.sleep_ms(2000);
+      east().write(plain_orders, {{"filler", "x"}});
+      return !east().read(plain_orders).contains(written.begin()->first);
+    };
+    sites->await("compaction", is_gone, std::chrono::seconds(300));
+  }
+};
+
+TEST_F(PlainMirrorTable, WarnsOnlyIfATombstoneMayHaveExpiredBeforeItWasCopied) {
+  east().write(plain_orders, {{"a", "1"}});
+  compact_away(east().write(plain_orders, {{"never copied", std::nullopt}}));
+  must(mirror_once());
+  sites->time.sleep_ms(70'000);
+  must(mirror_once());
+  compact_away(east().write(plain_orders, {{"filler", "x"}}));
+  must(mirror_once());
+  EXPECT_FALSE(sites->has_noted("tombstones"));
+  compact_away(east().write(plain_orders, {{"a", std::nullopt}}));
+  must(mirror_once());
+  EXPECT_TRUE(sites->has_noted("may have missed tombstones"));
+}
+
 TEST_F(PlainMirror, ACopyKeepsTheRecordsThatTheSourcesBrokersKeep) {
   start(1);
   sites->restart_with(sites->east, 0, "log.retention.hours=8760\nlog.retention.bytes=1000000\n");

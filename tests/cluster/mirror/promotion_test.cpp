@@ -17,6 +17,18 @@ TEST_F(MirrorHandover, SchemasThatAreLeftOutAreNamedAlsoByAForcedPromotion) {
   EXPECT_TRUE(sites->has_noted("lacks the schemas with the ids 7"));
 }
 
+TEST_F(MirrorHandover, APromotionNamesTheSchemasThatTheDestinationsOwnKeepOut) {
+  start();
+  const topic_partition schemas{"_schemas", partition_id(0)};
+  for (auto* at : {&east(), &west()}) at->create("_schemas", 1, {{"cleanup.policy", "compact"}});
+  east().write(schemas, {{"key", R"({"id":1,"schema":"int"})"}});
+  west().write(schemas, {{"key", R"({"id":1,"schema":"long"})"}});
+  EXPECT_FALSE(mirror_once());
+  sites->notes.clear();
+  promote({"orders"});
+  EXPECT_TRUE(sites->has_noted("under the ids 1"));
+}
+
 TEST_F(MirrorHandover, ALinkWithoutTopicsDoesNotBlockAForcedPromotion) {
   start();
   must(mirror_once());
