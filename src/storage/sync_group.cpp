@@ -89,9 +89,12 @@ void sync_group::remove(member& log) {
 void sync_group::mark_dirty(member& log, std::uint64_t bytes) {
   if (failure_) return;
   bytes_taken_.store(bytes_taken() + bytes, std::memory_order_relaxed);
-  log.queued_bytes_ += bytes;
   const round_state::queue queue = log.rounds_.queued_for();
-  const bool may_grow = log.queued_bytes_ >= growing_bytes_min && should_round_grow(scheduler_, 1, log.queued_bytes_);
+  // A log that has waited for a round keeps its place. Otherwise each small append would make it wait for another one.
+  const bool has_waited = queue == round_state::queue::journal && log.queued_bytes_ >= growing_bytes_min;
+  log.queued_bytes_ += bytes;
+  const bool may_grow =
+      !has_waited && log.queued_bytes_ >= growing_bytes_min && should_round_grow(scheduler_, 1, log.queued_bytes_);
   if (queue != round_state::queue::write && (log.rounds_.is_journaling() || (suits_journal(log) && !may_grow))) {
     if (queue == round_state::queue::journal) return;
     log.rounds_.move_to(round_state::queue::journal);

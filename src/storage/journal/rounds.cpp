@@ -71,9 +71,12 @@ bool sync_group::suits_journal(const member& log) const {
 }
 
 void sync_group::count_missed_sync(const member& log) {
-  if (lane_ == nullptr || log.queued_bytes_ == 0 || !is_small_write(log.queued_bytes_, scheduler_)) return;
+  if (lane_ == nullptr || log.queued_bytes_ == 0 || log.queued_bytes_ > journaled_bytes_max) return;
+  // Also on a saturated disk, because the lack of a lane may be the cause.
   lane_->count_missed_syncs(1);
-  if (journal_metrics_ != nullptr) journal_metrics_->missed_writes->add();
+  if (journal_metrics_ != nullptr && is_small_write(log.queued_bytes_, scheduler_)) {
+    journal_metrics_->missed_writes->add();
+  }
 }
 
 std::vector<sync_group::member*> sync_group::take_journal_logs() {

@@ -13,8 +13,9 @@ using namespace std::chrono_literals;
 
 TEST(DiskSaturation, NeedsSyncsThatStayFarSlowerThanTheQuickest) {
   disk_saturation disk;
+  rt::time_point now{};
   const auto is_saturated_after = [&](int syncs, rt::duration each) {
-    for (int i = 0; i < syncs; ++i) disk.note_sync(each);
+    for (int i = 0; i < syncs; ++i, now += each) disk.note_sync(now, now + each);
     return disk.queue_time() > 0ms;
   };
   EXPECT_FALSE(is_saturated_after(50, 20ms)) << "a disk with slow flushes";
@@ -22,6 +23,19 @@ TEST(DiskSaturation, NeedsSyncsThatStayFarSlowerThanTheQuickest) {
   EXPECT_FALSE(is_saturated_after(1, 5s)) << "a hiccup";
   EXPECT_TRUE(is_saturated_after(5, 20ms));
   EXPECT_FALSE(is_saturated_after(10, 1ms));
+}
+
+TEST(DiskSaturation, ProbesSeldomWhileTheDiskStaysSlow) {
+  disk_saturation disk;
+  rt::time_point now{};
+  disk.note_sync(now, now + 1ms);
+  int unsaturated = 0;
+  for (int i = 0; i < 2000; ++i, now += 100ms) {
+    disk.note_sync(now, now + 100ms);
+    if (i >= 1000 && disk.queue_time() == 0ms) ++unsaturated;
+  }
+  EXPECT_GT(unsaturated, 0);
+  EXPECT_LT(unsaturated, 20);
 }
 
 /// Starts with a lane whose records can hold 64 KiB.
@@ -72,6 +86,56 @@ TEST(SaturatedDisk, LetsARoundGrowBeforeItChooses) {
   rig.simulator.run_for(1s);
   EXPECT_EQ(rig.stats().sync_rounds, before.sync_rounds + 1);
   EXPECT_EQ(rig.stats().journal_rounds, before.journal_rounds);
+}
+
+/// Appends without waiting for the sync.
+void append_at_once(journal_rig& rig, int to, std::size_t bytes) {
+  rig.simulator.run(rig.host, [](log& into, std::size_t size) -> rt::task<void> {
+    EXPECT_TRUE(into.append_as_leader(one_record(std::string(size, 'x')), leader_epoch(0)));
+    co_return;
+  }(rig.at(to), bytes));
+}
+
+TEST(SaturatedDisk, SmallAppendsDoNotKeepALogFromABusyJournal) {
+  journal_rig rig;
+  start_with_large_lane(rig);
+  let_syncs_take(rig, 80ms);
+  const std::size_t before = rig.acknowledged.at(0).size();
+  append_at_once(rig, 1, 10);
+  rig.simulator.run_for(1ms);
+  rig.host.spawn(
+      [](journal_rig& in) -> rt::task<void> { EXPECT_TRUE(co_await in.write(0, std::string(9000, 'x'))); }(rig));
+  // Log 1 keeps the journal busy, and log 2 the rounds of own syncs.
+  for (int i = 0; i < 30; ++i) {
+    append_at_once(rig, 0, 10);
+    append_at_once(rig, 1, 10);
+    if (i % 4 == 0) append_at_once(rig, 2, 30'000);
+    rig.simulator.run_for(10ms);
+  }
+  EXPECT_GT(rig.acknowledged.at(0).size(), before);
+}
+
+TEST(SaturatedDisk, ReturnsToTheJournalIfOnlyItsOwnSyncsWereSlow) {
+  constexpr int logs = 8;
+  journal_rig rig;
+  rig.options.storage.journal_bytes = 64U << 20U;
+  rig.start();
+  for (int p = journaled_logs; p < logs; ++p) {
+    ASSERT_TRUE(rig.simulator.run(rig.host, rig.manager->create("t", partition_id(p), rig.id)));
+  }
+  rig.host.disk().faults().sync_latency = {5ms, 5ms};
+  for (int i = 0; i < 2; ++i) rig.append(0, "small");
+  const auto write_bursts = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      for (int p = 0; p < logs; ++p) append_at_once(rig, p, 25'000);
+      rig.simulator.run_for(200ms);
+    }
+  };
+  write_bursts(100);
+  const auto before = rig.stats();
+  write_bursts(10);
+  EXPECT_EQ(rig.stats().sync_rounds, before.sync_rounds);
+  EXPECT_GE(rig.stats().journal_rounds, before.journal_rounds + 10);
 }
 
 /// Writes batches of every size that the rounds tell apart, and now and then rolls.
