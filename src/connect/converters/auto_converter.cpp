@@ -135,10 +135,14 @@ result<records::decoded> auto_converter::detect(std::string_view topic, const re
 std::unexpected<error> auto_converter::undetected(const records::decoded& got, bytes_view bytes) const {
   const std::string note = got.note.empty() ? "" : fmt::format(" ({})", got.note);
   if (got.form == records::form::text) {
-    return bad_data(
-        fmt::format("the value isn't JSON{0}. To skip such records, set errors.tolerance=all, key.converter={1} and "
-                    "value.converter={1}. {2}, if the whole topic holds plain text",
-                    note, class_name, advice("form=string")));
+    // Skipping is advised only for a damaged object, because it would empty a topic of plain text.
+    const std::string skipping =
+        as_text(bytes).starts_with('{')
+            ? fmt::format("To skip such records, set errors.tolerance=all, key.converter={0} and value.converter={0}. ",
+                          class_name)
+            : "";
+    return bad_data(fmt::format("the value isn't JSON{}. {}{} if the whole topic holds plain text", note, skipping,
+                                advice("form=string")));
   }
   const std::string cause = fmt::format("the {} is binary data of {} bytes{}", role(), bytes.size(), note);
   if (!has_registry_ && records::apparent_schema_id(bytes)) {
