@@ -19,7 +19,8 @@ class disk_saturation {
   [[nodiscard]] rt::duration queue_time() const { return is_saturated() ? recent_ : rt::duration::zero(); }
 
  private:
-  [[nodiscard]] rt::duration limit() const { return 3 * quickest_ + std::chrono::milliseconds(4); }
+  /// The margin covers the waits for a busy processor, which a sync's duration includes.
+  [[nodiscard]] rt::duration limit() const { return 3 * quickest_ + std::chrono::milliseconds(12); }
   [[nodiscard]] bool is_saturated() const { return recent_ > limit(); }
 
   rt::duration quickest_ = std::chrono::seconds(1);
