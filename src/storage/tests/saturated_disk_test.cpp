@@ -21,7 +21,8 @@ TEST(DiskSaturation, NeedsSyncsThatStayFarSlowerThanTheQuickest) {
   EXPECT_FALSE(is_saturated_after(50, 20ms)) << "a disk with slow flushes";
   EXPECT_FALSE(is_saturated_after(50, 1ms));
   EXPECT_FALSE(is_saturated_after(1, 5s)) << "a hiccup";
-  EXPECT_TRUE(is_saturated_after(5, 20ms));
+  EXPECT_FALSE(is_saturated_after(50, 10ms)) << "a busy processor";
+  EXPECT_TRUE(is_saturated_after(5, 40ms));
   EXPECT_FALSE(is_saturated_after(10, 1ms));
 }
 
