@@ -165,17 +165,7 @@ rt::task<void> sync_group::write_round(bool and_sync) {
     sync_busy_ = true;
     co_await world_.sleep_for(std::min<rt::duration>(scheduler_->queue_time() / gathering_share, gathering_time_max));
     if (failure_) co_return;
-    // Writes that have stayed small go to the journal after all. Those that it would hand back stay here.
-    std::erase_if(to_write_, [&](member* log) {
-      if (!log->rounds_.is_committed() || !suits_journal(*log)) return false;
-      if (lane_->room_bytes() < lane_->room_bytes_max() || !log->prepare_for_journal()) return false;
-      MOLDAU_ASSERT(queued_bytes_ >= log->queued_bytes_);
-      queued_bytes_ -= log->queued_bytes_;
-      log->rounds_.move_to(round_state::queue::journal);
-      to_journal_.push_back(log);
-      return true;
-    });
-    start_journal_work();
+    pass_small_writes_to_journal();
     if (to_write_.empty()) {
       write_busy_ = sync_busy_ = false;
       co_return start_rounds();

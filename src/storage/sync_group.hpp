@@ -155,6 +155,8 @@ class sync_group {
   void count_missed_sync(const member& log);
   /// The logs of the next record. Those that the journal can't take are passed to the next write round.
   [[nodiscard]] std::vector<member*> take_journal_logs();
+  /// After a write round has waited to grow. Logs that the journal would hand back stay in that round.
+  void pass_small_writes_to_journal();
   void start_journal_work();
   rt::task<void> journal_round(std::vector<member*> logs);
   rt::task<void> grow_journal(std::uint64_t to_bytes);

@@ -101,6 +101,19 @@ std::vector<sync_group::member*> sync_group::take_journal_logs() {
   return taken;
 }
 
+void sync_group::pass_small_writes_to_journal() {
+  std::erase_if(to_write_, [&](member* log) {
+    if (!log->rounds_.is_committed() || !suits_journal(*log)) return false;
+    if (lane_->room_bytes() < lane_->room_bytes_max() || !log->prepare_for_journal()) return false;
+    MOLDAU_ASSERT(queued_bytes_ >= log->queued_bytes_);
+    queued_bytes_ -= log->queued_bytes_;
+    log->rounds_.move_to(round_state::queue::journal);
+    to_journal_.push_back(log);
+    return true;
+  });
+  start_journal_work();
+}
+
 void sync_group::start_journal_work() {
   if (lane_ == nullptr || journal_busy_) return;
   if (const std::uint64_t size = lane_->wanted_size(); size > 0 && !growth_busy_ && lane_->may_grow(world_.now())) {
