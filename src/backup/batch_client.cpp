@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "bytes/endian.hpp"
 #include "client/runtime.hpp"
 #include "copy/description.hpp"
 #include "copy/log/requests.hpp"
@@ -13,18 +12,6 @@
 #include "wire/restored_batches.hpp"
 
 namespace moldau::backup {
-
-void clear_delete_horizons(mutable_bytes batches) {
-  for (auto batch = wire::first_batch(batches); batch; batch = wire::first_batch(batches)) {
-    const mutable_bytes one = batches.first(batch->size_bytes());
-    batches = batches.subspan(one.size());
-    if (!batch->delete_horizon_ms()) continue;
-    // The horizon stays the base of the records' timestamps.
-    const auto bits = static_cast<std::int16_t>(batch->attributes().bits & ~wire::batch_attributes::delete_horizon);
-    bytes::store_be(one.data() + wire::batch_layout::attributes, bits);
-    wire::update_crc(one);
-  }
-}
 
 struct batch_client::state {
   state(client::client_options chosen, timing waits)
@@ -109,7 +96,7 @@ result<copy::described_settings> batch_client::describe_settings(std::vector<std
 result<void> batch_client::append(const topic_partition& to, offset expected_end, bytes_view batches) {
   std::vector<std::byte> field = copy::begin_append(expected_end);
   field.insert(field.end(), batches.begin(), batches.end());
-  clear_delete_horizons(mutable_bytes(field).last(batches.size()));
+  copy::clear_delete_horizons(mutable_bytes(field).last(batches.size()));
   return state_->time.wait(state_->home.start<void>([&] { return state_->append(to, std::move(field)); }));
 }
 

@@ -18,10 +18,6 @@ using copy::read_position;
 using copy::timing;
 using copy::topic_survey;
 
-/// Removes the times at which the source's cleaner may drop the tombstones of these whole batches (KIP-534). After a
-/// restore they may be long past, and a consumer could read a key's value and then miss its deletion.
-void clear_delete_horizons(mutable_bytes batches);
-
 /// Reads and writes whole batches. Calls block, follow the leader, and retry within `api_timeout_ms`.
 class batch_client {
  public:

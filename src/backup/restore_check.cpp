@@ -18,7 +18,7 @@ using copy::history;
 batch_mark mark_as_restored(const wire::batch_view& batch) {
   if (!batch.delete_horizon_ms()) return copy::mark_of(batch);
   std::vector<std::byte> restored(batch.bytes().begin(), batch.bytes().end());
-  clear_delete_horizons(restored);
+  copy::clear_delete_horizons(restored);
   return copy::mark_of(wire::batch_view(restored));
 }
 

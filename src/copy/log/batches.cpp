@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "bytes/endian.hpp"
 #include "wire/record_reader.hpp"
 
 namespace moldau::copy {
@@ -75,6 +76,18 @@ result<void> take_committed(const fetched_batches& from, read_position& at, offs
     }
   }
   return {};
+}
+
+void clear_delete_horizons(mutable_bytes batches) {
+  for (auto batch = wire::first_batch(batches); batch; batch = wire::first_batch(batches)) {
+    const mutable_bytes one = batches.first(batch->size_bytes());
+    batches = batches.subspan(one.size());
+    if (!batch->delete_horizon_ms()) continue;
+    // The horizon stays the base of the records' timestamps.
+    const auto bits = static_cast<std::int16_t>(batch->attributes().bits & ~wire::batch_attributes::delete_horizon);
+    bytes::store_be(one.data() + wire::batch_layout::attributes, bits);
+    wire::update_crc(one);
+  }
 }
 
 shared_bytes empty_batch_at(offset at) {

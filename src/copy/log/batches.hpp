@@ -68,6 +68,10 @@ enum class source_epochs : bool { dropped, kept };
 [[nodiscard]] result<void> take_committed(const fetched_batches& from, read_position& at, offset end,
                                           std::vector<std::byte>& into, source_epochs epochs = source_epochs::dropped);
 
+/// Removes the times at which the source's cleaner may drop the tombstones of these whole batches (KIP-534). They may
+/// be near or past when a copy gets them, and a consumer there could read a key's value and then miss its deletion.
+void clear_delete_horizons(mutable_bytes batches);
+
 /// A batch without records at that offset, as compaction leaves them. It gives a log its end behind a dropped marker.
 [[nodiscard]] shared_bytes empty_batch_at(offset at);
 

@@ -7,8 +7,10 @@
 namespace moldau::copy {
 
 fingerprint fingerprint::of_source(const wire::batch_view& batch) {
+  // A cleared horizon stays behind as the base timestamp.
   const bool is_rewritten = batch.is_legacy() ? batch.compression() != wire::codec::none
-                                              : has_lost_records(batch) || batch.delete_horizon_ms();
+                                              : has_lost_records(batch) || batch.delete_horizon_ms() ||
+                                                    batch.base_timestamp_ms() > batch.max_timestamp_ms();
   return {.base = batch.base_offset(),
           .end = batch.next_offset(),
           .epoch = batch.leader_epoch(),

@@ -98,6 +98,7 @@ result<void> copier::collect(fetch_slot& slot, const copy::fetched_batches& fetc
   field.reserve(field.size() + fetched.bytes.size() + wire::batch_layout::header_size);
   MOLDAU_TRY(copy::take_committed(fetched, position, copy::open_end, field, copy::source_epochs::kept));
   if (position.next == copy.tail()->end) return {};
+  if (copy.tombstone_retention_ms) copy::clear_delete_horizons(mutable_bytes(field).subspan(wire::restored_batches_at));
   const auto find_last_taken = [&] { return find_last_batch(bytes_view(field).subspan(wire::restored_batches_at)); };
   if (const auto taken = find_last_taken(); !taken || taken->next_offset() < position.next) {
     const shared_bytes filler = position.next > copy.next() ? copy::make_placeholder(*find_last_batch(fetched.bytes))

@@ -266,6 +266,26 @@ TEST_F(MirrorCases, StopsWhenATombstoneExpiredBeforeItWasCopied) {
   EXPECT_TRUE(sites.has_noted("the key at offset 1 was deleted at the source"));
 }
 
+TEST_F(MirrorCases, ATombstoneThatIsCopiedLateGetsItsFullRetention) {
+  east.create("table", 1, compacted);
+  must(alter(east, "table", {.name = "delete.retention.ms", .value = "120000"}));
+  east.write(table, {{"deleted", "1"}});
+  east.write(table, {{"deleted", std::nullopt}});
+  compact_away(0);
+  sites.time.sleep_ms(100'000);
+  sites.start_mirror(sites.east, sites.west);
+  compact_away(1);
+  const auto has_tombstone_after = [&](int seconds) {
+    for (; seconds > 0; seconds -= 5) {
+      east.write(table, {{"filler", "x"}});
+      sites.time.sleep_ms(5000);
+    }
+    return west.read(table).contains(1);
+  };
+  EXPECT_TRUE(has_tombstone_after(40));
+  EXPECT_FALSE(has_tombstone_after(120));
+}
+
 TEST_F(MirrorCases, ReportsRecordsThatTheSourceDeletedFirst) {
   east.create("orders", 1);
   east.write(orders, {{"a", "1"}});
@@ -501,6 +521,20 @@ TEST(MirrorHistory, ComparesBatchesAsFarAsCompactionAllows) {
   EXPECT_EQ(compare_batches(placeholder, copy), history::same);
   ++placeholder.max_timestamp_ms;
   EXPECT_EQ(compare_batches(placeholder, copy), history::unknown);
+}
+
+TEST(MirrorHistory, ABatchWithAClearedHorizonDoesNotContradictAReplicaThatIsNotCompactedYet) {
+  const auto fingerprint_with = [](std::int64_t base_timestamp_ms) {
+    std::vector<std::byte> header(wire::batch_layout::header_size);
+    wire::batch_header{
+        .last_offset_delta = 0, .base_timestamp_ms = base_timestamp_ms, .max_timestamp_ms = 1000, .record_count = 1}
+        .encode(header.data());
+    return fingerprint::of_copy(wire::batch_view(header));
+  };
+  fingerprint uncompacted = fingerprint_with(1000);
+  ++uncompacted.crc;
+  EXPECT_EQ(compare_batches(fingerprint_with(1000), uncompacted), history::different);
+  EXPECT_EQ(compare_batches(fingerprint_with(61'000), uncompacted), history::unknown);
 }
 
 TEST(MirrorSettings, LeaveOutAndNameThoseThatTheDestinationCannotTake) {
