@@ -1,6 +1,7 @@
 import functools
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -236,6 +237,38 @@ class Mirror(unittest.TestCase):
         self.wait_for("the new topic is copied", lambda: self.count(self.target, two) == 10)
         self.wait_for("the new partition is copied", lambda: len(self.records(self.target, one).get(1, [])) == 5)
         self.interrupted(process)
+
+    def test_a_partition_that_was_added_between_two_runs_is_copied_from_its_start(self):
+        self.at(self.source, "topic", "create", self.name, "-p", 1)
+        self.copied("-t", self.name, "-o", "end")
+        self.at(self.source, "topic", "alter", self.name, "-p", 3)
+        self.fill(self.name, 9)
+        self.assertEqual(self.copied("-t", self.name, "-o", "end"), {self.name: (9, 0)})
+
+    def test_the_advice_for_a_recreated_topic_repeats_no_other_topic(self):
+        one, two = f"{self.name}_one", f"{self.name}_two"
+        both = ("--regex", f"{self.name}_.*")
+        self.at(self.source, "topic", "create", one, two, "-p", 1)
+        self.fill(two, 10, partitions=1)
+        self.copied(*both)
+        self.at(self.source, "topic", "delete", one)
+        self.at(self.source, "topic", "create", one, "-p", 1)
+        self.fill(one, 5, partitions=1)
+        advice, = re.findall(r"\((-t .*?)\)", self.mirror(*both, "--once", code=2).err)
+        self.mirror(*advice.split())
+        self.copied(*both)
+        self.assertEqual((self.count(self.target, one), self.count(self.target, two)), (5, 10))
+
+    def test_a_cycle_of_two_mirrors_is_stopped(self):
+        there = ("--regex", f".*{self.name}", "--prefix", "east.")
+        self.at(self.source, "topic", "create", self.name, "-p", 1)
+        for _ in range(2):
+            self.copied(*there)
+            back = tool.run("mirror", self.target.bootstrap, self.source.bootstrap, "--group", self.name, "--once",
+                            "--regex", f".*{self.name}", "--prefix", "west.")
+            self.assertEqual(back.code, 0, back.err)
+        self.assertIn("--exclude", self.mirror(*there, "--once", code=2).err)
+        self.assertEqual(list(self.copied(*there, "--exclude", "west[.].*")), [self.name])
 
     def test_a_copy_without_resume_points_is_not_copied_again(self):
         self.at(self.source, "topic", "create", self.name, "-p", 1)

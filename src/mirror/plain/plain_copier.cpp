@@ -69,9 +69,8 @@ rt::task<result<void>> compare_last_record(site& source, const plain_partition& 
   MOLDAU_CO_TRY_ASSIGN(const history verdict, copy::compare_batches(last, *batch));
   if (!copy::has_diverged(verdict)) co_return result<void>();
   co_return fail(errc::log_truncated,
-                 fmt::format("the source has lost records that were copied: {} now has another record at offset {}; "
-                             "--restart copies again from --offset",
-                             copy::name_of(of.name), last.at.value()));
+                 fmt::format("the source has lost records that were copied: {} now has another record at offset {}. {}",
+                             copy::name_of(of.name), last.at.value(), advise_new_copy(of.name.topic)));
 }
 
 result<void> plain_copier::open(client::producer_options options) {
@@ -98,8 +97,9 @@ result<void> plain_copier::fit_position(plain_partition& of, offset start, offse
   if (position > end) {
     return fail(errc::offset_out_of_range,
                 fmt::format("partition {} of '{}' ends at offset {}, but offset {} is to be copied next: the source "
-                            "has lost records, or it is another topic; --restart copies again from --offset",
-                            of.name.partition.value(), of.name.topic, end.value(), position.value()));
+                            "has lost records, or it is another topic. {}",
+                            of.name.partition.value(), of.name.topic, end.value(), position.value(),
+                            advise_new_copy(of.name.topic)));
   }
   if (position < start) {
     note_(fmt::format("the source has deleted offsets {} to {} of partition {} of '{}' before they were copied",
@@ -199,9 +199,8 @@ rt::task<result<bool>> plain_copier::check_last_batch(fetch_round& round, fetch_
     if (!found && found.error().code != errc::unsupported_version) co_return std::unexpected(found.error());
     if (found && found->end >= offset(0) && found->end < copy.next()) {
       co_return fail(errc::log_truncated,
-                     fmt::format("the source has lost the offsets {} to {}, which were copied; --restart copies "
-                                 "again from --offset",
-                                 found->end.value(), copy.next().value() - 1));
+                     fmt::format("the source has lost the offsets {} to {}, which were copied. {}", found->end.value(),
+                                 copy.next().value() - 1, advise_new_copy(copy.name.topic)));
     }
   }
   if (!std::exchange(copy.is_first_fetch, false)) MOLDAU_CO_TRY(co_await compare_last_record(source_, copy));

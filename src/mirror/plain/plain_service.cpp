@@ -21,6 +21,23 @@ constexpr std::int64_t plain_poll_ms = 50;
 /// A partition may fail because its topic is gone, so the topics are checked this often while one does.
 constexpr std::chrono::seconds failing_refresh_interval(1);
 
+/// Two mirrors in opposite directions would copy each other's copies for ever, under ever longer names. One round could
+/// be a coincidence of names, so this takes two as the proof.
+result<void> check_for_cycle(const topic_table& sources, const std::string& prefix) {
+  if (prefix.empty()) return {};
+  for (const auto& [name, topic] : sources) {
+    for (std::size_t at = name.find(prefix); at != std::string::npos; at = name.find(prefix, at + 1)) {
+      const std::string original = name.substr(at + prefix.size());
+      if (!original.contains(prefix) || !sources.contains(original)) continue;
+      return fail(errc::invalid_argument,
+                  fmt::format("another mirror brings this mirror's copies back to the source, such as '{}'. Give each "
+                              "mirror an --exclude for the other's copies",
+                              name));
+    }
+  }
+  return {};
+}
+
 class plain_service {
  public:
   plain_service(site& source, site& destination, service_options options, name_filter chosen)
@@ -86,6 +103,7 @@ class plain_service {
   }
 
   rt::task<result<void>> add_topics(topic_table sources, bool is_first) {
+    MOLDAU_CO_TRY(check_for_cycle(sources, plain_.prefix));
     MOLDAU_CO_TRY(co_await check_schemas(sources, is_first));
     std::erase_if(sources, [](const auto& topic) { return topic.second.partitions == 0; });
     MOLDAU_CO_TRY_ASSIGN(const copy_ids ids, co_await copies_.prepare(sources, followed_topics()));

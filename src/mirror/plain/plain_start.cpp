@@ -43,11 +43,12 @@ result<void> check_unknown_copy(const plain_partition& of, const log_tail& sourc
     return fail(errc::invalid_argument,
                 finding +
                     ": if they are the destination's own schemas, add --exclude _schemas. If an earlier mirror "
-                    "has copied them, add --restart");
+                    "has copied them, run once with -t _schemas --restart --once");
   }
   if (position < source.end) {
-    return fail(errc::invalid_argument,
-                finding + ": --restart copies again from --offset and appends to the records that are already there");
+    return fail(errc::invalid_argument, fmt::format("{}. If it isn't a copy, use --exclude or --prefix. To append to "
+                                                    "it, run the mirror for this topic alone (-t {} --restart --once)",
+                                                    finding, of.name.topic));
   }
   if (!source.is_empty()) options.note(fmt::format("{}: copying begins at offset {}", finding, position.value()));
   return {};
@@ -158,8 +159,10 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
     const log_tail& copy = copies.at(targets[i]);
     const bool is_fresh = !stored.contains(targets[i]);
     if (is_fresh) {
-      // New records need old schemas, so --offset doesn't apply to those.
-      const bool takes_all = targets[i].topic == copy::registry_topic && copy.is_empty();
+      // New records need old schemas, so --offset doesn't apply to those. Nor does it to a partition that a copied
+      // topic has gained.
+      const bool is_added = stored.contains({targets[i].topic, partition_id(0)});
+      const bool takes_all = (is_added || targets[i].topic == copy::registry_topic) && copy.is_empty();
       // It is negative if no record is as late as the timestamp.
       const offset found = takes_all ? original.start : beginnings.at(names[i]);
       fresh[targets[i]] = {.source_next = found < offset(0) ? original.end : std::min(found, original.end),
@@ -169,17 +172,16 @@ rt::task<result<void>> start_plain_partitions(site& source, site& destination, c
     }
     const resume_point point = (is_fresh ? fresh : stored).at(targets[i]);
     if (copy.end < point.target_end) {
-      co_return fail(
-          errc::log_truncated,
-          fmt::format("partition {} of '{}' at the destination ends at offset {}, but had reached {}, so it "
-                      "has lost records: delete it to have it copied in full, or use --restart",
-                      targets[i].partition.value(), targets[i].topic, copy.end.value(), point.target_end.value()));
+      co_return fail(errc::log_truncated,
+                     fmt::format("partition {} of '{}' at the destination ends at offset {}, but had reached {}, so it "
+                                 "has lost records. {}",
+                                 targets[i].partition.value(), targets[i].topic, copy.end.value(),
+                                 point.target_end.value(), advise_new_copy(names[i].topic)));
     }
     if (point.has_lost_source || point.has_lost_copy) {
-      co_return fail(errc::log_truncated,
-                     fmt::format("the {} has lost records of {}, as an earlier run has found: delete the copy to have "
-                                 "it copied in full, or use --restart",
-                                 point.has_lost_source ? "source" : "copy", copy::name_of(names[i])));
+      co_return fail(errc::log_truncated, fmt::format("the {} has lost records of {}, as an earlier run has found. {}",
+                                                      point.has_lost_source ? "source" : "copy",
+                                                      copy::name_of(names[i]), advise_new_copy(names[i].topic)));
     }
     const plain_ptr& one = made.emplace_back(std::make_shared<plain_partition>(point));
     one->name = names[i];

@@ -47,13 +47,20 @@ rt::task<result<bool>> has_moved(site& at, std::string topic, topic_id present, 
 
 }  // namespace
 
+std::string advise_new_copy(const std::string& topic) {
+  // With the mirror's usual filters, --restart would repeat the records of all other topics too.
+  return fmt::format(
+      "To append to the copy, run the mirror for this topic alone (-t {} --restart --once). Or delete the copy, if you "
+      "don't need its records. Then start the mirror as before",
+      topic);
+}
+
 result<resume_point> resume_store::parse(const topic_partition& target, const client::committed_offset& stored,
                                          const std::string& source_name, topic_id source_id,
                                          bool has_source_moved) const {
-  const auto refuse = [&](std::string_view why) {
-    return fail(errc::invalid_argument, fmt::format("group '{}' at the destination has for partition {} of '{}' {}: "
-                                                    "use another --group, or --restart to copy again",
-                                                    group_, target.partition.value(), target.topic, why));
+  const auto refuse = [&](std::string_view why, std::string_view advice) {
+    return fail(errc::invalid_argument, fmt::format("group '{}' at the destination has for partition {} of '{}' {}. {}",
+                                                    group_, target.partition.value(), target.topic, why, advice));
   };
   const std::string_view text = stored.metadata;
   const std::string_view end = find_resume_field(text, "end");
@@ -61,11 +68,14 @@ result<resume_point> resume_store::parse(const topic_partition& target, const cl
   std::int64_t target_end = 0;
   const auto [last, code] = std::from_chars(end.data(), end.data() + end.size(), target_end);
   if (!text.starts_with(resume_format) || !id || code != std::errc() || last != end.data() + end.size())
-    return refuse("an offset that moldau mirror didn't write");
+    return refuse("an offset that moldau mirror didn't write", "Use another --group");
   if (const std::string_view cluster = find_resume_field(text, "cluster"); cluster != source_.id() && !has_source_moved)
-    return refuse(fmt::format("the position of a copy from another cluster ({})", cluster));
+    return refuse(fmt::format("the position of a copy from another cluster ({})", cluster),
+                  "Give each source its own --group and --prefix. If this source replaces the other, --restart copies "
+                  "all chosen topics again");
   if (are_different_topics(*id, source_id) && !has_source_moved)
-    return refuse(fmt::format("the position of an earlier topic: '{}' was deleted and made again", source_name));
+    return refuse(fmt::format("the position of an earlier topic: '{}' was deleted and made again", source_name),
+                  advise_new_copy(source_name));
   return resume_point{.source_next = stored.offset,
                       .target_end = offset(target_end),
                       .source_id = source_id,

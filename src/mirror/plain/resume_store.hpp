@@ -13,6 +13,9 @@ namespace moldau::mirror {
 /// By the partitions of the copies.
 using resume_points = std::map<topic_partition, resume_point>;
 
+/// The remedies for a source topic whose copy can't be continued.
+[[nodiscard]] std::string advise_new_copy(const std::string& topic);
+
 /// Keeps a plain mirror's resume points at the destination, as the offsets of a group without members. The offset is
 /// the source's, and its metadata has the rest. One call at a time.
 class resume_store {
