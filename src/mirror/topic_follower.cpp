@@ -178,7 +178,10 @@ rt::task<result<void>> topic_follower::check_copy(const std::string& name, const
   const auto refuse = [](std::string why) { return fail(errc::topic_already_exists, std::move(why)); };
   if (copy.marker) {
     if (copy.marker->source_cluster != source_.id())
-      co_return refuse(fmt::format("the destination's topic mirrors the cluster {}", copy.marker->source_cluster));
+      co_return refuse(
+          fmt::format("the destination's topic mirrors the cluster {}. Exclude it, or delete it there to have it "
+                      "copied from this source",
+                      copy.marker->source_cluster));
     if (!are_different_topics(copy.marker->source_topic, source.id)) co_return result<void>();
     co_return refuse(
         "it was deleted and created again at the source. Promote the copy with --force, or delete it to have the new "

@@ -263,6 +263,7 @@ int mirror_rejoin(const context& in, const mirror_arguments& told, const offset_
   if (!done) return report(done.error());
   if (plan.discarded.empty()) print_destination_notes(plan.other_starts);
   print_destination_notes(plan.group_notes);
+  for (const std::string& line : plan.notes) print_mirror_note(line);
   for (const std::string& name : plan.unrelated) {
     print_mirror_note(
         fmt::format("'{}' shares no known history with the source's, and stays as it is. To mirror it, "

@@ -56,7 +56,9 @@ class rejoin_run {
     for (const auto& [name, copy] : copies_) {
       if (sources_.contains(name)) MOLDAU_CO_TRY(co_await plan_topic(name, sources_.at(name), copy));
     }
+    MOLDAU_CO_TRY(name_left_out_topics());
     MOLDAU_CO_TRY(co_await find_moved_acls());
+    co_await name_returning_grants();
     std::set<std::string> topics;
     for (const auto& [name, shared] : promotions_) topics.insert(name);
     MOLDAU_CO_TRY_ASSIGN(const group_snapshot at_source, co_await read_groups(source_, topics, false));
@@ -255,6 +257,53 @@ class rejoin_run {
     return {};
   }
 
+  /// A link that a mirror has created keeps its own filters.
+  [[nodiscard]] bool inherits_filters(const stored_state& state) const {
+    return first_direction_ && (!state.links.contains(source_.id()) || state.links.at(source_.id()).is_way_back);
+  }
+
+  /// Topics that the first direction has excluded are each cluster's own, and need no mention.
+  result<void> name_left_out_topics() {
+    const scope filters = first_direction_.value_or(scope());
+    const bool inherits = inherits_filters(log_.state());
+    if (!inherits && filters != scope() && !promotions_.empty() && copied_from_source_.empty()) {
+      plan_.notes.push_back(
+          "a mirror has already run in this direction, so the next one doesn't inherit the first direction's filters. "
+          "To keep them, start it with " +
+          copy::describe_scope(filters));
+    }
+    MOLDAU_TRY_ASSIGN(const name_filter mirrored, name_filter::make_preferring_names(inherits ? filters : scope()));
+    std::vector<std::string> only_here;
+    for (const auto& [name, topic] : copies_) {
+      MOLDAU_TRY_ASSIGN(const bool is_mirrored, mirrored.includes(name));
+      if (!is_mirrored) std::erase(plan_.unrelated, name);
+      if (is_mirrored && !topic.marker && !sources_.contains(name)) only_here.push_back(name);
+    }
+    if (!only_here.empty()) {
+      plan_.notes.push_back(
+          fmt::format("only the destination has these topics, and it keeps them: {}. Delete them there if they are no "
+                      "longer wanted",
+                      copy::join_some(only_here)));
+    }
+    return {};
+  }
+
+  /// A revocation just before a disaster may not have reached the standby.
+  rt::task<void> name_returning_grants() {
+    if (moved_acls_.empty()) co_return;
+    const auto there = co_await source_.wait(source_.admin().describe_acls());
+    const auto here = co_await site_.wait(site_.admin().describe_acls());
+    // The mirror reports ACLs that it can't read.
+    if (!there || !here) co_return;
+    const std::set<client::acl_binding> present(here->begin(), here->end());
+    for (const client::acl_binding& one : *there) {
+      if (copy::denies(one) || !moved_acls_.contains(one) || present.contains(one)) continue;
+      plan_.notes.push_back(
+          "the destination no longer has this ACL, but gets it back unless you remove it at the source: " +
+          copy::describe_acl(one));
+    }
+  }
+
   /// A deletion takes the topic's offsets with it, and the mirror brings only the source's back.
   rt::task<result<void>> name_discarded_offsets(const group_snapshot& at_source) {
     std::set<std::string> topics;
@@ -361,7 +410,7 @@ class rejoin_run {
     }
     for (const auto& [name, offsets] : claims_) claim_offsets(name, offsets, site_.world().wall_ms(), state, changes);
     link_record link = state.links.contains(source_.id()) ? state.links.at(source_.id()) : link_record();
-    if (first_direction_ && (link.is_way_back || !state.links.contains(source_.id()))) {
+    if (inherits_filters(state)) {
       link.is_way_back = true;
       link.copied = link.inherited = *first_direction_;
     }

@@ -24,6 +24,8 @@ struct rejoin_plan {
   std::vector<std::string> unrelated;
   /// Lines about the groups that have committed at the destination since its promotion.
   std::vector<std::string> group_notes;
+  /// Lines about topics, ACLs and filters that the operator may have to act on.
+  std::vector<std::string> notes;
 };
 
 /// Prepares a destination to mirror a source after a promotion of either one. It calls `confirm` before it changes

@@ -160,6 +160,38 @@ TEST_F(MirrorHandover, TheWayBackInheritsTheFiltersButTheFirstDirectionDoesNot) 
   EXPECT_EQ(west().offsets_of("later"), east().offsets_of("later"));
 }
 
+TEST_F(MirrorHandover, ARejoinNamesATopicThatTheStandbyHasDeletedButNoExcludedOne) {
+  start();
+  east().create("scratch", 1);
+  east().write(orders, {{"a", "1"}});
+  must(mirror_once({.excluded = {"orders,scratch"}}));
+  promote();
+  west().create("orders", 1);
+  west().all(west().admin().delete_topics({"payments"}));
+  const rejoin_plan plan = must(sites->rejoin(sites->west, sites->east, false));
+  EXPECT_THAT(plan.notes, ElementsAre(HasSubstr("keeps them: payments.")));
+  EXPECT_THAT(plan.unrelated, ElementsAre());
+}
+
+TEST_F(MirrorHandover, ARejoinNamesTheFiltersThatAnEarlyMirrorKeepsItFromPassingOn) {
+  start();
+  east().write(orders, {{"a", "1"}});
+  must(mirror_once({.excluded = {"scratch"}}));
+  promote();
+  EXPECT_FALSE(sites->mirror_once(sites->west, sites->east));
+  EXPECT_THAT(must(sites->rejoin(sites->west, sites->east, false)).notes,
+              ElementsAre(HasSubstr("--exclude 'scratch'")));
+}
+
+TEST_F(MirrorHandover, ARejoinNamesAGrantWhoseRevocationNeverArrived) {
+  start();
+  east().add_acls({read_acl("alice", "orders"), read_acl("bob", "orders")});
+  must(mirror_once());
+  east().remove_acl(read_acl("alice", "orders"));
+  must(sites->promote(nullptr, sites->west));
+  EXPECT_THAT(must(sites->rejoin(sites->west, sites->east, false)).notes, ElementsAre(HasSubstr("alice")));
+}
+
 TEST_F(MirrorHandover, ASecondWayBackNamesATopicThatItsRejoinLeftOut) {
   start();
   const auto go_back = [&] {
