@@ -1,6 +1,7 @@
 """Memory file systems that only this process and its children see, for tests of full and read-only disks."""
 
 import ctypes
+import functools
 import os
 from pathlib import Path
 
@@ -26,8 +27,12 @@ def unmount(where: Path) -> None:
     LIBC.umount2(str(where).encode(), MNT_DETACH)
 
 
+@functools.cache
 def enter_mount_namespace() -> None:
-    """Call this before the first `mount`. Users other than root also get a user namespace."""
+    """Call this before the first `mount`. Users other than root also get a user namespace.
+
+    Further calls do nothing. Children that stayed behind in the first namespace would keep its mounts for ever.
+    """
     user, group = os.geteuid(), os.getegid()
     check_errno(LIBC.unshare(CLONE_NEWNS if user == 0 else CLONE_NEWNS | CLONE_NEWUSER))
     if user != 0:
