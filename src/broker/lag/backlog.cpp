@@ -61,8 +61,9 @@ rt::task<result<std::optional<batch_summary>>> summarize_batch(storage::log& log
   const wire::batch_view batch{bytes_view(bytes)};
   // Only the records of an old, compressed message tell its first offset.
   const offset base = batch.is_legacy() ? at : batch.base_offset();
-  const bool knows_first_time =
-      at <= base && batch.timestamp_type() == timestamp_type::create_time && !batch.delete_horizon_ms();
+  // A mirror or a restore clears the flag of a delete horizon, which stays as the base timestamp.
+  const bool has_horizon = batch.delete_horizon_ms() || batch.base_timestamp_ms() > batch.max_timestamp_ms();
+  const bool knows_first_time = at <= base && batch.timestamp_type() == timestamp_type::create_time && !has_horizon;
   batch_summary out{.base = base,
                     .next = batch.next_offset(),
                     .timestamp_ms = knows_first_time ? batch.base_timestamp_ms() : batch.max_timestamp_ms(),

@@ -200,6 +200,20 @@ TEST_F(TransactionsTest, LagInsideABatchHasTheAgeOfItsOwnRecord) {
   }
 }
 
+TEST_F(TransactionsTest, LagDoesNotTakeAClearedDeleteHorizonForARecordsTime) {
+  start_with_producer();
+  const std::int64_t now_ms = client_.wall_ms();
+  wire::batch_builder builder;
+  wire::codec_context codecs;
+  builder.begin({.delete_horizon_ms = now_ms + 60'000});
+  ASSERT_TRUE(builder.append(now_ms - 900'000, as_bytes("k"), std::nullopt));
+  shared_bytes batch = shared_bytes::copy_of(builder.finish(codecs).value());
+  bytes::store_be(batch.writable().data() + wire::batch_layout::attributes, std::int16_t{0});
+  wire::update_crc(batch.writable());
+  ASSERT_EQ(produce(produce_request("a", batch), 12).error, errc::none);
+  EXPECT_EQ(backlog_at(0).oldest_ms, now_ms - 900'000);
+}
+
 TEST_F(TransactionsTest, RefusesAWriteOutsideOfItsTransaction) {
   start_with_producer();
   EXPECT_EQ(write(10), errc::invalid_txn_state);
