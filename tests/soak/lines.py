@@ -173,7 +173,7 @@ def seed_lines() -> list[Line]:
         streams = [binary("release", "streams_sim_tests"), f"--gtest_filter={suite}.*"]
         lines.append(seed_line(name, code, "tests/streams/sim", streams, "streams_sim_tests"))
     code = sources.digest(ROOT, ["tests/sim", "src/mirror"], ["tests/cluster/mirror", "tests/cluster/backup"])
-    mirrors = [binary("release", "mirror_model_tests"), "--gtest_filter=MirrorModel.*"]
+    mirrors = [binary("release", "mirror_model_tests"), "--gtest_filter=*MirrorModel.*"]
     lines.append(seed_line("mirrors", code, "tests/cluster/mirror", mirrors, "mirror_model_tests"))
     code = sources.digest(ROOT, ["tests/sim", "src/backup"], ["tests/cluster/backup"])
     backups = [binary("release", "backup_model_tests"), "--gtest_filter=BackupModel.*"]
