@@ -7,8 +7,9 @@
 
 namespace moldau::storage {
 
-std::unique_ptr<bulk_sync> bulk_sync::open(rt::file_system& files, const std::string& directory) {
+result<std::unique_ptr<bulk_sync>> bulk_sync::open(rt::file_system& files, const std::string& directory) {
   auto opened = files.open(rt::join_path(directory, names::meta_properties), rt::open_mode::read);
+  if (!opened && opened.error().code == errc::io_error) return std::unexpected<error>(opened.error());
   auto* const calls = opened ? dynamic_cast<rt::file_system_sync*>(opened->get()) : nullptr;
   return calls == nullptr ? nullptr : std::make_unique<bulk_sync>(*std::move(opened), *calls);
 }

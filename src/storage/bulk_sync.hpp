@@ -14,8 +14,8 @@ namespace moldau::storage {
 /// stops use it, because it also waits for other programs' files. All calls block, and any worker may make them.
 class bulk_sync {
  public:
-  /// Open it before the writes that it is to sync. Null if the directory has no `meta.properties`, or can't be read.
-  [[nodiscard]] static std::unique_ptr<bulk_sync> open(rt::file_system& files, const std::string& directory);
+  /// Open it before the writes that it is to sync. Null if the directory has no `meta.properties`. Errors: `io_error`.
+  [[nodiscard]] static result<std::unique_ptr<bulk_sync>> open(rt::file_system& files, const std::string& directory);
 
   /// Whether `sync` covers these partitions' folders reliably, and is faster than syncing them file by file.
   [[nodiscard]] bool suits(std::span<const std::string> folders) const;

@@ -162,7 +162,7 @@ rt::task<result<void>> log_manager::read_directory(directory_state& in, std::vec
       auto meta = meta_properties::parse(as_text(content));
       if (!meta) return fail(meta.error().code, fmt::format("{}: {}", in.path, meta.error().message));
       in.meta = *std::move(meta);
-      in.bulk = bulk_sync::open(files, in.path);
+      MOLDAU_TRY_ASSIGN(in.bulk, bulk_sync::open(files, in.path));
     }
     if (const auto failed = options_.replay_failures.find(in.path); failed != options_.replay_failures.end()) {
       return std::unexpected<error>(failed->second);

@@ -95,7 +95,9 @@ result<std::optional<log_summary>> read_summary(rt::file_system& files, const st
 result<void> write_summary(rt::file_system& files, const std::string& directory, const log_summary& summary) {
   const std::string path = rt::join_path(directory, names::summary);
   const std::string text = encode_summary(summary);
-  if (const auto before = files.read_file(path); before && as_text(*before) == text) return {};
+  const auto before = files.read_file(path);
+  if (!before && before.error().code == errc::io_error) return std::unexpected<error>(before.error());
+  if (before && as_text(*before) == text) return {};
   return files.write_file_atomically(path, as_bytes(text));
 }
 

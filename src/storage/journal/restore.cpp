@@ -34,11 +34,11 @@ result<synced_replay> sort_replayed(rt::file_system& files, const std::string& d
 }
 
 /// Null if syncing these folders one by one is the better way.
-std::unique_ptr<bulk_sync> begin_bulk_replay(rt::world& world, const std::string& directory,
-                                             std::span<const marked_folder> marked) {
+result<std::unique_ptr<bulk_sync>> begin_bulk_replay(rt::world& world, const std::string& directory,
+                                                     std::span<const marked_folder> marked) {
   std::vector<std::string> folders;
   for (const marked_folder& one : marked) folders.push_back(one.path);
-  auto bulk = bulk_sync::open(world.files(), directory);
+  MOLDAU_TRY_ASSIGN(auto bulk, bulk_sync::open(world.files(), directory));
   return bulk != nullptr && bulk->suits(folders) ? std::move(bulk) : nullptr;
 }
 
@@ -81,7 +81,7 @@ rt::task<result<restored_journal>> restore_in_parallel(rt::world& world, std::st
 
   std::unique_ptr<bulk_sync> bulk;
   const auto replay = [&]() -> result<std::vector<replayed_folder>> {
-    bulk = begin_bulk_replay(world, directory, marked);
+    MOLDAU_TRY_ASSIGN(bulk, begin_bulk_replay(world, directory, marked));
     MOLDAU_TRY_ASSIGN(auto replayed, replay_marked(files, directory, marked, replay_mode::restore, bulk.get()));
     // Journal rule 4: the segments are synced before their markers are removed.
     if (bulk != nullptr) MOLDAU_TRY(bulk->sync());

@@ -110,15 +110,14 @@ offset offset_limit_of(const recovery_state& state, std::size_t index) {
 
 /// The base offset of a whole batch, which its checksum doesn't cover. If the stated one is impossible, the next batch
 /// may show the right one. Nothing if it doesn't.
-std::optional<offset> find_base_offset(const recovery_state& state, const wire::batch_view& batch, std::size_t in,
-                                       rt::file& file, std::uint64_t next_position) {
+result<std::optional<offset>> find_base_offset(const recovery_state& state, const wire::batch_view& batch,
+                                               std::size_t in, rt::file& file, std::uint64_t next_position) {
   const offset says = batch.base_offset();
   const bool can_be = says >= state.out.log_end && batch.last_offset() < offset_limit_of(state, in);
   if (can_be && says == state.out.log_end) return says;
-  offset next = no_end;
-  if (const auto there = read_batch_info(file, access::blocking, next_position, state.out.segments[in]->size)) {
-    if (*there) next = (*there)->base;
-  }
+  const auto there = read_batch_info(file, access::blocking, next_position, state.out.segments[in]->size);
+  if (!there && !is_damage(there.error())) return std::unexpected<error>(there.error());
+  offset next = there && *there ? (*there)->base : no_end;
   if (next == no_end && in + 1 < state.out.segments.size()) next = state.out.segments[in + 1]->base;
   // Compaction leaves gaps, so it may begin later than the one before ends.
   if (can_be && batch.last_offset() < next) return says;
@@ -193,7 +192,9 @@ result<valid_part> check_batches(recovery_state& state, std::size_t index, rt::f
     MOLDAU_TRY_ASSIGN(const bool is_whole, is_header_only ? has_valid_checksum(file, walk.position(), size)
                                                           : result<bool>(batch.is_crc_ok()));
     std::optional<offset> begins;
-    if (is_whole) begins = find_base_offset(state, batch, index, file, walk.next_position());
+    if (is_whole) {
+      MOLDAU_TRY_ASSIGN(begins, find_base_offset(state, batch, index, file, walk.next_position()));
+    }
     if (!begins) {
       why = is_whole ? "a batch's offset is wrong" : "a batch's checksum is wrong";
       start = walk.position();

@@ -116,7 +116,8 @@ result<bool> is_last_time_intact(recovery_state& state, segment& one, const segm
   const bool is_loaded = last.offset < std::min(listed.end, state.options.recovery_point);
   if (listed.time_index_bytes == 0 || (has_largest && is_loaded)) return true;
   MOLDAU_TRY_ASSIGN(const auto file, state.open_log(one));
-  const std::uint64_t from = read_offset_index(state, one).floor(last.offset).position;
+  MOLDAU_TRY_ASSIGN(const offset_index offsets, read_offset_index(state, one));
+  const std::uint64_t from = offsets.floor(last.offset).position;
   return matches_time_entry(*file, from, one.size, last.offset, last.timestamp_ms);
 }
 
@@ -143,7 +144,9 @@ result<offset> find_indexed_end(recovery_state& state, segment& one) {
   const time_index times = time_index::parse(content, one.base, no_end);
   if (!state.summary) {
     MOLDAU_TRY_ASSIGN(const bool has_transactions, may_have_transactions(state));
-    return has_transactions || times.back().offset < read_offset_index(state, one).back().offset ? one.base : no_end;
+    if (has_transactions) return one.base;
+    MOLDAU_TRY_ASSIGN(const offset_index offsets, read_offset_index(state, one));
+    return times.back().offset < offsets.back().offset ? one.base : no_end;
   }
   const segment_summary* listed = state.summary->find(one.base);
   if (listed == nullptr || times.size() * time_index::entry_size < listed->time_index_bytes) return one.base;
@@ -189,8 +192,9 @@ result<void> read_aborted(recovery_state& state, segment& one) {
   return {};
 }
 
-offset_index read_offset_index(recovery_state& state, const segment& of) {
+result<offset_index> read_offset_index(recovery_state& state, const segment& of) {
   const auto content = read_index_file(state.files, of.path(names::offset_index), offset_index::entry_size);
+  if (!content && content.error().code != errc::not_found) return std::unexpected<error>(content.error());
   return content ? offset_index::parse(*content, of.base, of.size) : offset_index(of.base);
 }
 

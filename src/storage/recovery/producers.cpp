@@ -23,15 +23,15 @@ std::uint64_t position_before(offset_index index, std::uint64_t position) {
   return index.back().position;
 }
 
-/// Recalls batches from the `bytes` before that offset. False if there is nothing more to read. Unreadable batches are
+/// Recalls batches from the `bytes` before that offset. False if there is nothing more to read. Damaged batches are
 /// skipped here, and reported by the step that needs them.
-bool recall_from(recovery_state& state, std::uint64_t bytes, offset before) {
+result<bool> recall_from(recovery_state& state, std::uint64_t bytes, offset before) {
   std::vector<std::pair<segment*, std::uint64_t>> parts;
   std::uint64_t left = bytes;
   for (auto one = state.out.segments.rbegin(); one != state.out.segments.rend() && left > 0; ++one) {
     segment& in = **one;
     if (in.base >= before) continue;
-    const offset_index index = read_offset_index(state, in);
+    MOLDAU_TRY_ASSIGN(const offset_index index, read_offset_index(state, in));
     const std::uint64_t end = parts.empty() ? index.floor(before - 1).position : in.size;
     const std::uint64_t from = end > left ? position_before(index, end - left) : 0;
     parts.emplace_back(&in, from);
@@ -39,12 +39,12 @@ bool recall_from(recovery_state& state, std::uint64_t bytes, offset before) {
   }
   producer_state earlier;
   for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
-    const auto file = state.open_log(*part->first);
-    if (!file) return false;
-    batch_walk walk(**file, part->second, part->first->size);
+    MOLDAU_TRY_ASSIGN(const auto file, state.open_log(*part->first));
+    batch_walk walk(*file, part->second, part->first->size);
     while (true) {
       // It reads in large steps, but no large batch whole.
       const auto batch = walk.next_wherever_it_belongs();
+      if (!batch && !is_damage(batch.error())) return std::unexpected<error>(batch.error());
       if (!batch || !*batch || (*batch)->base_offset() < offset(0) || (*batch)->base_offset() >= before) break;
       if ((*batch)->has_producer_id() && !(*batch)->is_control()) earlier.update(**batch);
     }
@@ -57,10 +57,13 @@ bool recall_from(recovery_state& state, std::uint64_t bytes, offset before) {
 /// one batch of each, so the part of the log before it is read for the others: without them the repetition would be
 /// refused, and a producer that then begins a new epoch would write those records twice. They are usually close
 /// together, so the range starts small: a broker with thousands of logs can't read megabytes of each.
-void recall_batches(recovery_state& state, offset before) {
+result<void> recall_batches(recovery_state& state, offset before) {
   for (std::uint64_t bytes = recall_bytes_min; bytes <= recall_bytes_max; bytes *= 8) {
-    if (!state.out.producers.lacks_batches(state.now_ms - recall_age_ms) || !recall_from(state, bytes, before)) return;
+    if (!state.out.producers.lacks_batches(state.now_ms - recall_age_ms)) break;
+    MOLDAU_TRY_ASSIGN(const bool has_more, recall_from(state, bytes, before));
+    if (!has_more) break;
   }
+  return {};
 }
 
 }  // namespace
@@ -89,8 +92,7 @@ result<void> load_producers(recovery_state& state, offset at) {
     }
     if (loaded) {
       state.out.loaded_snapshot = {.at = snapshot, .value = checksum};
-      recall_batches(state, snapshot);
-      return {};
+      return recall_batches(state, snapshot);
     }
     state.log.warn("{}: {}; it is removed, and an older one is used", path, loaded.error().message);
     MOLDAU_TRY(remove_files(state.files, {path}));

@@ -45,8 +45,8 @@ void list_segments(recovery_state& state);
 /// Reads the indexes of the segment that will be appended to, as far as they describe offsets below `known`.
 [[nodiscard]] result<void> load_indexes(recovery_state& state, segment& one, offset known);
 [[nodiscard]] result<void> read_aborted(recovery_state& state, segment& one);
-/// A segment's offset index. It has no entries if its file can't be read.
-[[nodiscard]] offset_index read_offset_index(recovery_state& state, const segment& of);
+/// A segment's offset index. It has no entries if its file is missing.
+[[nodiscard]] result<offset_index> read_offset_index(recovery_state& state, const segment& of);
 /// Gives the active segment index files of the usual size. A power cut may have left it without them.
 [[nodiscard]] result<void> prepare_active_indexes(recovery_state& state);
 

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -168,6 +169,44 @@ INSTANTIATE_TEST_SUITE_P(Kinds, DerivedFile,
                          ::testing::Values(names::offset_index, names::time_index, names::txn_index, names::snapshot,
                                            names::leader_epochs, names::partition_metadata, names::inventory,
                                            names::summary));
+
+/// Fails each read of a start and the following stop in turn, on a new log that `prepare` has left closed.
+void expect_no_ignored_read_error(const std::function<void(derived_log&)>& prepare) {
+  for (std::uint64_t read = 1;; ++read) {
+    derived_log one;
+    prepare(one);
+    one.rig.host.disk().fail_nth(sim::disk_op::read, read);
+    const bool has_succeeded = one.rig.open() && one.rig.close();
+    const bool has_met_error = one.rig.host.disk().failures_to_come() == 0;
+    EXPECT_NE(has_succeeded, has_met_error) << "read " << read;
+    if (has_met_error) continue;
+    EXPECT_GT(read, 1U);
+    return;
+  }
+}
+
+TEST(ReadErrorInRecovery, IsReportedAfterAStop) {
+  expect_no_ignored_read_error([](derived_log& one) { one.end_process(true); });
+}
+
+TEST(ReadErrorInRecovery, IsReportedAfterAKill) {
+  expect_no_ignored_read_error([](derived_log& one) { one.end_process(false); });
+}
+
+TEST(ReadErrorInRecovery, IsReportedWhileIndexesAreRebuilt) {
+  expect_no_ignored_read_error([](derived_log& one) {
+    one.end_process(false);
+    one.strike(names::summary, file_fault::deleted);
+  });
+}
+
+TEST(ReadErrorInRecovery, IsReportedWhileABaseOffsetIsCorrected) {
+  expect_no_ignored_read_error([](derived_log& one) {
+    one.end_process(false);
+    one.rig.options.recovery_point = offset(0);
+    EXPECT_TRUE(one.rig.host.disk().corrupt("/data/orders-0/00000000000000000000.log", 5));
+  });
+}
 
 TEST(DerivedFiles, AreRebuiltWhenAllAreLostOrStaleTogether) {
   for (const file_fault how : all_file_faults) {

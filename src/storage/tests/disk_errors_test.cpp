@@ -83,5 +83,24 @@ TEST_F(FailedRead, OfACheckpointFailsTheStart) {
   EXPECT_FALSE(simulator.run(host, manager->load()));
 }
 
+TEST(ReadErrorInRecovery, IsReportedWhileTheJournalIsReplayed) {
+  for (std::uint64_t read = 1;; ++read) {
+    journal_rig rig;
+    rig.start_journaling();
+    rig.end_process(sim::power_cut::lose_all());
+    rig.host.disk().fail_nth(sim::disk_op::read, read);
+    rig.manager = std::make_unique<log_manager>(rig.host.core(0), rig.options);
+    const bool has_succeeded = rig.simulator.run(rig.host, rig.manager->load()) && !rig.has_failed;
+    const bool has_met_error = rig.host.disk().failures_to_come() == 0;
+    EXPECT_NE(has_succeeded, has_met_error) << "read " << read;
+    rig.host.disk().forget_failures();
+    rig.restart();
+    for (int p = 0; p < journaled_logs; ++p) EXPECT_TRUE(rig.stored(p) == rig.acknowledged.at(p)) << "read " << read;
+    if (has_met_error) continue;
+    EXPECT_GT(read, 1U);
+    return;
+  }
+}
+
 }  // namespace
 }  // namespace moldau::storage::tests
