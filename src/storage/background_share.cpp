@@ -38,6 +38,15 @@ double moving_average(std::optional<double> before, double value) {
 
 }  // namespace
 
+std::optional<rt::duration> background_share::sync_time_without_jobs(rt::time_point now) const {
+  if (have_jobs_ceased(now)) return std::nullopt;
+  return std::chrono::duration_cast<rt::duration>(seconds(usual_latency_s_));
+}
+
+bool background_share::have_jobs_ceased(rt::time_point now) const {
+  return !last_job_activity_ || now - *last_job_activity_ >= disk_quiet_time;
+}
+
 bool background_share::have_syncs_ceased(rt::time_point now) const {
   return running_syncs_ == 0 && (!last_sync_end_ || now - *last_sync_end_ >= disk_quiet_time);
 }
@@ -93,7 +102,7 @@ void background_share::end_sync(rt::time_point begun, rt::time_point now) {
 void background_share::adjust(double latency_s, rt::time_point now) {
   const double recent_s = moving_average(recent_latency_s_, latency_s);
   recent_latency_s_ = recent_s;
-  if (!last_job_activity_ || now - *last_job_activity_ >= disk_quiet_time) {
+  if (have_jobs_ceased(now)) {
     usual_latency_s_ = recent_s;
     share_ = std::min(initial_share, largest_);
     return;

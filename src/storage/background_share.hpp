@@ -24,6 +24,8 @@ class background_share {
   explicit background_share(double largest) : largest_(largest), share_(largest) {}
 
   [[nodiscard]] double value() const { return share_; }
+  /// While jobs run, the time that a sync would usually take without them.
+  [[nodiscard]] std::optional<rt::duration> sync_time_without_jobs(rt::time_point now) const;
 
   /// Returns zero if a job starts now, and otherwise how long it has to wait.
   [[nodiscard]] rt::duration try_start_job(rt::time_point now);
@@ -35,6 +37,7 @@ class background_share {
  private:
   using seconds = std::chrono::duration<double>;
 
+  [[nodiscard]] bool have_jobs_ceased(rt::time_point now) const;
   [[nodiscard]] bool have_syncs_ceased(rt::time_point now) const;
   [[nodiscard]] bool are_syncs_rare(rt::time_point now) const;
   void adjust(double latency_s, rt::time_point now);

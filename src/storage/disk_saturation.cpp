@@ -16,13 +16,13 @@ constexpr int probe_backoff_factor = 8;
 
 }  // namespace
 
-void disk_saturation::note_sync(rt::time_point begun, rt::time_point now) {
+void disk_saturation::note_sync(rt::time_point begun, rt::time_point now, std::optional<rt::duration> without_jobs) {
   if (begun < ignored_until_) return;
   const bool was_saturated = is_saturated();
   const rt::duration took = now - begun;
   quickest_ = std::min(quickest_, took);
   // One hiccup doesn't make a disk saturated.
-  const rt::duration counted = std::min(took, 4 * std::max(recent_, limit()));
+  const rt::duration counted = std::min({took, without_jobs.value_or(took), 4 * std::max(recent_, limit())});
   recent_ += (counted - recent_) / 8;
   if (!is_saturated()) return;
   if (!was_saturated) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <optional>
 
 #include "rt/world.hpp"
 
@@ -13,7 +14,9 @@ namespace moldau::storage {
 /// saturated for ever, so a probe ends that state now and then, and the journal gets another try.
 class disk_saturation {
  public:
-  void note_sync(rt::time_point begun, rt::time_point now);
+  /// The sync counts for at most `without_jobs`. Background jobs have to yield by themselves, and skipping the journal
+  /// for their sake would only delay the writers further.
+  void note_sync(rt::time_point begun, rt::time_point now, std::optional<rt::duration> without_jobs = std::nullopt);
 
   /// The usual duration of a sync while the disk is saturated, and otherwise zero.
   [[nodiscard]] rt::duration queue_time() const { return is_saturated() ? recent_ : rt::duration::zero(); }

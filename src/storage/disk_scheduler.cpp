@@ -81,7 +81,7 @@ void disk_scheduler::begin_sync(rt::time_point now) {
 void disk_scheduler::end_sync(rt::time_point begun, rt::time_point now) {
   const std::lock_guard lock(mutex_);
   share_.end_sync(begun, now);
-  saturation_.note_sync(begun, now);
+  saturation_.note_sync(begun, now, share_.sync_time_without_jobs(now));
   queue_time_.store(saturation_.queue_time(), std::memory_order_relaxed);
   const auto start = std::ranges::find(sync_starts_, begun);
   MOLDAU_ASSERT(start != sync_starts_.end());

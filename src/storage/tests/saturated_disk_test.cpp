@@ -4,6 +4,7 @@
 #include <string>
 
 #include "storage/disk_saturation.hpp"
+#include "storage/disk_scheduler.hpp"
 #include "storage/tests/journal_rig.hpp"
 
 namespace moldau::storage::tests {
@@ -37,6 +38,41 @@ TEST(DiskSaturation, ProbesSeldomWhileTheDiskStaysSlow) {
   }
   EXPECT_GT(unsaturated, 0);
   EXPECT_LT(unsaturated, 20);
+}
+
+class SaturationBesideBacklog : public ::testing::Test {
+ protected:
+  /// Returns the number of these syncs after which the disk counted as saturated.
+  int count_saturated(int syncs, rt::duration each, bool has_reads) {
+    int count = 0;
+    for (int i = 0; i < syncs; ++i, now_ += each) {
+      disk_.begin_sync(now_);
+      if (has_reads) disk_.note_job(now_, now_ + 30ms);
+      disk_.end_sync(now_, now_ + each);
+      if (disk_.queue_time() > 0ms) ++count;
+    }
+    return count;
+  }
+
+ private:
+  disk_scheduler disk_{"/data", 4};
+  rt::time_point now_{};
+};
+
+TEST_F(SaturationBesideBacklog, IsNotCausedByItsReads) {
+  ASSERT_EQ(count_saturated(200, 2ms, false), 0);
+  EXPECT_EQ(count_saturated(10, 32ms, true), 0);
+}
+
+TEST_F(SaturationBesideBacklog, BeginsWhenSyncsStaySlowAtTheSmallestShare) {
+  ASSERT_EQ(count_saturated(200, 2ms, false), 0);
+  EXPECT_GT(count_saturated(500, 100ms, true), 450);
+}
+
+TEST_F(SaturationBesideBacklog, LastsIfTheWritersCausedIt) {
+  ASSERT_EQ(count_saturated(200, 2ms, false), 0);
+  ASSERT_GT(count_saturated(100, 100ms, false), 0);
+  EXPECT_GT(count_saturated(500, 130ms, true), 480);
 }
 
 /// Starts with a lane whose records can hold 64 KiB.
