@@ -4,6 +4,8 @@ moldau_test(tools.layers KIND tools TEXT PYTHON layers/layers.py TIMEOUT 60)
 if(MOLDAU_SANITIZE)
   # Only the optimised build has the shared library that the first links, and checks the reference with the second.
   set(left_out --without tests/packaging/install/streams_metrics.cpp --without tools/reference/definitions.cpp)
+  # A sanitized build has no shared client library.
+  list(APPEND left_out --without src/client/shared_library)
   # Python can't load a sanitized module.
   list(APPEND left_out --without python/binding)
 endif()
