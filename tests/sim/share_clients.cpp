@@ -44,6 +44,9 @@ class share_worker {
   struct share_session {
     std::size_t id = 0;
     std::int32_t epoch = 0;
+    /// The worker gave up on its previous request to open a session. A paused broker may read that request after this
+    /// session's. The late request then replaces the session, and its closed connection ends it.
+    bool follows_unanswered_open = false;
     std::set<topic_id_partition> partitions = {};
     std::map<topic_id_partition, std::map<offset, verdict_type>> held = {};
   };
@@ -128,7 +131,10 @@ class share_worker {
 
   rt::task<void> fetch(broker_id leader) {
     share_session& session = sessions_[leader];
-    if (session.epoch == 0) session.id = ++context_.sessions;
+    if (session.epoch == 0) {
+      session.id = ++context_.sessions;
+      session.follows_unanswered_open = unanswered_opens_.erase(leader) > 0;
+    }
     const auto request = request_for(leader, session);
     const auto sent = std::exchange(session.held, {});
     std::map<topic_id_partition, leader_epoch> epochs;
@@ -139,9 +145,10 @@ class share_worker {
     const auto response = co_await brokers_.call<wire::protocol::share_fetch_response>(leader, request, 2);
     how.received = context_.simulator.now();
     if (!response || response->message.error_code != errc::none || request.share_session_epoch == -1) {
-      if (response && response->message.error_code != errc::none) {
-        context_.out.fail(fmt::format("a ShareFetch fails with {}", name(response->message.error_code)));
-      }
+      const errc code = response ? response->message.error_code : errc::none;
+      const bool was_replaced = code == errc::share_session_not_found && session.follows_unanswered_open;
+      if (code != errc::none && !was_replaced) context_.out.fail(fmt::format("a ShareFetch fails with {}", name(code)));
+      if (!response && request.share_session_epoch == 0) unanswered_opens_.insert(leader);
       sessions_.erase(leader);
       brokers_.close(leader);
       co_return;
@@ -194,6 +201,7 @@ class share_worker {
   std::map<topic_id_partition, topic_partition> assigned_;
   std::map<topic_id_partition, topic_partition> names_;
   std::map<broker_id, share_session> sessions_;
+  std::set<broker_id> unanswered_opens_;
 };
 
 }  // namespace
