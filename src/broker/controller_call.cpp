@@ -13,8 +13,7 @@ rt::task<answer> run_on_controller(shard& at, request& what, std::unique_ptr<con
   if (done) co_return answer_with(at, what, steps->encode(what));
   error why = std::move(done).error();
   // Another controller takes over from one that stops, and the broker retries there.
-  const bool is_stopping = why.code == errc::closed || why.code == errc::kafka_storage_error;
-  if (is_stopping && what.api->forwarded != forwarding::never) why.code = errc::not_controller;
+  if (why.code == errc::closed || why.code == errc::kafka_storage_error) why.code = errc::not_controller;
   co_return what.api->errors->refuse(at, what, why);
 }
 

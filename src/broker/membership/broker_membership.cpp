@@ -127,7 +127,8 @@ rt::task<result<void>> broker_membership::send_registration(const wire::protocol
                            "another process is registered with the node.id {}; if it has ended, this one gets "
                            "in after broker.session.timeout.ms",
                            node_.id().value());
-    } else if (code != errc::not_controller) {
+    } else if (code != errc::not_controller && code != errc::kafka_storage_error) {
+      // Both codes mean that another controller takes over. Those before release 0.7 send the second as they stop.
       is_final = true;
     }
     if (is_final) co_return fail(code, std::move(why));

@@ -44,6 +44,7 @@ class SeveralNodesTest : public ::testing::Test {
     bool stop_wanted = false;
     std::optional<error> refused;
     bool serves = false;
+    bool may_fail = false;
   };
 
   SeveralNodesTest() : world_(23, sim::calm()), client_(world_.add_host("client", 1)) {}
@@ -122,7 +123,7 @@ class SeveralNodesTest : public ::testing::Test {
     node::options options;
     for (unsigned i = 0; i < host.core_count(); ++i) options.cores.push_back(&host.core(i));
     options.config = std::make_shared<const config::broker_config>(*std::move(loaded.config));
-    options.on_fatal = [](const error& why) { ADD_FAILURE() << why.message; };
+    options.on_fatal = [&self](const error& why) { EXPECT_TRUE(self.may_fail) << why.message; };
     node here(std::move(options));
     self.running = &here;
     const auto started = co_await here.start();
@@ -200,6 +201,22 @@ TEST_F(SeveralNodesTest, LetABrokerJoin) {
   EXPECT_EQ(partition.leader_id, broker_id(leader()));
   EXPECT_EQ(partition.current_voters.size(), 3U);
   EXPECT_EQ(partition.observers.size(), 1U);
+}
+
+TEST_F(SeveralNodesTest, LetABrokerJoinWhenTheControllersDiskFailsDuringItsRegistration) {
+  start_three();
+  const int old = leader();
+  ASSERT_NE(old, 0);
+  members_.at(old).may_fail = true;
+  const member& joining = launch(4, "broker");
+  // The registration follows as soon as the broker knows the leader.
+  await("the fourth has formatted its disk", [&] { return joining.running && !joining.running->cluster_id().empty(); });
+  members_.at(old).host->disk().fail_next_writeback("/data/__cluster_metadata-0");
+  await("the controller's disk has failed", [&] { return members_.at(old).host->disk().failures_to_come() == 0; });
+  world_.run_for(100ms);
+  crash(old);
+  await("the fourth serves or gives up", [&] { return joining.serves || joining.refused; });
+  EXPECT_TRUE(joining.serves) << joining.refused->message;
 }
 
 // Asked as any node that may know who leads, the leader answers with records at once.
