@@ -194,7 +194,7 @@ def as_serde(given: SerdeLike, default: Serde) -> Serde:
         return default
     if isinstance(given, Serde):
         return given
-    if given is str or given is bytes:
+    if isinstance(given, type) and given in (str, bytes):
         raise TypeError(f"{given.__name__} could mean two formats: use the serde TEXT or BYTES, or Json(str) for JSON")
     if isinstance(given, type) and issubclass(given, Serde):
         raise TypeError(f"a serde is an object, not a class: call {given.__name__}(...)")
