@@ -1,12 +1,10 @@
 """Upgrades, restarts and replaced certificates of the Helm chart, on a real kubelet. Needs root.
 
-image.py names the variables that save the builds. MOLDAU_RELEASED_PROGRAM names the program of the last released chart.
+image.py names the variables that save the builds.
 """
 
-import os
 import time
 from contextlib import contextmanager
-from pathlib import Path
 
 from testbed.certificates import Authority, openssl
 
@@ -16,33 +14,27 @@ from tests.platforms.kubernetes.release import IMAGE, OPEN, TIMEOUT
 from tests.platforms.kubernetes.tools import CHART
 from tests.upgrade import releases
 
-RELEASED = "47a3b7bb"
+RELEASE_0_5, RELEASE_0_6 = "47a3b7bb", "0ebcaebb"
 BROKERS = ["kafka-0", "kafka-1", "kafka-2"]
 # Its check passes, but no broker can start with it.
 UNWRITABLE_FOLDER = {"moldau.audit.dir": "/usr/audit"}
 
 
-def released_program():
-    if path := os.environ.get("MOLDAU_RELEASED_PROGRAM"):
-        return Path(path)
-    listed = [one for one in releases.RELEASES if one.commit == RELEASED]
-    return (listed or [releases.Release(RELEASED, (0, 5), ("moldau",), releases.UNOPTIMISED)])[0].ensure().product.program
-
-
 class Rollouts(release.Release):
     @classmethod
     def setUpClass(cls):
-        program = released_program()
+        programs = {commit: releases.find(commit).ensure().product.program for commit in (RELEASE_0_5, RELEASE_0_6)}
         super().setUpClass()
-        cls.cluster.load_image(images.write_released_image(
-            cls.cluster.folder / "released.tar", f"{IMAGE['repository']}:released", cls.image, RELEASED, program))
+        for commit, program in programs.items():
+            cls.cluster.load_image(images.write_released_image(
+                cls.cluster.folder / "released.tar", f"{IMAGE['repository']}:{commit}", cls.image, commit, program))
 
-    def install_released_chart(self, values, *options):
-        for name, content in images.files_at(RELEASED, "packaging/helm/moldau").items():
+    def install_released_chart(self, values, *options, commit=RELEASE_0_5):
+        for name, content in images.files_at(commit, "packaging/helm/moldau").items():
             path = self.folder / "released" / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content)
-        values = self.values_option({"image": {**IMAGE, "tag": "released"}, **values})
+        values = self.values_option({"image": {**IMAGE, "tag": commit}, **values})
         self.assert_succeeded(self.helm("install", "kafka", self.folder / "released", values, "--wait", TIMEOUT, *options))
 
     def change(self, values, *options):
@@ -130,6 +122,18 @@ class Rollouts(release.Release):
             self.assertEqual(self.ready(), BROKERS)
             self.assertEqual([name for name in BROKERS if self.uids()[name] != before[name]], ["kafka-2"])
         self.assertEqual(self.describe("cluster describe")["id"], cluster_id)
+
+    def test_writes_go_on_while_release_0_6_gets_the_new_chart_and_then_the_new_image(self):
+        self.install_released_chart({"dnsCacheSeconds": 0, "resources": release.DEFAULTS["resources"]}, commit=RELEASE_0_6)
+        self.admin("topic create orders -p 6")
+        with self.checked_writes("orders", self.login()):
+            # The old image lacks `cluster may-stop`, so the chart's own script checks the first restarts.
+            for values, is_old in (({"config": {"log.retention.hours": 48}}, True), ({"image": IMAGE}, False)):
+                before = self.uids()
+                self.assert_succeeded(self.change(values, "--wait"))
+                self.assertEqual(self.ready(), BROKERS)
+                self.assertFalse(self.uids().items() & before.items())
+                self.assertEqual(["0.6.0" in self.admin("--version", pod=pod) for pod in BROKERS], [is_old] * 3)
 
     def test_a_release_of_helm_3_keeps_its_image_and_can_go_back_to_the_released_chart(self):
         self.install_released_chart({**release.SINGLE, "brokers": 2}, "--server-side=false")
