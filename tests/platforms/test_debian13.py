@@ -81,14 +81,16 @@ class Debian13(unittest.TestCase):
             self.moldau("produce", "greetings", "-p", 0, "-z", codec, stdin=f"hello {codec}\n")
         self.assertEqual(self.moldau("consume", "greetings", "-e").splitlines(), [f"hello {codec}" for codec in codecs])
 
-    def test_the_other_parts_are_built_and_run_the_demo(self):
-        def is_built():
+    def test_the_optimised_program_takes_over_the_data_and_runs_the_demo(self):
+        def has_switched():
             self.up.check_alive()
             log = self.up.log_text()
             self.assertNotIn("building the other parts failed", log, self.up.log_tail())
-            return "All commands are ready" in log
+            return "moldau: ready" in log.partition("switching to the optimised broker")[2]
 
-        wait_until("the other parts are built", is_built, BUILD_SECONDS)
+        self.moldau("produce", "early", stdin="kept\n")
+        wait_until("the optimised broker is ready", has_switched, BUILD_SECONDS)
+        self.assertEqual(self.moldau("consume", "early", "-e"), "kept\n")
         done = roots.run_in(self.root, DEV, "moldau", "demo", "--seconds", 10)
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertIn("The totals agree", done.stdout)

@@ -53,6 +53,11 @@ class Image(unittest.TestCase):
         self.start("--volume=own:/kafka/data", "--workdir=/kafka/data", "moldau", "moldau", "start")
         self.assertIn("data in /kafka/data/moldau-data", self.log())
 
+    def test_sql_works_with_a_read_only_root_and_any_user_id(self):
+        self.start("--user=12345:0", "moldau")
+        self.shell("moldau topic create numbers; moldau sql 'SELECT range AS n FROM range(1000)' --into numbers")
+        self.assertEqual(self.shell("moldau sql --output csv 'SELECT sum(n) AS total FROM numbers'"), "total\n499500\n")
+
     def test_a_volume_below_tmp_is_no_temporary_folder(self):
         self.start("--volume=logs:/tmp/kraft-combined-logs", "moldau")
         self.assertIn("data in /tmp/kraft-combined-logs", self.log())

@@ -129,6 +129,16 @@ class OldestGlibc(unittest.TestCase):
     def test_the_demo_runs(self):
         check_demo(self, self.root)
 
+    def test_sql_writes_and_reads_a_topic_and_knows_time_zones(self):
+        node = self.enterContext(Node("moldau", self.root / "tmp/sql-node", {}))
+        for words in (("topic", "create", "visits"),
+                      ("sql", "SELECT '2024-07-01T10:00:00Z' AS seen", "--into", "visits"),
+                      ("sql", "--output", "csv",
+                       "SELECT hour(seen::TIMESTAMPTZ AT TIME ZONE 'Europe/Berlin') AS hour FROM visits")):
+            done = roots.run_in(self.root, MOLDAU, "-b", node.bootstrap, *words)
+            self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(done.stdout, "hour\n12\n")
+
     def test_a_processor_without_sse42_gets_a_message(self):
         roots.install_packages("qemu-user")
         done = subprocess.run(["qemu-x86_64", "-cpu", "core2duo", self.home / "bin/moldau", "--version"],

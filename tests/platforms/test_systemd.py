@@ -165,6 +165,24 @@ class Package(Machine):
         wait_until("the first node serves", lambda: self.show("StatusText") == "Serving")
         self.assertEqual(self.show("NRestarts"), "0")
 
+    def test_generated_files_secure_a_broker_that_has_run_before_and_its_worker(self):
+        self.shell("systemctl start moldau; cd /root; moldau cluster generate secure --for-package --hosts localhost")
+        self.shell("""cd /root/secure
+            install -m 640 -g moldau node-1/* /etc/moldau/
+            systemctl restart moldau
+            moldau profile set secure --command-config admin.properties
+            moldau profile use secure
+            moldau user set connect --password-file connect.password
+            moldau acl add connect --operation All --prefix --topic connect- --group connect-
+            install -m 640 -g moldau-connect connect/* /etc/moldau/
+            systemctl restart moldau-connect
+            moldau connect status
+            seq 100 | moldau produce orders""")
+        self.assert_restart_keeps_records()
+        status = "curl --silent --noproxy '*' --cacert /root/secure/ca.crt --output /dev/null --write-out '%{http_code}' $1"
+        for url in ("https://localhost:8081/subjects", "https://localhost:8083/connectors"):
+            self.assertEqual(self.shell(status, url), "401", url)
+
     def test_only_its_service_reads_a_file_and_a_purge_disables_the_units_but_keeps_the_data(self):
         for service, name in SERVICES.items():
             self.assertEqual(self.shell(f"stat -c %U:%G:%a /etc/moldau/{name}.properties"), f"root:{service}:640\n")
