@@ -16,6 +16,8 @@
 #include "broker/wiring/metadata_service.hpp"
 #include "config/broker_config.hpp"
 #include "testing/sim/simulator.hpp"
+#include "wire/protocol/allocate_producer_ids_request.hpp"
+#include "wire/protocol/allocate_producer_ids_response.hpp"
 #include "wire/protocol/create_topics_request.hpp"
 #include "wire/protocol/create_topics_response.hpp"
 #include "wire/protocol/describe_quorum_request.hpp"
@@ -103,8 +105,9 @@ class SeveralNodesTest : public ::testing::Test {
     return got->message.topics.front().error_code;
   }
   template <typename Response, typename Request>
-  rt::task<result<test_client::reply<Response>>> ask(int of, Request request, std::int16_t version) {
-    auto connection = co_await test_client::connect(client_.core(), {"node" + std::to_string(of), 9092});
+  rt::task<result<test_client::reply<Response>>> ask(int of, Request request, std::int16_t version,
+                                                     std::uint16_t port = 9092) {
+    auto connection = co_await test_client::connect(client_.core(), {"node" + std::to_string(of), port});
     if (!connection) co_return std::unexpected<error>(connection.error());
     co_return co_await connection->template call<Response>(request, version);
   }
@@ -217,6 +220,23 @@ TEST_F(SeveralNodesTest, LetABrokerJoinWhenTheControllersDiskFailsDuringItsRegis
   crash(old);
   await("the fourth serves or gives up", [&] { return joining.serves || joining.refused; });
   EXPECT_TRUE(joining.serves) << joining.refused->message;
+}
+
+// A broker of release 0.6 would take a storage error as final.
+TEST_F(SeveralNodesTest, SendABrokerToTheNextControllerWhenTheControllersDiskFails) {
+  start_three();
+  const int active = leader();
+  ASSERT_NE(active, 0);
+  member& controller = members_.at(active);
+  quorum_protocol::allocate_producer_ids_request request;
+  request.broker_id = broker_id(active == 1 ? 2 : 1);
+  request.broker_epoch = controller.running->view().image->find_broker(request.broker_id)->epoch;
+  controller.may_fail = true;
+  controller.host->disk().fail_next_writeback("/data/__cluster_metadata-0");
+  const auto got =
+      world_.run(client_, ask<quorum_protocol::allocate_producer_ids_response>(active, request, 0, 9093), 0, patience);
+  ASSERT_TRUE(got) << got.error().message;
+  EXPECT_EQ(got->message.error_code, errc::not_controller);
 }
 
 // Asked as any node that may know who leads, the leader answers with records at once.
