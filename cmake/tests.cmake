@@ -1,6 +1,6 @@
 # Test programs, and the registration of tests. docs/internals/checks.md describes parts, kinds and costs.
 
-set(MOLDAU_TEST_PARTS common broker cluster client streams connect registry console cli tools packaging upgrade)
+set(MOLDAU_TEST_PARTS common broker cluster client streams connect registry console cli tools kafka_suite packaging upgrade)
 set(MOLDAU_TEST_KINDS unit tools golden fuzz cli faults interop sim demo install)
 
 # The part that the tests in a folder belong to, unless they name one. The first match counts.

@@ -28,7 +28,7 @@ moldau_test(interop.kafka_suite_jars KIND interop PYTHON -m tests.interop.kafka_
 moldau_test(interop.kafka_suite_sample KIND interop PROGRAM REQUIRES kafka_suite
             PYTHON ${kafka_suite} --again --jobs 1 --folder ${CMAKE_CURRENT_BINARY_DIR}/kafka_sample @kafka_suite/sample.list)
 if(NOT MOLDAU_SANITIZE)
-  moldau_test(interop.kafka_suite KIND interop PROGRAM REQUIRES kafka_suite TIMEOUT 7200
+  moldau_test(interop.kafka_suite PART kafka_suite KIND interop PROGRAM REQUIRES kafka_suite TIMEOUT 7200
               PYTHON ${kafka_suite} --again --second-try --folder ${CMAKE_CURRENT_BINARY_DIR}/kafka_suite)
 endif()
 

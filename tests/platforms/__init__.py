@@ -1,1 +1,1 @@
-"""Slow tests on other systems and processors: `./dev soak platforms`."""
+"""Slow tests of the packages (`./dev release packaging`), and of other systems and processors (`./dev soak platforms`)."""

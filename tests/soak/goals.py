@@ -1,8 +1,7 @@
 """The size of each long check, and the folders that it is about.
 
-The goals keep `./dev release` within six hours on two cores, apart from other clients' suites, the long run and the
-kubelet's tests. They favour storage, replication, transactions and tiering.
-Seconds are estimates for such a machine; `./dev release --list` adds them up.
+The goals keep each part of `./dev release` within an hour on two cores, once its programs are built. They favour storage,
+replication, transactions and tiering. Seconds are estimates for such a machine; `./dev release --list` adds them up.
 """
 
 from typing import NamedTuple
@@ -11,7 +10,7 @@ from typing import NamedTuple
 class Goal(NamedTuple):
     # For one seed or run.
     seconds: float
-    # During a freeze, only a change to these folders repeats the check.
+    # The check's subject: with --since, only a change to these folders repeats it.
     about: str = ""
     count: int = 1
 
@@ -54,9 +53,15 @@ SEEDS = {
     "streams": Goal(2.4, "src/streams include/moldau/streams", 200),
     "timed_topologies": Goal(0.15, "src/streams include/moldau/streams", 2000),
 }
+# Seeds beyond a scenario's count that have found a fault.
+REGRESSION_SEEDS = {"failing_disk": [5082, 5326, 5451], "operations": [5703, 5780]}
+
 KILLS = Goal(2, f"{STORAGE} tests/broker/faults", 100)
 LONG_RUN_SECONDS = 3600
-SUITE_TEST_SECONDS, SUITES_ABOUT = 30, "src/broker src/coord"
+LONG_RUN_ABOUT = ("src/broker src/client src/connect src/coord src/raft src/replica src/storage src/streams "
+                  "tests/soak/long_run")
+SUITE_TEST_SECONDS = 30
+SUITES_ABOUT = "src/broker src/coord tests/interop/franz tests/interop/librdkafka tests/soak/client_suites.py"
 
 # Processor seconds for each fuzz target. The long ones read logs, metadata, replicated requests and three schema languages.
 FUZZ_SECONDS, LONG_FUZZ_SECONDS = 60, 180
@@ -64,15 +69,18 @@ LONG_FUZZ = ("checkpoints", "frame", "groups", "indexes", "metadata", "quorum", 
 
 THREADED_SECONDS = 80
 PLATFORMS_ABOUT = "cmake dev packaging python tests/platforms tools/compile tools/packages"
-PLATFORM_SECONDS = {"arm64": 1100, "chart_values": 30, "debian13": 400, "image_runc": 900, "kubernetes": 1000,
-                    "kubernetes_rollouts": 1400, "podman": 120, "portable": 300, "systemd": 300, "wheel": 120}
+# Each tests/platforms/test_*.py by its part. `packaging` belongs to `./dev release`, and `platforms` to `./dev soak`.
+PLATFORM_SECONDS = {
+    "packaging": {"portable": 300, "wheel": 120, "systemd": 300, "image_runc": 900, "podman": 120, "chart_values": 30},
+    "platforms": {"debian13": 400, "arm64": 1100, "kubernetes": 1000, "kubernetes_rollouts": 1400},
+}
 
 CI_SECONDS = 1600
 # `./dev test all PART`. A part is also about its own folders in cmake/tests.cmake, and its own fuzz targets.
 EVERY_PART_ABOUT = "CMakeLists.txt CMakePresets.json testing/python"
 PARTS = {
     "common": Goal(60, "include/moldau/core schemas"),
-    "broker": Goal(1400),
+    "broker": Goal(400),
     "cluster": Goal(360, "apps/moldau-sim"),
     "client": Goal(300, "include/moldau/client include/moldau/testing include/moldau_adapters docs/guide/examples "
                         "apps/moldau-sim examples tests/interop"),
@@ -82,11 +90,10 @@ PARTS = {
     "console": Goal(150),
     "cli": Goal(100, "apps/common apps/moldau src/copy src/records"),
     "tools": Goal(30, "dev tests/client/guide"),
+    "kafka_suite": Goal(1000, "src/broker src/coord src/metadata src/raft src/replica src/security src/storage "
+                              "tests/interop"),
     "packaging": Goal(600, "apps cmake examples include packaging tools README.md"),
     # With the builds of the released commits.
     "upgrade": Goal(2400, "connectors include python schemas src/backup src/connect src/coord src/copy src/metadata "
                           "src/mirror src/raft src/registry src/storage src/streams src/tiering"),
 }
-
-# The first build of each part's preset.
-BUILD_SECONDS = {"tests": 900, "fuzz": 600, "tsan": 800, "suites": 300}

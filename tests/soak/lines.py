@@ -1,4 +1,4 @@
-"""The lines of the soak: each one's goal, its code, and how to run a slice of it."""
+"""The lines of `./dev release` and `./dev soak`: each one's goal, its subject, and how to run a slice of it."""
 
 import functools
 import os
@@ -8,7 +8,7 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
@@ -19,32 +19,24 @@ from tools.checks.pipeline import SKIPPED
 ROOT = Path(__file__).resolve().parents[2]
 FUZZ_SLICE_SECONDS, SEEDS_SLICE, KILLS_SLICE, SUITE_SLICE = 60, 25, 10, 10
 THREADED_KILLS = 5
-PROGRAM = ["apps/moldau", "connectors"]
-FAKES = ["src/client/factory", "testing/fake_broker/factory", "testing/sim", "testing/certificates"]
-SCRIPTS = ["testing", "tests/broker/faults", "tests/cluster", "tests/cli", "tests/interop"]
-# For each threaded part: its tests, the folders of its code, and the folders of its tests.
+# The tests of each threaded part.
 THREADED = {
-    "runtime": ("rt_asio fake_broker_factory", FAKES, ["src/rt_asio/tests", "testing/fake_broker/factory/tests"]),
-    "http": ("http", ["src/http", *FAKES], ["src/http/tests"]),
-    "peer": ("peer", ["src/peer", *FAKES], ["src/peer/tests"]),
-    "security": ("security cluster.secure", PROGRAM, ["src/security/tests", *SCRIPTS]),
-    "client": ("client client_cluster adapters", ["include/moldau_adapters", *FAKES],
-               ["src/client/tests", "tests/client", "tests/client/adapters"]),
-    "broker": ("faults.kills", PROGRAM, SCRIPTS),
-    "cli": ("cli", ["src/cli", *FAKES], ["src/cli/tests"]),
-    "sql": ("sql", ["src/sql", *FAKES], ["src/sql/tests"]),
-    "registry": ("registry registry.nodes", [*PROGRAM, "tests/registry"], SCRIPTS),
-    "rest": ("rest.listener", PROGRAM, ["src/rest/tests", *SCRIPTS]),
-    "console": ("console console.api", PROGRAM, ["src/console/tests", *SCRIPTS]),
-    "connect": ("connect connect_worker connect.kills connect.commands connect.secrets connect.https", PROGRAM,
-                ["src/connect/tests", "tests/connect", *SCRIPTS]),
-    "connectors": ("*_connector common_* connectors.http connectors.examples", PROGRAM,
-                   [*(str(path.relative_to(ROOT)) for path in (ROOT / "connectors").rglob("tests")), "tests/connect",
-                    *SCRIPTS]),
-    "streams": ("streams_whole streams.query_service", [*PROGRAM, "src/streams", "examples/word_count_service"],
-                ["tests/streams", "tests/streams/tests", *SCRIPTS]),
+    "runtime": "rt_asio fake_broker_factory",
+    "http": "http",
+    "peer": "peer",
+    "security": "security cluster.secure",
+    "client": "client client_cluster adapters",
+    "broker": "faults.kills",
+    "cli": "cli",
+    "sql": "sql",
+    "registry": "registry registry.nodes",
+    "rest": "rest.listener",
+    "console": "console console.api",
+    "connect": "connect connect_worker connect.kills connect.commands connect.secrets connect.https",
+    "connectors": "*_connector common_* connectors.http connectors.examples",
+    "streams": "streams_whole streams.query_service",
 }
-# The folders that each threaded part is about, during a freeze.
+# The subject of each threaded part, unless it is src/<part>.
 THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include/moldau_adapters",
                   "broker": "src/broker src/replica src/storage", "registry": "src/registry src/schema",
                   "connectors": "connectors"}
@@ -53,32 +45,30 @@ THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include
 class Failed(Exception):
     """A check failed; the text says how to see it again."""
 
-    def __init__(self, text: str, seeds: Iterable[int] = ()) -> None:
-        super().__init__(text)
-        self.seeds = list(seeds)
-
 
 class Line(NamedTuple):
+    """One check. Its name is its part's, or begins with that and a dot."""
+
     name: str
     goal: int
     unit: str
-    # The digest of its code.
-    code: str
-    # The digest of the folders that it is about; see tally.py.
-    subject: str
+    # The files and folders that it is about. With --since, it runs only if one of them has changed.
+    subject: list[str]
     # The estimated time of the whole goal.
     seconds: float
     # Takes the count that is done and the most to add, and returns the count that it added.
     run_slice: Callable[[int, int], float]
-    # The preset and the targets to build first. A line without them uses `./dev test`, and runs alone.
+    # The preset and the targets to build first. A line without them builds its own programs, and runs alone.
     preset: str = ""
     targets: tuple[str, ...] = ()
-    # Whether `run_slice` runs the seeds that follow its first argument.
-    has_seeds: bool = False
-    # Whether `run_slice` runs the tests of a list, from the index in its first argument.
-    has_test_list: bool = False
-    # Returns a remark on the slice that has just passed. The tally keeps it, and the status shows it.
+    # Programs on the PATH, or "root", "rapidjson" and "history" (the released commits).
+    needs: tuple[str, ...] = ()
+    # Returns a remark for the result, once the line has passed.
     read_note: Callable[[], str] = str
+
+    @property
+    def part(self) -> str:
+        return self.name.partition(".")[0]
 
 
 def binary(preset: str, name: str) -> str:
@@ -116,9 +106,8 @@ def fuzz_lines() -> list[Line]:
     for name, folders in sorted(sources.fuzz_targets(ROOT).items()):
         goal = goals.LONG_FUZZ_SECONDS if name in goals.LONG_FUZZ else goals.FUZZ_SECONDS
         own = [f"tests/fuzz/{name}_fuzz.cpp", *shared]
-        lines.append(Line(f"fuzz.{name}", goal, "processor seconds", sources.digest(ROOT, folders, own),
-                          sources.digest(ROOT, [], folders + own), goal, functools.partial(run_fuzzer, name), "fuzz",
-                          (f"{name}_fuzz",)))
+        lines.append(Line(f"fuzz.{name}", goal, "processor seconds", folders + own, goal,
+                          functools.partial(run_fuzzer, name), "fuzz", (f"{name}_fuzz",)))
     return lines
 
 
@@ -137,47 +126,41 @@ def run_threaded(tests: str, _done: int, _most: int) -> float:
 
 
 def tsan_lines() -> list[Line]:
-    return [Line(f"tsan.{name}", 1, "runs", sources.digest(ROOT, folders, others),
-                 sources.digest(ROOT, [], [*THREADED_ABOUT.get(name, f"src/{name}").split(), "tests/soak/tsan.supp"]),
-                 goals.THREADED_SECONDS, functools.partial(run_threaded, tests))
-            for name, (tests, folders, others) in THREADED.items()]
+    return [Line(f"tsan.{name}", 1, "runs", [*THREADED_ABOUT.get(name, f"src/{name}").split(), "tests/soak/tsan.supp"],
+                 goals.THREADED_SECONDS, functools.partial(run_threaded, tests)) for name, tests in THREADED.items()]
 
 
-def run_seeds(command: list[str], done: int, most: int) -> float:
+def run_seeds(command: list[str], regression_seeds: list[int], done: int, most: int) -> float:
+    """The first slice also runs the scenario's regression seeds."""
     count = min(SEEDS_SLICE, most)
-    try:
-        run_or_fail(command, f"above is the seed: MOLDAU_SIM_SEED=<seed> {' '.join(command)}",
-                    MOLDAU_SIM_FIRST=str(done + 1), MOLDAU_SIM_SEEDS=str(count))
-    except Failed as failure:
-        # A crash names no seed, so any of the slice may be the cause.
-        named = sorted({int(seed) for seed in re.findall(r"MOLDAU_SIM_SEED=(\d+)", str(failure))})
-        raise Failed(str(failure), named or range(done + 1, done + count + 1)) from None
+    for first, size in [*((seed, 1) for seed in regression_seeds if done == 0), (done + 1, count)]:
+        # A crash names no seed, so the text names the whole slice.
+        run_or_fail(command, f"to see it again: MOLDAU_SIM_FIRST={first} MOLDAU_SIM_SEEDS={size} {shlex.join(command)}",
+                    MOLDAU_SIM_FIRST=str(first), MOLDAU_SIM_SEEDS=str(size))
     return count
 
 
-def seed_line(name: str, code: str, harness: str, command: list[str], target: str) -> Line:
+def seed_line(name: str, harness: str, command: list[str], target: str) -> Line:
+    """All scenarios together take too long for one part, so those about the log's storage have their own."""
     if name not in goals.SEEDS:
         raise SystemExit(f"the scenario {name} needs a goal in tests/soak/goals.py")
     goal = goals.SEEDS[name]
-    return Line(f"seeds.{name}", goal.count, "seeds", code, sources.digest(ROOT, [], [*goal.about.split(), harness]),
-                goal.count * goal.seconds, functools.partial(run_seeds, command), "check", (target,), has_seeds=True)
+    part = "storage_seeds" if "src/storage" in goal.about.split() else "other_seeds"
+    return Line(f"{part}.{name}", goal.count, "seeds", [*goal.about.split(), harness], goal.count * goal.seconds,
+                functools.partial(run_seeds, command, goals.REGRESSION_SEEDS.get(name, [])), "check", (target,))
 
 
 def seed_lines() -> list[Line]:
     lists = re.findall(r"set\(\w+_scenarios ([^)]*)\)", (ROOT / "apps" / "moldau-sim" / "CMakeLists.txt").read_text())
-    code = sources.digest(ROOT, ["apps/moldau-sim"])
-    lines = [seed_line(name, code, "tests/sim", [binary("release", "moldau-sim"), "run", name], "moldau-sim")
+    lines = [seed_line(name, "tests/sim", [binary("release", "moldau-sim"), "run", name], "moldau-sim")
              for name in " ".join(lists).split()]
-    code = sources.digest(ROOT, ["tests/sim", "src/streams_testing"], ["tests/streams/sim"])
-    for name, suite in (("streams", "StreamsUnderFaults"), ("timed_topologies", "TimedTopologies")):
-        streams = [binary("release", "streams_sim_tests"), f"--gtest_filter={suite}.*"]
-        lines.append(seed_line(name, code, "tests/streams/sim", streams, "streams_sim_tests"))
-    code = sources.digest(ROOT, ["tests/sim", "src/mirror"], ["tests/cluster/mirror", "tests/cluster/backup"])
-    mirrors = [binary("release", "mirror_model_tests"), "--gtest_filter=*MirrorModel.*"]
-    lines.append(seed_line("mirrors", code, "tests/cluster/mirror", mirrors, "mirror_model_tests"))
-    code = sources.digest(ROOT, ["tests/sim", "src/backup"], ["tests/cluster/backup"])
-    backups = [binary("release", "backup_model_tests"), "--gtest_filter=BackupModel.*"]
-    return [*lines, seed_line("backups", code, "tests/cluster/backup", backups, "backup_model_tests")]
+    for name, harness, target, cases in (
+            ("streams", "tests/streams/sim", "streams_sim_tests", "StreamsUnderFaults.*"),
+            ("timed_topologies", "tests/streams/sim", "streams_sim_tests", "TimedTopologies.*"),
+            ("mirrors", "tests/cluster/mirror", "mirror_model_tests", "*MirrorModel.*"),
+            ("backups", "tests/cluster/backup", "backup_model_tests", "BackupModel.*")):
+        lines.append(seed_line(name, harness, [binary("release", target), f"--gtest_filter={cases}"], target))
+    return lines
 
 
 def run_kills(_done: int, most: int) -> float:
@@ -190,20 +173,22 @@ def run_kills(_done: int, most: int) -> float:
     return count
 
 
+def kills_line() -> Line:
+    return Line("kills", goals.KILLS.count, "kills", goals.KILLS.about.split(), goals.KILLS.count * goals.KILLS.seconds,
+                run_kills, "check", ("program_under_test", "fault_load"))
+
+
 def run_platform(name: str, _done: int, _most: int) -> float:
     command = [sys.executable, "-B", "-m", "unittest", "-v", f"tests.platforms.test_{name}"]
     run_or_fail(command, f"to see it again: {' '.join(command)}")
     return 1
 
 
-def platform_lines() -> list[Line]:
-    """One line for each tests/platforms/test_*.py. These tests build what they need."""
-    code = sources.digest(ROOT, PROGRAM, ["dev", "packaging", "python", "tests/platforms", "tools/compile"])
-    names = sorted(path.stem.removeprefix("test_") for path in (ROOT / "tests" / "platforms").glob("test_*.py"))
-    subject = sources.digest_files(ROOT, goals.PLATFORMS_ABOUT.split())
-    # The digest of the code leaves out scripts and manifests, which these tests are about.
-    return [Line(f"platforms.{name}", 1, "runs", code + subject, subject, goals.PLATFORM_SECONDS[name],
-                 functools.partial(run_platform, name)) for name in names]
+def platform_lines(part: str) -> list[Line]:
+    """The part's tests in tests/platforms. These tests build what they need."""
+    return [Line(f"{part}.{name}", 1, "runs", goals.PLATFORMS_ABOUT.split(), seconds, functools.partial(run_platform, name),
+                 needs=("root", "micromamba", *["history"] * (name == "kubernetes_rollouts")))
+            for name, seconds in goals.PLATFORM_SECONDS[part].items()]
 
 
 def run_suite(command: list[str], outcome_pattern: re.Pattern[str], wanted: list[str], **settings: str) -> float:
@@ -229,18 +214,15 @@ def run_franz(done: int, _most: int) -> float:
 
 
 def suite_lines() -> list[Line]:
-    """Other clients' own tests. Apache Kafka's are among the tests of the part `broker`."""
-    code = sources.digest(ROOT, ["apps/moldau"], ["testing/python", "tests/soak/client_suites.py"])
-    scripts = ["tests/interop/franz", "tests/interop/librdkafka", "tests/interop/peers/go"]
-    code += sources.digest_files(ROOT, scripts)
-    subject = sources.digest(ROOT, [], goals.SUITES_ABOUT.split())
+    """Other clients' own tests. Apache Kafka's are the part `kafka_suite` of the release check."""
+    subject = goals.SUITES_ABOUT.split()
     librdkafka = {"librdkafka": (client_suites.LIBRDKAFKA_CLASSIC, "classic"),
                   "librdkafka_kip848": (client_suites.LIBRDKAFKA_KIP_848, "consumer"),
                   "librdkafka_share": (client_suites.LIBRDKAFKA_SHARE, "classic")}
-    return [Line("suites.franz", len(client_suites.FRANZ), "tests", code, subject,
-                 len(client_suites.FRANZ) * goals.SUITE_TEST_SECONDS, run_franz, has_test_list=True),
-            *(Line(f"suites.{name}", len(numbers), "tests", code, subject, len(numbers) * goals.SUITE_TEST_SECONDS,
-                   functools.partial(run_librdkafka, numbers, protocol), has_test_list=True)
+    return [Line("suites.franz", len(client_suites.FRANZ), "tests", subject,
+                 len(client_suites.FRANZ) * goals.SUITE_TEST_SECONDS, run_franz),
+            *(Line(f"suites.{name}", len(numbers), "tests", subject, len(numbers) * goals.SUITE_TEST_SECONDS,
+                   functools.partial(run_librdkafka, numbers, protocol), needs=("cargo", "rapidjson"))
               for name, (numbers, protocol) in librdkafka.items())]
 
 
@@ -248,21 +230,9 @@ def run_long(_done: int, _most: int) -> float:
     """It builds its own programs, so that no other line shares the cores with it."""
     run_dev("build", "check", "moldau", "connectors", "fault_load", "streams_counted_records")
     arguments = ["-B", "-m", "tests.soak.long_run", "--seed", str(random.randrange(1 << 32))]
-    # The tally keeps this text, so it omits the interpreter's path.
     run_or_fail([sys.executable, *arguments], f"for the same faults: python3 {' '.join(arguments)}")
     return 1
 
 
 def long_run_line() -> Line:
-    """A release needs it once: it is about no folder, so during a freeze no fix repeats it."""
-    code = sources.digest(ROOT, [*PROGRAM, "src/streams"], [
-        "testing/python", "tests/soak/long_run", "tests/broker/faults/load.cpp", "tests/streams/counted_records.cpp"])
-    return Line("long_run", 1, "runs", code, sources.digest(ROOT, []), goals.LONG_RUN_SECONDS, run_long)
-
-
-def all_lines() -> list[Line]:
-    sources.forget_digests()
-    kills = Line("kills", goals.KILLS.count, "kills", sources.digest(ROOT, ["apps/moldau"], SCRIPTS),
-                 sources.digest(ROOT, [], goals.KILLS.about.split()), goals.KILLS.count * goals.KILLS.seconds, run_kills,
-                 "check", ("program_under_test", "fault_load"))
-    return [*seed_lines(), kills, *fuzz_lines(), *tsan_lines(), *platform_lines(), *suite_lines(), long_run_line()]
+    return Line("long_run", 1, "runs", goals.LONG_RUN_ABOUT.split(), goals.LONG_RUN_SECONDS, run_long, needs=("root", "ip"))

@@ -1,4 +1,4 @@
-"""During a freeze, a changed test must run again. MOLDAU_BUILD names a build folder with tests."""
+"""With --since, a changed test must run again. MOLDAU_BUILD names a build folder with tests."""
 
 import os
 import unittest

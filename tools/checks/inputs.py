@@ -16,7 +16,7 @@ TERMINAL_PREFIXES = ("ALACRITTY_", "GNOME_TERMINAL_", "ITERM_", "KITTY_", "KONSO
 IGNORED_AT_ROOT = {".cache", ".git", "build"}
 IGNORED_ANYWHERE = {"__pycache__", "moldau-data", "node_modules"}
 # The checks write these themselves.
-RECORDS = ("tests/costs.table", "tests/soak/tally.json", "tools/lint/passed.txt")
+RECORDS = ("tests/costs.table", "tools/lint/passed.txt")
 CPP = (".cpp", ".hpp")
 # The installed packages stand for the system's libraries, compilers and servers.
 PACKAGE_DATABASE = Path("/var/lib/dpkg/status")

@@ -8,8 +8,8 @@ from .manifest import OPTIMISED, Test
 from .selection import Refused, is_quick, select
 
 CI_LIST = "tests/ci.list"
-# These tests build the released commits, which alone takes longer than CI may.
-RELEASE_ONLY_PARTS = {"upgrade"}
+# Building the released commits takes longer than CI may, and so does Kafka's whole suite. CI runs a sample of that.
+RELEASE_ONLY_PARTS = {"kafka_suite", "upgrade"}
 TEST, CI, RELEASE = "./dev test", ".ci/run", "./dev release"
 
 
@@ -42,5 +42,5 @@ def show(tests: list[Test], ci_names: Collection[str]) -> None:
     assigned = assign(tests, ci_names)
     print(f"{'TEST':<48}{'PART':<11}{'KIND':<9}FIRST STAGE")
     for test, stage in assigned:
-        print(f"{test.label:<48}{test.part:<11}{test.kind:<9}{stage}{f' tests.{test.part}' if stage == RELEASE else ''}")
+        print(f"{test.label:<48}{test.part:<11}{test.kind:<9}{stage}{f' {test.part}' if stage == RELEASE else ''}")
     print(", ".join(f"{count} in {stage}" for stage, count in Counter(stage for _, stage in assigned).items()))

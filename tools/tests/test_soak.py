@@ -1,8 +1,8 @@
-"""A soak goes on where it stopped, starts again when its code changes, and keeps a failure until it is restarted."""
+"""`./dev release` and `./dev soak` run their parts by name, and say which part passed on which commit."""
 
 import contextlib
 import io
-import json
+import os
 import re
 import subprocess
 import sys
@@ -12,334 +12,241 @@ from pathlib import Path
 from unittest import mock
 
 from tests.interop.kafka_suite.table import describe_second_tries
-from tests.soak import client_suites, goals, lines, release, soak, sources
-from tests.soak.tally import Tally
+from tests.soak import client_suites, goals, lines, release, runner, soak
+from tests.upgrade.releases import RELEASES, Release
 
 
-class WithLines(unittest.TestCase):
-    goal = 10
+class InRepository(unittest.TestCase):
+    """Runs made-up lines in a repository of its own."""
 
-    def setUp(self) -> None:
-        self.tally = Path(self.enterContext(tempfile.TemporaryDirectory())) / "tally.json"
-        self.runs, self.builds, self.is_broken, self.code, self.names = [], [], False, "first", ["some.thing"]
-        self.subject = "first"
-        self.enterContext(mock.patch.object(soak, "REFUSED_VARIABLES", ()))
-        self.enterContext(mock.patch.multiple(
-            soak, TALLY=self.tally, LOCK=self.tally.with_suffix(".lock"), commit=lambda: "abc", all_lines=self.lines,
-            build=lambda _, targets: self.builds.append(targets)))
-        self.enterContext(mock.patch.multiple(release, release_lines=self.lines, check_machine=lambda _: None))
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.git("init", "-q")
+        self.write(".gitignore", "/build/\n")
+        self.first = self.commit("src/a/code.cpp")
+        self.slices, self.builds, self.actions = [], [], {}
+        self.enterContext(mock.patch.multiple(runner, ROOT=self.root, LOCK=self.root / "build/lock", REFUSED_VARIABLES=(),
+                                              run_dev=lambda *words: self.builds.append(words)))
+        self.lines = [self.line("seeds.a", "src/a", "check"), self.line("seeds.b", "src/b", "check"), self.line("ci", ".")]
 
-    def lines(self) -> list[lines.Line]:
-        return [lines.Line(name, self.goal, "runs", self.code, self.subject, 1, self.run_slice, "fake", (name,))
-                for name in self.names]
+    def git(self, *words):
+        return subprocess.run(["git", "-c", "user.name=Test", "-c", "user.email=test@example.org", "-c",
+                               "commit.gpgsign=false", *words], cwd=self.root, check=True, capture_output=True,
+                              text=True).stdout.strip()
 
-    def run_slice(self, done: int, most: int) -> int:
-        if self.is_broken:
-            raise lines.Failed("it broke")
-        self.runs.append(done)
-        return min(most, 4)
+    def write(self, name, text="text"):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
 
-    def soak(self, *arguments: str) -> int:
-        with mock.patch.object(sys, "argv", ["soak", *arguments]), contextlib.redirect_stdout(io.StringIO()):
-            return soak.main()
+    def commit(self, name):
+        self.write(name)
+        self.git("add", ".")
+        self.git("commit", "-qm", name)
+        return self.git("rev-parse", "--short=8", "HEAD")
 
-    def release(self, *arguments: str) -> int:
-        with mock.patch.object(sys, "argv", ["release", *arguments]), contextlib.redirect_stdout(io.StringIO()):
-            return release.main()
+    def line(self, name, subject, preset=""):
+        def run_slice(done, most):
+            self.slices.append((name, done))
+            self.actions.get(name, lambda: None)()
+            return min(most, 4)
 
+        return lines.Line(name, 10 if preset else 1, "runs", [subject], 600, run_slice, preset, (f"{name}_target",))
 
-class Soak(WithLines):
-    def test_goes_on_where_a_bounded_run_stopped(self) -> None:
-        self.assertEqual(0, self.soak("--up-to", "5"))
-        self.assertEqual(1, self.soak("--status"))
-        self.assertEqual(0, self.soak("some"))
-        self.assertEqual([0, 4, 5, 9], self.runs)
-        self.assertEqual(0, self.soak("--status"))
+    def run_lines(self, *arguments):
+        """Returns the exit status and the output."""
+        self.slices.clear()
+        with mock.patch.object(sys, "argv", ["release", *arguments]), contextlib.redirect_stdout(io.StringIO()) as out:
+            return runner.main("./dev release", "", self.lines), out.getvalue()
 
-    def test_a_result_expires_when_its_code_changes(self) -> None:
-        self.soak()
-        self.soak()
-        self.code = "second"
-        self.assertEqual(1, self.soak("--status"))
-        self.assertEqual(1, len(self.builds))
-        self.soak()
-        self.assertEqual([0, 4, 8, 0, 4, 8], self.runs)
+    def names_run(self, *arguments):
+        self.assertEqual(0, self.run_lines(*arguments)[0])
+        return {name for name, _ in self.slices}
 
-    def test_keeps_a_failure_until_it_is_restarted(self) -> None:
-        self.is_broken = True
-        self.assertEqual(1, self.soak())
-        self.is_broken, self.code = False, "second"
-        self.assertEqual(1, self.soak())
-        self.assertEqual([], self.runs)
-        self.assertEqual(0, self.soak("--again"))
-        self.assertEqual([0, 4, 8], self.runs)
+    def assert_result(self, arguments, status, ending):
+        found, printed = self.run_lines(*arguments)
+        self.assertEqual((status, ending), (found, printed.splitlines()[-len(ending):]))
 
-    def test_builds_and_runs_a_single_line(self) -> None:
-        self.names.append("some.more")
-        self.assertEqual(0, self.soak("some.more"))
-        self.assertEqual(["some.more"], list(json.loads(self.tally.read_text())))
-        self.assertEqual([["some.more"]], self.builds)
-        with self.assertRaises(SystemExit), contextlib.redirect_stderr(io.StringIO()):
-            self.soak("some.less")
+    def refusal(self, *arguments):
+        with self.assertRaises(SystemExit) as raised, contextlib.redirect_stderr(io.StringIO()) as errors:
+            self.run_lines(*arguments)
+        self.assertTrue(raised.exception.code)
+        self.assertEqual([], self.slices)
+        return f"{raised.exception.code} {errors.getvalue()}"
 
 
-class Freeze(WithLines):
-    goal = 20
+class Results(InRepository):
+    def test_name_each_part_and_its_commit_and_are_not_stored(self):
+        for _ in range(2):
+            self.assert_result([], 0, [f"seeds: passed on {self.first}", f"ci: passed on {self.first}"])
+            self.assertEqual([0, 4, 8], [done for name, done in self.slices if name == "seeds.a"])
+        self.assertEqual("", self.git("status", "--porcelain"))
 
-    def setUp(self) -> None:
-        super().setUp()
-        self.assertEqual(0, self.release("--freeze"))
+    def test_a_shortened_part_has_passed_only_partly(self):
+        self.assert_result(["seeds.b"], 0, [f"seeds: partly passed on {self.first}; only seeds.b"])
+        self.assert_result(["--up-to", "5"], 0, [f"seeds: partly passed on {self.first}; with --up-to 5",
+                                                 f"ci: passed on {self.first}"])
+        self.assertEqual([0, 4], [done for name, done in self.slices if name == "seeds.a"])
 
-    def test_a_full_pass_outlasts_a_fix_in_another_folder(self) -> None:
-        self.assertEqual(0, self.release())
-        self.code, self.runs = "second", []
-        self.assertEqual(0, self.release("--status"))
-        self.assertEqual((0, []), (self.release(), self.runs))
+    def test_a_failure_ends_only_its_line(self):
+        self.actions["seeds.a"] = mock.Mock(side_effect=lines.Failed("much output\nthe seed is 3"))
+        self.assert_result([], 1, [f"seeds: FAILED on {self.first}", "  seeds.a: the seed is 3",
+                                   f"ci: passed on {self.first}",
+                                   "To run the lines that haven't passed: ./dev release seeds.a"])
+        self.assertCountEqual([("seeds.a", 0), ("seeds.b", 0), ("seeds.b", 4), ("seeds.b", 8), ("ci", 0)], self.slices)
 
-    def test_each_fix_in_its_folder_repeats_a_tenth(self) -> None:
-        self.release()
-        for change in ("second", "third"):
-            self.code, self.subject, self.runs = change, change, []
-            self.assertEqual(1, self.release("--status"))
-            self.assertEqual((0, [0]), (self.release(), self.runs))
-            self.assertEqual(2, json.loads(self.tally.read_text())["some.thing"]["done"])
+    def test_a_failed_build_fails_its_lines_without_running_old_programs(self):
+        with mock.patch.object(runner, "run_dev", side_effect=lines.Failed("no build")):
+            self.assert_result([], 1, ["  seeds.a: no build", "  seeds.b: no build", f"ci: passed on {self.first}",
+                                       "To run the lines that haven't passed: ./dev release seeds"])
+        self.assertEqual([("ci", 0)], self.slices)
 
-    def test_an_unfinished_line_starts_again_in_full_after_any_fix(self) -> None:
-        self.assertEqual(1, self.release("--up-to", "19"))
-        self.code, self.runs = "second", []
-        self.assertEqual((0, [0, 4, 8, 12, 16]), (self.release(), self.runs))
+    def test_an_interrupted_run_names_the_rest(self):
+        self.lines.append(self.line("last", "."))
+        self.actions["ci"] = mock.Mock(side_effect=KeyboardInterrupt)
+        self.assert_result([], 130, [f"seeds: passed on {self.first}", "ci: interrupted", "last: not run",
+                                     "To run the lines that haven't passed: ./dev release ci last"])
 
-    def test_a_failed_recheck_stays_and_then_needs_a_full_pass(self) -> None:
-        self.release()
-        self.code, self.subject, self.is_broken = "second", "second", True
-        self.assertEqual(1, self.release())
-        self.is_broken, self.runs = False, []
-        self.release("--unfreeze")
-        self.assertEqual(1, self.release())
-        self.assertEqual((0, [0, 4, 8, 12, 16]), (self.release("--again", "some"), self.runs))
+    def test_mention_uncommitted_changes_but_not_the_checks_own_files(self):
+        for name in ("nohup.out", "tools/lint/passed.txt", "build/log"):
+            self.write(name)
+        self.assert_result(["ci"], 0, [f"ci: passed on {self.first}"])
+        self.write("src/a/new.cpp")
+        self.assert_result(["ci"], 0, [f"ci: passed on {self.first} with uncommitted changes"])
 
-    def test_its_end_keeps_only_full_passes_of_the_present_code(self) -> None:
-        for code, subject, status in (("first", "first", 0), ("second", "first", 1), ("third", "third", 1)):
-            self.release()
-            self.code, self.subject = code, subject
-            self.assertEqual(0, self.release())
-            self.release("--unfreeze")
-            self.assertEqual(status, self.release("--status"), code)
-            self.release("--freeze")
-            self.assertEqual(status, self.release("--status"), code)
+    def test_mention_a_change_during_the_run(self):
+        self.actions["ci"] = lambda: self.commit("src/b/code.cpp")
+        self.assert_result(["ci"], 0, [f"ci: passed on {self.first}; the checkout changed during the run"])
 
-    def test_commands_that_would_discard_every_result_are_refused(self) -> None:
-        for flag, text in (("--freeze", "frozen already"), ("--again", "needs the names")):
-            with self.assertRaisesRegex(SystemExit, text):
-                self.release(flag)
-
-    def test_the_status_reflects_a_change_during_the_run(self) -> None:
-        def change_subject(_done: int, most: int) -> int:
-            self.code = self.subject = "second"
-            return most
-
-        self.run_slice = change_subject
-        self.assertEqual(1, self.release())
-
-    def test_a_pass_is_not_recorded_if_the_sources_changed_while_the_line_built_them(self) -> None:
-        def change_sources(_done: int, most: int) -> int:
-            self.code = "second"
-            return most
-
-        with mock.patch.object(release, "release_lines", lambda: [self.lines()[0]._replace(
-                preset="", run_slice=change_sources)]), self.assertRaisesRegex(SystemExit, "has changed during this run"):
-            self.release()
-        self.assertEqual(["freeze"], list(json.loads(self.tally.read_text())))
-
-
-class Rechecks(WithLines):
-    goal = 50
-
-    def setUp(self) -> None:
-        super().setUp()
-        self.failing = {44}
-        self.release("--freeze")
-
-    def lines(self) -> list[lines.Line]:
-        return [line._replace(has_seeds=True) for line in super().lines()]
-
-    def run_slice(self, done: int, most: int) -> int:
-        seeds = range(done + 1, done + min(most, 4) + 1)
-        if failed := self.failing.intersection(seeds):
-            raise lines.Failed("it broke", failed)
-        self.runs += seeds
-        return len(seeds)
-
-    def status(self) -> str:
-        with mock.patch.object(sys, "argv", ["release", "--status"]), contextlib.redirect_stdout(io.StringIO()) as out:
-            release.main()
-        return out.getvalue()
-
-    def test_begin_with_the_seeds_that_have_ever_failed_and_draw_the_others_anew(self) -> None:
-        self.assertEqual(1, self.release())
-        self.failing = set()
-        self.release("--unfreeze")
-        self.release("--freeze")
-        self.assertEqual(0, self.release("--again", "some"))
-        drawn = []
-        for change in ("second", "third"):
-            self.code, self.subject, self.runs = change, change, []
-            self.assertEqual(0, self.release())
-            self.assertEqual((44, 6), (self.runs[0], len(self.runs)))
-            self.assertGreater(min(self.runs[1:]), self.goal)
-            drawn.append(self.runs[1:])
-        self.assertNotEqual(*drawn)
-
-    def test_the_status_says_how_much_has_run_on_the_present_code(self) -> None:
-        self.failing = set()
-        self.release()
-        self.assertIn("(1 passed in full, 0 rechecked, 0 passed on earlier code)", self.status())
-        self.code = "second"
-        self.assertIn("(0 passed in full, 0 rechecked, 1 passed on earlier code)", self.status())
-        self.subject = "second"
-        self.release()
-        self.assertIn("rechecked, 5 of 50", self.status())
-        self.code = "third"
-        self.assertIn("(0 passed in full, 0 rechecked, 1 passed on earlier code)", self.status())
-
-
-class SuiteRechecks(WithLines):
-    def lines(self) -> list[lines.Line]:
-        return [self.line._replace(code=self.code, subject=self.subject)]
-
-    def run_suite(self, _command, _pattern, wanted, **_settings) -> int:
-        self.runs += wanted
-        return len(wanted)
-
-    def test_take_the_tests_in_turn_even_if_they_are_interrupted(self) -> None:
-        self.line, = (line for line in lines.suite_lines() if line.name == "suites.librdkafka")
-        self.enterContext(mock.patch.object(lines, "run_suite", self.run_suite))
-        self.enterContext(mock.patch.object(soak, "check_tools"))
-        self.release("--freeze")
-        self.assertEqual(0, self.release())
-        for change in range(11):
-            self.code = self.subject = str(change)
-            self.assertEqual(1, self.release("--up-to", "1"))
-            self.assertEqual(0, self.release())
-        self.assertGreater(len(self.runs), 2 * self.line.goal)
-        self.assertEqual((client_suites.LIBRDKAFKA_CLASSIC * 3)[:len(self.runs)], self.runs)
-
-
-class SecondTries(unittest.TestCase):
-    def test_the_status_has_their_number_even_after_the_log_is_gone(self) -> None:
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        tally, log = Tally(folder / "tally.json"), folder / "suite.log"
+    def test_count_the_second_tries_of_kafkas_tests(self):
+        log = self.root / "build/suite.log"
         self.enterContext(mock.patch.multiple(release, KAFKA_SUITE_LOG=log, run_dev=lambda *_: 1))
-        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
-        line, = (line for line in release.release_lines() if line.name == "tests.broker")
-        for retried, count in ((["A.one", "B.two"], "2"), ([], "0"), (None, "an unknown number")):
-            tally.keep(line.name, None)
+        self.lines = [release.line_of_tests("kafka_suite", [])._replace(needs=())]
+        for retried, count in ((None, "an unknown number"), (["A.one", "B.two"], "2"), ([], "0")):
             if retried is not None:
                 log.write_text(f"A.one 3 s ok\n{describe_second_tries(retried)}\n")
-            soak.Soak(tally, lambda: [line], None).run([line])
-            log.unlink(missing_ok=True)
-            self.assertEqual(f"passed in full; {count} of Kafka's tests needed a second try", tally.describe(line))
+            remark = f"{count} of Kafka's tests needed a second try"
+            self.assert_result([], 0, [f"kafka_suite: passed on {self.first}; {remark}"])
+
+
+class Choice(InRepository):
+    def test_a_part_builds_once_for_all_its_lines(self):
+        self.assertEqual({"seeds.a", "seeds.b"}, self.names_run("seeds"))
+        self.assertEqual({"seeds.b"}, self.names_run("seeds.b"))
+        self.assertEqual([("build", "check", "seeds.a_target", "seeds.b_target"), ("build", "check", "seeds.b_target")],
+                         self.builds)
+
+    def test_since_chooses_the_lines_whose_subject_has_changed(self):
+        self.assert_result(["--since", self.first], 0, [f"No subject of these checks has changed since {self.first}."])
+        self.commit("src/ab/code.cpp")
+        self.assertEqual({"ci"}, self.names_run("--since", self.first))
+        second = self.commit("src/b/code.cpp")
+        self.assertEqual({"seeds.b"}, self.names_run("--since", self.first, "seeds"))
+        self.write("src/a/code.cpp", "not committed")
+        self.assertEqual({"seeds.a", "ci"}, self.names_run("--since", second))
+
+    def test_a_moved_file_changes_both_subjects(self):
+        self.git("mv", "src/a", "src/b")
+        self.assertEqual({"seeds.a", "seeds.b"}, self.names_run("--since", self.first, "seeds"))
+
+    def test_since_takes_a_releases_number(self):
+        self.commit("src/b/code.cpp")
+        with mock.patch.object(runner, "RELEASES", [Release(self.first, (0, 9), ())]):
+            self.assertEqual({"seeds.b", "ci"}, self.names_run("--since", "0.9"))
+
+    def test_the_list_runs_nothing(self):
+        self.assert_result(["--list"], 0, ["seeds            10 min  seeds.a seeds.b", "ci               10 min",
+                                           "About 0.3 hours on two cores, without the builds."])
+        self.assertEqual(([], []), (self.slices, self.builds))
+
+    def test_unknown_names_and_commits_are_refused(self):
+        self.assertIn("there is no part or line seeds.c", self.refusal("ci", "seeds.c"))
+        for commit in ("0.99", "", "src/a"):
+            self.assertIn("is no release or commit", self.refusal("--since", commit))
+
+    def test_a_machine_that_lacks_something_is_refused_before_the_first_part(self):
+        self.lines[-1] = self.lines[-1]._replace(needs=("git", "no-such-program", "root"))
+        self.assertIn("ci needs the program no-such-program", self.refusal())
+        self.lines[-1] = self.lines[-1]._replace(needs=("git", "root"))
+        with mock.patch.object(os, "geteuid", return_value=1000):
+            self.assertIn("ci needs root", self.refusal())
+            with mock.patch.object(runner, "REFUSED_VARIABLES", ("PATH",)):
+                self.assertIn("PATH would change what is checked", self.refusal("seeds"))
+            self.assertEqual({"seeds.a", "seeds.b"}, self.names_run("seeds"))
 
 
 class Lines(unittest.TestCase):
-    def test_the_release_has_a_line_for_every_part_and_a_test_for_every_released_commit(self) -> None:
-        parts = re.search(r"set\(MOLDAU_TEST_PARTS ([^)]*)", (lines.ROOT / "cmake/tests.cmake").read_text())[1].split()
-        self.assertCountEqual([f"tests.{part}" for part in parts],
-                              [line.name for line in release.release_lines() if line.name.startswith("tests.")])
-        registered = re.search(r"foreach\(commit ([^)]*)", (lines.ROOT / "tests/upgrade/CMakeLists.txt").read_text())[1]
-        self.assertEqual(registered.split(), [one.commit for one in release.RELEASES])
+    @classmethod
+    def setUpClass(cls):
+        cls.release, cls.soak = release.release_lines(), soak.soak_lines()
 
-    def test_the_goals_fit_six_hours_and_favour_the_data_path(self) -> None:
-        estimates = release.estimate_seconds(release.release_lines())
-        self.assertEqual(estimates.pop("long_run"), 3600)
-        self.assertLessEqual(estimates.pop("suites"), 1.2 * 3600)
-        # These mostly wait for pods and DNS caches.
-        kubelet = sum(seconds for name, seconds in goals.PLATFORM_SECONDS.items() if name.startswith("kubernetes"))
-        self.assertLessEqual(kubelet, 45 * 60)
-        self.assertLessEqual(sum(estimates.values()) - kubelet, 6 * 3600)
+    def test_the_release_has_every_part_of_the_tests_and_a_test_for_every_released_commit(self):
+        parts = re.search(r"set\(MOLDAU_TEST_PARTS ([^)]*)", (lines.ROOT / "cmake/tests.cmake").read_text())[1].split()
+        self.assertCountEqual(["ci", *parts, "tsan", "storage_seeds", "other_seeds"], runner.group_by_part(self.release))
+        registered = re.search(r"foreach\(commit ([^)]*)", (lines.ROOT / "tests/upgrade/CMakeLists.txt").read_text())[1]
+        self.assertEqual(registered.split(), [one.commit for one in RELEASES])
+
+    def test_the_scheduled_workflow_runs_every_part_of_the_soak(self):
+        matrix = re.search(r"part: \[(.*)\]", (lines.ROOT / ".github/workflows/soak.yml").read_text())[1]
+        self.assertEqual(matrix.split(", "), list(runner.group_by_part(self.soak)))
+
+    def test_each_part_of_the_release_is_estimated_within_an_hour(self):
+        for part, chosen in runner.group_by_part(self.release).items():
+            self.assertLessEqual(runner.estimate_seconds(chosen), 3600, part)
+
+    def test_the_seeds_favour_the_data_path(self):
         favoured = {"src/storage", "src/replica", "src/broker/transactions", "src/tiering"}
         seconds = {True: 0.0, False: 0.0}
         for goal in goals.SEEDS.values():
             seconds[bool(favoured.intersection(goal.about.split()))] += goal.count * goal.seconds
         self.assertGreater(seconds[True], 2 * seconds[False])
 
-    def test_a_freeze_needs_the_long_run_once(self) -> None:
-        tally = Tally(Path(self.enterContext(tempfile.TemporaryDirectory())) / "tally.json")
-        line = lines.long_run_line()
-        with mock.patch.object(sources, "digest_path", return_value="changed"):
-            after_a_fix = lines.long_run_line()
-        tally.keep(line.name, tally.progress(line) | {"done": 1})
-        self.assertEqual("expired", tally.state_of(after_a_fix))
-        tally.set_freeze("abc", [line])
-        self.assertEqual("current", tally.state_of(after_a_fix))
+    def test_every_subject_exists(self):
+        """Otherwise --since would skip the line after a folder has moved."""
+        for line in self.release + self.soak:
+            self.assertTrue(line.subject, line.name)
+            self.assertEqual([], [path for path in line.subject if not (lines.ROOT / path).exists()], line.name)
 
-    def test_a_failed_long_run_names_its_seed_without_a_path_of_the_machine(self) -> None:
+    def test_every_fuzz_target_and_every_test_of_a_platform_has_one_line(self):
+        def names(part):
+            return [line.name.partition(".")[2] for line in self.release + self.soak if line.part == part]
+
+        self.assertCountEqual([path.name.removesuffix("_fuzz.cpp") for path in lines.ROOT.glob("tests/fuzz/*_fuzz.cpp")],
+                              names("fuzz"))
+        platforms = [path.stem.removeprefix("test_") for path in lines.ROOT.glob("tests/platforms/test_*.py")]
+        self.assertCountEqual(["tests", *platforms], names("packaging") + names("platforms"))
+
+    def test_a_failed_long_run_names_its_seed_without_a_path_of_the_machine(self):
         with (mock.patch.object(lines, "run_dev"), mock.patch.object(lines.random, "randrange", return_value=7),
               mock.patch.object(sys, "executable", "/bin/false"), self.assertRaises(lines.Failed) as raised):
             lines.run_long(0, 1)
         self.assertEqual("for the same faults: python3 -B -m tests.soak.long_run --seed 7",
                          str(raised.exception).splitlines()[-1])
 
-    def test_a_digest_of_files_covers_tests_and_pages_but_not_the_tally(self) -> None:
-        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+    def test_a_slice_starts_after_the_seeds_that_are_done_and_shows_a_failure(self):
+        with self.assertRaisesRegex(lines.Failed, "(?s)from 26 for 7.*again: MOLDAU_SIM_FIRST=26 MOLDAU_SIM_SEEDS=7 sh"):
+            lines.run_seeds(["sh", "-c", "echo from $MOLDAU_SIM_FIRST for $MOLDAU_SIM_SEEDS; false"], [], 25, 7)
 
-        def digests_after_writing(name: str) -> list[str]:
-            (root / name).parent.mkdir(parents=True, exist_ok=True)
-            (root / name).write_text("text")
-            sources.forget_digests()
-            return [sources.digest_files(root, [path]) for path in (".", "src/a")]
+    def test_regression_seeds_run_once_before_the_first_slice(self):
+        log = Path(self.enterContext(tempfile.TemporaryDirectory())) / "seeds"
+        for done in (0, 7):
+            lines.run_seeds(["sh", "-c", 'echo $MOLDAU_SIM_FIRST+$MOLDAU_SIM_SEEDS >>"$0"', str(log)], [90, 95], done, 7)
+        self.assertEqual(["90+1", "95+1", "1+7", "8+7"], log.read_text().split())
+        self.assertLessEqual(set(goals.REGRESSION_SEEDS), set(goals.SEEDS))
 
-        first = digests_after_writing("src/a/code.cpp")
-        self.assertEqual(first, digests_after_writing("tests/soak/tally.json"))
-        subprocess.run(["git", "init", "-q", root], check=True)
-        self.assertEqual(first, digests_after_writing("nohup.out"))
-        second = digests_after_writing("src/ab/code.cpp")
-        self.assertEqual([False, True], [old == new for old, new in zip(first, second)])
-        self.assertNotEqual(first[1], digests_after_writing("src/a/tests/page.js")[1])
-
-    def test_a_slice_starts_after_the_seeds_that_are_done_and_shows_a_failure(self) -> None:
-        with self.assertRaisesRegex(lines.Failed, "from 26 for 7"):
-            lines.run_seeds(["sh", "-c", "echo from $MOLDAU_SIM_FIRST for $MOLDAU_SIM_SEEDS; false"], 25, 7)
-
-    def test_a_failed_slice_names_its_seed_or_all_of_its_seeds(self) -> None:
-        for printed, seeds in (("MOLDAU_SIM_SEED=27 runs it again", [27]), ("crashed", [26, 27, 28])):
-            with self.assertRaises(lines.Failed) as caught:
-                lines.run_seeds(["sh", "-c", 'echo "$0"; false', printed], 25, 3)
-            self.assertEqual(seeds, caught.exception.seeds)
-
-    def test_a_slice_without_cases_fails(self) -> None:
+    def test_a_slice_without_cases_fails(self):
         with self.assertRaisesRegex(lines.Failed, "ran none"):
-            lines.run_seeds(["echo", "[==========] 0 tests from 0 test suites ran."], 0, 7)
+            lines.run_seeds(["echo", "[==========] 0 tests from 0 test suites ran."], [], 0, 7)
 
-    def test_a_suite_passes_only_if_every_chosen_test_ran_and_passed_and_the_broker_lived(self) -> None:
+    def test_a_suite_passes_only_if_every_chosen_test_ran_and_passed_and_the_broker_lived(self):
         def problems(printed: str) -> list[str]:
             return client_suites.find_problems(printed, client_suites.LIBRDKAFKA_OUTCOME, ["0001", "0081"])
 
         good = "0001_multiobj passed (3 s)\n0081_admin CreateTopics (KIP-848) passed (12 s)\nmoldau stopped with 0\n"
         self.assertEqual([], problems(good))
         for old, new, problem in (("passed (3", "skipped (3", "0001_multiobj: skipped"),
-                                  ("passed (12", "too slow (12", "0081_admin: too slow"), ("0081", "0082", "0081 didn't run"),
-                                  ("with 0", "with -6", "moldau stopped with -6"),
+                                  ("passed (12", "too slow (12", "0081_admin: too slow"),
+                                  ("0081", "0082", "0081 didn't run"), ("with 0", "with -6", "moldau stopped with -6"),
                                   ("stopped with 0", "has died", "moldau has died")):
             self.assertEqual([problem], problems(good.replace(old, new)))
         self.assertEqual(["TestB/one: FAIL"], client_suites.find_problems(
             "TestA PASS\nTestB/one FAIL\nmoldau stopped with 0; the logs are here", client_suites.FRANZ_OUTCOME, ["TestA"]))
-
-    def test_every_fuzz_target_has_a_line(self) -> None:
-        targets = {"fuzz." + path.name.removesuffix("_fuzz.cpp") for path in lines.ROOT.glob("tests/fuzz/*_fuzz.cpp")}
-        self.assertEqual(targets, {line.name for line in lines.all_lines() if line.name.startswith("fuzz.")})
-
-    def test_a_digest_covers_the_layers_below_and_no_others(self) -> None:
-        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-        def digest_after_writing(name: str, text: str) -> str:
-            (root / name).parent.mkdir(parents=True, exist_ok=True)
-            (root / name).write_text(text)
-            sources.digest_path.cache_clear()
-            return sources.digest(root, ["src/b"])
-
-        for name in ("tools", "src/a", "src/b"):
-            (root / name).mkdir(parents=True)
-        before = digest_after_writing("tools/layers.table", "src/a:\nsrc/b: src/a | *\nsrc/c: src/b\n")
-        self.assertEqual(before, digest_after_writing("src/c/above.cpp", "new"))
-        self.assertNotEqual(before, digest_after_writing("src/a/below.cpp", "new"))
