@@ -94,6 +94,6 @@ PARTS = {
                               "tests/interop"),
     "packaging": Goal(600, "apps cmake examples include packaging tools README.md"),
     # With the builds of the released commits.
-    "upgrade": Goal(2400, "connectors include python schemas src/backup src/connect src/coord src/copy src/metadata "
+    "upgrade": Goal(3500, "connectors include python schemas src/backup src/connect src/coord src/copy src/metadata "
                           "src/mirror src/raft src/registry src/storage src/streams src/tiering"),
 }

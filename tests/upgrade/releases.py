@@ -128,6 +128,7 @@ RELEASES = (
         "docs/guide/examples/coroutines.cpp", "docs/guide/streams/examples/page_views.cpp")),
     Release("47a3b7bb", (0, 5), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
     Release("0ebcaebb", (0, 6), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
+    Release("8bb30d81", (0, 7), ("product", "parquet", "python_binding"), (), RECENT_PROGRAMS),
 )
 
 
