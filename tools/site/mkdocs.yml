@@ -25,110 +25,123 @@ markdown_extensions:
 nav:
   - Home: index.md
   - guide/index.md
-  - Try it:
+  - Start:
       - guide/getting-started.md
-      - guide/everyday.md
-      - guide/topics.md
-      - guide/groups.md
-      - guide/queues.md
+      - guide/install.md
       - guide/demo.md
       - guide/console.md
-      - guide/sql.md
-      - guide/install.md
-      - guide/containers.md
-      - guide/python.md
-      - guide/kubernetes.md
-  - Replace Kafka:
+      - guide/everyday.md
       - guide/limits.md
       - guide/how-it-is-tested.md
-      - guide/replace-in-compose.md
-      - guide/leaving-kafka.md
-      - guide/moving.md
-      - guide/mirror.md
-      - internals/differences.md
-  - Run in production:
-      - guide/cluster.md
-      - guide/scaling.md
-      - guide/disks.md
-      - guide/tiered-storage.md
-      - guide/backup.md
-      - guide/standby.md
-      - guide/memory.md
-      - guide/recovery.md
-      - guide/metrics.md
-      - guide/transactions.md
-      - guide/upgrading.md
-      - guide/upgrading-older.md
-      - guide/log-verify.md
-      - guide/perf.md
-      - guide/performance.md
-      - guide/scale.md
-  - Security:
-      - Secure a cluster: guide/secure-a-cluster.md
-      - guide/secure-a-running-cluster.md
-      - guide/secure-by-hand.md
-      - guide/profiles.md
-      - guide/authentication.md
-      - guide/kerberos.md
-      - guide/secure-clients.md
-      - guide/access.md
-      - guide/apply.md
-      - guide/bug-reports.md
-      - guide/audit-log.md
-  - Client:
-      - guide/client/index.md
-      - guide/client/first-programs.md
-      - guide/client/producers.md
-      - guide/client/consumers.md
-      - guide/client/share-consumer.md
-      - guide/client/transactions.md
-      - guide/client/admin.md
-      - guide/client/errors.md
-      - guide/client/serdes.md
-      - guide/client/registry-serdes.md
-      - guide/client/engines.md
-      - guide/client/tuning.md
-      - guide/client/testing.md
-      - guide/client/from-librdkafka.md
-      - guide/schema-registry.md
-      - guide/http.md
-  - Streams:
-      - guide/streams/index.md
-      - guide/streams/operators.md
-      - guide/streams/tables.md
-      - guide/streams/processors.md
-      - guide/streams/queries.md
-      - guide/streams/testing.md
-      - guide/streams/python.md
-      - guide/streams/rows.md
-      - guide/streams/pipeline.md
-      - guide/streams/running.md
-  - Connect:
-      - guide/connect/index.md
-      - guide/connect/runtime.md
-      - guide/connect/exactly-once.md
-      - guide/connect/transforms.md
+  - Concepts:
+      - guide/concepts/topics.md
+      - guide/concepts/producers.md
+      - guide/concepts/replicas.md
+      - guide/concepts/groups.md
+      - guide/concepts/connect.md
+  - SQL:
+      - guide/sql.md
       - guide/connect/sql-transform.md
-      - guide/connect/formats.md
-      - guide/connect/registry-converters.md
-      - guide/connect/files.md
-      - guide/connect/sql.md
-      - guide/connect/sql-parameters.md
-      - guide/connect/cdc.md
-      - guide/connect/cdc-postgres.md
-      - guide/connect/cdc-mysql.md
-      - guide/connect/cdc-signals.md
-      - guide/connect/s3-sink.md
-      - guide/connect/s3-source.md
-      - guide/connect/http-sink.md
-      - guide/connect/http-source.md
-      - guide/connect/iceberg.md
-      - guide/connect/postgres-to-iceberg.md
-      - guide/connect/clickhouse.md
-      - guide/connect/search.md
-      - guide/connect/mqtt.md
-      - guide/connect/mongodb.md
-      - guide/connect/datagen.md
+  - Build:
+      - Connect:
+          - guide/connect/index.md
+          - guide/connect/runtime.md
+          - guide/connect/exactly-once.md
+          - guide/connect/transforms.md
+          - guide/connect/formats.md
+          - guide/connect/registry-converters.md
+          - guide/connect/files.md
+          - guide/connect/sql.md
+          - guide/connect/sql-parameters.md
+          - guide/connect/cdc.md
+          - guide/connect/cdc-postgres.md
+          - guide/connect/cdc-mysql.md
+          - guide/connect/cdc-signals.md
+          - guide/connect/s3-sink.md
+          - guide/connect/s3-source.md
+          - guide/connect/http-sink.md
+          - guide/connect/http-source.md
+          - guide/connect/iceberg.md
+          - guide/connect/postgres-to-iceberg.md
+          - guide/connect/clickhouse.md
+          - guide/connect/search.md
+          - guide/connect/mqtt.md
+          - guide/connect/mongodb.md
+          - guide/connect/datagen.md
+      - Streams:
+          - guide/streams/index.md
+          - guide/streams/operators.md
+          - guide/streams/tables.md
+          - guide/streams/processors.md
+          - guide/streams/queries.md
+          - guide/streams/testing.md
+          - guide/streams/python.md
+          - guide/streams/rows.md
+          - guide/streams/pipeline.md
+          - guide/streams/running.md
+      - C++ client:
+          - guide/client/index.md
+          - guide/client/first-programs.md
+          - guide/client/producers.md
+          - guide/client/consumers.md
+          - guide/client/share-consumer.md
+          - guide/client/transactions.md
+          - guide/client/admin.md
+          - guide/client/errors.md
+          - guide/client/serdes.md
+          - guide/client/registry-serdes.md
+          - guide/client/engines.md
+          - guide/client/tuning.md
+          - guide/client/testing.md
+          - guide/client/from-librdkafka.md
+      - With any client:
+          - guide/schema-registry.md
+          - guide/queues.md
+          - guide/transactions.md
+          - guide/http.md
+          - guide/python.md
+  - Operate:
+      - Deploy:
+          - guide/cluster.md
+          - guide/containers.md
+          - guide/kubernetes.md
+          - guide/upgrading.md
+          - guide/upgrading-older.md
+      - Replace Kafka:
+          - guide/replace-in-compose.md
+          - guide/leaving-kafka.md
+          - guide/moving.md
+          - internals/differences.md
+      - Manage and monitor:
+          - guide/topics.md
+          - guide/groups.md
+          - guide/apply.md
+          - guide/profiles.md
+          - guide/metrics.md
+          - guide/bug-reports.md
+      - Security:
+          - Secure a cluster: guide/secure-a-cluster.md
+          - guide/secure-a-running-cluster.md
+          - guide/secure-by-hand.md
+          - guide/authentication.md
+          - guide/kerberos.md
+          - guide/secure-clients.md
+          - guide/access.md
+          - guide/audit-log.md
+      - Backup and recovery:
+          - guide/backup.md
+          - guide/mirror.md
+          - guide/standby.md
+          - guide/recovery.md
+          - guide/log-verify.md
+      - Capacity and speed:
+          - guide/scaling.md
+          - guide/disks.md
+          - guide/tiered-storage.md
+          - guide/memory.md
+          - guide/scale.md
+          - guide/perf.md
+          - guide/performance.md
   - Reference:
       - Overview: reference/index.md
       - reference/broker.md
@@ -145,9 +158,9 @@ nav:
       - Converters: reference/converters.md
       - reference/commands.md
       - reference/metrics.md
-  - C++ API:
-      - Headers: reference/api.md
-      - HEADERS
+      - C++ API:
+          - Headers: reference/api.md
+          - HEADERS
   - Internals:
       - internals/ARCHITECTURE.md
       - internals/build.md
