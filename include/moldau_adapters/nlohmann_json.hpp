@@ -50,7 +50,7 @@ inline std::optional<std::string> find_narrowed(const nlohmann::json& given, con
   } else if (given.is_array() && held.is_array()) {
     for (std::size_t i = 0; i < std::min(given.size(), held.size()); ++i) {
       const auto path = find_narrowed(given[i], held[i]);
-      // A set has its items in another order.
+      // A set reorders its items, so look for the unchanged item at every index.
       const auto is_item = [&](const nlohmann::json& each) {
         return each == given[i] && !find_narrowed(given[i], each);
       };
