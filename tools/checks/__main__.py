@@ -86,7 +86,7 @@ def main() -> int:
         return 2
     if arguments.list:
         for test in tests:
-            print(f"{test.label:<48}{test.part:<11}{test.kind}{' slow' if test.slow else ''}")
+            print(f"{test.label:<48}{test.part:<12}{test.kind}{' slow' if test.slow else ''}")
     elif arguments.packages:
         print(*sorted({f"{name}.txt" for test in tests for name in test.packages}))
     elif arguments.costs:

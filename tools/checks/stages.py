@@ -40,7 +40,7 @@ def assign(tests: list[Test], ci_names: Collection[str]) -> list[tuple[Test, str
 
 def show(tests: list[Test], ci_names: Collection[str]) -> None:
     assigned = assign(tests, ci_names)
-    print(f"{'TEST':<48}{'PART':<11}{'KIND':<9}FIRST STAGE")
+    print(f"{'TEST':<48}{'PART':<12}{'KIND':<9}FIRST STAGE")
     for test, stage in assigned:
-        print(f"{test.label:<48}{test.part:<11}{test.kind:<9}{stage}{f' {test.part}' if stage == RELEASE else ''}")
+        print(f"{test.label:<48}{test.part:<12}{test.kind:<9}{stage}{f' {test.part}' if stage == RELEASE else ''}")
     print(", ".join(f"{count} in {stage}" for stage, count in Counter(stage for _, stage in assigned).items()))
