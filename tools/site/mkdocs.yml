@@ -39,6 +39,7 @@ nav:
       - guide/concepts/replicas.md
       - guide/concepts/groups.md
       - guide/concepts/connect.md
+      - guide/concepts/processing.md
   - SQL:
       - guide/sql.md
       - guide/connect/sql-transform.md
