@@ -77,6 +77,12 @@ void log_by_default(const client_options& options, rt::world& home, std::string_
   if (shared->filter.admit(text, is_retried, now.count())) write_if_ready(fmt::format("moldau: {}\n", text));
 }
 
+void log_unfiltered(cluster& of, std::string_view text) {
+  if (of.options().log) return of.log(log_severity::warn, text);
+  if (has_default_log && of.options().world.is_real())
+    write_if_ready(fmt::format("moldau: {}\n", text.substr(0, 1000)));
+}
+
 void log_retry(cluster& of, std::string_view text, bool is_new) {
   if (of.options().log && is_new) of.log(log_severity::warn, text);
   log_by_default(of, text, true);

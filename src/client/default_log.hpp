@@ -40,6 +40,9 @@ void enable_default_log();
 void log_by_default(cluster& of, std::string_view text, bool is_retried = false);
 void log_by_default(const client_options& options, rt::world& home, std::string_view text, bool is_retried);
 
+/// Warns of skipped or repeated records, of which the limit on the rate must drop none.
+void log_unfiltered(cluster& of, std::string_view text);
+
 /// Call it for each failure of a step that is retried. A log function gets the text only if `is_new`.
 void log_retry(cluster& of, std::string_view text, bool is_new = true);
 

@@ -69,6 +69,59 @@ TEST_F(ClientCommits, DontWaitForAllBeforeThemWhileNoneIsTaken) {
   EXPECT_TRUE(wait(c.close()));
 }
 
+TEST_F(ClientCommits, ThatWaitAreMergedAndTheLastOneWins) {
+  auto c = make_consumer({.auto_commit = false});
+  int succeeded = 0;
+  for (int i = 1'000; i > 0; --i) c.commit(at(i)).then([&](const result<void>& done) { succeeded += done ? 1 : 0; });
+  EXPECT_TRUE(wait(c.close()));
+  EXPECT_EQ(succeeded, 1'000);
+  EXPECT_THAT(in.cluster().committed("g"), ElementsAre(Pair(first, offset(1))));
+  EXPECT_LT(in.cluster().count(api::offset_commit), 100U);
+}
+
+TEST_F(ClientCommits, ThatAreMergedKeepTheirOwnOutcomes) {
+  auto c = make_consumer({.auto_commit = false});
+  in.cluster().inject({.what = fault::kind::delay, .of = api::offset_commit, .by = 1s});
+  static_cast<void>(c.commit(at(1)));
+  auto good = c.commit(at(2));
+  auto unknown = c.commit({{topic_partition{"missing", partition_id(0)}, committed_offset{.offset = offset(1)}}});
+  auto cancelled = c.commit(at(3));
+  cancelled.cancel();
+  EXPECT_TRUE(wait(std::move(good)));
+  EXPECT_EQ(wait(std::move(unknown)).error().code, errc::unknown_topic_or_partition);
+  EXPECT_TRUE(wait(c.close()));
+  EXPECT_THAT(in.cluster().committed("g"), ElementsAre(Pair(first, offset(2))));
+}
+
+TEST_F(ClientCommits, AreMadeByUnsubscribeAndByAnAssignThatDropsThePartition) {
+  auto c = make_consumer({});
+  ASSERT_TRUE(in.cluster().append(first, {.value = "a"}));
+  ASSERT_EQ(wait(c.poll(1s)).value().records(), 1U);
+  ASSERT_TRUE(wait(c.unsubscribe()));
+  EXPECT_THAT(in.cluster().committed("g"), ElementsAre(Pair(first, offset(1))));
+  EXPECT_EQ(wait(c.poll(1s)).error().code, errc::invalid_argument);
+
+  ASSERT_TRUE(in.cluster().append(first, {.value = "b"}));
+  ASSERT_TRUE(wait(c.assign(std::vector{first})));
+  ASSERT_EQ(wait(c.poll(1s)).value().records(), 1U);
+  in.cluster().inject({.of = api::offset_commit, .times = 3, .code = errc::coordinator_load_in_progress});
+  ASSERT_TRUE(wait(c.assign(std::vector<topic_partition>())));
+  ASSERT_TRUE(wait(c.assign(std::vector{first})));
+  EXPECT_EQ(wait(c.position(first)).value(), offset(2));
+  EXPECT_TRUE(wait(c.close()));
+}
+
+TEST_F(ClientCommits, AreNotPutOffByFrequentAssigns) {
+  auto c = make_consumer({});
+  ASSERT_TRUE(in.cluster().append(first, {.value = "a"}));
+  for (int i = 0; i < 10; ++i) {
+    ASSERT_TRUE(wait(c.assign(std::vector{first})));
+    ASSERT_TRUE(wait(c.poll(1s)));
+  }
+  EXPECT_THAT(in.cluster().committed("g"), ElementsAre(Pair(first, offset(1))));
+  EXPECT_TRUE(wait(c.close()));
+}
+
 /// A group without members forgets what isn't committed for long.
 TEST_F(ClientCommits, AreRepeatedThoughNothingNewIsRead) {
   auto c = make_consumer({.auto_commit_interval_ms = 1'000});

@@ -102,6 +102,27 @@ TEST_F(ClientRecordLoop, HasItsPositionBehindTheRecordThatItStandsAt) {
               ElementsAre("0", "1", "2", "3", "4"));
 }
 
+TEST_F(ClientRecordLoop, HasALagOfTheRecordsThatItHasNotReached) {
+  auto c = make_consumer();
+  EXPECT_THAT(read(c,
+                   [&](const consumed_record& record) {
+                     const std::int64_t left = 4 - record.offset.value();
+                     EXPECT_EQ(c.lag().get().value().at(first), left);
+                     EXPECT_EQ(c.current_lag(first).get().value(), left);
+                     EXPECT_EQ(c.statistics().get().value().partitions.at(0).lag, left);
+                     if (left == 0) c.wakeup();
+                   }),
+              ElementsAre("0", "1", "2", "3", "4"));
+}
+
+TEST_F(ClientRecordLoop, EndsAtAnUnsubscribeWhichCommitsTheRecordsThatItHasReached) {
+  auto c = make_consumer();
+  EXPECT_THAT(read(c, when("1", [&](const auto&) { EXPECT_TRUE(c.unsubscribe().get()); })), ElementsAre("0", "1"));
+  ASSERT_FALSE(c.loop_status());
+  EXPECT_EQ(c.loop_status().error().code, errc::invalid_argument);
+  EXPECT_EQ(cluster.committed("g").at(first), offset(2));
+}
+
 TEST_F(ClientRecordLoop, ThatIsLeftEarlyLeavesTheRest) {
   std::string left;
   {

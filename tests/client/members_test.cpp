@@ -253,13 +253,24 @@ TEST_F(ClientConsumerInAGroup, KeepsWhatItHasWhenACommitCrossesARound) {
   in.cluster().rebalance("readers");
   const auto is_next = [&] { return in.cluster().group("readers").state == "CompletingRebalance"; };
   ASSERT_TRUE(in.simulator().run_until(is_next, 10s));
-  const auto crossed = wait(c.commit());
-  ASSERT_FALSE(crossed);
-  EXPECT_EQ(crossed.error().code, errc::rebalance_in_progress);
+  EXPECT_TRUE(wait(c.commit())) << "it is sent again in the next generation";
+  EXPECT_EQ(in.cluster().committed("readers").at({"t", partition_id(0)}), offset(1));
   in.simulator().run_for(5s);
   EXPECT_EQ(wait(c.poll(3s)).value().records(), 0U) << "it has lost nothing that would come again";
   EXPECT_TRUE(wait(c.commit()));
   EXPECT_TRUE(wait(c.close()));
+}
+
+TEST_F(ClientConsumerInAGroup, FinishesItsRoundForTheLastCommitWhenItIsClosed) {
+  auto c = subscribe({.assignors = {cooperative_sticky_assignor()}});
+  ASSERT_EQ(wait(c.poll(3s)).value().records(), 1U);
+  in.cluster().inject({.what = fault::kind::delay, .of = api::join_group, .by = 3s});
+  in.cluster().rebalance("readers");
+  const auto is_next = [&] { return in.cluster().group("readers").state == "CompletingRebalance"; };
+  ASSERT_TRUE(in.simulator().run_until(is_next, 10s));
+  EXPECT_TRUE(wait(c.close()));
+  EXPECT_EQ(in.cluster().committed("readers").at({"t", partition_id(0)}), offset(1));
+  EXPECT_EQ(in.cluster().group("readers").state, "Empty");
 }
 
 TEST_F(ClientConsumerInAGroup, ComesBackThoughItsListenerNeverLetsGo) {

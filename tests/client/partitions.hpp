@@ -1,6 +1,7 @@
 #pragma once
 
 #include "moldau/core/ids.hpp"
+#include "moldau/core/topic_partition.hpp"
 
 namespace moldau::client {
 

@@ -157,7 +157,7 @@ TEST_F(ClientPolls, AnOutcomeThatIsAskedForAfterTheNextPollIsEmpty) {
   auto before = c.poll(10s);
   in.simulator().run_for(3s);
   ASSERT_TRUE(before.is_ready());
-  EXPECT_EQ(wait(c.position(first)).value(), offset(1));
+  EXPECT_EQ(wait(c.position(first)).value(), offset(0)) << "the next poll brings the record";
   auto now = c.poll(10s);
   in.simulator().run_for(3s);
   EXPECT_THAT(values(wait(std::move(now))), ElementsAre("a"));

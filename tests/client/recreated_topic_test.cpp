@@ -124,6 +124,34 @@ TEST_F(ClientRecreatedTopic, RefusesACommitOfTheOldPosition) {
   EXPECT_TRUE(wait(c.close()));
 }
 
+TEST_F(ClientRecreatedTopic, RefusesACommitOfAnOldRecord) {
+  auto c = start(true);
+  ASSERT_TRUE(in.cluster().append(partition, {.value = "c"}));
+  const record_batch old = wait(c.poll(2s)).value().batches.at(0);
+  recreate();
+  ASSERT_THAT(read(c), ElementsAre("x", "y", "z"));
+  const auto refused = wait(c.commit(old, old.records().front()));
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, errc::unknown_topic_or_partition);
+  EXPECT_THAT(in.cluster().committed("g"), IsEmpty());
+  EXPECT_TRUE(wait(c.close()));
+}
+
+TEST_F(ClientRecreatedTopic, IsReadFromItsStartByAMemberThatHadNoPartitionOfTheOldOne) {
+  options.instance_id = "a";
+  auto owner = start(true);
+  pause(owner);
+  options.instance_id = "b";
+  auto spare = consumer::make(options).value();
+  ASSERT_TRUE(wait(spare.subscribe({"t"})));
+  ASSERT_THAT(read(owner), IsEmpty());
+  ASSERT_THAT(wait(spare.assignment()).value(), IsEmpty());
+  recreate();
+  ASSERT_TRUE(wait(owner.close({.stay = group_stay::leave})));
+  EXPECT_THAT(read(spare), ElementsAre("x", "y", "z"));
+  EXPECT_TRUE(wait(spare.close()));
+}
+
 TEST_F(ClientRecreatedTopicWithCommitsByName, IgnoresACommitOfTheOldPosition) {
   auto c = start(true);
   pause(c);

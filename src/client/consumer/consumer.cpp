@@ -182,6 +182,29 @@ result<void> check_consumer(const consumer_options& options) {
   return {};
 }
 
+unread_records unread_by(const consumer::cursor* loop) {
+  return loop == nullptr ? unread_records() : loop->unread();
+}
+
+/// For lags and statistics, which a program may ask for on another thread while its loop runs.
+std::optional<unread_records> unread_if_own_loop(const consumer::impl& of,
+                                                 const std::unique_ptr<consumer::cursor>& loop) {
+  if (!of.is_loop_thread()) return std::nullopt;
+  return unread_by(loop.get());
+}
+
+/// `topic` views the name in the record's batch.
+async<void> commit_behind(const std::shared_ptr<consumer::impl>& self, std::string_view topic, partition_id partition,
+                          committed_offset behind) {
+  return self->home().start<void>(
+      [self, of = topic_partition{std::string(topic), partition}, text = static_cast<const void*>(topic.data()),
+       behind = std::move(behind)](call_token call) { return self->commit_record(of, text, behind, std::move(call)); });
+}
+
+committed_offset position_behind(const record_view& record) {
+  return {.offset = record.offset + 1, .leader_epoch = record.leader_epoch, .metadata = {}};
+}
+
 std::map<topic_partition, std::int64_t> all_at(const std::vector<topic_partition>& partitions, std::int64_t time) {
   std::map<topic_partition, std::int64_t> out;
   for (const topic_partition& partition : partitions) out[partition] = time;
@@ -320,32 +343,40 @@ async<std::vector<topic_partition>> consumer::paused() {
 }
 
 async<moldau::offset> consumer::position(topic_partition partition) {
-  unread_records unread;
-  if (cursor_) unread = cursor_->unread();
-  return impl_->home().start<moldau::offset>(
-      [self = impl_, partition, unread] { return self->position(partition, unread); });
+  return impl_->home().start<moldau::offset>([self = impl_, partition, unread = unread_by(cursor_.get())] {
+    self->note_seen(unread);
+    return self->position(partition);
+  });
 }
 
 async<std::optional<std::int64_t>> consumer::current_lag(topic_partition partition) {
   return impl_->home().start<std::optional<std::int64_t>>(
-      [self = impl_, partition] { return self->current_lag(partition); });
+      [self = impl_, partition, unread = unread_if_own_loop(*impl_, cursor_)] {
+        self->note_seen(unread);
+        return self->current_lag(partition);
+      });
 }
 
 async<std::map<topic_partition, std::int64_t>> consumer::lag() {
-  return impl_->home().start<std::map<topic_partition, std::int64_t>>([self = impl_] { return self->lag(); });
+  return impl_->home().start<std::map<topic_partition, std::int64_t>>(
+      [self = impl_, unread = unread_if_own_loop(*impl_, cursor_)] {
+        self->note_seen(unread);
+        return self->lag();
+      });
 }
 
 async<group_offsets> consumer::positions() {
-  unread_records unread;
-  if (cursor_) unread = cursor_->unread();
-  return impl_->home().start<group_offsets>([self = impl_, unread] { return self->positions(unread); });
+  return impl_->home().start<group_offsets>([self = impl_, unread = unread_by(cursor_.get())] {
+    self->note_seen(unread);
+    return self->positions();
+  });
 }
 
 async<void> consumer::commit() {
-  unread_records unread;
-  if (cursor_) unread = cursor_->unread();
-  return impl_->home().start<void>(
-      [self = impl_, unread](call_token call) { return self->commit_positions(unread, std::move(call)); });
+  return impl_->home().start<void>([self = impl_, unread = unread_by(cursor_.get())](call_token call) {
+    self->note_seen(unread);
+    return self->commit_positions(std::move(call));
+  });
 }
 
 async<void> consumer::commit(std::map<topic_partition, committed_offset> offsets) {
@@ -354,17 +385,15 @@ async<void> consumer::commit(std::map<topic_partition, committed_offset> offsets
 }
 
 async<void> consumer::commit(const consumed_record& record) {
-  return commit({{topic_partition{std::string(record.topic), record.partition},
-                  committed_offset{.offset = record.offset + 1, .leader_epoch = record.leader_epoch, .metadata = {}}}});
+  return commit_behind(impl_, record.topic, record.partition, position_behind(record));
 }
 
 async<void> consumer::commit(const record_batch& batch, const record_view& record) {
-  return commit({{topic_partition{batch.topic(), batch.partition()},
-                  committed_offset{.offset = record.offset + 1, .leader_epoch = record.leader_epoch, .metadata = {}}}});
+  return commit_behind(impl_, batch.topic(), batch.partition(), position_behind(record));
 }
 
 async<void> consumer::commit(const record_batch& batch) {
-  return commit({{topic_partition{batch.topic(), batch.partition()}, batch.position()}});
+  return commit_behind(impl_, batch.topic(), batch.partition(), batch.position());
 }
 
 async<std::map<topic_partition, committed_offset>> consumer::committed(std::vector<topic_partition> partitions) {
@@ -399,7 +428,10 @@ async<void> consumer::enforce_rebalance(std::string reason) {
 }
 
 async<client::statistics> consumer::statistics() {
-  return impl_->home().start<client::statistics>([self = impl_] { return self->statistics(); });
+  return impl_->home().start<client::statistics>([self = impl_, unread = unread_if_own_loop(*impl_, cursor_)] {
+    self->note_seen(unread);
+    return self->statistics();
+  });
 }
 
 async<void> consumer::close(close_options how) {

@@ -26,7 +26,7 @@ bool is_old(const topic_view& topic, rt::time_point now, const client_options& o
 
 /// Begins whatever may be begun: finding positions that aren't known, then fetching, one request a broker at a time.
 void consumer::impl::pump() {
-  if (closing_) return;
+  if (is_closing()) return;
   const auto now = runtime_.world().now();
   rounds without_commit;
   // By leader, so that a silent one delays only its own partitions.
@@ -41,6 +41,7 @@ void consumer::impl::pump() {
     // After a failover to another cluster, a different topic id isn't a re-creation, and the commits there count.
     fetched_cluster_ = cluster_->view().cluster_id();
     for (auto& [partition, state] : assigned_) state.has_fetched = false;
+    committer_.forget_origins();
   }
   for (auto& [partition, state] : assigned_) {
     const topic_view* topic = cluster_->view().topic(partition.topic);
@@ -50,12 +51,14 @@ void consumer::impl::pump() {
       again = again ? std::min(*again, state.not_before) : state.not_before;
       continue;
     }
-    if (state.current() == phase::unresolved) {
+    const partition_view* view = cluster_->view().partition(partition.topic, partition.partition);
+    // Where a member begins depends on whether the topic was re-created, which only its metadata tells.
+    const bool needs_topic_id = view == nullptr && is_subscribed() && previous_ids_.contains(partition.topic);
+    if (state.current() == phase::unresolved && !needs_topic_id) {
       state.busy = true;
       without_commit[partition] = state.round();
       continue;
     }
-    const partition_view* view = cluster_->view().partition(partition.topic, partition.partition);
     if (view == nullptr || view->leader == no_broker) {
       some_leaderless = true;
       continue;
@@ -140,11 +143,11 @@ rt::task<void> consumer::impl::refresh_leaders() {
   std::int64_t backoff_ms = options_.client.retry_backoff_ms;
   bool has_told = false;
   std::set<topic_partition> logged;
-  while (!closing_) {
+  while (!is_closing()) {
     const std::set<std::string> topics = leaderless();
     if (topics.empty()) break;
     const auto asked = co_await cluster_->refresh(topics, may_create_topics());
-    if (closing_) break;
+    if (is_closing()) break;
     if (!asked && !may_retry(asked.error().code)) fail_with(asked.error());
     for (const std::string& name : topics) {
       tell_of_trouble(name);
@@ -153,7 +156,7 @@ rt::task<void> consumer::impl::refresh_leaders() {
       const bool is_gone = topic != nullptr && topic->code == errc::unknown_topic_or_partition;
       if (is_gone && !std::exchange(has_told, true)) watch_news_.notify_all();
     }
-    if (closing_) break;
+    if (is_closing()) break;
     for (const auto& [partition, state] : assigned_) {
       const partition_view* view = cluster_->view().partition(partition.topic, partition.partition);
       if (view == nullptr || view->leader != no_broker) continue;
@@ -201,9 +204,9 @@ rt::task<void> consumer::impl::fetch(broker_id from, std::uint64_t id) {
   }
   const bool has_partitions = got && got->code() == errc::none;
   // While it is busy: an error wakes a poll, which could start the next fetch and replace `at.topics`.
-  if (has_partitions && !closing_) take_answer(from, id, *got);
+  if (has_partitions && !is_closing()) take_answer(from, id, *got);
   at.busy = false;
-  if (closing_) co_return;
+  if (is_closing()) co_return;
   if (!has_partitions && (!got || !may_retry(got->code()))) {
     const auto later = after_ms(options_.client.retry_backoff_ms);
     for (auto& [partition, state] : assigned_) {
@@ -221,7 +224,7 @@ rt::task<void> consumer::impl::fetch(broker_id from, std::uint64_t id) {
     if (state.asked_by == id) state.asked_by = 0;
   }
   if (!got && peer::is_refusal(got.error().code)) fail_with(got.error());
-  if (closing_) co_return;
+  if (is_closing()) co_return;
   pump();
   open_ahead();
   news_.notify_all();
@@ -274,7 +277,11 @@ void consumer::impl::take_error(broker_id from, consumed_partition& state, const
         state.not_before = after_ms(options_.client.retry_backoff_ms);
       }
     } else {
-      reset_by_policy(state, data.error_code, fmt::format("has no offset {}", state.fetch_position().offset.value()));
+      const offset invalid = state.fetch_position().offset;
+      const bool resets = options_.offset_reset != offset_reset::none;
+      // Without a reset, the failed poll may have dropped the partition.
+      reset_by_policy(state, data.error_code, fmt::format("has no offset {}", invalid.value()));
+      if (resets) state.invalid_offset = invalid;
     }
     return;
   }

@@ -72,7 +72,7 @@ void consumer::impl::reach_end(consumed_partition& state) {
 
 /// Decompressing is left to a worker, one part at a time, while records are fetched and looked at.
 void consumer::impl::open_ahead() {
-  if (opening_ || closing_) return;
+  if (opening_ || is_closing()) return;
   std::size_t ahead = 0;
   for (std::size_t i = first_part_; i < parts_.size() && ahead < opened_ahead_bytes; ++i) {
     part& next = parts_[i];
@@ -161,10 +161,13 @@ bool consumer::impl::give_from(part& from, consumed_partition& state, std::size_
   const bool is_all = left.size() <= most;
   const auto now = is_all ? left : left.first(most);
   log_position behind{from.opened->next_offset, from.opened->next_epoch};
-  if (!is_all) behind = {left[most].offset, left[most - 1].leader_epoch};
+  // A malformed record's offset may lie behind its batch.
+  if (!is_all) behind = {std::min(left[most].offset, behind.offset), left[most - 1].leader_epoch};
   if (behind.epoch == no_leader_epoch) behind.epoch = state.position().epoch;
   if (!now.empty()) {
     poll_starts_.emplace_back(state.name(), state.position());
+    if (!state.has_unseen_batches()) unseen_.push_back(state.name());
+    state.begin_batch();
     from.opened->retain();
     bodies_->batches_held.fetch_add(1, std::memory_order_relaxed);
     into.batches.emplace_back(from.opened.get(), now,
@@ -172,7 +175,7 @@ bool consumer::impl::give_from(part& from, consumed_partition& state, std::size_
   }
   from.given += now.size();
   state.received.records += now.size();
-  if (behind.offset > state.position().offset) state.polled(behind);
+  if (behind.offset > state.position().offset) state.hand_out(behind);
   return is_all;
 }
 

@@ -58,16 +58,27 @@ assignor* consumer::impl::assignor_named(std::string_view name) const {
 }
 
 /// Waits until the application polls, which says that it is done with what it was given. False if the membership has
-/// gone on meanwhile, or the consumer is being closed.
+/// gone on meanwhile, or the consumer is leaving its group.
 rt::task<bool> consumer::impl::until_polling() {
-  const auto session = session_;
-  const auto who = session->who();
-  while (poll_ == nullptr) {
-    if (closing_ || session != session_ || session->who() != who) co_return false;
+  const auto group = current_group();
+  const auto who = group->session->who();
+  while (!group->is_leaving() && group->session->who() == who) {
+    if (poll_ != nullptr) co_return true;
     needs_poll_ = true;
     co_await poll_news_.wait();
   }
-  co_return !closing_ && session == session_ && session->who() == who;
+  co_return false;
+}
+
+/// Keeps a member that is leaving out of the next generation, in which its last commits would be refused.
+rt::task<void> consumer::impl::hold_round_while_leaving() {
+  const auto group = current_group();
+  while (group->is_leaving() && !group->is_stopped()) co_await poll_news_.wait();
+}
+
+void consumer::impl::stop_session() {
+  if (const auto session = current_session()) session->stop();
+  poll_news_.notify_all();
 }
 
 /// Ends the work on these partitions: they are committed and given up.
@@ -78,7 +89,7 @@ rt::task<void> consumer::impl::give_up(std::vector<topic_partition> which) {
   }
   // The others go on meanwhile, and have the room for it.
   pump();
-  if (may_auto_commit()) co_await auto_commit();
+  if (committer_.may_auto_commit()) co_await auto_commit();
   co_await hand_over(std::move(which));
 }
 
@@ -86,43 +97,52 @@ rt::task<void> consumer::impl::give_up(std::vector<topic_partition> which) {
 /// once.
 rt::task<void> consumer::impl::hand_over(std::vector<topic_partition> which) {
   if (which.empty()) co_return;
-  while (handing_over_) co_await handed_over_.wait();
-  handing_over_ = true;
+  const auto group = current_group();
+  while (group->is_handing_over) co_await handed_over_.wait();
+  group->is_handing_over = true;
   co_await take_away(std::move(which));
-  handing_over_ = false;
+  group->is_handing_over = false;
   handed_over_.notify_all();
 }
 
 /// The application ends its own work on them, and they go.
 rt::task<void> consumer::impl::take_away(std::vector<topic_partition> which) {
-  const auto session = session_;
+  const auto group = current_group();
+  const rt::time_point rebalance_end = after_ms(options_.max_poll_interval_ms);
   // What was lost meanwhile is told by `lose_all`.
   const auto is_lost = [&] {
     std::erase_if(which, [&](const topic_partition& partition) { return !assigned_.contains(partition); });
-    return which.empty() || (session->is_lost() && !closing_);
+    return which.empty() || (group->session->is_lost() && !is_closing());
   };
   if (is_lost()) co_return;
   co_await tell(group_news::kind::going, which);
   if (is_lost()) co_return;
-  revoked_ = which;
-  std::ranges::sort(revoked_);
-  const std::uint64_t commits_before = commits_begun_;
+  group->revoked = which;
+  std::ranges::sort(group->revoked);
   co_await tell(group_news::kind::gone, std::move(which));
-  // The next owner starts at the listener's commit.
-  while (commits_begun_ != commits_before && committing_) co_await commit_news_.wait();
-  if (!revoked_.empty()) drop_partitions(std::exchange(revoked_, {}));
+  for (const topic_partition& partition : group->revoked) assigned_.at(partition).is_released = true;
+  // The next owner starts at the last of these commits.
+  const bool has_committed =
+      co_await committer_.await_commits_of(group->revoked, group->leave_by.value_or(rebalance_end));
+  if (!has_committed && is_closing() && !close_failure_) {
+    close_failure_ = error{errc::timed_out, "the consumer was closed before its last commit had ended"};
+  }
+  drop_partitions(std::exchange(group->revoked, {}));
 }
 
 /// Others may have all that this member held.
 void consumer::impl::lose_all() {
+  group_subscription& group = *current_group();
   std::vector<topic_partition> gone = held();
   for (const auto& [partition, state] : assigned_) {
     const bool has_read = state.received.records > 0 && state.has_position();
-    if (options_.auto_commit && has_read && state.position().offset != state.committed) lost_uncommitted_ = true;
+    if (options_.auto_commit && has_read && state.position().offset != state.committed.offset) {
+      group.has_lost_uncommitted = true;
+    }
   }
   drop_partitions(gone);
   if (!gone.empty()) needs_poll_ = true;
-  gone = without(gone, std::exchange(revoked_, {}));
+  gone = without(gone, std::exchange(group.revoked, {}));
   std::erase_if(untold_, [&](const group_news& each) {
     if (each.what == group_news::kind::gone || each.what == group_news::kind::lost) return false;
     // What the application never heard that it has isn't taken from it, and there is nothing left to be done before.
@@ -137,32 +157,38 @@ rt::task<void> consumer::impl::prepare() {
   const auto self = shared_from_this();
   std::vector<topic_partition> going;
   for (const auto& [partition, state] : assigned_) {
-    const bool is_wanted = std::ranges::binary_search(topics_, partition.topic);
+    const bool is_wanted = std::ranges::binary_search(subscribed_topics(), partition.topic);
     if (protocol() == rebalance_protocol::eager || !is_wanted) going.push_back(partition);
   }
-  if (going.empty() || !co_await until_polling()) co_return;
-  co_await give_up(std::move(going));
+  if (!going.empty()) {
+    if (co_await until_polling()) co_await give_up(std::move(going));
+  }
+  co_await hold_round_while_leaving();
 }
 
 rt::task<void> consumer::impl::lost() {
   const auto self = shared_from_this();
-  const auto session = session_;
+  const auto group = current_group();
   lose_all();
   poll_news_.notify_all();
   // Until the application polls it may commit what it read before. As a member again it would set the group back.
-  while (poll_ == nullptr && !closing_ && session == session_) co_await poll_news_.wait();
+  while (poll_ == nullptr && !group->is_leaving()) co_await poll_news_.wait();
+  co_await hold_round_while_leaving();
 }
 
 std::vector<group_protocol> consumer::impl::protocols() {
-  joined_topics_ = topics_;
+  group_subscription& group = *current_group();
+  group.joined_topics = group.topics;
   member_subscription said;
-  said.topics = topics_;
-  said.generation = session_->who().generation;
+  said.topics = group.topics;
+  said.generation = group.session->who().generation;
+  group.may_have_inherited = options_.instance_id && said.generation < 0;
+  group.checked_partitions.reset();
   if (!options_.rack.empty()) said.rack = options_.rack;
   if (protocol() == rebalance_protocol::cooperative) said.owned = held();
   std::vector<group_protocol> out;
   for (const auto& each : assignors_) {
-    said.user_data = each->user_data(std::set<std::string>(topics_.begin(), topics_.end()));
+    said.user_data = each->user_data(std::set<std::string>(group.topics.begin(), group.topics.end()));
     out.push_back({.name = std::string(each->name()), .metadata = encode_subscription(said)});
   }
   return out;
@@ -202,11 +228,12 @@ rt::task<result<std::map<std::string, shared_bytes>>> consumer::impl::lead(std::
     topics.insert(subscription->topics.begin(), subscription->topics.end());
     said.emplace(member.id, *std::move(subscription));
   }
-  // `unsubscribe` lets go of it while this waits.
-  const auto session = session_;
+  const auto group = current_group();
+  const auto session = group->session;
+  group->may_have_inherited = false;
   MOLDAU_CO_TRY(co_await look_after(topics));
   if (session->stopping().stop_requested()) co_return fail(errc::cancelled, "the subscription has ended");
-  assignable_topics there = divided_;
+  assignable_topics there = group->divided;
   std::erase_if(there, [](const auto& entry) { return entry.second.partitions() == 0; });
   MOLDAU_CO_TRY_ASSIGN(const group_assignments given,
                        co_await runtime_.await_guest(chosen->assign(there, said),
@@ -238,12 +265,13 @@ rt::task<void> consumer::impl::lead_on(std::vector<group_peer> members) {
 }
 
 rt::task<result<void>> consumer::impl::look_after(std::set<std::string> topics) {
+  const auto group = current_group();
   const auto asked = co_await cluster_->refresh(topics, may_create_topics());
-  divided_ = snapshot(topics);
-  for (const std::string& topic : topics) divided_.try_emplace(topic);
+  group->divided = snapshot(topics);
+  for (const std::string& topic : topics) group->divided.try_emplace(topic);
   if (!asked) co_return std::unexpected(asked.error());
   // The broker may lag behind: `watch` keeps asking for missing topics.
-  if (std::ranges::any_of(divided_, [](const auto& entry) { return entry.second.partitions() == 0; })) {
+  if (std::ranges::any_of(group->divided, [](const auto& entry) { return entry.second.partitions() == 0; })) {
     watch_news_.notify_all();
   }
   co_return result<void>();
@@ -251,8 +279,9 @@ rt::task<result<void>> consumer::impl::look_after(std::set<std::string> topics) 
 
 /// Metadata that was requested for another reason may show that a topic has grown since this leader assigned it.
 void consumer::impl::check_divided_topics() {
-  if (!session_ || !session_->is_stable()) return;
-  const bool has_grown = std::ranges::any_of(divided_, [&](const auto& entry) {
+  const group_subscription* const group = subscribed();
+  if (group == nullptr || !group->session->is_stable()) return;
+  const bool has_grown = std::ranges::any_of(group->divided, [&](const auto& entry) {
     const topic_view* view = cluster_->view().topic(entry.first);
     return view != nullptr && view->partitions.size() > entry.second.partitions();
   });
@@ -260,43 +289,48 @@ void consumer::impl::check_divided_topics() {
 }
 
 void consumer::impl::expect_rest(bool may_be) {
+  group_subscription& group = *current_group();
   // Once: an assignor may well leave something out.
-  const bool was_asked_for = std::exchange(finishing_, false);
-  has_rest_ = may_be && !was_asked_for && protocol() == rebalance_protocol::cooperative;
+  const bool was_asked_for = std::exchange(group.is_finishing, false);
+  group.has_rest = may_be && !was_asked_for && protocol() == rebalance_protocol::cooperative;
 }
 
 /// KIP-429: who gives a partition up joins again, so that somebody gets it. But a static member that ends before that
 /// finds its place again without a round, and then nobody would.
 rt::task<void> consumer::impl::finish_division() {
   const auto self = shared_from_this();
-  const auto session = session_;
-  const auto who = session->who();
+  const auto group = current_group();
+  const auto who = group->session->who();
   const auto due = after_ms(options_.session_timeout_ms);
-  while (!closing_ && runtime_.world().now() < due) co_await wait_ms(options_.session_timeout_ms);
-  if (closing_ || session != session_ || session->who() != who) co_return;
-  finishing_ = true;
-  session->rejoin("nobody was given what others have given up");
+  while (!is_closing() && runtime_.world().now() < due) co_await wait_ms(options_.session_timeout_ms);
+  if (group->is_leaving() || group->session->who() != who) co_return;
+  group->is_finishing = true;
+  group->session->rejoin("nobody was given what others have given up");
 }
 
 void consumer::impl::add_partitions(const std::vector<topic_partition>& which) {
   for (const topic_partition& partition : which) {
-    assigned_.insert_or_assign(partition, consumed_partition(partition)).first->second.start(next_round_++);
+    consumed_partition& state = assigned_.insert_or_assign(partition, consumed_partition(partition)).first->second;
+    state.commits_before = committer_.accepted();
+    state.start(next_round_++);
   }
 }
 
 rt::task<result<void>> consumer::impl::joined(std::string protocol_name, bool is_leader, shared_bytes part) {
   const auto self = shared_from_this();
-  const auto session = session_;
-  if (closing_ || !session) co_return result<void>();
+  const auto group = current_group();
+  const auto session = group->session;
+  if (group->is_leaving()) co_return result<void>();
   const auto who = session->who();
   MOLDAU_CO_TRY_ASSIGN(member_assignment mine, decode_assignment(part));
   ++rebalances_;
-  lost_uncommitted_ = false;
-  if (!is_leader) divided_.clear();
+  group->has_lost_uncommitted = false;
+  if (!is_leader) group->divided.clear();
   if (assignor* const chosen = assignor_named(protocol_name)) chosen->on_assignment(mine, session->metadata());
   std::ranges::sort(mine.partitions);
-  const bool is_ours = std::ranges::all_of(
-      mine.partitions, [&](const topic_partition& p) { return std::ranges::binary_search(joined_topics_, p.topic); });
+  const bool is_ours = std::ranges::all_of(mine.partitions, [&](const topic_partition& p) {
+    return std::ranges::binary_search(group->joined_topics, p.topic);
+  });
   if (!is_ours) {
     session->rejoin("the assignment had partitions of topics that aren't subscribed");
     co_return result<void>();
@@ -307,13 +341,14 @@ rt::task<result<void>> consumer::impl::joined(std::string protocol_name, bool is
     // KIP-429: they go first; in the round after that others get them.
     if (!co_await until_polling()) co_return result<void>();
     co_await give_up(going);
-    if (closing_ || session != session_ || session->who() != who) co_return result<void>();
+    if (group->is_leaving() || session->who() != who) co_return result<void>();
     if (protocol() == rebalance_protocol::cooperative) session->rejoin("partitions were given up for other members");
   }
   add_partitions(added);
   note(group_news::kind::given, added);
-  if (joined_topics_ != topics_) session->rejoin("the subscription was changed");
-  if (is_leader && std::exchange(has_rest_, false)) running_.spawn(finish_division());
+  if (group->joined_topics != group->topics) session->rejoin("the subscription was changed");
+  if (is_leader && std::exchange(group->has_rest, false)) running_.spawn(finish_division());
+  if (group->may_have_inherited) watch_news_.notify_all();
   pump();
   news_.notify_all();
   co_return result<void>();
@@ -321,16 +356,16 @@ rt::task<result<void>> consumer::impl::joined(std::string protocol_name, bool is
 
 rt::task<bool> consumer::impl::revoke_partitions(std::vector<topic_partition> which) {
   const auto self = shared_from_this();
+  const auto group = current_group();
   if (!co_await until_polling()) co_return false;
-  const auto session = session_;
   co_await give_up(std::move(which));
-  co_return !closing_ && session == session_ && !session->is_lost();
+  co_return !group->is_leaving() && !group->session->is_lost();
 }
 
 void consumer::impl::take_partitions(std::vector<topic_partition> which) {
-  if (closing_) return;
+  if (current_group()->is_leaving()) return;
   ++rebalances_;
-  lost_uncommitted_ = false;
+  current_group()->has_lost_uncommitted = false;
   add_partitions(which);
   note(group_news::kind::given, std::move(which));
   pump();
@@ -338,8 +373,8 @@ void consumer::impl::take_partitions(std::vector<topic_partition> which) {
 }
 
 void consumer::impl::failed(const error& why) {
-  group_failure_ = why;
-  is_failure_told_ = false;
+  current_group()->failure = why;
+  current_group()->is_failure_told = false;
   lose_all();
   news_.notify_all();
 }
@@ -347,54 +382,62 @@ void consumer::impl::failed(const error& why) {
 /// What a poll fails with before it gives anything. A member that failed joins again when the application goes on
 /// polling, but for one whose place another has taken: the two would go on throwing each other out.
 std::optional<error> consumer::impl::group_error() {
-  if (!group_failure_) return std::nullopt;
-  const bool was_told = std::exchange(is_failure_told_, true);
-  if (!was_told || group_failure_->code == errc::fenced_instance_id) return group_failure_;
-  if (session_->start(shared_from_this())) group_failure_.reset();
+  group_subscription* const group = subscribed();
+  if (group == nullptr || !group->failure || group->is_leaving()) return std::nullopt;
+  const bool was_told = std::exchange(group->is_failure_told, true);
+  if (!was_told || group->failure->code == errc::fenced_instance_id) return group->failure;
+  if (group->session->start(shared_from_this())) group->failure.reset();
   return std::nullopt;
 }
 
 /// Brings what is known of the subscribed topics up to date: which match a pattern, and whether they have grown. False
 /// if nobody could tell which match.
-rt::task<bool> consumer::impl::learn_topics() {
-  if (pattern_) {
+rt::task<bool> consumer::impl::learn_topics(std::shared_ptr<group_subscription> group) {
+  if (group->pattern) {
     const auto all = co_await cluster_->refresh_all();
-    if (!all || closing_ || !pattern_) co_return false;
+    if (!all || group->is_leaving() || !group->pattern) co_return false;
     std::vector<std::string> matching;
     for (const std::string& name : *all) {
       const topic_view* view = cluster_->view().topic(name);
       if (view != nullptr && view->is_internal && options_.exclude_internal_topics) continue;
-      const result<bool> is_match = pattern_->matches(name);
+      const result<bool> is_match = group->pattern->matches(name);
       if (!is_match) fail_with(is_match.error());
-      if (closing_ || !pattern_) co_return false;
+      if (group->is_leaving() || !group->pattern) co_return false;
       if (is_match.value_or(false)) matching.push_back(name);
     }
     std::ranges::sort(matching);
-    topics_ = std::move(matching);
+    group->topics = std::move(matching);
   } else {
     // The leader looks after all topics of the group.
-    std::set<std::string> asked(topics_.begin(), topics_.end());
-    for (const auto& [name, topic] : divided_) asked.insert(name);
+    std::set<std::string> asked(group->topics.begin(), group->topics.end());
+    for (const auto& [name, topic] : group->divided) asked.insert(name);
     if (asked.empty()) co_return true;
     static_cast<void>(co_await cluster_->refresh(std::move(asked), options_.allow_auto_create_topics));
+    if (group->is_leaving()) co_return true;
     // As in Java a poll says so, again and again: otherwise it would bring nothing for ever.
-    if (!closing_) std::ranges::for_each(topics_, [this](const std::string& name) { tell_of_trouble(name); });
+    for (const std::string& name : group->topics) tell_of_trouble(name);
   }
-  if (closing_ || !session_) co_return true;
-  if (uses_consumer_protocol() || (joined_topics_ != topics_ && session_->is_stable())) {
-    session_->rejoin("the subscription was changed");
-  } else if (!divided_.empty() && session_->leads()) {
+  if (group->is_leaving()) co_return true;
+  for (const std::string& name : group->topics) {
+    // Also for a member without a partition of the topic, which may get one after a re-creation.
+    const topic_view* view = cluster_->view().topic(name);
+    if (view != nullptr && !view->id.is_zero()) previous_ids_.try_emplace(name, view->id);
+  }
+  member_session& session = *group->session;
+  if (uses_consumer_protocol() || (group->joined_topics != group->topics && session.is_stable())) {
+    session.rejoin("the subscription was changed");
+  } else if (!group->divided.empty() && session.leads()) {
     // Whoever leads the round that is about to begin looks at them by itself.
     std::set<std::string> names;
-    for (const auto& [name, topic] : divided_) names.insert(name);
+    for (const auto& [name, topic] : group->divided) names.insert(name);
     const assignable_topics now = snapshot(names);
-    for (const auto& [name, before] : divided_) {
+    for (const auto& [name, before] : group->divided) {
       const auto at = now.find(name);
       const topic_view* view = cluster_->view().topic(name);
       // One of which nobody can tell anything just now hasn't gone.
       if (at == now.end() && view != nullptr && view->code != errc::unknown_topic_or_partition) continue;
       if (has_changed(before, at == now.end() ? assignable_topic() : at->second, options_.rack)) {
-        session_->rejoin(fmt::format("topic '{}' has changed", name));
+        session.rejoin(fmt::format("topic '{}' has changed", name));
         break;
       }
     }
@@ -403,18 +446,19 @@ rt::task<bool> consumer::impl::learn_topics() {
 }
 
 /// Looks at the subscribed topics now and then, and soon again as long as one of them isn't there.
-rt::task<void> consumer::impl::watch() {
+rt::task<void> consumer::impl::watch(std::shared_ptr<group_subscription> group) {
   const auto self = shared_from_this();
-  while (!closing_ && session_) {
-    const bool is_known = co_await learn_topics();
-    if (closing_ || !session_) break;
+  while (!group->is_leaving()) {
+    const bool is_known = co_await learn_topics(group);
+    if (!group->is_leaving() && needs_assignment_check(*group)) co_await check_inherited_assignment(group);
+    if (group->is_leaving()) break;
     const auto is_there = [&](const std::string& name) {
       const topic_view* view = cluster_->view().topic(name);
       return view != nullptr && view->code == errc::none;
     };
-    const bool all_there =
-        std::ranges::all_of(topics_, is_there) && std::ranges::all_of(divided_ | std::views::keys, is_there);
-    std::int64_t pause_ms = is_known && all_there
+    const bool all_there = std::ranges::all_of(group->topics, is_there) &&
+                           std::ranges::all_of(group->divided | std::views::keys, is_there);
+    std::int64_t pause_ms = is_known && all_there && !needs_assignment_check(*group)
                                 ? options_.client.metadata_max_age_ms
                                 : std::min(options_.client.metadata_max_age_ms, options_.client.retry_backoff_max_ms);
     // `metadata.max.age.ms=0` doesn't mean to ask without a pause.
@@ -424,7 +468,6 @@ rt::task<void> consumer::impl::watch() {
     });
     co_await watch_news_.wait();
   }
-  watching_ = false;
 }
 
 }  // namespace moldau::client

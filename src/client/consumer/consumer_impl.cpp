@@ -14,6 +14,7 @@ consumer::impl::impl(consumer_options options)
     : options_(std::move(options)),
       runtime_(options_.client),
       cluster_(std::make_shared<cluster>(runtime_.world(), options_.client)),
+      committer_(options_, cluster_, assigned_, running_, *this),
       assignors_(options_.assignors),
       poll_size_(wait_time(options_.max_poll_interval_ms)) {
   if (assignors_.empty()) assignors_ = {range_assignor(), cooperative_sticky_assignor()};
@@ -38,7 +39,7 @@ consumed_partition* consumer::impl::state_of(const partition_key& of, std::uint6
 }
 
 result<consumed_partition*> consumer::impl::assigned(const topic_partition& of) {
-  if (closing_) return std::unexpected(closed_error());
+  if (is_closing()) return std::unexpected(closed_error());
   const auto found = assigned_.find(of);
   if (found == assigned_.end()) {
     return fail(errc::invalid_argument,
@@ -66,8 +67,17 @@ std::vector<topic_partition> consumer::impl::held() const {
 }
 
 void consumer::impl::drop_partitions(const std::vector<topic_partition>& which) {
-  ++drops_;
+  std::vector<const consumed_partition*> dropped;
+  for (const topic_partition& partition : which) {
+    if (const auto at = assigned_.find(partition); at != assigned_.end()) dropped.push_back(&at->second);
+  }
+  committer_.remember_origins(dropped);
   for (const topic_partition& partition : which) assigned_.erase(partition);
+}
+
+const std::shared_ptr<group_subscription>& consumer::impl::current_group() const {
+  MOLDAU_ASSERT(is_subscribed());
+  return std::get<std::shared_ptr<group_subscription>>(subscription_);
 }
 
 rt::time_point consumer::impl::after_ms(std::int64_t ms) const {
@@ -93,7 +103,7 @@ void consumer::impl::wake_polls_at(rt::time_point at) {
 }
 
 rt::task<void> consumer::impl::wait_ms(std::int64_t ms) {
-  if (closing_) co_return;
+  if (is_closing()) co_return;
   const auto timer = runtime_.world().post_at(after_ms(ms), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->closing_news_.notify_all();
   });
@@ -102,11 +112,12 @@ rt::task<void> consumer::impl::wait_ms(std::int64_t ms) {
 
 rt::task<result<void>> consumer::impl::assign(std::map<topic_partition, std::optional<offset>> positions) {
   const auto self = shared_from_this();
-  if (closing_) co_return std::unexpected(closed_error());
+  if (is_closing()) co_return std::unexpected(closed_error());
   if (is_subscribed()) {
     co_return fail(errc::invalid_argument, "the consumer is subscribed: assign and subscribe exclude each other");
   }
-  knows_what_to_read_ = true;
+  if (std::holds_alternative<std::monostate>(subscription_)) committer_.restart_interval();
+  subscription_ = manual_assignment();
   std::set<std::string> topics;
   for (const auto& [partition, from] : positions) topics.insert(partition.topic);
   std::set<std::string> unknown = topics;
@@ -130,10 +141,12 @@ rt::task<result<void>> consumer::impl::assign(std::map<topic_partition, std::opt
       co_return std::unexpected(no_partition(name, missing->first.partition, topic->partitions.size()));
     }
   }
+  if (is_closing()) co_return std::unexpected(closed_error());
   failure_.reset();
-  std::erase_if(assigned_, [&](const auto& entry) { return !positions.contains(entry.first); });
+  std::vector<topic_partition> dropped = held();
+  std::erase_if(dropped, [&](const topic_partition& partition) { return positions.contains(partition); });
+  unassign(dropped);
   std::erase_if(previous_ids_, [&](const auto& entry) { return !topics.contains(entry.first); });
-  next_auto_commit_ = after_ms(options_.auto_commit_interval_ms);
   for (const auto& [partition, from] : positions) {
     const auto [at, is_new] = assigned_.try_emplace(partition, partition);
     if (from) {
@@ -150,7 +163,7 @@ rt::task<result<void>> consumer::impl::subscribe(std::vector<std::string> topics
                                                  std::optional<data::java_pattern> pattern,
                                                  rebalance_listener listener) {
   const auto self = shared_from_this();
-  if (closing_) co_return std::unexpected(closed_error());
+  if (is_closing()) co_return std::unexpected(closed_error());
   if (!options_.group_id || options_.group_id->empty()) {
     co_return fail(errc::invalid_argument, "subscribing needs a group.id");
   }
@@ -158,69 +171,87 @@ rt::task<result<void>> consumer::impl::subscribe(std::vector<std::string> topics
     co_return fail(errc::invalid_argument,
                    "the consumer has partitions by assign: assign and subscribe exclude each other");
   }
-  knows_what_to_read_ = true;
+  const bool is_new = !is_subscribed();
+  if (is_new) {
+    auto made = std::make_shared<group_subscription>();
+    made->session = make_session();
+    subscription_ = std::move(made);
+    committer_.restart_interval();
+  }
+  const auto group = current_group();
+  const std::vector<std::string> before = group->topics;
+  if (pattern) {
+    // The topics that still match stay while the others are looked up.
+    topics = before;
+    std::erase_if(topics, [&](const std::string& name) { return !pattern->matches(name).value_or(false); });
+  }
   std::ranges::sort(topics);
   topics.erase(std::ranges::unique(topics).begin(), topics.end());
-  listener_ = std::move(listener);
-  topics_ = std::move(topics);
-  pattern_ = std::move(pattern);
+  *group->listener = std::move(listener);
+  group->topics = std::move(topics);
+  group->pattern = std::move(pattern);
+  group->is_failure_told = true;
   failure_.reset();
-  is_failure_told_ = true;
-  next_auto_commit_ = after_ms(options_.auto_commit_interval_ms);
-  if (pattern_) static_cast<void>(co_await learn_topics());
-  if (closing_) co_return std::unexpected(closed_error());
-  if (!session_) {
-    session_ = make_session();
-  } else {
-    session_->rejoin("the subscription was changed");
-  }
-  if (poll_ != nullptr) session_->on_poll(poll_->until);
-  if (!std::exchange(watching_, true)) running_.spawn(watch());
-  watch_news_.notify_all();
+  if (group->pattern) static_cast<void>(co_await learn_topics(group));
+  if (is_closing()) co_return std::unexpected(closed_error());
+  const bool has_changed = !is_new && group->topics != before;
+  if (has_changed) group->session->rejoin("the subscription was changed");
+  if (poll_ != nullptr) report_poll(poll_->until);
+  if (is_new) running_.spawn(watch(group));
+  if (has_changed) watch_news_.notify_all();
   // One that has failed may have calls under way: then a poll begins it anew.
-  if (session_->start(self)) group_failure_.reset();
+  if (group->session->start(self)) group->failure.reset();
   co_return result<void>();
 }
 
 rt::task<result<void>> consumer::impl::unsubscribe() {
   const auto self = shared_from_this();
-  if (closing_) co_return std::unexpected(closed_error());
-  if (const auto session = session_) {
-    session->stop();
-    // A listener that can't run, since this call blocks its loop, mustn't keep the group waiting.
-    attend(after_ms(options_.close_timeout_ms / 2));
-    co_await give_up(held());
-    // What was lost meanwhile.
-    if (!closing_) lose_all();
-    if (!closing_) co_await session->leave("the consumer was unsubscribed", false);
+  if (is_closing()) co_return std::unexpected(closed_error());
+  if (is_subscribed()) {
+    co_await leave_group(current_group());
     // From here on `close` ends the session.
-    if (closing_) co_return std::unexpected(closed_error());
+    if (is_closing()) co_return std::unexpected(closed_error());
     attending_until_.reset();
     patience_timer_.reset();
-    session_.reset();
-    // A poll that goes on meanwhile would begin it anew.
-    group_failure_.reset();
-    poll_news_.notify_all();
-    watch_news_.notify_all();
-    co_await session->stopped();
+  } else {
+    const std::vector<topic_partition> dropped = held();
+    unassign(dropped);
+    static_cast<void>(co_await committer_.await_commits_of(dropped, after_ms(options_.close_timeout_ms)));
   }
-  assigned_.clear();
+  MOLDAU_ASSERT(assigned_.empty());
+  subscription_ = std::monostate();
   previous_ids_.clear();
-  topics_.clear();
-  pattern_.reset();
   failure_.reset();
   listener_failure_.reset();
   co_return result<void>();
 }
 
+/// Gives all partitions up, and waits for the end of the session. Returns early if the consumer is closed.
+rt::task<void> consumer::impl::leave_group(std::shared_ptr<group_subscription> group) {
+  group->leave_by = after_ms(options_.close_timeout_ms);
+  // A listener that can't run, since this call blocks its loop, mustn't keep the group waiting.
+  attend(after_ms(options_.close_timeout_ms / 2));
+  poll_news_.notify_all();
+  watch_news_.notify_all();
+  co_await give_up(held());
+  if (is_closing()) co_return;
+  stop_session();
+  // What was lost meanwhile.
+  lose_all();
+  co_await group->session->leave("the consumer was unsubscribed", false);
+  co_await group->session->stopped();
+}
+
 rt::task<result<std::vector<topic_partition>>> consumer::impl::assignment() {
   std::vector<topic_partition> out = held();
-  std::erase_if(out, [this](const topic_partition& each) { return std::ranges::binary_search(revoked_, each); });
+  if (const group_subscription* const group = subscribed()) {
+    std::erase_if(out, [&](const topic_partition& each) { return std::ranges::binary_search(group->revoked, each); });
+  }
   co_return out;
 }
 
 rt::task<result<std::vector<std::string>>> consumer::impl::subscription() {
-  co_return topics_;
+  co_return is_subscribed() ? subscribed()->topics : std::vector<std::string>();
 }
 
 rt::task<result<void>> consumer::impl::seek(topic_partition partition, log_position to) {
@@ -254,12 +285,13 @@ rt::task<result<void>> consumer::impl::pause(std::vector<topic_partition> partit
 rt::task<result<std::vector<topic_partition>>> consumer::impl::paused() {
   std::vector<topic_partition> out;
   for (const auto& [partition, state] : assigned_) {
-    if (state.paused && !std::ranges::binary_search(revoked_, partition)) out.push_back(partition);
+    const bool is_revoked = is_subscribed() && std::ranges::binary_search(subscribed()->revoked, partition);
+    if (state.paused && !is_revoked) out.push_back(partition);
   }
   co_return out;
 }
 
-rt::task<result<offset>> consumer::impl::position(topic_partition partition, unread_records unread) {
+rt::task<result<offset>> consumer::impl::position(topic_partition partition) {
   const auto self = shared_from_this();
   const auto began = runtime_.world().now();
   const auto deadline = after_ms(options_.client.api_timeout_ms);
@@ -268,17 +300,11 @@ rt::task<result<offset>> consumer::impl::position(topic_partition partition, unr
   });
   while (true) {
     // The listener may ask while `close` revokes the partitions.
-    if (const auto at = assigned_.find(partition); closing_ && telling_ && at != assigned_.end()) {
-      if (at->second.has_position()) co_return at->second.position().offset;
+    if (const auto at = assigned_.find(partition); is_closing() && telling_ && at != assigned_.end()) {
+      if (at->second.has_position()) co_return at->second.seen().offset;
     }
     MOLDAU_CO_TRY_ASSIGN(const consumed_partition* const state, assigned(partition));
-    if (state->has_position()) {
-      offset next = state->position().offset;
-      for (const unread_batch& each : unread) {
-        if (origin_of(each.in) == state) next = std::min(next, place_of(each).offset);
-      }
-      co_return next;
-    }
+    if (state->has_position()) co_return state->seen().offset;
     if (failure_) co_return std::unexpected(*failure_);
     if (runtime_.world().now() >= deadline) {
       const partition_view* view = cluster_->view().partition(partition.topic, partition.partition);
@@ -301,7 +327,7 @@ rt::task<result<std::optional<std::int64_t>>> consumer::impl::current_lag(topic_
 std::optional<std::int64_t> consumer::impl::lag_of(const consumed_partition& state) const {
   const offset end = options_.isolation == isolation::read_committed ? state.last_stable_offset : state.high_watermark;
   if (end == no_offset || !state.has_position()) return std::nullopt;
-  return std::max<std::int64_t>(0, end - state.position().offset);
+  return std::max<std::int64_t>(0, end - state.seen().offset);
 }
 
 rt::task<result<std::map<topic_partition, std::int64_t>>> consumer::impl::lag() {
@@ -313,7 +339,7 @@ rt::task<result<std::map<topic_partition, std::int64_t>>> consumer::impl::lag() 
   for (const auto& [partition, end] : ends) {
     const auto at = assigned_.find(partition);
     if (at != assigned_.end() && at->second.has_position()) {
-      out[partition] = std::max<std::int64_t>(0, end - at->second.position().offset);
+      out[partition] = std::max<std::int64_t>(0, end - at->second.seen().offset);
     }
   }
   co_return out;
@@ -322,7 +348,7 @@ rt::task<result<std::map<topic_partition, std::int64_t>>> consumer::impl::lag() 
 rt::task<result<std::map<topic_partition, offset>>> consumer::impl::offsets_at(
     std::map<topic_partition, std::int64_t> times, call_token call) {
   const auto self = shared_from_this();
-  if (closing_) co_return std::unexpected(closed_error());
+  if (is_closing()) co_return std::unexpected(closed_error());
   MOLDAU_CO_TRY_ASSIGN(const auto listed,
                        co_await list_offsets(cluster_, std::move(times), options_.isolation, std::move(call)));
   MOLDAU_CO_TRY(first_failure(listed));
@@ -335,7 +361,7 @@ rt::task<result<std::map<topic_partition, offset>>> consumer::impl::offsets_at(
 
 rt::task<result<std::vector<partition_id>>> consumer::impl::partitions_of(std::string topic) {
   const auto self = shared_from_this();
-  if (closing_) co_return std::unexpected(closed_error());
+  if (is_closing()) co_return std::unexpected(closed_error());
   MOLDAU_CO_TRY_ASSIGN(const topic_view* known,
                        co_await cluster_->topic(std::move(topic), false, options_.client.api_timeout_ms));
   std::vector<partition_id> out;
@@ -345,18 +371,19 @@ rt::task<result<std::vector<partition_id>>> consumer::impl::partitions_of(std::s
 
 rt::task<result<client::group_metadata>> consumer::impl::group_metadata() {
   if (!options_.group_id) co_return fail(errc::invalid_argument, "the consumer has no group.id");
-  if (session_) co_return session_->metadata();
+  if (is_subscribed()) co_return subscribed()->session->metadata();
   co_return client::group_metadata{
       .group_id = *options_.group_id, .member_id = {}, .instance_id = options_.instance_id};
 }
 
 rt::task<result<void>> consumer::impl::enforce_rebalance(std::string reason) {
-  if (closing_) co_return std::unexpected(closed_error());
-  if (!session_) co_return fail(errc::invalid_argument, "only a subscribed consumer can have its group rebalanced");
+  if (is_closing()) co_return std::unexpected(closed_error());
+  if (!is_subscribed())
+    co_return fail(errc::invalid_argument, "only a subscribed consumer can have its group rebalanced");
   if (uses_consumer_protocol()) {
     co_return fail(errc::invalid_argument, "with group.protocol=consumer only the coordinator begins a rebalance");
   }
-  session_->rejoin(std::move(reason));
+  subscribed()->session->rejoin(std::move(reason));
   co_return result<void>();
 }
 

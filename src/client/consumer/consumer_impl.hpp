@@ -14,11 +14,13 @@
 #include <vector>
 
 #include "client/cluster/cluster.hpp"
+#include "client/consumer/committer.hpp"
 #include "client/consumer/consumer_partition.hpp"
 #include "client/consumer/fetch_answer.hpp"
 #include "client/consumer/fetch_session.hpp"
 #include "client/consumer/fetched.hpp"
 #include "client/consumer/poll_size.hpp"
+#include "client/consumer/subscription.hpp"
 #include "client/group/consumer_session.hpp"
 #include "client/group/group_protocol.hpp"
 #include "client/group/group_session.hpp"
@@ -31,8 +33,6 @@
 
 namespace moldau::client {
 
-using committed_offsets = std::map<topic_partition, committed_offset>;
-
 /// Of a batch that was given out, the records from `first` on, which the application hasn't come to. It holds the
 /// batch, which knows the very partition that it was read from.
 struct unread_batch {
@@ -41,8 +41,6 @@ struct unread_batch {
 };
 using unread_records = std::vector<unread_batch>;
 [[nodiscard]] unread_records unread_of(const polled& what);
-/// What a commit of all before it says.
-[[nodiscard]] committed_offset place_of(const unread_batch& what);
 
 /// The work that an exception or `exit` has interrupted, as far as the application's thread knows when it stops
 /// reading.
@@ -62,9 +60,11 @@ enum class poll_use : std::uint8_t { call, loop };
 ///
 /// Its parts, a file each: what the application calls (consumer_impl), polls (consumer_poll), finding positions
 /// (consumer_positions), fetching and decoding (consumer_fetch, consumer_give), membership in a group (consumer_group),
-/// what the application is told of it (consumer_listener), commits and the end (consumer_commit).
+/// a static member's return (consumer_static), what the application is told of its group (consumer_listener), calls of
+/// the `committer` (consumer_commit), and the end (consumer_close).
 class consumer::impl final : public group_user,
                              public assignment_user,
+                             public commit_user,
                              public std::enable_shared_from_this<consumer::impl> {
  public:
   explicit impl(consumer_options options);
@@ -83,6 +83,7 @@ class consumer::impl final : public group_user,
     auto done = co_await change();
     changing_ = false;
     change_news_.notify_all();
+    news_.notify_all();
     co_return done;
   }
   rt::task<result<std::vector<topic_partition>>> assignment();
@@ -97,6 +98,11 @@ class consumer::impl final : public group_user,
   [[nodiscard]] bool needs_poll() const { return needs_poll_.load(std::memory_order_relaxed); }
   void take_back(const unread_records& unread);
   void rewind(const unread_records& unread);
+  /// Updates each partition's `seen`. `unread` is all that a range loop holds and hasn't reached. If the caller can't
+  /// tell, a loop's records stay as they were at the last call.
+  void note_seen(std::optional<unread_records> unread);
+  /// Any thread. Whether the caller's thread runs the range loop, and so may look at it.
+  [[nodiscard]] bool is_loop_thread() const;
   /// Moves the positions back to the interrupted records, so that they aren't committed.
   void rewind_interrupted(const interruption& what);
   /// Starts a change of the subscription, or the end, on the client's thread. Both wait for the listener.
@@ -117,12 +123,15 @@ class consumer::impl final : public group_user,
   rt::task<result<void>> seek_to_times(std::map<topic_partition, std::int64_t> times);
   rt::task<result<void>> pause(std::vector<topic_partition> partitions, bool paused);
   rt::task<result<std::vector<topic_partition>>> paused();
-  rt::task<result<offset>> position(topic_partition partition, unread_records unread);
+  rt::task<result<offset>> position(topic_partition partition);
   rt::task<result<std::optional<std::int64_t>>> current_lag(topic_partition partition);
   rt::task<result<std::map<topic_partition, std::int64_t>>> lag();
-  rt::task<result<group_offsets>> positions(unread_records unread);
-  rt::task<result<void>> commit_positions(unread_records unread, call_token call);
+  rt::task<result<group_offsets>> positions();
+  rt::task<result<void>> commit_positions(call_token call);
   rt::task<result<void>> commit_for_application(committed_offsets offsets, call_token call);
+  /// `topic_text` is the address of the topic's name in the record or its batch.
+  rt::task<result<void>> commit_record(topic_partition partition, const void* topic_text, committed_offset behind,
+                                       call_token call);
   rt::task<result<committed_offsets>> committed(std::vector<topic_partition> partitions, call_token call);
   rt::task<result<std::map<topic_partition, offset>>> offsets_at(std::map<topic_partition, std::int64_t> times,
                                                                  call_token call = {});
@@ -142,6 +151,14 @@ class consumer::impl final : public group_user,
   using phase = consumed_partition::phase;
   /// Partitions and the round in which something is done for them.
   using rounds = std::map<topic_partition, std::uint64_t>;
+
+  /// A consumer passes these in order.
+  enum class lifecycle : std::uint8_t {
+    open,
+    closing,       ///< It takes no calls but commits, and leaves its group.
+    disconnected,  ///< It sends nothing more, and waits for its tasks.
+    ended,
+  };
 
   /// Fetched records that wait to be polled.
   struct part {
@@ -193,6 +210,7 @@ class consumer::impl final : public group_user,
     enum class kind : std::uint8_t { given, going, gone, lost };
     kind what;
     std::vector<topic_partition> which;
+    std::shared_ptr<rebalance_listener> listener;
     /// Set once the application knows; of `going`, once what it returned has come.
     promise<void> heard;
   };
@@ -212,9 +230,25 @@ class consumer::impl final : public group_user,
   void fail_with(error why);
   void drop_partitions(const std::vector<topic_partition>& which);
   [[nodiscard]] std::vector<topic_partition> held() const;
-  [[nodiscard]] bool is_subscribed() const { return session_ != nullptr; }
+  void advance_to(lifecycle next) { lifecycle_ = std::max(lifecycle_, next); }
+  [[nodiscard]] bool is_closing() const { return lifecycle_ >= lifecycle::closing; }
+  [[nodiscard]] bool is_disconnected() const { return lifecycle_ >= lifecycle::disconnected; }
+  /// Null unless the consumer is subscribed.
+  [[nodiscard]] group_subscription* subscribed() const {
+    const auto* const group = std::get_if<std::shared_ptr<group_subscription>>(&subscription_);
+    return group == nullptr ? nullptr : group->get();
+  }
+  [[nodiscard]] bool is_subscribed() const { return subscribed() != nullptr; }
+  /// Only while the consumer is subscribed, as it is in every call from its session.
+  [[nodiscard]] const std::shared_ptr<group_subscription>& current_group() const;
+  [[nodiscard]] bool has_nothing_to_read() const {
+    return std::holds_alternative<std::monostate>(subscription_) && !changing_;
+  }
   /// A pattern takes what there is: to ask for a topic that was deleted mustn't bring it back.
-  [[nodiscard]] bool may_create_topics() const { return options_.allow_auto_create_topics && !pattern_; }
+  [[nodiscard]] bool may_create_topics() const {
+    return options_.allow_auto_create_topics && !(is_subscribed() && subscribed()->pattern);
+  }
+  rt::task<void> leave_group(std::shared_ptr<group_subscription> group);
   void run_at(rt::time_point at);
   void wake_polls_at(rt::time_point at);
   /// Waits; less long when the consumer is closed.
@@ -228,6 +262,8 @@ class consumer::impl final : public group_user,
   rt::task<void> poll(promise<polled> to, std::chrono::milliseconds timeout, poll_use use);
   rt::task<result<polled>> wait_for_records(poll_call& call);
   void end_cancelled_poll();
+  void report_poll(rt::time_point until);
+  void mark_seen_except(const unread_records& unread);
   void take_back(result<polled> what);
   void on_poll_returned(const result<polled>& got, poll_use use);
   [[nodiscard]] consumed_partition* origin_of(const record_batch& batch);
@@ -240,6 +276,7 @@ class consumer::impl final : public group_user,
   void see_topic(consumed_partition& state, const topic_id& now);
   void begin(consumed_partition& state);
   void reset_by_policy(consumed_partition& state, errc why, std::string what);
+  void report_reset(const consumed_partition& state, offset to);
   [[nodiscard]] std::int64_t policy_time() const;
 
   // consumer_fetch.cpp
@@ -275,7 +312,7 @@ class consumer::impl final : public group_user,
   rt::task<result<void>> joined(std::string protocol, bool is_leader, shared_bytes part) override;
   void session_confirmed() override { news_.notify_all(); }
   void failed(const error& why) override;
-  [[nodiscard]] const std::vector<std::string>& subscribed_topics() const override { return topics_; }
+  [[nodiscard]] const std::vector<std::string>& subscribed_topics() const override { return current_group()->topics; }
   rt::task<bool> revoke_partitions(std::vector<topic_partition> which) override;
   void take_partitions(std::vector<topic_partition> which) override;
   [[nodiscard]] std::shared_ptr<member_session> make_session();
@@ -283,13 +320,15 @@ class consumer::impl final : public group_user,
   void check_divided_topics();
   [[nodiscard]] std::optional<error> group_error();
   rt::task<bool> until_polling();
+  rt::task<void> hold_round_while_leaving();
+  void stop_session();
   rt::task<void> give_up(std::vector<topic_partition> which);
   rt::task<void> hand_over(std::vector<topic_partition> which);
   rt::task<void> take_away(std::vector<topic_partition> which);
   void lose_all();
   void add_partitions(const std::vector<topic_partition>& which);
-  rt::task<void> watch();
-  rt::task<bool> learn_topics();
+  rt::task<void> watch(std::shared_ptr<group_subscription> group);
+  rt::task<bool> learn_topics(std::shared_ptr<group_subscription> group);
   [[nodiscard]] rebalance_protocol protocol() const;
   [[nodiscard]] assignor* assignor_named(std::string_view name) const;
   [[nodiscard]] assignable_topics snapshot(const std::set<std::string>& topics) const;
@@ -298,35 +337,36 @@ class consumer::impl final : public group_user,
   void expect_rest(bool may_be);
   rt::task<void> finish_division();
 
+  // consumer_static.cpp
+  [[nodiscard]] bool needs_assignment_check(const group_subscription& group) const;
+  rt::task<void> check_inherited_assignment(std::shared_ptr<group_subscription> group);
+
   // consumer_listener.cpp
-  [[nodiscard]] bool is_heard(group_news::kind what) const;
+  [[nodiscard]] static bool is_heard(const rebalance_listener& by, group_news::kind what);
   [[nodiscard]] std::move_only_function<void()> call_for(group_news& news) const;
   void note(group_news::kind what, std::vector<topic_partition> which);
   rt::task<void> tell(group_news::kind what, std::vector<topic_partition> which);
   void tell_next();
   void on_listener_exception(const error& thrown);
+  void check_listener_time(rt::time_point began);
   void attend(rt::time_point until);
   /// Whether the application doesn't know yet how things are.
   [[nodiscard]] bool is_telling() const { return telling_ || !untold_.empty(); }
   bool stop_telling();
 
   // consumer_commit.cpp
+  [[nodiscard]] std::shared_ptr<member_session> current_session() const override;
+  [[nodiscard]] std::shared_ptr<void> keep_alive() override { return shared_from_this(); }
+  void on_topic_refused(const topic_partition& partition, const topic_id& id) override;
+  void on_fenced(const error& why) override { failed(why); }
   rt::task<void> auto_commit();
-  rt::task<result<void>> commit(committed_offsets offsets, call_token call = {});
+  /// `which` is sorted.
+  void unassign(const std::vector<topic_partition>& which);
   /// Errors: the running listener is being told of partitions that the consumer no longer owns.
   [[nodiscard]] result<void> check_listener_may_commit() const;
-  /// Retries with a newer member epoch as long as the consumer has kept its partitions.
-  rt::task<result<outcomes<topic_partition>>> send_commit(client::group_metadata who, std::uint64_t drops,
-                                                          const committed_offsets& offsets,
-                                                          const std::map<std::string, topic_id>& ids, call_token call);
-  [[nodiscard]] committed_offsets positions_to_commit() const;
-  /// The same without the records that the application hasn't seen.
-  [[nodiscard]] committed_offsets positions_seen(unread_records unread);
-  /// The membership in whose name offsets are committed now. Errors: there is none.
-  [[nodiscard]] result<client::group_metadata> committer(bool has_offsets) const;
-  [[nodiscard]] std::map<std::string, topic_id> topic_ids_of(const committed_offsets& offsets) const;
-  [[nodiscard]] bool may_auto_commit() const;
-  [[nodiscard]] bool has_uncommitted_positions() const;
+
+  // consumer_close.cpp
+  rt::task<void> renew_at_close(rt::time_point deadline);
   rt::task<void> commit_at_close();
   rt::task<bool> await_last_commits(rt::time_point deadline);
   rt::task<void> say_goodbye(close_options how, rt::time_point deadline);
@@ -334,7 +374,7 @@ class consumer::impl final : public group_user,
 
   // consumer_interceptors.cpp
   void intercept(polled& given);
-  void tell_committed(const committed_offsets& taken);
+  void on_committed(const committed_offsets& taken) override;
 
   // consumer_statistics.cpp
   void add_to(client::statistics& into) const;
@@ -343,15 +383,11 @@ class consumer::impl final : public group_user,
   runtime runtime_;
   std::shared_ptr<cluster> cluster_;
   rt::gate running_;
-  /// No call is taken any more...
-  bool closing_ = false;
-  /// ...and now nothing goes on either.
-  bool closed_ = false;
-  bool ended_ = false;
+  lifecycle lifecycle_ = lifecycle::open;
 
+  subscription_state subscription_;
   consumed_partitions assigned_;
-  /// How often partitions were revoked or lost.
-  std::uint64_t drops_ = 0;
+  committer committer_;
   /// Each topic's id before its last re-creation; without one, its current id.
   std::map<std::string, topic_id> previous_ids_;
   /// The cluster that `consumed_partition::has_fetched` refers to.
@@ -393,15 +429,6 @@ class consumer::impl final : public group_user,
   rt::time_point poll_at_{};
 
   std::vector<std::shared_ptr<assignor>> assignors_;
-  /// Whether the application has ever said what to read.
-  bool knows_what_to_read_ = false;
-  std::vector<std::string> topics_;
-  std::optional<data::java_pattern> pattern_;
-  rebalance_listener listener_;
-  std::shared_ptr<member_session> session_;
-  /// Why it ended. One poll says so; the next begins anew.
-  std::optional<error> group_failure_;
-  bool is_failure_told_ = false;
   std::deque<group_news> untold_;
   std::shared_ptr<listener_call> telling_;
   /// Of what somebody waits for the application to hear.
@@ -410,21 +437,10 @@ class consumer::impl final : public group_user,
   /// then.
   std::optional<rt::time_point> attending_until_;
   std::unique_ptr<rt::timer> patience_timer_;
-  bool handing_over_ = false;
-  /// During `on_revoked`: partitions that are gone for the application, but can still be committed.
-  std::vector<topic_partition> revoked_;
   rt::event handed_over_;
   bool changing_ = false;
   rt::event change_news_;
-  /// What this member said when it joined, and (at the leader) what the topics were like.
-  std::vector<std::string> joined_topics_;
-  assignable_topics divided_;
-  /// Whether this leader has kept partitions back until their owners have given them up, and whether the round that
-  /// goes on is the one that it asked for because nobody had got them.
-  bool has_rest_ = false;
-  bool finishing_ = false;
   std::uint64_t rebalances_ = 0;
-  bool watching_ = false;
   rt::event watch_news_;
   rt::event poll_news_;
 
@@ -438,23 +454,22 @@ class consumer::impl final : public group_user,
   std::optional<promise<polled>> last_poll_;
   /// The position before each batch of the last poll; empty for a loop's.
   std::vector<std::pair<std::shared_ptr<const topic_partition>, log_position>> poll_starts_;
+  /// The partitions with batches that the application may not have seen.
+  std::vector<std::shared_ptr<const topic_partition>> unseen_;
+  /// Whether the last poll gave its records to a range loop, which only the application's thread can look at.
+  bool is_loop_reading_ = false;
+  /// Identifies the thread of the last poll for a range loop.
+  std::atomic<const void*> loop_thread_ = nullptr;
   poll_size poll_size_;
   std::atomic<bool> needs_poll_ = false;
   /// Makes a loop over slow records poll before `max.poll.interval.ms` has passed.
   std::unique_ptr<rt::timer> loop_timer_;
   bool is_reserved_ = false;
 
-  rt::time_point next_auto_commit_{};
-  bool auto_committing_ = false;
-  bool committing_ = false;
-  std::uint64_t commits_begun_ = 0;
   /// The application's own commits since the last poll began.
   committed_offsets commits_since_poll_;
-  rt::event commit_news_;
   /// The outcome of `commit_at_close`, once it has one.
   std::optional<result<void>> last_commit_;
-  /// Whether partitions were lost since the last assignment, with records that auto commit hadn't committed.
-  bool lost_uncommitted_ = false;
   std::optional<error> close_failure_;
 };
 

@@ -15,8 +15,7 @@ void consumer::impl::intercept(polled& given) {
   }
 }
 
-void consumer::impl::tell_committed(const committed_offsets& taken) {
-  if (taken.empty()) return;
+void consumer::impl::on_committed(const committed_offsets& taken) {
   for (const auto& interceptor : options_.interceptors) {
     call_guest(
         "on_commit", [&] { interceptor->on_commit(taken); },

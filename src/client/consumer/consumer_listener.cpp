@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <optional>
 #include <utility>
 
@@ -5,39 +7,45 @@
 #include "client/consumer/consumer_impl.hpp"
 #include "client/consumer/listener_scope.hpp"
 #include "client/interceptors.hpp"
+#include "client/time.hpp"
 
 /// What the application is told of its group. It hears it in the order in which it happened, one call after the other,
 /// and only while it polls (or gives up its membership): it does nothing else then.
 namespace moldau::client {
 
-bool consumer::impl::is_heard(group_news::kind what) const {
+bool consumer::impl::is_heard(const rebalance_listener& by, group_news::kind what) {
   switch (what) {
     case group_news::kind::given:
-      return listener_.on_assigned != nullptr;
+      return by.on_assigned != nullptr;
     case group_news::kind::going:
-      return listener_.before_revoked != nullptr;
+      return by.before_revoked != nullptr;
     case group_news::kind::gone:
-      return listener_.on_revoked != nullptr;
+      return by.on_revoked != nullptr;
     case group_news::kind::lost:
-      return listener_.on_lost != nullptr || listener_.on_revoked != nullptr;
+      return by.on_lost != nullptr || by.on_revoked != nullptr;
   }
   return false;
 }
 
 /// Has the application told, without waiting for that.
 void consumer::impl::note(group_news::kind what, std::vector<topic_partition> which) {
-  if (!is_heard(what)) return;
-  untold_.push_back({.what = what, .which = std::move(which), .heard = promise<void>(nullptr, when_abandoned::leave)});
+  const auto listener = current_group()->listener;
+  if (!is_heard(*listener, what)) return;
+  untold_.push_back({.what = what,
+                     .which = std::move(which),
+                     .listener = listener,
+                     .heard = promise<void>(nullptr, when_abandoned::leave)});
   tell_next();
 }
 
 /// Goes on once the application knows, or isn't waited for any more. One call at a time.
 rt::task<void> consumer::impl::tell(group_news::kind what, std::vector<topic_partition> which) {
-  if (!is_heard(what)) co_return;
+  const auto listener = current_group()->listener;
+  if (!is_heard(*listener, what)) co_return;
   const promise<void> heard(nullptr, when_abandoned::leave);
   auto known = heard.get_async();
   awaited_ = heard;
-  untold_.push_back({.what = what, .which = std::move(which), .heard = heard});
+  untold_.push_back({.what = what, .which = std::move(which), .listener = listener, .heard = heard});
   tell_next();
   if (attending_until_ && runtime_.world().now() >= *attending_until_) heard.set({});
   // The group doesn't wait for longer either.
@@ -62,18 +70,18 @@ std::move_only_function<void()> consumer::impl::call_for(group_news& news) const
   };
   switch (news.what) {
     case group_news::kind::given:
-      return simple(listener_.on_assigned);
+      return simple(news.listener->on_assigned);
     case group_news::kind::gone:
-      return simple(listener_.on_revoked);
+      return simple(news.listener->on_revoked);
     case group_news::kind::lost:
-      return simple(listener_.on_lost ? listener_.on_lost : listener_.on_revoked);
+      return simple(news.listener->on_lost ? news.listener->on_lost : news.listener->on_revoked);
     case group_news::kind::going:
       break;
   }
-  return
-      [whom = listener_.before_revoked, which = std::move(news.which), heard = news.heard, home = runtime_.way_home()] {
-        whom(which).then([heard, home](const result<void>&) { home([heard] { heard.set({}); }); });
-      };
+  return [whom = news.listener->before_revoked, which = std::move(news.which), heard = news.heard,
+          home = runtime_.way_home()] {
+    whom(which).then([heard, home](const result<void>&) { home([heard] { heard.set({}); }); });
+  };
 }
 
 void consumer::impl::tell_next() {
@@ -81,7 +89,7 @@ void consumer::impl::tell_next() {
   while (!telling_ && !untold_.empty() && (poll_ != nullptr || attending_until_)) {
     group_news next = std::move(untold_.front());
     untold_.pop_front();
-    if (!is_heard(next.what)) {
+    if (!is_heard(*next.listener, next.what)) {
       // There is another listener by now, or none.
       next.heard.set({});
       continue;
@@ -112,21 +120,36 @@ void consumer::impl::tell_next() {
       }
       finish(made->what != group_news::kind::going, std::nullopt);
     };
-    if (runtime_.handlers() == nullptr) return call();
+    if (runtime_.handlers() == nullptr) {
+      const rt::time_point began = runtime_.world().now();
+      call();
+      return check_listener_time(began);
+    }
     runtime_.handlers()->post(std::move(call));
   }
+}
+
+/// After a listener has run on the I/O thread.
+void consumer::impl::check_listener_time(rt::time_point began) {
+  const rt::duration time = runtime_.world().now() - began;
+  if (time < wait_time(options_.session_timeout_ms / 2)) return;
+  cluster_->log(log_severity::warn,
+                fmt::format("the rebalance listener blocked the I/O thread, and so the heartbeats, for {} ms: set "
+                            "client_options::handlers, or return the slow work from before_revoked",
+                            std::chrono::duration_cast<std::chrono::milliseconds>(time).count()));
 }
 
 void consumer::impl::on_listener_exception(const error& thrown) {
   cluster_->log(log_severity::error, thrown.message);
   // Not by `fail_with`, whose error would wait behind prefetched records, or be dropped for an earlier one.
-  std::optional<error>& kept = closing_ ? close_failure_ : listener_failure_;
+  std::optional<error>& kept = is_closing() ? close_failure_ : listener_failure_;
   if (!kept) kept = thrown;
 }
 
 /// Nothing is called from here on. False while a call that had begun goes on.
 bool consumer::impl::stop_telling() {
-  listener_ = {};
+  if (is_subscribed()) *subscribed()->listener = {};
+  for (const group_news& each : untold_) *each.listener = {};
   // Whoever waits until the application knows goes on.
   if (awaited_) awaited_->set({});
   if (telling_ && telling_->begun.exchange(true)) return false;

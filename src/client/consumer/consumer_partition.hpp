@@ -1,11 +1,14 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
+#include "base/assert.hpp"
 #include "client/cluster/partition_key.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/core/ids.hpp"
@@ -30,6 +33,8 @@ struct log_position {
 ///
 ///     unresolved --(commit found)--> validating or ready;  --(none)--> resetting --> ready
 ///     ready --(a new leader)--> validating --> ready, or resetting where the log was cut
+///
+/// Its three positions keep their order: `seen` <= `position` <= `fetch_position`.
 class consumed_partition {
  public:
   enum class phase : std::uint8_t {
@@ -47,7 +52,10 @@ class consumed_partition {
   [[nodiscard]] bool has_position() const { return phase_ == phase::validating || phase_ == phase::ready; }
   [[nodiscard]] std::int64_t reset_time() const { return reset_time_; }
 
-  /// Of the next record that `poll` gives.
+  /// Behind the records that a poll has returned, or that a range loop has reached. Commits, lags and the position
+  /// that the application is told all go by it.
+  [[nodiscard]] const log_position& seen() const { return seen_; }
+  /// Behind the records that were handed out: of the next record that `poll` gives.
   [[nodiscard]] const log_position& position() const { return position_; }
   /// Of the next record to be asked for.
   [[nodiscard]] const log_position& fetch_position() const { return fetch_; }
@@ -55,19 +63,19 @@ class consumed_partition {
   [[nodiscard]] std::uint64_t round() const { return round_; }
 
   void start(std::uint64_t round) {
-    const counts kept = received;
-    const bool goes = leaving;
-    const topic_id same = topic_;
-    *this = consumed_partition(name_, paused);
-    received = kept;
-    leaving = goes;
-    topic_ = same;
-    round_ = round;
+    consumed_partition next(name_, paused);
+    next.received = received;
+    next.leaving = leaving;
+    next.is_released = is_released;
+    next.commits_before = commits_before;
+    next.topic_ = topic_;
+    next.round_ = round;
+    *this = std::move(next);
   }
   /// Goes on at `at`, once the leader has confirmed it if its epoch is known.
   void seek(log_position at, std::uint64_t round) {
     start(round);
-    position_ = fetch_ = at;
+    seen_ = position_ = fetch_ = at;
     phase_ = at.epoch >= leader_epoch(0) ? phase::validating : phase::ready;
   }
   /// Goes back to where it has been: what was confirmed needn't be again, and what wasn't still has to be.
@@ -75,7 +83,7 @@ class consumed_partition {
     const leader_epoch known = leader_;
     const bool was_ready = phase_ == phase::ready;
     const bool had_fetched = has_fetched;
-    seek(at, round);
+    go_back(at, round);
     has_fetched = had_fetched;
     leader_ = known;
     if (was_ready) phase_ = phase::ready;
@@ -87,16 +95,47 @@ class consumed_partition {
     reset_time_ = time_ms;
   }
   void resolved(log_position at) {
-    position_ = fetch_ = at;
+    seen_ = position_ = fetch_ = at;
     phase_ = at.epoch >= leader_epoch(0) ? phase::validating : phase::ready;
   }
   /// An offset that was just told needs no validating.
   void reset_done(log_position at) {
-    position_ = fetch_ = at;
+    seen_ = position_ = fetch_ = at;
     phase_ = phase::ready;
   }
-  void fetched(log_position behind) { fetch_ = behind; }
-  void polled(log_position behind) { position_ = behind; }
+  void fetched(log_position behind) {
+    fetch_ = behind;
+    check_order();
+  }
+  /// A batch that begins at `position` is about to be handed out.
+  void begin_batch() { batch_starts_.push_back(position_); }
+  /// Also passes offsets without a record for the application, which count as seen with the records before them.
+  void hand_out(log_position behind) {
+    position_ = behind;
+    if (!has_unseen_batches()) seen_ = behind;
+    check_order();
+  }
+  [[nodiscard]] bool has_unseen_batches() const { return !batch_starts_.empty(); }
+  /// The position before a record that was handed out. Without `epoch` it is the first of its batch, and only the
+  /// position at which the batch began has the epoch of the record before it.
+  [[nodiscard]] log_position before(moldau::offset record, std::optional<leader_epoch> epoch) const {
+    if (epoch) return {record, *epoch};
+    const auto next = std::ranges::upper_bound(batch_starts_, record, {}, &log_position::offset);
+    return {record, next == batch_starts_.begin() ? no_leader_epoch : std::prev(next)->epoch};
+  }
+  /// Assumes that all is seen; `mark_unseen` then takes the exceptions back.
+  void mark_seen() { seen_ = position_; }
+  void mark_unseen(log_position from) {
+    if (from.offset < seen_.offset) seen_ = from;
+    check_order();
+  }
+  /// The application holds no unread records any more.
+  void forget_batches() {
+    batch_starts_.clear();
+    mark_seen();
+  }
+  /// Batches hold the name, so that those from before this call can be told apart.
+  void renew_name() { name_ = std::make_shared<const topic_partition>(*name_); }
 
   /// By the metadata, once that has told.
   [[nodiscard]] const topic_id& topic() const { return topic_; }
@@ -120,9 +159,8 @@ class consumed_partition {
       return verdict::fine;
     }
     if (fetch_ == position_) return verdict::truncated;
-    const log_position back = position_;
     const leader_epoch known = leader_;
-    seek(back, round);
+    go_back(position_, round);
     leader_ = known;
     return verdict::again;
   }
@@ -140,6 +178,12 @@ class consumed_partition {
   bool paused = false;
   /// The group takes it away: `poll` gives no more of it.
   bool leaving = false;
+  /// The listener has given it up, and it only waits for its last commits.
+  bool is_released = false;
+  /// The number of commits that were accepted before it was assigned.
+  std::uint64_t commits_before = 0;
+  /// The offset that was out of range, during the reset that follows.
+  moldau::offset invalid_offset = no_offset;
   /// A fetch has succeeded since the position was last set, so the position belongs to `topic()`.
   bool has_fetched = false;
   /// A broker has refused `topic()` since the last successful fetch.
@@ -165,18 +209,33 @@ class consumed_partition {
   std::optional<moldau::offset> reported_end;
   /// The next poll has yet to say so.
   bool is_end_untold = false;
-  /// What this consumer committed last.
-  moldau::offset committed = no_offset;
+  /// The group's last commit as far as this consumer knows, and when auto commit repeats it.
+  committed_offset committed;
+  rt::time_point renew_at{};
 
  private:
   consumed_partition(std::shared_ptr<const topic_partition> name, bool is_paused)
       : paused(is_paused), name_(std::move(name)) {}
 
+  /// A seek that doesn't make unseen records count as seen.
+  void go_back(log_position at, std::uint64_t round) {
+    const log_position seen = seen_;
+    std::vector<log_position> starts = std::move(batch_starts_);
+    std::erase_if(starts, [&](const log_position& start) { return start.offset >= at.offset; });
+    seek(at, round);
+    batch_starts_ = std::move(starts);
+    mark_unseen(seen);
+  }
+  void check_order() const { MOLDAU_ASSERT(seen_.offset <= position_.offset && position_.offset <= fetch_.offset); }
+
   std::shared_ptr<const topic_partition> name_;
   phase phase_ = phase::unresolved;
   std::int64_t reset_time_ = latest_time;
+  log_position seen_;
   log_position position_;
   log_position fetch_;
+  /// The position before each batch that was handed out and may not have been seen, ascending.
+  std::vector<log_position> batch_starts_;
   leader_epoch leader_ = no_leader_epoch;
   topic_id topic_;
   std::uint64_t round_ = 0;

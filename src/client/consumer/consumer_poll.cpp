@@ -14,12 +14,26 @@ unread_records unread_of(const polled& what) {
   return out;
 }
 
-committed_offset place_of(const unread_batch& what) {
+namespace {
+
+/// The position before the first unread record.
+log_position place_of(const unread_batch& what, const consumed_partition& state) {
   const auto records = what.in.records();
-  committed_offset out{.offset = records[what.first].offset, .metadata = {}};
-  if (what.first > 0) out.leader_epoch = records[what.first - 1].leader_epoch;
-  return out;
+  std::optional<leader_epoch> epoch;
+  if (what.first > 0) epoch = records[what.first - 1].leader_epoch;
+  return state.before(records[what.first].offset, epoch);
 }
+
+const void* calling_thread() {
+  thread_local char mark = 0;
+  return &mark;
+}
+
+error nothing_to_poll() {
+  return {errc::invalid_argument, "there is nothing to poll: subscribe to topics or assign partitions first"};
+}
+
+}  // namespace
 
 /// Where it was read from, if it is still there: a partition that went and came back goes on from the group's commit.
 consumed_partition* consumer::impl::origin_of(const record_batch& batch) {
@@ -31,9 +45,40 @@ void consumer::impl::rewind(const unread_records& unread) {
   for (const unread_batch& each : unread) {
     consumed_partition* const state = origin_of(each.in);
     if (state == nullptr || !state->has_position()) continue;
-    const committed_offset at = place_of(each);
-    if (state->position().offset <= at.offset) continue;
-    state->rewind({at.offset, at.leader_epoch}, next_round_++);
+    const log_position at = place_of(each, *state);
+    if (at.offset < state->position().offset) state->rewind(at, next_round_++);
+  }
+}
+
+void consumer::impl::note_seen(std::optional<unread_records> unread) {
+  if (unseen_.empty() || (is_loop_reading_ && !unread)) return;
+  if (!unread) unread.emplace();
+  if (last_poll_) {
+    last_poll_->if_untaken([&](const result<polled>& value) {
+      if (value) std::ranges::move(unread_of(*value), std::back_inserter(*unread));
+    });
+  }
+  mark_seen_except(*unread);
+}
+
+bool consumer::impl::is_loop_thread() const {
+  return loop_thread_ == calling_thread();
+}
+
+void consumer::impl::mark_seen_except(const unread_records& unread) {
+  for (const auto& name : unseen_) {
+    const auto at = assigned_.find(*name);
+    if (at == assigned_.end()) continue;
+    if (unread.empty()) {
+      at->second.forget_batches();
+    } else {
+      at->second.mark_seen();
+    }
+  }
+  if (unread.empty()) unseen_.clear();
+  for (const unread_batch& each : unread) {
+    consumed_partition* const state = origin_of(each.in);
+    if (state != nullptr && state->has_unseen_batches()) state->mark_unseen(place_of(each, *state));
   }
 }
 
@@ -42,8 +87,8 @@ void consumer::impl::take_back(result<polled> what) {
   if (!what) {
     if (what.error().code == errc::cancelled) {
       woken_ = true;
-    } else if (group_failure_) {
-      is_failure_told_ = false;
+    } else if (is_subscribed() && subscribed()->failure) {
+      subscribed()->is_failure_told = false;
     } else if (!failure_) {
       failure_ = std::move(what).error();
       // It was due already, so no record comes before it.
@@ -68,6 +113,8 @@ void consumer::impl::take_back(const unread_records& unread) {
     if (left) take_back(*std::move(left));
   }
   rewind(unread);
+  mark_seen_except({});
+  is_loop_reading_ = false;
 }
 
 void consumer::impl::rewind_interrupted(const interruption& what) {
@@ -89,6 +136,7 @@ void consumer::impl::rewind_interrupted(const interruption& what) {
 
 async<polled> consumer::impl::begin_poll(std::chrono::milliseconds timeout, unread_records unread, poll_use use) {
   watch_for_exit();
+  if (use == poll_use::loop) loop_thread_ = calling_thread();
   auto to = runtime_.make_promise_after_listener<polled>(this);
   auto out = to.get_async();
   if (runtime_.is_copy()) {
@@ -116,8 +164,8 @@ void consumer::impl::begin_asked_poll() {
 
 rt::task<void> consumer::impl::poll(promise<polled> to, std::chrono::milliseconds timeout, poll_use use) {
   const auto self = shared_from_this();
-  if (!knows_what_to_read_ && !closing_) {
-    to.set(fail(errc::invalid_argument, "there is nothing to poll: subscribe to topics or assign partitions first"));
+  if (has_nothing_to_read() && !is_closing()) {
+    to.set(std::unexpected(nothing_to_poll()));
     co_return;
   }
   poll_call mine{.to = std::move(to), .until = after_ms(timeout.count()), .use = use};
@@ -129,14 +177,14 @@ rt::task<void> consumer::impl::poll(promise<polled> to, std::chrono::millisecond
   // One that still waits ends: its caller doesn't.
   news_.notify_all();
   // What was polled before is done with: it may be committed, and given up.
-  if (session_) session_->on_poll(mine.until);
+  report_poll(mine.until);
   tell_next();
   poll_news_.notify_all();
   result<polled> got = co_await wait_for_records(mine);
   if (poll_ == &mine) {
     poll_ = nullptr;
     on_poll_returned(got, use);
-    if (session_) session_->on_poll(runtime_.world().now());
+    report_poll(runtime_.world().now());
   }
   pump();
   if (mine.to.offer(got)) {
@@ -147,6 +195,11 @@ rt::task<void> consumer::impl::poll(promise<polled> to, std::chrono::millisecond
   }
 }
 
+/// Tells the session that the application polls until that time.
+void consumer::impl::report_poll(rt::time_point until) {
+  if (const auto session = current_session()) session->on_poll(until);
+}
+
 void consumer::impl::on_poll_returned(const result<polled>& got, poll_use use) {
   needs_poll_ = false;
   loop_timer_.reset();
@@ -154,7 +207,8 @@ void consumer::impl::on_poll_returned(const result<polled>& got, poll_use use) {
   poll_size_.on_records_returned(records, runtime_.world().now());
   if (use != poll_use::loop) return;
   poll_starts_.clear();
-  if (!session_ || records < 2) return;
+  is_loop_reading_ = records > 0;
+  if (!is_subscribed() || records < 2) return;
   loop_timer_ = runtime_.world().post_at(after_ms(options_.max_poll_interval_ms / 3), [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->needs_poll_ = true;
   });
@@ -163,13 +217,15 @@ void consumer::impl::on_poll_returned(const result<polled>& got, poll_use use) {
 rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
   polled out;
   while (true) {
-    if (closing_) co_return std::unexpected(closed_error());
+    if (is_closing()) co_return std::unexpected(closed_error());
     if (poll_ != &call) co_return out;
+    // A listener has unsubscribed, and the loop would wait for ever.
+    if (call.use == poll_use::loop && has_nothing_to_read()) co_return std::unexpected(nothing_to_poll());
     // Others read these by now, whatever the group's session is busy with.
-    if (session_ && session_->is_lost() && !assigned_.empty()) lose_all();
+    if (is_subscribed() && subscribed()->session->is_lost() && !assigned_.empty()) lose_all();
     const auto now = runtime_.world().now();
     const bool is_over = now >= call.until;
-    if (may_auto_commit() && now >= next_auto_commit_ && !auto_committing_) running_.spawn(auto_commit());
+    if (committer_.is_auto_commit_due(now)) running_.spawn(auto_commit());
     const bool is_listener_at_work = telling_ && telling_->begun;
     if (call.use == poll_use::loop && !is_listener_at_work && std::exchange(woken_, false)) {
       co_return fail(errc::cancelled, "the loop was woken up");
@@ -184,7 +240,7 @@ rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
       if (is_failure_due()) co_return std::unexpected(*std::exchange(failure_, std::nullopt));
       const std::size_t before = buffered_bytes_;
       // Another member may own the partitions once the session has expired.
-      if (!session_ || session_->is_alive(now)) MOLDAU_CO_TRY(give(out));
+      if (!is_subscribed() || subscribed()->session->is_alive(now)) MOLDAU_CO_TRY(give(out));
       // Some records are nothing for a reader: those of aborted transactions, or from before a seek.
       bool was_in_vain = out.empty() && buffered_bytes_ < before;
       if (!options_.interceptors.empty() && !out.batches.empty()) {
@@ -214,9 +270,11 @@ rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
     }
     if (!is_over) {
       auto at = call.until;
-      if (may_auto_commit()) at = std::min(at, std::max(next_auto_commit_, now + std::chrono::seconds(1)));
+      if (committer_.may_auto_commit()) {
+        at = std::min(at, std::max(committer_.next_auto_commit(), now + std::chrono::seconds(1)));
+      }
       // A member that is to join anew may have to wait until its last calls have ended.
-      if (group_failure_) at = std::min(at, after_ms(options_.client.retry_backoff_max_ms));
+      if (is_subscribed() && subscribed()->failure) at = std::min(at, after_ms(options_.client.retry_backoff_max_ms));
       wake_polls_at(at);
     }
     co_await news_.wait();
@@ -227,7 +285,7 @@ rt::task<result<polled>> consumer::impl::wait_for_records(poll_call& call) {
 void consumer::impl::end_cancelled_poll() {
   if (poll_ == nullptr || !poll_->to.token().is_cancelled()) return;
   poll_ = nullptr;
-  if (session_) session_->on_poll(runtime_.world().now());
+  report_poll(runtime_.world().now());
   news_.notify_all();
 }
 

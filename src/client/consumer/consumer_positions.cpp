@@ -20,6 +20,11 @@ namespace {
 /// place goes unnoticed (`broker.session.timeout.ms`, nine seconds).
 constexpr std::int64_t doubt_ms = 10'000;
 
+std::string_view policy_name(offset_reset policy) {
+  if (policy == offset_reset::earliest) return "earliest";
+  return policy == offset_reset::by_duration ? "by_duration" : "latest";
+}
+
 }  // namespace
 
 /// The time that `offset_reset` means now.
@@ -44,6 +49,10 @@ void consumer::impl::see_topic(consumed_partition& state, const topic_id& now) {
   // A broker that lags behind still reports the deleted topic.
   if (now == previous && !state.is_topic_refused) return;
   previous = state.topic();
+  if (state.has_fetched) {
+    committer_.remember_origins({&state});
+    state.renew_name();
+  }
   state.is_of(now);
   state.is_topic_refused = false;
   // The application may have set this position for the new topic.
@@ -85,14 +94,29 @@ void consumer::impl::reset_by_policy(consumed_partition& state, errc why, std::s
                               state.of().topic, what)});
 }
 
+/// Says how many records the reset of an invalid offset skips or repeats. Some offsets may have had no record.
+void consumer::impl::report_reset(const consumed_partition& state, offset to) {
+  const offset from = state.invalid_offset;
+  if (from == no_offset || from == to) return;
+  log_unfiltered(
+      *cluster_,
+      fmt::format("offset {} is out of range in partition {} of '{}': reading continues at {} (auto.offset.reset={}), "
+                  "which {} up to {} records",
+                  from.value(), state.of().partition.value(), state.of().topic, to.value(),
+                  policy_name(options_.offset_reset), to > from ? "skips" : "repeats",
+                  to > from ? to - from : from - to));
+}
+
 /// Asks for the group's commits; what has none goes where `offset_reset` says.
 rt::task<void> consumer::impl::find_commits(rounds which) {
   const auto self = shared_from_this();
   std::vector<topic_partition> partitions;
   for (const auto& [partition, round] : which) partitions.push_back(partition);
   result<committed_offsets> got = committed_offsets();
+  // This consumer may have had the partitions a moment ago.
+  static_cast<void>(co_await committer_.await_commits_of(partitions, after_ms(options_.client.api_timeout_ms)));
   if (options_.group_id) got = co_await fetch_committed(cluster_, *options_.group_id, std::move(partitions), true);
-  if (closed_) co_return;
+  if (is_disconnected()) co_return;
   for (const auto& [partition, round] : which) {
     consumed_partition* state = state_of(partition, round);
     if (state == nullptr) continue;
@@ -101,7 +125,7 @@ rt::task<void> consumer::impl::find_commits(rounds which) {
       state->not_before = after_ms(options_.client.retry_backoff_ms);
     } else if (const auto from = got->find(partition); from != got->end()) {
       state->resolved({from->second.offset, from->second.leader_epoch});
-      state->committed = from->second.offset;
+      state->committed = from->second;
       cluster_->view().saw_epoch(partition.topic, partition.partition, from->second.leader_epoch);
     } else {
       begin(*state);
@@ -109,7 +133,7 @@ rt::task<void> consumer::impl::find_commits(rounds which) {
   }
   if (!got && !may_retry(got.error().code)) {
     fail_with(got.error());
-  } else if (!got && !closing_) {
+  } else if (!got && !is_closing()) {
     cluster_->log(log_severity::warn, fmt::format("reading waits for the group's offsets: {}", got.error().message));
   }
   news_.notify_all();
@@ -133,13 +157,14 @@ rt::task<void> consumer::impl::find_offsets(rounds which, std::map<topic_partiti
         got->at(partition) = at;
     }
   }
-  if (closed_) co_return;
+  if (is_disconnected()) co_return;
   for (const auto& [partition, round] : which) {
     consumed_partition* state = state_of(partition, round);
     if (state == nullptr) continue;
     state->busy = false;
     const result<listed_offset> at = got ? got->at(partition) : std::unexpected(got.error());
     if (at && at->offset != no_offset) {
+      report_reset(*state, at->offset);
       state->reset_done({at->offset, at->leader_epoch});
       continue;
     }
@@ -168,7 +193,7 @@ rt::task<void> consumer::impl::validate(broker_id leader, rounds which) {
                                                 .leader_epoch = state->fetch_position().epoch});
   }
   auto to = co_await cluster_->broker(leader);
-  if (closed_) co_return;
+  if (is_disconnected()) co_return;
   constexpr std::int16_t first_version_for_consumers = 3;
   const bool can_tell =
       to && (*to)
@@ -181,7 +206,7 @@ rt::task<void> consumer::impl::validate(broker_id leader, rounds which) {
     got = co_await (*to)->call<offset_for_leader_epoch_response>(std::move(request),
                                                                  {.version_min = first_version_for_consumers});
   }
-  if (closed_) co_return;
+  if (is_disconnected()) co_return;
   for (const auto& [partition, round] : which) {
     if (consumed_partition* state = state_of(partition, round)) {
       state->busy = false;
@@ -233,10 +258,6 @@ void consumer::impl::judge_end(const topic_partition& of, std::uint64_t round, l
     state->doubted_until.reset();
     return;
   }
-  const std::string warning = fmt::format("the log of partition {} of '{}' was cut at offset {}, below {}",
-                                          of.partition.value(), of.topic, end.offset.value(), stood.value());
-  cluster_->world().log().named("client").warn("{}", warning);
-  log_by_default(*cluster_, warning);
   const bool end_is_known = end.offset >= offset(0) && end.epoch >= leader_epoch(0);
   if (options_.offset_reset == offset_reset::none) {
     state->not_before = after_ms(options_.client.retry_backoff_max_ms);
@@ -247,10 +268,14 @@ void consumer::impl::judge_end(const topic_partition& of, std::uint64_t round, l
                      of.partition.value(), of.topic,
                      end_is_known ? fmt::format(" at offset {}", end.offset.value()) : std::string(), stood.value())});
   } else if (end_is_known) {
+    log_unfiltered(*cluster_, fmt::format("the log of partition {} of '{}' was cut at offset {}: up to {} records that "
+                                          "were read are gone, and reading continues there",
+                                          of.partition.value(), of.topic, end.offset.value(), stood - end.offset));
     state->seek(end, next_round_++);
     state->skip_validation(by);
   } else {
     state->reset(policy_time(), next_round_++);
+    state->invalid_offset = stood;
   }
 }
 

@@ -6,15 +6,15 @@ void consumer::impl::add_to(client::statistics& into) const {
   into.prefetched_bytes = buffered_bytes_;
   into.rebalances = rebalances_;
   into.group_id = options_.group_id.value_or("");
-  if (session_) into.group_state = session_->state_name();
+  if (is_subscribed()) into.group_state = subscribed()->session->state_name();
   for (const auto& [partition, state] : assigned_) {
     const partition_view* view = cluster_->view().partition(partition.topic, partition.partition);
     into.partitions.push_back({.partition = partition,
                                .leader = view != nullptr ? view->leader : no_broker,
                                .received_records = state.received.records,
                                .received_bytes = state.received.bytes,
-                               .position = state.has_position() ? state.position().offset : no_offset,
-                               .committed = state.committed,
+                               .position = state.has_position() ? state.seen().offset : no_offset,
+                               .committed = state.committed.offset,
                                .high_watermark = state.high_watermark,
                                .lag = lag_of(state).value_or(-1)});
   }
@@ -28,7 +28,10 @@ rt::task<result<client::statistics>> consumer::impl::statistics() {
 
 void consumer::impl::report_statistics() {
   cluster_->report_statistics("consumer", [weak = weak_from_this()](client::statistics& into) {
-    if (const auto self = weak.lock()) self->add_to(into);
+    const auto self = weak.lock();
+    if (!self) return;
+    self->note_seen(std::nullopt);
+    self->add_to(into);
   });
 }
 

@@ -146,8 +146,8 @@ void consumer_session::back_off() {
 void consumer_session::lose_membership(std::string_view why) {
   if (!is_member()) return;
   if (!stopping_.stop_requested()) {
-    cluster_->log(log_severity::warn,
-                  fmt::format("group '{}': this member has lost its partitions: {}", options_.group_id, why));
+    log_unfiltered(*cluster_,
+                   fmt::format("group '{}': this member has lost its partitions: {}", options_.group_id, why));
   }
   epoch_ = 0;
   joined_epoch_ = -1;

@@ -80,6 +80,7 @@ void group_session::rejoin(std::string reason) {
 
 void group_session::on_commit_refused(errc code, const group_membership::identity& of) {
   membership_.on_commit_refused(code, of);
+  report_loss(membership_.reason());
   run_news_.notify_all();
 }
 
@@ -108,9 +109,14 @@ std::int64_t group_session::heartbeat_timeout_ms() const {
 
 void group_session::expire_session() {
   if (!membership_.expire_session(cluster_->world().now())) return;
-  cluster_->log(log_severity::warn,
-                fmt::format("group '{}': the session has expired, and this member's assignment is lost{}",
-                            options_.group_id, logged_failure_.empty() ? "" : "; last error: " + logged_failure_));
+  report_loss("the session has expired" + (logged_failure_.empty() ? "" : "; last error: " + logged_failure_));
+}
+
+void group_session::report_loss(std::string_view reason) {
+  if (std::exchange(reported_losses_, membership_.losses()) == membership_.losses() || stopping_.stop_requested())
+    return;
+  log_unfiltered(*cluster_, fmt::format("group '{}': this member has lost its {}: {}", options_.group_id,
+                                        options_.protocol_type == "consumer" ? "partitions" : "assignment", reason));
 }
 
 rt::task<void> group_session::wait_for_news(rt::event& news, rt::time_point asked_at) {
@@ -193,6 +199,7 @@ void group_session::unreachable(const error& why) {
             std::exchange(logged_failure_, cause) != cause);
   expire_session();
   membership_.on_unreachable(cluster_->world().now());
+  report_loss(membership_.reason());
   if (!may_retry(why.code)) fail_with(why);
 }
 
@@ -292,6 +299,7 @@ rt::task<void> group_session::join() {
   const bool is_leader = answer.error_code == errc::none && answer.leader == answer.member_id;
   const auto joined = membership_.on_join(answer.error_code, std::string(answer.member_id), answer.generation_id,
                                           is_leader, cluster_->world().now());
+  report_loss(membership_.reason());
   if (!joined) {
     fail_with(joined.error());
     co_return;
@@ -326,6 +334,7 @@ rt::task<void> group_session::sync(std::string protocol, std::optional<std::vect
     if (!led) {
       if (may_retry(led.error().code)) {
         membership_.on_unreachable(cluster_->world().now());
+        report_loss(membership_.reason());
       } else {
         fail_with(led.error());
       }
@@ -358,6 +367,7 @@ rt::task<void> group_session::sync(std::string protocol, std::optional<std::vect
   const errc code = (*got)->error_code;
   answered(code);
   auto synced = membership_.on_sync(code, cluster_->world().now());
+  report_loss(membership_.reason());
   if (synced && code == errc::none) {
     membership_.on_confirmed(sent_at);
     // Heartbeats go on while the user takes its assignment.
@@ -394,7 +404,9 @@ rt::task<void> group_session::heartbeat() {
   answered((*got)->error_code);
   const auto now = cluster_->world().now();
   const bool was_alive = membership_.is_session_alive(now);
-  if (const auto known = membership_.on_heartbeat((*got)->error_code, who, now); !known) {
+  const auto known = membership_.on_heartbeat((*got)->error_code, who, now);
+  report_loss(known ? membership_.reason() : known.error().message);
+  if (!known) {
     fail_with(known.error());
     co_return;
   }
@@ -410,6 +422,9 @@ rt::task<void> group_session::leave(std::string reason, bool even_if_static) {
   while (asks_for_id_ && cluster_->world().now() < until) co_await beat_news_.wait();
   const std::string my_id = membership_.member_id();
   membership_.on_left();
+  report_loss(reason);
+  // The coordinator may hold a static member's request until the round ends, and nobody needs the response.
+  if (const connection_ptr round = round_connection_; round && is_over() && options_.instance_id) round->close();
   if (my_id.empty() || (options_.instance_id && !even_if_static)) co_return;
   // The second attempt finds a coordinator that has moved since the last request.
   if (!co_await send_leave(my_id, reason) && cluster_->world().now() < until) co_await send_leave(my_id, reason);

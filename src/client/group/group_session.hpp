@@ -91,6 +91,8 @@ class group_session final : public member_session, public std::enable_shared_fro
   void arm_probe();
   rt::task<void> probe_coordinator();
   void expire_session();
+  /// Logs a loss of the membership, once.
+  void report_loss(std::string_view reason);
   [[nodiscard]] std::int64_t heartbeat_timeout_ms() const;
   /// False if another attempt may help.
   rt::task<bool> send_leave(const std::string& member_id, const std::string& reason);
@@ -117,6 +119,7 @@ class group_session final : public member_session, public std::enable_shared_fro
   std::unique_ptr<rt::timer> probe_timer_;
   /// Logged once until the coordinator responds again.
   std::string logged_failure_;
+  std::uint64_t reported_losses_ = 0;
 };
 
 }  // namespace moldau::client

@@ -71,6 +71,23 @@ std::vector<topic_partition> of(const std::string& topic, std::initializer_list<
   return out;
 }
 
+std::string broker_properties() {
+  return std::string(server_properties);
+}
+
+void use(rebalancing protocol, consumer_options& in) {
+  if (protocol == rebalancing::cooperative) in.assignors = {cooperative_sticky_assignor()};
+  if (protocol != rebalancing::kip848) return;
+  in.protocol = consumer_protocol::consumer;
+  // The broker's default.
+  in.session_timeout_ms = 45'000;
+}
+
+std::ostream& operator<<(std::ostream& to, rebalancing protocol) {
+  if (protocol == rebalancing::eager) return to << "Eager";
+  return to << (protocol == rebalancing::cooperative ? "Cooperative" : "Kip848");
+}
+
 reader::reader(sim::host& on, consumer_options options)
     : host_(on), consumer_(std::make_unique<consumer>(consumer::make(std::move(options)).value())) {}
 
@@ -137,7 +154,7 @@ void reader::close(close_options how) {
   consumer_->close(how).then([this](const result<void>&) { closed_ = true; });
 }
 
-Groups::Groups() : broker(broker_host, std::string(server_properties)) {
+Groups::Groups(std::uint64_t seed) : world(seed), broker(broker_host, broker_properties()) {
   broker.start();
   EXPECT_TRUE(until([&] { return broker.ready(); }));
 }

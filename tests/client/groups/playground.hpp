@@ -64,7 +64,7 @@ class reader {
 /// A broker and hosts for its clients.
 class Groups : public ::testing::Test {
  protected:
-  Groups();
+  explicit Groups(std::uint64_t seed = 7);
 
   sim::host& add_host(const std::string& name) { return world.add_host(name); }
   consumer_options options(sim::host& on, std::string group = "g");
@@ -87,12 +87,21 @@ class Groups : public ::testing::Test {
   /// `covers`, and it stays so for a while.
   bool settles(const std::string& topic, std::int32_t partitions);
 
-  sim::simulator world{7};
+  sim::simulator world;
   sim::host& broker_host = world.add_host("broker", 2);
   sim::host& tools = world.add_host("tools");
   scenarios::broker_process broker;
   std::list<reader> readers;
 };
+
+/// The properties that the broker of `Groups` starts with.
+[[nodiscard]] std::string broker_properties();
+
+/// The ways in which a group moves its partitions.
+enum class rebalancing : std::uint8_t { eager, cooperative, kip848 };
+void use(rebalancing protocol, consumer_options& in);
+std::ostream& operator<<(std::ostream& to, rebalancing protocol);
+inline const auto all_protocols = ::testing::Values(rebalancing::eager, rebalancing::cooperative, rebalancing::kip848);
 
 [[nodiscard]] std::vector<topic_partition> of(const std::string& topic, std::initializer_list<int> partitions);
 

@@ -1,0 +1,65 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "client/group/member_session.hpp"
+#include "data/java_pattern.hpp"
+#include "moldau/client/consumer.hpp"
+
+namespace moldau::client {
+
+/// The application has chosen the partitions with `assign`.
+struct manual_assignment {};
+
+/// A consumer's state from its first `subscribe` until `unsubscribe`. It outlives the tasks of its session.
+struct group_subscription {
+  /// Never null.
+  std::shared_ptr<member_session> session;
+  /// Sorted. With a pattern, the topics that match it.
+  std::vector<std::string> topics;
+  std::optional<data::java_pattern> pattern;
+  /// Shared with the calls that the listener still has to get.
+  std::shared_ptr<rebalance_listener> listener = std::make_shared<rebalance_listener>();
+
+  /// Why the session ended. One poll returns it, and the next one starts the session again.
+  std::optional<error> failure;
+  bool is_failure_told = false;
+  /// Whether partitions were lost since the last assignment, with records that auto commit hadn't committed.
+  bool has_lost_uncommitted = false;
+
+  /// Set by `unsubscribe` and `close`: the end of the wait for the last commits. Until the session is stopped, it sends
+  /// heartbeats and finishes a round that has begun, but it begins no other.
+  std::optional<rt::time_point> leave_by;
+  [[nodiscard]] bool is_leaving() const { return leave_by.has_value(); }
+  [[nodiscard]] bool is_stopped() const { return session->stopping().stop_requested(); }
+
+  bool is_handing_over = false;
+  /// From `on_revoked` until their last commit has ended: the partitions that are gone for the application. Sorted.
+  std::vector<topic_partition> revoked;
+
+  /// The topics in this member's last JoinGroup.
+  std::vector<std::string> joined_topics;
+  /// At the leader: the group's topics as they were when it assigned them.
+  assignable_topics divided;
+  /// Whether this leader has kept partitions back until their owners have given them up.
+  bool has_rest = false;
+  /// Whether the current round is the one that this leader asked for because nobody had got those partitions.
+  bool is_finishing = false;
+
+  /// Whether this static member may have got its predecessor's assignment without a round (KIP-345).
+  bool may_have_inherited = false;
+  /// The topics' numbers of partitions when the inherited assignment was last checked.
+  std::optional<std::map<std::string, std::size_t>> checked_partitions;
+};
+
+/// Tasks hold the `group_subscription` that they work for, since a later one may have replaced it when they resume.
+using subscription_state = std::variant<std::monostate, manual_assignment, std::shared_ptr<group_subscription>>;
+
+}  // namespace moldau::client
