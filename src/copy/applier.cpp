@@ -8,23 +8,6 @@
 
 namespace moldau::copy {
 
-rt::task<result<void>> apply_topic(const session& at, std::string name, topic_changes changes, bool validate_only) {
-  const auto partitions = static_cast<std::int32_t>(changes.partitions);
-  if (changes.is_new) {
-    std::vector<client::new_topic> topic{
-        {.name = name, .partitions = partitions, .replication_factor = static_cast<std::int16_t>(changes.replicas)}};
-    for (const client::config_change& one : changes.settings) topic.front().configs[one.name] = one.value;
-    MOLDAU_CO_TRY(co_await at.wait_for_all(at.admin().create_topics(std::move(topic), validate_only)));
-    co_return result<void>();
-  }
-  if (partitions > 0) {
-    std::map<std::string, client::new_partitions> totals{{name, {.total = partitions}}};
-    MOLDAU_CO_TRY(co_await at.wait_for_all(at.admin().create_partitions(std::move(totals), validate_only)));
-  }
-  const client::config_resource resource{.name = std::move(name)};
-  co_return co_await apply_settings(at, resource, std::move(changes.settings), validate_only);
-}
-
 rt::task<result<void>> apply_settings(const session& at, client::config_resource of,
                                       std::vector<client::config_change> changes, bool validate_only) {
   if (changes.empty()) co_return result<void>();

@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,14 @@ using acl_recorder = std::function<rt::task<result<void>>(const acl_set&)>;
 /// Creates the topic, or adds its partitions and changes its settings.
 [[nodiscard]] rt::task<result<void>> apply_topic(const session& at, std::string name, topic_changes changes,
                                                  bool validate_only = false);
+
+/// Creates the new ones of the planned topics at any Kafka, without the settings that it doesn't support; `note` gets a
+/// line for those. Returns each topic's settings with the inherited ones, as far as the cluster tells them. A topic
+/// that exists by now is no failure.
+[[nodiscard]] rt::task<result<std::map<std::string, setting_values>>> create_accepted_topics(
+    const session& at, std::map<std::string, topic_changes> planned, note_sink note, bool validate_only = false);
+/// The setting that a broker's refusal calls unknown.
+[[nodiscard]] std::optional<std::string> find_unknown_setting(const error& refusal, const setting_values& asked);
 
 /// Makes all changes or none.
 [[nodiscard]] rt::task<result<void>> apply_settings(const session& at, client::config_resource of,

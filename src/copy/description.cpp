@@ -10,7 +10,8 @@ void topic_facts::add_settings(const std::vector<client::config_entry>& entries)
     } else if (one.name == config::origin_property) {
       origin = config::topic_origin::parse(one.value.value_or(""));
     } else if (one.value) {
-      settings[one.name] = {*one.value, one.source == client::config_source::topic};
+      settings[one.name] = {*one.value, one.source == client::config_source::topic,
+                            one.source == client::config_source::default_value};
     }
   }
 }

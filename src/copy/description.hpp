@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -24,6 +25,8 @@ struct topic_setting {
   std::string value;
   /// Set on the topic, and not inherited from its brokers.
   bool is_own = false;
+  /// Kafka's default, which the brokers haven't changed either.
+  bool is_default = false;
 };
 
 struct topic_facts {
@@ -76,6 +79,11 @@ struct description {
   std::vector<std::string> unread = {};
   /// Without internal topics. Their settings count only with `part::topics`; a plan of ACLs needs only their names.
   topic_table topics = {};
+  /// Limits the replicas of a mirror's new topics.
+  std::size_t brokers = SIZE_MAX;
+  /// By missing topic: the settings that it would have, with those that it would inherit. Only a validation of its
+  /// creation tells them.
+  std::map<std::string, setting_values> previews = {};
   /// The partitions that can take offsets.
   std::map<topic_partition, offset_range> ranges = {};
   /// A destination has an entry in these two for each group that was read, even if it is empty. No other is planned.
@@ -90,6 +98,10 @@ struct description {
 };
 
 inline constexpr std::string_view registry_topic = "_schemas";
+/// By default brokers refuse records that are an hour ahead. Those before Kafka 3.6 don't know these settings, and take
+/// any timestamp.
+inline constexpr std::array<std::string_view, 2> timestamp_limits{"message.timestamp.before.max.ms",
+                                                                  "message.timestamp.after.max.ms"};
 /// Begins the metadata of a plain mirror's commits. Their offsets are positions in another cluster's log.
 inline constexpr std::string_view resume_format = "moldau-mirror-1";
 

@@ -38,6 +38,8 @@ struct ledger {
   std::map<std::string, topic_id> promoted = {};
   /// By topic: the names and values. Only `mode::follow` also removes others.
   std::map<std::string, std::set<std::pair<std::string, std::string>>> topic_settings = {};
+  /// By topic: those that rejoins to this source have recorded.
+  std::map<std::string, topic_layout> layouts = {};
 
   acl_set acls = {};
   /// Promotions have left these to the destination.

@@ -53,6 +53,7 @@ struct acl_changes {
 
 /// The changes to a destination, and the things to tell the operator.
 struct plan {
+  /// By their names at the destination.
   std::map<std::string, topic_changes> topics = {};
   /// These two have an entry for each planned group, also without changes.
   std::map<std::string, offset_changes> offsets = {};
@@ -62,7 +63,8 @@ struct plan {
   std::vector<client::config_change> rules = {};
   /// Sentences that hold once the changes are applied.
   std::vector<std::string> reports = {};
-  /// Set if the ACLs stay as they are because the source seems to have lost its state. No new topic may be copied then.
+  /// Why no new topic may be copied: the ACLs stay as they are because the source seems to have lost its state, or a
+  /// plain mirror's copy would change the records.
   std::optional<std::string> obstacle = {};
 
   [[nodiscard]] bool has_changes() const;

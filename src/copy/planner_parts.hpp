@@ -6,6 +6,11 @@
 namespace moldau::copy {
 
 [[nodiscard]] result<void> plan_topics(const plan_request& asked, plan& into);
+[[nodiscard]] std::vector<client::config_change> plan_new_plain_settings(const plan_request& asked,
+                                                                         const std::string& topic,
+                                                                         std::vector<std::string>& reports);
+/// Reports where an existing topic differs from its source, or sets the plan's obstacle.
+void check_plain_copy(const plan_request& asked, const std::string& topic, plan& into);
 [[nodiscard]] result<void> plan_group_offsets(const plan_request& asked, plan& into);
 [[nodiscard]] result<void> plan_rejoined_offsets(const plan_request& asked, plan& into);
 [[nodiscard]] result<void> plan_group_settings(const plan_request& asked, plan& into);

@@ -16,6 +16,12 @@ namespace {
 
 using setting_table = std::map<std::string, topic_setting>;
 
+struct settings_plan {
+  std::vector<client::config_change> changes;
+  /// The source's settings that the copy doesn't get, each with its reason.
+  std::vector<std::string> left_out;
+};
+
 /// Throttles name brokers, and tiering depends on the cluster's object store.
 bool belongs_to_cluster(std::string_view setting) {
   return setting.ends_with(".throttled.replicas") || setting.starts_with("remote.") || setting.starts_with("local.");
@@ -97,6 +103,76 @@ std::vector<client::config_change> diff_settings(const setting_table& wanted, co
   return out;
 }
 
+/// The changes that give a mirrored `copy` the source's settings. `earlier` may be null.
+settings_plan plan_mirrored_settings(const topic_facts& source, const topic_facts& copy, const topic_layout* earlier) {
+  settings_plan out;
+  setting_table wanted = choose_mirrored_settings(source, out.left_out);
+  for (auto& [name, setting] : wanted) {
+    // A new copy must never be cleaned by another policy than its source's.
+    if (name == "cleanup.policy" && !copy.settings.contains(name)) setting.is_own = true;
+    // The first direction has turned this cluster's default into a setting of the source's topic.
+    if (earlier != nullptr && earlier->inherited.contains(name) && earlier->inherited.at(name) == setting.value)
+      setting.is_own = false;
+  }
+  if (const auto minimum = wanted.find("min.insync.replicas"); minimum != wanted.end()) {
+    if (earlier != nullptr) restore_lowered_minimum(source, *earlier, minimum->second.value);
+    if (std::cmp_greater(std::strtoll(minimum->second.value.c_str(), nullptr, 10), copy.replicas))
+      minimum->second.value = std::to_string(copy.replicas);
+  }
+  out.changes = diff_settings(wanted, copy);
+  std::erase_if(out.changes, [](const client::config_change& one) { return belongs_to_cluster(one.name); });
+  plan_tiering(source, copy, earlier, out);
+  return out;
+}
+
+std::size_t choose_replicas(const plan_request& asked, const std::string& topic) {
+  const std::size_t of_source = asked.source.topics.at(topic).replicas;
+  const std::size_t brokers = asked.destination.brokers;
+  if (asked.how != mode::follow && asked.how != mode::plain) return of_source;
+  if (asked.replicas > 0) return asked.replicas;
+  if (asked.how == mode::plain) return std::max<std::size_t>(std::min(of_source, brokers), 1);
+  if (const auto earlier = asked.before.layouts.find(topic); earlier != asked.before.layouts.end())
+    return std::max(earlier->second.replicas, std::min(of_source, brokers));
+  std::size_t wanted = of_source;
+  if (of_source >= asked.source.brokers) {
+    // A topic that was created at a small standby gets as many as most topics had here before the rejoin.
+    std::map<std::size_t, std::size_t> topics_by_replicas;
+    for (const auto& [name, layout] : asked.before.layouts) ++topics_by_replicas[layout.replicas];
+    const auto most = std::ranges::max_element(topics_by_replicas, {},
+                                               [](const auto& one) { return std::pair(one.second, one.first); });
+    if (most != topics_by_replicas.end()) wanted = std::max(wanted, most->first);
+  }
+  return std::min(wanted, brokers);
+}
+
+std::vector<client::config_change> plan_followed_settings(const plan_request& asked, const std::string& topic,
+                                                          const topic_facts& copy, std::vector<std::string>& reports) {
+  const auto earlier = asked.before.layouts.find(topic);
+  settings_plan settings = plan_mirrored_settings(asked.source.topics.at(topic), copy,
+                                                  earlier == asked.before.layouts.end() ? nullptr : &earlier->second);
+  if (!settings.left_out.empty())
+    reports.push_back(fmt::format("the copy of '{}' doesn't get {}", topic, join_some(settings.left_out)));
+  return std::move(settings.changes);
+}
+
+void report_replicas(const plan_request& asked, const std::string& topic, std::size_t present, bool is_new,
+                     std::vector<std::string>& reports) {
+  const std::size_t wanted = choose_replicas(asked, topic);
+  if (asked.how != mode::follow) {
+    if (present != wanted && asked.how != mode::plain)
+      reports.push_back(fmt::format("'{}' keeps its replication factor {} in place of {}", topic, present, wanted));
+  } else if (present < wanted) {
+    reports.push_back(
+        fmt::format("warning: the copy of '{0}' has {1} replica(s) in place of {2}, as happens if a client has created "
+                    "the topic first. Run 'moldau cluster replicate {2} {0}' at the destination",
+                    topic, present, wanted));
+  } else if (is_new && asked.replicas == 0 && wanted == asked.source.brokers &&
+             wanted < std::min<std::size_t>(asked.destination.brokers, 3)) {
+    reports.push_back(
+        fmt::format("new copies get {} replica(s), as the source has no more brokers; -r sets more", wanted));
+  }
+}
+
 /// A writable topic may have settings of its own, so only those in the ledger are removed.
 std::vector<client::config_change> plan_loaded_settings(const plan_request& asked, const std::string& topic,
                                                         const topic_facts& copy, std::vector<std::string>& reports) {
@@ -139,52 +215,32 @@ topic_layout layout_of(const topic_facts& topic, std::string source_cluster) {
   return out;
 }
 
-settings_plan plan_settings(const topic_facts& source, const topic_facts& copy, const topic_layout* earlier) {
-  settings_plan out;
-  setting_table wanted = choose_mirrored_settings(source, out.left_out);
-  for (auto& [name, setting] : wanted) {
-    // A new copy must never be cleaned by another policy than its source's.
-    if (name == "cleanup.policy" && !copy.settings.contains(name)) setting.is_own = true;
-    // The first direction has turned this cluster's default into a setting of the source's topic.
-    if (earlier != nullptr && earlier->inherited.contains(name) && earlier->inherited.at(name) == setting.value)
-      setting.is_own = false;
-  }
-  if (const auto minimum = wanted.find("min.insync.replicas"); minimum != wanted.end()) {
-    if (earlier != nullptr) restore_lowered_minimum(source, *earlier, minimum->second.value);
-    if (std::cmp_greater(std::strtoll(minimum->second.value.c_str(), nullptr, 10), copy.replicas))
-      minimum->second.value = std::to_string(copy.replicas);
-  }
-  out.changes = diff_settings(wanted, copy);
-  std::erase_if(out.changes, [](const client::config_change& one) { return belongs_to_cluster(one.name); });
-  plan_tiering(source, copy, earlier, out);
-  return out;
-}
-
 result<void> plan_topics(const plan_request& asked, plan& into) {
   MOLDAU_TRY_ASSIGN(const name_filter chosen, name_filter::make(asked.filters));
   for (const auto& [name, source] : asked.source.topics) {
     MOLDAU_TRY_ASSIGN(const bool is_chosen, chosen.includes(name));
-    const bool is_new = !asked.destination.topics.contains(name);
+    const std::string target = asked.name_of_copy(name);
+    const bool is_new = !asked.destination.topics.contains(target);
     if (!is_chosen || source.failure || asked.before.promoted.contains(name) || asked.before.leftovers.contains(name) ||
         (is_new && into.obstacle))
       continue;
-    const topic_facts copy = is_new ? topic_facts{.replicas = source.replicas} : asked.destination.topics.at(name);
-    topic_changes changes{.is_new = is_new, .replicas = is_new ? source.replicas : 0};
+    topic_changes changes{.is_new = is_new, .replicas = is_new ? choose_replicas(asked, name) : 0};
+    const topic_facts missing{.replicas = changes.replicas};
+    const topic_facts& copy = is_new ? missing : asked.destination.topics.at(target);
     if (copy.partitions < source.partitions) changes.partitions = source.partitions;
     if (copy.failure) {
-      into.reports.push_back(fmt::format("the settings of '{}' are unknown: {}", name, copy.failure->message));
+      into.reports.push_back(fmt::format("the settings of '{}' are unknown: {}", target, copy.failure->message));
     } else if (asked.how == mode::follow) {
-      settings_plan settings = plan_settings(source, copy);
-      changes.settings = std::move(settings.changes);
-      if (!settings.left_out.empty())
-        into.reports.push_back(fmt::format("the copy of '{}' doesn't get {}", name, join_some(settings.left_out)));
-    } else {
+      changes.settings = plan_followed_settings(asked, name, copy, into.reports);
+    } else if (asked.how != mode::plain) {
       changes.settings = plan_loaded_settings(asked, name, copy, into.reports);
+    } else if (is_new) {
+      changes.settings = plan_new_plain_settings(asked, name, into.reports);
+    } else {
+      check_plain_copy(asked, name, into);
     }
-    if (copy.replicas != source.replicas)
-      into.reports.push_back(
-          fmt::format("'{}' keeps its replication factor {} in place of {}", name, copy.replicas, source.replicas));
-    if (is_new || changes.partitions > 0 || !changes.settings.empty()) into.topics[name] = std::move(changes);
+    report_replicas(asked, name, copy.replicas, is_new, into.reports);
+    if (is_new || changes.partitions > 0 || !changes.settings.empty()) into.topics[target] = std::move(changes);
   }
   return {};
 }

@@ -18,6 +18,7 @@ rt::task<result<topic_follower::outcome>> topic_follower::follow(topic_table sou
   MOLDAU_CO_TRY_ASSIGN(const topic_table copies, co_await describe_topics(destination_, options_.chosen));
   // After the topics: a promotion is recorded before its marker is removed.
   MOLDAU_CO_TRY(co_await log_.write([](const stored_state&, state_changes&) { return result<void>(); }));
+  planner_.emplace(source_, destination_, log_.state(), static_cast<std::size_t>(options_.replication_factor));
   co_await confirm_changed_settings(sources, copies);
   outcome out;
   co_await client::for_each_concurrently(sources, [&](const auto& topic) -> rt::task<void> {
@@ -46,7 +47,7 @@ rt::task<void> topic_follower::confirm_changed_settings(topic_table& sources, co
   for (const auto& [name, copy] : copies) {
     const auto source = sources.find(name);
     if (source == sources.end() || source->second.failure || !copy.mirrors(source_.id())) continue;
-    if (!plan_changes(name, source->second, copy).empty()) changed.insert(*source);
+    if (!planner_->plan(name, source->second, &copy).changes.settings.empty()) changed.insert(*source);
   }
   const auto confirmed = co_await confirm_settings(source_, changed, persistence::once);
   for (auto& [name, topic] : changed) {
@@ -112,34 +113,15 @@ rt::task<result<void>> topic_follower::follow_topic(const std::string& name, con
   co_return co_await update_copy(name, source, *copy);
 }
 
-std::vector<client::config_change> topic_follower::plan_changes(const std::string& name, const topic_facts& source,
-                                                                const topic_facts& copy) {
-  settings_plan plan = copy::plan_settings(source, copy, log_.state().find_layout(name, source_.id()));
-  if (!plan.left_out.empty())
-    note_once(fmt::format("the copy of '{}' doesn't get {}", name, copy::join_some(plan.left_out)));
-  return std::move(plan.changes);
+copy::topic_changes topic_follower::plan_changes(const std::string& name, const topic_facts& source,
+                                                 const topic_facts* copy) {
+  topic_planner::planned_copy planned = planner_->plan(name, source, copy);
+  for (const std::string& line : planned.reports) note_once(line);
+  return std::move(planned.changes);
 }
 
 void topic_follower::note_once(const std::string& line) {
   if (noted_.insert(line).second) note_(line);
-}
-
-std::size_t topic_follower::choose_replicas(const std::string& name, const topic_facts& source) const {
-  if (options_.replication_factor > 0) return static_cast<std::size_t>(options_.replication_factor);
-  if (const topic_layout* earlier = log_.state().find_layout(name, source_.id()))
-    return std::max(earlier->replicas, std::min(source.replicas, destination_.broker_count()));
-  std::size_t wanted = source.replicas;
-  if (source.replicas >= source_.broker_count()) {
-    // A topic that was created at a small standby gets as many as most topics had here before the rejoin.
-    std::map<std::size_t, std::size_t> topics_by_replicas;
-    for (const auto& [topic, layout] : log_.state().layouts) {
-      if (layout.source_cluster == source_.id()) ++topics_by_replicas[layout.replicas];
-    }
-    const auto most = std::ranges::max_element(topics_by_replicas, {},
-                                               [](const auto& one) { return std::pair(one.second, one.first); });
-    if (most != topics_by_replicas.end()) wanted = std::max(wanted, most->first);
-  }
-  return std::min(wanted, destination_.broker_count());
 }
 
 rt::task<result<void>> topic_follower::record_origin(const std::string& name, const topic_facts& source,
@@ -155,15 +137,8 @@ rt::task<result<void>> topic_follower::record_origin(const std::string& name, co
 }
 
 rt::task<result<void>> topic_follower::create_copy(const std::string& name, const topic_facts& source) {
-  const std::size_t replicas = choose_replicas(name, source);
-  const bool is_capped =
-      replicas == source_.broker_count() && replicas < std::min<std::size_t>(destination_.broker_count(), 3);
-  if (is_capped && options_.replication_factor == 0)
-    note_once(fmt::format("new copies get {} replica(s), as the source has no more brokers; -r sets more", replicas));
-  copy::topic_changes topic{.is_new = true,
-                            .partitions = source.partitions,
-                            .replicas = replicas,
-                            .settings = plan_changes(name, source, {.replicas = replicas})};
+  copy::topic_changes topic = plan_changes(name, source, nullptr);
+  MOLDAU_ASSERT(topic.is_new);
   const config::mirror_marker marker{
       .owner = destination_.owner(), .source_topic = source.id, .source_cluster = source_.id()};
   topic.settings.push_back({.name = std::string(config::mirror_property), .value = marker.to_text()});
@@ -234,14 +209,10 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
   marker.owner = destination_.owner();
   marker.source_cluster = source_.id();
   if (!source.id.is_zero()) marker.source_topic = source.id;
-  std::vector<client::config_change> changes = plan_changes(name, source, copy);
-  if (const std::size_t replicas = choose_replicas(name, source); copy.replicas < replicas) {
-    note_once(
-        fmt::format("warning: the copy of '{0}' has {1} replica(s) in place of {2}, as happens if a client has created "
-                    "the topic first. Run 'moldau cluster replicate {2} {0}' at the destination",
-                    name, copy.replicas, replicas));
-  }
-  const bool grows = copy.partitions < source.partitions;
+  copy::topic_changes planned = plan_changes(name, source, &copy);
+  // The settings change together with the marker, and the partitions afterwards.
+  std::vector<client::config_change> changes = std::exchange(planned.settings, {});
+  const bool grows = planned.partitions > 0;
   // A refused setting or partition is a problem of the topic, but doesn't stop its records.
   result<void> out;
   if (const auto waiting = unconfirmed_.find(name); waiting != unconfirmed_.end()) {
@@ -264,8 +235,7 @@ rt::task<result<void>> topic_follower::update_copy(const std::string& name, cons
   if (auto recorded = co_await record_origin(name, source, copy); !recorded) out = std::move(recorded);
   topic_facts copied = source;
   if (grows) {
-    const copy::topic_changes total{.partitions = source.partitions};
-    const auto grown = co_await copy::apply_topic(destination_, name, total);
+    const auto grown = co_await copy::apply_topic(destination_, name, std::move(planned));
     if (!grown) {
       out = std::unexpected(grown.error());
       copied.partitions = copy.partitions;

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -11,7 +12,8 @@
 
 namespace moldau::mirror {
 
-/// Gives the destination the source's topics, partitions and settings, and tells the copier which it owns.
+/// Decides which of the destination's topics the mirror owns, applies their plans under its markers, and tells the
+/// copier.
 class topic_follower {
  public:
   struct options {
@@ -46,7 +48,6 @@ class topic_follower {
   rt::task<result<bool>> is_promoted(const std::string& name, const topic_facts& source, const topic_facts* copy);
   /// Reads the settings that are about to change again, since their broker may be cut off from its cluster.
   rt::task<void> confirm_changed_settings(topic_table& sources, const topic_table& copies);
-  [[nodiscard]] std::size_t choose_replicas(const std::string& name, const topic_facts& source) const;
   rt::task<result<void>> record_origin(const std::string& name, const topic_facts& source, const topic_facts& copy);
   void note_once(const std::string& line);
   rt::task<result<void>> create_copy(const std::string& name, const topic_facts& source);
@@ -55,8 +56,9 @@ class topic_follower {
   /// Writes the marker with the changes, and returns the errors of those that the rules for topics refuse, by setting.
   rt::task<result<std::map<std::string, error>>> apply_changes(const std::string& name, config::mirror_marker marker,
                                                                std::vector<client::config_change> changes);
-  [[nodiscard]] std::vector<client::config_change> plan_changes(const std::string& name, const topic_facts& source,
-                                                                const topic_facts& copy);
+  /// Also notes the plan's reports.
+  [[nodiscard]] copy::topic_changes plan_changes(const std::string& name, const topic_facts& source,
+                                                 const topic_facts* copy);
 
   site& source_;
   site& destination_;
@@ -65,6 +67,8 @@ class topic_follower {
   options options_;
   note_sink note_;
   std::set<std::string> noted_;
+  /// Of the current round.
+  std::optional<topic_planner> planner_;
   /// By topic: why its changed settings wait for a later round.
   std::map<std::string, error> unconfirmed_;
   bool may_add_topics_ = true;

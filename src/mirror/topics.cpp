@@ -126,6 +126,25 @@ rt::task<result<void>> read_copies(site& source, site& destination, const stored
   co_return result<void>();
 }
 
+topic_planner::topic_planner(const site& source, const site& destination, const stored_state& state,
+                             std::size_t replicas)
+    : source_brokers_(source.broker_count()), destination_brokers_(destination.broker_count()), replicas_(replicas) {
+  for (const auto& [name, layout] : state.layouts) {
+    if (layout.source_cluster == source.id()) before_.layouts.emplace(name, layout);
+  }
+}
+
+topic_planner::planned_copy topic_planner::plan(const std::string& name, const topic_facts& source,
+                                                const topic_facts* copy) const {
+  const copy::description from{.parts = {copy::part::topics}, .topics = {{name, source}}, .brokers = source_brokers_};
+  copy::description to{.parts = {copy::part::topics}, .brokers = destination_brokers_};
+  if (copy != nullptr) to.topics.emplace(name, *copy);
+  auto made = copy::make_plan({.source = from, .destination = to, .before = before_, .replicas = replicas_});
+  // Only filters can fail a plan.
+  MOLDAU_ASSERT(made.has_value());
+  return {.changes = std::move(made->topics[name]), .reports = std::move(made->reports)};
+}
+
 rt::task<result<void>> write_marker(site& at, std::string topic, std::optional<config::mirror_marker> marker,
                                     std::vector<client::config_change> changes) {
   using operation = client::config_change::operation;

@@ -19,7 +19,6 @@
 namespace moldau::mirror {
 
 using copy::are_different_topics;
-using copy::settings_plan;
 using copy::topic_facts;
 using copy::topic_table;
 
@@ -53,6 +52,27 @@ using copy::topic_table;
 /// to plan: an earlier list may still have a topic whose ACLs were removed after it.
 [[nodiscard]] rt::task<result<void>> read_copies(site& source, site& destination, const stored_state& state,
                                                  copy::description& from, copy::description& to, copy::ledger& before);
+
+/// Plans the copies one by one, since each is fenced by its own marker.
+class topic_planner {
+ public:
+  struct planned_copy {
+    /// Without any if the copy is up to date.
+    copy::topic_changes changes;
+    std::vector<std::string> reports;
+  };
+
+  /// `replicas` is as in `copy::plan_request`.
+  topic_planner(const site& source, const site& destination, const stored_state& state, std::size_t replicas = 0);
+  /// `copy` is null if the destination lacks the topic.
+  [[nodiscard]] planned_copy plan(const std::string& name, const topic_facts& source, const topic_facts* copy) const;
+
+ private:
+  std::size_t source_brokers_;
+  std::size_t destination_brokers_;
+  std::size_t replicas_;
+  copy::ledger before_;
+};
 
 /// Sets the marker, or removes it, together with `changes`. Errors: `invalid_config`, also if its generation doesn't
 /// follow the present one.

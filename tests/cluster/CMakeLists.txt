@@ -23,7 +23,7 @@ moldau_test(cluster.kerberos_clients KIND interop UNITTEST test_kerberos_clients
 moldau_test(cluster.tiering KIND interop UNITTEST test_tiering REQUIRES interop_peers ${common})
 
 moldau_test_program(node_report SOURCES reports/node_report_test.cpp DEPS moldau_rt)
-moldau_test_program(copy_planner SOURCES copy/planner_test.cpp copy/history_test.cpp
+moldau_test_program(copy_planner SOURCES copy/planner_test.cpp copy/history_test.cpp copy/topics_test.cpp
                     DEPS moldau_copy moldau_broker moldau_client_factory)
 
 # Backups and restores of simulated clusters. MOLDAU_SIM_SEEDS sets the seeds of the model test.

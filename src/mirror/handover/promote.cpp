@@ -399,10 +399,11 @@ class promotion_run {
     topic_table current;
     for (const auto& [name, copy] : chosen_) current[name] = sources_.at(name);
     MOLDAU_CO_TRY(co_await confirm_settings(*source_, current, persistence::until_timeout));
+    const topic_planner planner(*source_, site_, log_.state());
     for (const auto& [name, topic] : current) {
       if (topic.failure) co_return std::unexpected(*topic.failure);
-      settings_plan plan = copy::plan_settings(topic, chosen_.at(name), log_.state().find_layout(name, source_->id()));
-      if (!plan.changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(plan.changes)));
+      std::vector<client::config_change> changes = planner.plan(name, topic, &chosen_.at(name)).changes.settings;
+      if (!changes.empty()) MOLDAU_CO_TRY(co_await sealed_.alter(name, std::move(changes)));
     }
     co_return result<void>();
   }

@@ -3,133 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
-#include <cstdlib>
 #include <utility>
 
 #include "base/nearest.hpp"
-#include "config/definition.hpp"
-#include "config/schema_validation.hpp"
+#include "copy/applier.hpp"
+#include "copy/reader.hpp"
 
 namespace moldau::mirror {
-namespace {
-
-/// By default brokers refuse records that are an hour ahead. Those before Kafka 3.6 don't know these properties, and
-/// take any timestamp.
-constexpr std::array<std::string_view, 2> timestamp_limits{"message.timestamp.before.max.ms",
-                                                           "message.timestamp.after.max.ms"};
-
-/// These would change or refuse the copied records, or belong to the source's brokers.
-bool is_left_at_source(std::string_view property) {
-  return property.starts_with("message.timestamp.") || property.ends_with(".throttled.replicas") ||
-         property == config::mirror_property;
-}
-
-/// Tries again without each property that the destination doesn't know. Returns the topics that would be created, or
-/// were.
-rt::task<result<std::map<std::string, client::created_topic>>> create_plain_topics(
-    site& at, std::map<std::string, client::new_topic>& topics, bool validate_only, const note_sink& note) {
-  std::map<std::string, client::created_topic> out;
-  const auto is_tiering = [](const auto& one) {
-    return one.first.starts_with("remote.") || one.first.starts_with("local.");
-  };
-  std::vector<client::new_topic> left;
-  for (const auto& [name, topic] : topics) left.push_back(topic);
-  while (!left.empty()) {
-    MOLDAU_CO_TRY_ASSIGN(const auto made,
-                         co_await at.wait(at.admin().create_topics(std::exchange(left, {}), validate_only)));
-    for (const auto& [name, outcome] : made) {
-      if (outcome) out[name] = *outcome;
-      if (outcome || outcome.error().code == errc::topic_already_exists) continue;
-      topic_properties& asked = topics.at(name).configs;
-      const std::size_t count = asked.size();
-      const auto unknown = find_unknown_property(outcome.error(), asked);
-      if (unknown && std::ranges::count(timestamp_limits, *unknown) == 0) {
-        note(fmt::format("'{}' is created without {}: the destination has no such property", name, *unknown));
-        asked.erase(*unknown);
-      } else if (outcome.error().code == errc::invalid_config && outcome.error().message.contains("Tiered") &&
-                 std::erase_if(asked, is_tiering) > 0) {
-        note(fmt::format("'{}' is created without tiering: {}", name, outcome.error().message));
-      } else if (outcome.error().code == errc::invalid_config) {
-        for (const std::string_view limit : timestamp_limits) asked.erase(std::string(limit));
-      }
-      if (asked.size() == count)
-        co_return fail(outcome.error().code, fmt::format("making '{}': {}", name, outcome.error().message));
-      left.push_back(topics.at(name));
-    }
-  }
-  co_return out;
-}
-
-/// -1 means for ever.
-std::uint64_t parse_retention(const std::string& text) {
-  const std::int64_t value = std::strtoll(text.c_str(), nullptr, 10);
-  return value < 0 ? UINT64_MAX : static_cast<std::uint64_t>(value);
-}
-
-topic_properties values_of(const std::vector<client::config_entry>& entries) {
-  topic_properties out;
-  for (const client::config_entry& one : entries) {
-    if (one.value) out[one.name] = *one.value;
-  }
-  return out;
-}
-
-}  // namespace
-
-std::map<std::string, std::string> properties_of_copy(const std::string& topic,
-                                                      const std::vector<client::config_entry>& source,
-                                                      const note_sink& note) {
-  // The records keep their timestamps, whatever the destination's defaults are.
-  std::map<std::string, std::string> out = {{"message.timestamp.type", "CreateTime"}};
-  for (const std::string_view limit : timestamp_limits) out.emplace(limit, std::to_string(INT64_MAX));
-  for (const client::config_entry& entry : source) {
-    // The source's brokers may allow larger records than the destination's.
-    if (entry.name == "max.message.bytes" && entry.value && entry.source != client::config_source::default_value)
-      out[entry.name] = *entry.value;
-    if (entry.source != client::config_source::topic || !entry.value || is_left_at_source(entry.name)) continue;
-    if (std::ranges::count(config::schema_validation_definitions(), entry.name, &config::definition::name) > 0) {
-      // The destination's registry may lack the schemas, and the topic may have records from before the validation.
-      note(fmt::format("the copy of '{}' is created without {}: schema validation could refuse the copied records",
-                       topic, entry.name));
-    } else if (config::find_topic_definition(entry.name) == nullptr) {
-      note(fmt::format("the copy of '{}' is created without {}: Kafka 4 has no such property", topic, entry.name));
-    } else {
-      out[entry.name] = *entry.value;
-    }
-  }
-  return out;
-}
-
-topic_properties find_longer_retention(const std::vector<client::config_entry>& source, const topic_properties& copy) {
-  topic_properties defaults{{"cleanup.policy", "delete"},
-                            {"retention.ms", "604800000"},
-                            {"retention.bytes", "-1"},
-                            {"delete.retention.ms", "86400000"},
-                            {"min.compaction.lag.ms", "0"}};
-  topic_properties out;
-  for (const auto& [name, wanted] : values_of(source)) {
-    if (!defaults.contains(name)) continue;
-    const std::string& present = copy.contains(name) ? copy.at(name) : defaults.at(name);
-    const auto is_added = [&, &policy = wanted](std::string_view word) {
-      return present.contains(word) && !policy.contains(word);
-    };
-    if (name == "cleanup.policy" ? is_added("delete") || is_added("compact")
-                                 : parse_retention(present) < parse_retention(wanted))
-      out[name] = wanted;
-  }
-  return out;
-}
-
-std::optional<std::string> find_unknown_property(const error& refusal, const topic_properties& asked) {
-  std::optional<std::string> out;
-  if (refusal.code != errc::invalid_config || !refusal.message.contains("Unknown")) return out;
-  // One name may be a part of another.
-  for (const auto& [name, value] : asked) {
-    if (refusal.message.contains(name) && (!out || name.size() > out->size())) out = name;
-  }
-  return out;
-}
 
 rt::task<result<topic_table>> plain_copies::describe_copies(const topic_table& sources) {
   std::vector<std::string> targets;
@@ -162,69 +42,68 @@ rt::task<result<void>> plain_copies::check_not_deleted(std::string name, topic_f
                  fmt::format("the destination has deleted '{}'. The next run copies it again", target));
 }
 
-rt::task<result<void>> plain_copies::create(const topic_table& sources, std::vector<client::config_resource> missing) {
-  MOLDAU_CO_TRY_ASSIGN(const auto described,
-                       co_await source_.wait_for_all(source_.admin().describe_configs(std::move(missing))));
-  std::map<std::string, client::new_topic> topics;
-  for (const auto& [resource, entries] : described) {
-    const topic_facts& original = sources.at(resource.name);
-    const auto replicas =
-        static_cast<std::int16_t>(std::max<std::size_t>(std::min(original.replicas, destination_.broker_count()), 1));
-    topics[prefix_ + resource.name] = {.name = prefix_ + resource.name,
-                                       .partitions = static_cast<std::int32_t>(original.partitions),
-                                       .replication_factor = replication_factor_ != 0 ? replication_factor_ : replicas,
-                                       .configs = properties_of_copy(resource.name, *entries, note_)};
+rt::task<result<copy::description>> plain_copies::describe_destination(const topic_table& copies) {
+  copy::description out{.parts = {copy::part::topics}, .brokers = destination_.broker_count()};
+  topic_table describable;
+  for (const auto& [name, topic] : copies) {
+    if (topic.partitions == 0) continue;
+    out.topics[prefix_ + name] = topic;
+    if (!undescribable_.contains(prefix_ + name)) describable[prefix_ + name] = topic;
   }
-  // The response has the defaults that a copy would inherit.
-  MOLDAU_CO_TRY_ASSIGN(auto previews, co_await create_plain_topics(destination_, topics, true, note_));
-  for (const auto& [resource, entries] : described) {
-    const std::string target = prefix_ + resource.name;
-    topics.at(target).configs.merge(find_longer_retention(*entries, previews[target].configs));
-  }
-  MOLDAU_CO_TRY(co_await create_plain_topics(destination_, topics, false, note_));
-  co_return result<void>();
-}
-
-rt::task<result<void>> plain_copies::check_settings(const topic_table& copies, const std::set<std::string>& followed) {
-  std::vector<client::config_resource> resources;
-  for (const auto& [name, copy] : copies) {
-    if (copy.partitions > 0 && !undescribable_.contains(name)) resources.push_back({.name = prefix_ + name});
-  }
-  if (resources.empty()) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const auto described,
-                       co_await destination_.wait(destination_.admin().describe_configs(std::move(resources))));
-  std::map<std::string, topic_properties> adopted;
-  std::vector<client::config_resource> originals;
-  for (const auto& [resource, entries] : described) {
-    const std::string name = resource.name.substr(prefix_.size());
-    if (!entries && entries.error().code == errc::topic_authorization_failed) {
+  MOLDAU_CO_TRY_ASSIGN(describable, co_await copy::read_topic_settings(destination_, std::move(describable)));
+  for (auto& [name, topic] : describable) {
+    if (topic.failure && topic.failure->code == errc::topic_authorization_failed) {
       undescribable_.insert(name);
       note_(fmt::format(
-          "without DescribeConfigs on '{}' at the destination, its timestamp type and retention aren't checked",
-          resource.name));
+          "without DescribeConfigs on '{}' at the destination, its timestamp type and retention aren't checked", name));
     }
-    if (!entries) continue;
-    topic_properties values = values_of(*entries);
-    if (values["message.timestamp.type"] == "LogAppendTime") {
-      co_return fail(errc::invalid_config,
-                     fmt::format("'{}' at the destination would replace the records' timestamps: set its "
-                                 "message.timestamp.type to CreateTime",
-                                 resource.name));
-    }
-    if (followed.contains(name)) continue;
-    adopted[name] = std::move(values);
-    originals.push_back({.name = name});
+    out.topics.at(name).settings = std::move(topic.settings);
   }
-  if (originals.empty()) co_return result<void>();
-  MOLDAU_CO_TRY_ASSIGN(const auto at_source,
-                       co_await source_.wait(source_.admin().describe_configs(std::move(originals))));
-  for (const auto& [resource, entries] : at_source) {
-    if (!entries) continue;
-    for (const auto& [property, value] : find_longer_retention(*entries, adopted.at(resource.name))) {
-      if (property.starts_with("retention.") && adopted.at(resource.name)["cleanup.policy"] == "compact") continue;
-      note_(fmt::format("'{}{}' at the destination may delete records that the source keeps with {}={}", prefix_,
-                        resource.name, property, value));
-    }
+  co_return out;
+}
+
+rt::task<result<copy::description>> plain_copies::describe_source(const topic_table& sources,
+                                                                  const copy::description& destination,
+                                                                  const std::set<std::string>& followed) {
+  copy::description out{.parts = {copy::part::topics}, .topics = sources};
+  topic_table added;
+  for (const auto& [name, topic] : sources) {
+    const auto copy = destination.topics.find(prefix_ + name);
+    const bool is_compared = copy != destination.topics.end() && !copy->second.settings.empty();
+    if (copy == destination.topics.end() || (is_compared && !followed.contains(name))) added[name] = topic;
+  }
+  MOLDAU_CO_TRY_ASSIGN(added, co_await copy::read_topic_settings(source_, std::move(added)));
+  for (auto& [name, topic] : added) {
+    if (topic.failure && !destination.topics.contains(prefix_ + name)) co_return std::unexpected(*topic.failure);
+    out.topics.at(name).settings = std::move(topic.settings);
+  }
+  co_return out;
+}
+
+rt::task<result<void>> plain_copies::update_copies(const topic_table& sources, const topic_table& copies,
+                                                   const std::set<std::string>& followed) {
+  MOLDAU_CO_TRY_ASSIGN(copy::description to, co_await describe_destination(copies));
+  MOLDAU_CO_TRY_ASSIGN(const copy::description from, co_await describe_source(sources, to, followed));
+  copy::ledger before;
+  for (const std::string& name : followed) before.copies.insert(prefix_ + name);
+  const copy::plan_request asked{.source = from,
+                                 .destination = to,
+                                 .before = before,
+                                 .how = copy::mode::plain,
+                                 .replicas = static_cast<std::size_t>(replication_factor_),
+                                 .prefix = prefix_};
+  MOLDAU_CO_TRY_ASSIGN(copy::plan planned, copy::make_plan(asked));
+  if (planned.obstacle) co_return fail(errc::invalid_config, *planned.obstacle);
+  // The second plan knows the defaults that the new topics would inherit.
+  const note_sink silent = [](const std::string&) {};
+  MOLDAU_CO_TRY_ASSIGN(to.previews, co_await copy::create_accepted_topics(destination_, planned.topics, silent, true));
+  MOLDAU_CO_TRY_ASSIGN(planned, copy::make_plan(asked));
+  for (const std::string& line : planned.reports) note_(line);
+  MOLDAU_CO_TRY(co_await copy::create_accepted_topics(destination_, planned.topics, note_));
+  for (const auto& [name, changes] : planned.topics) {
+    if (changes.is_new) continue;
+    const auto grown = co_await copy::apply_topic(destination_, name, changes);
+    if (!grown) co_return fail(grown.error().code, fmt::format("making '{}': {}", name, grown.error().message));
   }
   co_return result<void>();
 }
@@ -235,26 +114,7 @@ rt::task<result<copy_ids>> plain_copies::prepare(const topic_table& sources, std
   for (const auto& [name, copy] : copies) {
     if (followed.contains(name)) MOLDAU_CO_TRY(co_await check_not_deleted(name, copy));
   }
-  MOLDAU_CO_TRY(co_await check_settings(copies, followed));
-  std::vector<client::config_resource> missing;
-  std::map<std::string, client::new_partitions> growing;
-  for (const auto& [name, copy] : copies) {
-    const std::size_t wanted = sources.at(name).partitions;
-    if (copy.partitions == 0) {
-      missing.push_back({.name = name});
-    } else if (copy.partitions < wanted) {
-      growing[prefix_ + name] = {.total = static_cast<std::int32_t>(wanted)};
-      note_(fmt::format("'{}{}' grows from {} to {} partitions", prefix_, name, copy.partitions, wanted));
-    }
-  }
-  if (!missing.empty()) MOLDAU_CO_TRY(co_await create(sources, std::move(missing)));
-  if (!growing.empty()) {
-    MOLDAU_CO_TRY_ASSIGN(const auto grown,
-                         co_await destination_.wait(destination_.admin().create_partitions(std::move(growing))));
-    for (const auto& [name, outcome] : grown) {
-      if (!outcome) co_return fail(outcome.error().code, fmt::format("making '{}': {}", name, outcome.error().message));
-    }
-  }
+  MOLDAU_CO_TRY(co_await update_copies(sources, copies, followed));
   // The controller responds before the brokers know the change.
   client::retry_timer timer(*destination_.cluster(), new_topic_timeout_ms);
   const auto is_short = [&](const auto& copy) { return copy.second.partitions < sources.at(copy.first).partitions; };

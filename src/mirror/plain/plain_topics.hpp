@@ -2,7 +2,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -17,20 +16,8 @@ namespace moldau::mirror {
 /// For all brokers of a cluster to learn of a new topic.
 inline constexpr std::int64_t new_topic_timeout_ms = 30'000;
 
-using topic_properties = std::map<std::string, std::string>;
 /// By the names of the copies.
 using copy_ids = std::map<std::string, topic_id>;
-
-/// The properties of a new copy, from those of its source. `note` gets a line for each that is left out.
-[[nodiscard]] topic_properties properties_of_copy(const std::string& topic,
-                                                  const std::vector<client::config_entry>& source,
-                                                  const note_sink& note);
-/// The source's values, inherited ones too, of the properties by which a topic with `copy` keeps fewer records.
-/// Kafka's defaults stand for the properties that `copy` lacks.
-[[nodiscard]] topic_properties find_longer_retention(const std::vector<client::config_entry>& source,
-                                                     const topic_properties& copy);
-/// The property that a broker's refusal calls unknown.
-[[nodiscard]] std::optional<std::string> find_unknown_property(const error& refusal, const topic_properties& asked);
 
 class plain_copies {
  public:
@@ -50,8 +37,13 @@ class plain_copies {
   /// By the names of the sources. A missing copy has no partitions.
   rt::task<result<topic_table>> describe_copies(const topic_table& sources);
   rt::task<result<void>> check_not_deleted(std::string name, topic_facts copy);
-  rt::task<result<void>> create(const topic_table& sources, std::vector<client::config_resource> missing);
-  rt::task<result<void>> check_settings(const topic_table& copies, const std::set<std::string>& followed);
+  /// The existing copies, by their own names. A copy whose settings can't be read has none.
+  rt::task<result<copy::description>> describe_destination(const topic_table& copies);
+  /// Only a topic that isn't followed yet gets its settings.
+  rt::task<result<copy::description>> describe_source(const topic_table& sources, const copy::description& destination,
+                                                      const std::set<std::string>& followed);
+  rt::task<result<void>> update_copies(const topic_table& sources, const topic_table& copies,
+                                       const std::set<std::string>& followed);
 
   site& source_;
   site& destination_;

@@ -353,6 +353,38 @@ TEST(CopyPlanner, ASecondPlanIsEmpty) {
   });
 }
 
+TEST(CopyPlanner, AMirrorsTopicsFitTheDestinationAndKeepTheSourcesRecords) {
+  for (unsigned seed = 1; seed <= seed_count && !HasFailure(); ++seed) {
+    SCOPED_TRACE(seed);
+    cluster_pair clusters(seed);
+    clusters.how = clusters.pick<mode>({mode::follow, mode::plain});
+    clusters.source.parts = {part::topics};
+    clusters.source.brokers = 3;
+    clusters.destination.brokers = clusters.pick<std::size_t>({1, 2, 5});
+    for (int round = 0; round < 3; ++round) {
+      clusters.change(clusters.source);
+      for (auto& [name, topic] : clusters.source.topics) {
+        topic.partitions += clusters.one_in(2) ? 1 : 0;
+        if (round == 0) topic.replicas = clusters.pick<std::size_t>({1, 3});
+        if (!topic.settings.at("retention.ms").is_own) topic.settings["retention.ms"] = {"2500"};
+        clusters.destination.previews[name] = {{"retention.ms", "2000"}};
+      }
+      const std::set<std::string> earlier = clusters.before.copies;
+      clusters.apply(clusters.make());
+      if (clusters.how == mode::follow) clusters.apply(clusters.make());
+      EXPECT_FALSE(clusters.make().has_changes());
+      for (const auto& [name, topic] : clusters.source.topics) {
+        const topic_facts& copy = clusters.destination.topics.at(name);
+        EXPECT_EQ(copy.partitions, topic.partitions);
+        EXPECT_EQ(copy.replicas, std::min(topic.replicas, clusters.destination.brokers));
+        // A plain mirror's copy is the destination's own once it exists.
+        if (clusters.how == mode::follow || !earlier.contains(name))
+          EXPECT_EQ(copy.setting("retention.ms"), topic.setting("retention.ms"));
+      }
+    }
+  }
+}
+
 TEST(CopyPlanner, APartThatWasNotReadChangesNothing) {
   for_each_plan([](const cluster_pair&, const plan&, cluster_pair later) {
     later.source = {.topics = later.source.topics};

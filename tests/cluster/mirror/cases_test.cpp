@@ -537,19 +537,6 @@ TEST(MirrorHistory, ABatchWithAClearedHorizonDoesNotContradictAReplicaThatIsNotC
   EXPECT_EQ(compare_batches(fingerprint_with(61'000), uncompacted), history::unknown);
 }
 
-TEST(MirrorSettings, LeaveOutAndNameThoseThatTheDestinationCannotTake) {
-  const topic_facts source{.settings = {{"message.format.version", {"2.8", true}},
-                                        {"segment.bytes", {"1024", true}},
-                                        {"remote.storage.enable", {"true", true}},
-                                        {"min.insync.replicas", {"2", true}},
-                                        {"retention.ms", {"5000", false}}}};
-  const settings_plan plan = plan_settings(source, {.replicas = 1, .settings = {{"retention.ms", {"9", false}}}});
-  EXPECT_EQ(plan.left_out.size(), 3U);
-  ASSERT_EQ(plan.changes.size(), 2U);
-  EXPECT_EQ(plan.changes[0].name + "=" + plan.changes[0].value, "min.insync.replicas=1");
-  EXPECT_EQ(plan.changes[1].name + "=" + plan.changes[1].value, "retention.ms=5000");
-}
-
 TEST(MirrorRestart, ComparesTheKeysOfACopyThatGrewAfterTheLastReportOnlyIfTombstonesMayHaveExpired) {
   const auto restart = [](std::int64_t end, std::int64_t caught_up_ms, std::optional<std::int64_t> retention_ms) {
     partition_copy copy;
