@@ -58,7 +58,7 @@ class rejoin_run {
     }
     MOLDAU_CO_TRY(name_left_out_topics());
     MOLDAU_CO_TRY(co_await find_moved_acls());
-    co_await name_returning_grants();
+    MOLDAU_CO_TRY(co_await name_returning_grants());
     std::set<std::string> topics;
     for (const auto& [name, shared] : promotions_) topics.insert(name);
     MOLDAU_CO_TRY_ASSIGN(const group_snapshot at_source, co_await read_groups(source_, topics, false));
@@ -288,20 +288,71 @@ class rejoin_run {
     return {};
   }
 
-  /// A revocation just before a disaster may not have reached the standby.
-  rt::task<void> name_returning_grants() {
-    if (moved_acls_.empty()) co_return;
+  /// Whether the ACL concerns the topics of this rejoin.
+  [[nodiscard]] result<bool> is_chosen_acl(const client::acl_binding& acl) const {
+    if (acl.resource != client::acl_resource::topic) return true;
+    if (std::ranges::any_of(sources_, [&](const auto& topic) { return copy::covers_topic(acl, topic.first); }))
+      return true;
+    return chosen_.includes(acl.name);
+  }
+
+  /// The grants that a mirror between the two clusters would copy.
+  [[nodiscard]] result<acl_set> find_mirrored_grants(const std::vector<client::acl_binding>& acls) const {
+    const auto& links = log_.state().links;
+    const scope filters =
+        first_direction_.value_or(links.contains(source_.id()) ? links.at(source_.id()).copied : scope());
+    acl_set out;
+    if (!filters.has_acls) return out;
+    MOLDAU_TRY_ASSIGN(const name_filter principals, name_filter::of_principals(filters));
+    MOLDAU_TRY_ASSIGN(const name_filter mirrored, name_filter::make_preferring_names(filters));
+    topic_table topics;
+    for (const auto& [name, topic] : sources_) {
+      MOLDAU_TRY_ASSIGN(const bool is_mirrored, mirrored.includes(name));
+      if (is_mirrored) topics.try_emplace(name);
+    }
+    const copy::acl_scope in_charge(mirrored, topics, {}, site_.id());
+    for (const client::acl_binding& one : acls) {
+      MOLDAU_TRY_ASSIGN(const bool is_chosen, is_chosen_acl(one));
+      MOLDAU_TRY_ASSIGN(const bool is_copied, principals.includes(one.principal));
+      MOLDAU_TRY_ASSIGN(const copy::acl_scope::role role, in_charge.role_of(one));
+      if (!copy::denies(one) && is_chosen && is_copied && role == copy::acl_scope::role::followed) out.insert(one);
+    }
+    return out;
+  }
+
+  /// A mirror revokes only the ACLs that a mirror has copied, and the last revocations before a disaster may not have
+  /// arrived. So a grant that only one cluster has may be new there, or may have been revoked at the other one.
+  rt::task<result<void>> name_returning_grants() {
     const auto there = co_await source_.wait(source_.admin().describe_acls());
     const auto here = co_await site_.wait(site_.admin().describe_acls());
     // The mirror reports ACLs that it can't read.
-    if (!there || !here) co_return;
-    const std::set<client::acl_binding> present(here->begin(), here->end());
-    for (const client::acl_binding& one : *there) {
-      if (copy::denies(one) || !moved_acls_.contains(one) || present.contains(one)) continue;
+    if (!there || !here) co_return result<void>();
+    const acl_set at_source(there->begin(), there->end());
+    const acl_set present(here->begin(), here->end());
+    MOLDAU_CO_TRY_ASSIGN(const acl_set coming, find_mirrored_grants(*there));
+    for (const client::acl_binding& one : at_source) {
+      if (copy::denies(one) || present.contains(one)) continue;
+      if (moved_acls_.contains(one)) {
+        plan_.notes.push_back(
+            "the destination no longer has this ACL, but gets it back unless you remove it at the source: " +
+            copy::describe_acl(one));
+      } else if (coming.contains(one)) {
+        plan_.notes.push_back("only the source has this ACL, and the destination gets it too: " +
+                              copy::describe_acl(one));
+      }
+    }
+    // Only a way back ends with a mirror from the destination to the source.
+    if (!first_direction_) co_return result<void>();
+    const acl_set copied = log_.state().make_ledger(source_.id()).acls;
+    MOLDAU_CO_TRY_ASSIGN(const acl_set staying, find_mirrored_grants(*here));
+    for (const client::acl_binding& one : staying) {
+      if (at_source.contains(one) || moved_acls_.contains(one) || copied.contains(one)) continue;
       plan_.notes.push_back(
-          "the destination no longer has this ACL, but gets it back unless you remove it at the source: " +
+          "only the destination has this ACL, and keeps it. If you have revoked it at the source, remove it at the "
+          "destination too: " +
           copy::describe_acl(one));
     }
+    co_return result<void>();
   }
 
   /// A deletion takes the topic's offsets with it, and the mirror brings only the source's back.
@@ -333,11 +384,8 @@ class rejoin_run {
     std::erase_if(followed, [this](const auto& topic) { return !topic.second.mirrors(site_.id()); });
     const copy::acl_scope forward(all, followed, theirs.make_ledger(site_.id()), source_.id());
     const bool has_ended = theirs.links.contains(site_.id()) && theirs.links.at(site_.id()).is_promoted;
-    std::set<std::string> topics;
-    for (const auto& [name, topic] : sources_) topics.insert(name);
     for (const client::acl_binding& one : theirs.copied_acls.at(site_.id())) {
-      MOLDAU_CO_TRY_ASSIGN(const bool is_named, chosen_.includes(one.name));
-      const bool is_chosen = one.resource != client::acl_resource::topic || is_named || copy::covers_any(one, topics);
+      MOLDAU_CO_TRY_ASSIGN(const bool is_chosen, is_chosen_acl(one));
       if (is_chosen && (has_ended || forward.role_of(one) == copy::acl_scope::role::handed_over))
         moved_acls_.insert(one);
     }

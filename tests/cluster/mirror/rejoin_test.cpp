@@ -192,6 +192,29 @@ TEST_F(MirrorHandover, ARejoinNamesAGrantWhoseRevocationNeverArrived) {
   EXPECT_THAT(must(sites->rejoin(sites->west, sites->east, false)).notes, ElementsAre(HasSubstr("alice")));
 }
 
+TEST_F(MirrorHandover, ARejoinNamesARevokedGrantThatBothSitesHadBeforeTheMirror) {
+  start();
+  for (auto* site : {&east(), &west()})
+    site->add_acls({read_acl("eve", "orders"), read_acl("ann", "orders"), read_acl("late", "orders")});
+  // These are copied, filtered out, or for another topic.
+  east().add_acls({read_acl("bob", "orders"), read_acl("old", "orders"), read_acl("cat", "payments")});
+  must(mirror_once({.topics = {"orders"}, .excluded_principals = {"old"}}));
+  east().remove_acl(read_acl("ann", "orders"));
+  must(sites->promote(nullptr, sites->west));
+  for (const char* user : {"eve", "bob"}) west().remove_acl(read_acl(user, "orders"));
+  EXPECT_THAT(must(sites->rejoin(sites->west, sites->east, false)).notes,
+              ElementsAre(HasSubstr("the destination gets it too: Allow User:ann"),
+                          HasSubstr("remove it at the destination too: Allow User:eve")));
+
+  east().remove_acl(read_acl("eve", "orders"));
+  must(sites->mirror_once(sites->west, sites->east));
+  west().remove_acl(read_acl("late", "orders"));
+  must(sites->promote(&sites->west, sites->east));
+  EXPECT_THAT(must(sites->rejoin(sites->east, sites->west, false)).notes,
+              ::testing::AllOf(::testing::Contains(HasSubstr("gets it too: Allow User:late")),
+                               ::testing::Each(::testing::Not(HasSubstr("User:eve")))));
+}
+
 TEST_F(MirrorHandover, ASecondWayBackNamesATopicThatItsRejoinLeftOut) {
   start();
   const auto go_back = [&] {
