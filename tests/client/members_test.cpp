@@ -273,6 +273,23 @@ TEST_F(ClientConsumerInAGroup, FinishesItsRoundForTheLastCommitWhenItIsClosed) {
   EXPECT_EQ(in.cluster().group("readers").state, "Empty");
 }
 
+TEST_F(ClientConsumerInAGroup, WaitsForAStuckCommitOnlyUntilTheRebalanceTimesOut) {
+  auto c = subscribe({.auto_commit = false, .heartbeat_interval_ms = 500, .max_poll_interval_ms = 5'000});
+  ASSERT_EQ(wait(c.poll(3s)).value().records(), 1U);
+  in.cluster().inject({.of = api::offset_commit, .times = 1'000'000, .code = errc::coordinator_load_in_progress});
+  auto stuck = c.commit();
+  in.cluster().forget_requests();
+  ASSERT_TRUE(wait(c.enforce_rebalance("a test")));
+  ASSERT_TRUE(wait(c.poll(4s)));
+  EXPECT_EQ(in.cluster().count(api::join_group), 0U);
+  ASSERT_TRUE(wait(c.poll(2s)));
+  EXPECT_EQ(in.cluster().count(api::join_group), 1U);
+  in.cluster().clear_faults();
+  EXPECT_FALSE(wait(std::move(stuck))) << "it was accepted for an earlier assignment";
+  EXPECT_EQ(wait(c.poll(2s)).value().records(), 1U);
+  EXPECT_TRUE(wait(c.close()));
+}
+
 TEST_F(ClientConsumerInAGroup, ComesBackThoughItsListenerNeverLetsGo) {
   auto c = subscribe({.auto_commit = false, .max_poll_interval_ms = 5'000}, holding());
   ASSERT_EQ(wait(c.poll(3s)).value().records(), 1U);
