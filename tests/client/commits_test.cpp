@@ -99,7 +99,7 @@ TEST_F(ClientCommits, AreMadeByUnsubscribeAndByAnAssignThatDropsThePartition) {
   ASSERT_EQ(wait(c.poll(1s)).value().records(), 1U);
   ASSERT_TRUE(wait(c.unsubscribe()));
   EXPECT_THAT(in.cluster().committed("g"), ElementsAre(Pair(first, offset(1))));
-  EXPECT_EQ(wait(c.poll(1s)).error().code, errc::invalid_argument);
+  EXPECT_EQ(wait(c.poll(1s)).value().records(), 0U);
 
   ASSERT_TRUE(in.cluster().append(first, {.value = "b"}));
   ASSERT_TRUE(wait(c.assign(std::vector{first})));

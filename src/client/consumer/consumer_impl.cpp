@@ -116,7 +116,7 @@ rt::task<result<void>> consumer::impl::assign(std::map<topic_partition, std::opt
   if (is_subscribed()) {
     co_return fail(errc::invalid_argument, "the consumer is subscribed: assign and subscribe exclude each other");
   }
-  if (std::holds_alternative<std::monostate>(subscription_)) committer_.restart_interval();
+  if (!std::holds_alternative<manual_assignment>(subscription_)) committer_.restart_interval();
   subscription_ = manual_assignment();
   std::set<std::string> topics;
   for (const auto& [partition, from] : positions) topics.insert(partition.topic);
@@ -219,7 +219,7 @@ rt::task<result<void>> consumer::impl::unsubscribe() {
     static_cast<void>(co_await committer_.await_commits_of(dropped, after_ms(options_.close_timeout_ms)));
   }
   MOLDAU_ASSERT(assigned_.empty());
-  subscription_ = std::monostate();
+  subscription_ = ended_subscription();
   previous_ids_.clear();
   failure_.reset();
   listener_failure_.reset();

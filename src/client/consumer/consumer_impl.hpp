@@ -242,7 +242,7 @@ class consumer::impl final : public group_user,
   /// Only while the consumer is subscribed, as it is in every call from its session.
   [[nodiscard]] const std::shared_ptr<group_subscription>& current_group() const;
   [[nodiscard]] bool has_nothing_to_read() const {
-    return std::holds_alternative<std::monostate>(subscription_) && !changing_;
+    return !std::holds_alternative<manual_assignment>(subscription_) && !is_subscribed() && !changing_;
   }
   /// A pattern takes what there is: to ask for a topic that was deleted mustn't bring it back.
   [[nodiscard]] bool may_create_topics() const {

@@ -164,7 +164,7 @@ void consumer::impl::begin_asked_poll() {
 
 rt::task<void> consumer::impl::poll(promise<polled> to, std::chrono::milliseconds timeout, poll_use use) {
   const auto self = shared_from_this();
-  if (has_nothing_to_read() && !is_closing()) {
+  if (std::holds_alternative<std::monostate>(subscription_) && !is_closing()) {
     to.set(std::unexpected(nothing_to_poll()));
     co_return;
   }

@@ -59,7 +59,11 @@ struct group_subscription {
   std::optional<std::map<std::string, std::size_t>> checked_partitions;
 };
 
+/// The state after `unsubscribe`. A poll then waits, because the program may subscribe again meanwhile.
+struct ended_subscription {};
+
 /// Tasks hold the `group_subscription` that they work for, since a later one may have replaced it when they resume.
-using subscription_state = std::variant<std::monostate, manual_assignment, std::shared_ptr<group_subscription>>;
+using subscription_state =
+    std::variant<std::monostate, ended_subscription, manual_assignment, std::shared_ptr<group_subscription>>;
 
 }  // namespace moldau::client
