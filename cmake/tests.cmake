@@ -12,7 +12,7 @@ set(MOLDAU_FOLDER_PARTS
     "src/streams|src/streams_testing|tests/streams=streams"
     "src/(connect|data)|connectors|tests/connect=connect"
     "src/(schema|records|registry)|tests/registry=registry"
-    "src/console|tests/console=console"
+    "src/(console|operations)|tests/console=console"
     "src/(cli|manifest|sql)|tests/(cli|sql)=cli"
     "tools|bench=tools"
     "tests/packaging=packaging"

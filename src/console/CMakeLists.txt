@@ -14,7 +14,7 @@ add_custom_command(
   COMMENT "Embedding the console's pages"
   VERBATIM)
 
-moldau_library(console DEPS client mirror records security SYSTEM nlohmann_json::nlohmann_json fmt::fmt
+moldau_library(console DEPS client mirror operations records security SYSTEM nlohmann_json::nlohmann_json fmt::fmt
                SOURCES ${embedded} ALONE embedded_pages.cpp TEST_DEPS client_factory COLD .)
 target_link_libraries(moldau_console PRIVATE moldau_connect moldau_rt_asio moldau_sql)
 

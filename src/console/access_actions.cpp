@@ -4,8 +4,8 @@
 #include <span>
 #include <utility>
 
-#include "console/acl_names.hpp"
 #include "console/actions.hpp"
+#include "operations/acl_names.hpp"
 
 namespace moldau::console {
 namespace {
@@ -26,10 +26,11 @@ result<client::acl_binding> read_acl(const parameters& given) {
   MOLDAU_TRY_ASSIGN(out.host, given.text("host"));
   MOLDAU_TRY_ASSIGN(out.name, given.text("name"));
   MOLDAU_TRY_ASSIGN(out.resource,
-                    read_acl_word(acl_resource_names, client::acl_resource::topic, given.text("resource")));
-  MOLDAU_TRY_ASSIGN(out.pattern, read_acl_word(acl_pattern_names, client::acl_pattern::literal, given.text("pattern")));
-  MOLDAU_TRY_ASSIGN(out.permission,
-                    read_acl_word(acl_permission_names, client::acl_permission::deny, given.text("permission")));
+                    read_acl_word(operations::acl_resource_names, client::acl_resource::topic, given.text("resource")));
+  MOLDAU_TRY_ASSIGN(out.pattern,
+                    read_acl_word(operations::acl_pattern_names, client::acl_pattern::literal, given.text("pattern")));
+  MOLDAU_TRY_ASSIGN(out.permission, read_acl_word(operations::acl_permission_names, client::acl_permission::deny,
+                                                  given.text("permission")));
   return out;
 }
 
@@ -39,10 +40,10 @@ result<json> list_acls(const action_context& in, const parameters&) {
   for (const client::acl_binding& one : all) {
     rows.push_back({{"principal", one.principal},
                     {"host", one.host},
-                    {"permission", acl_word(acl_permission_names, one.permission)},
-                    {"operation", acl_word(acl_operation_names, one.operation)},
-                    {"resource", acl_word(acl_resource_names, one.resource)},
-                    {"pattern", acl_word(acl_pattern_names, one.pattern)},
+                    {"permission", operations::acl_word(operations::acl_permission_names, one.permission)},
+                    {"operation", operations::acl_word(operations::acl_operation_names, one.operation)},
+                    {"resource", operations::acl_word(operations::acl_resource_names, one.resource)},
+                    {"pattern", operations::acl_word(operations::acl_pattern_names, one.pattern)},
                     {"name", one.name}});
   }
   return json{{"acls", std::move(rows)}};
@@ -62,7 +63,8 @@ result<json> create_acls(const action_context& in, const parameters& given) {
   if (operations.empty()) return fail(errc::invalid_argument, "Choose an operation.");
   std::vector<client::acl_binding> acls;
   for (const std::string& operation : operations) {
-    MOLDAU_TRY_ASSIGN(acl.operation, read_acl_word(acl_operation_names, client::acl_operation::all, operation));
+    MOLDAU_TRY_ASSIGN(acl.operation,
+                      read_acl_word(operations::acl_operation_names, client::acl_operation::all, operation));
     acls.push_back(acl);
   }
   MOLDAU_TRY(require_all(in.admin.create_acls(std::move(acls)).get()));
@@ -72,8 +74,8 @@ result<json> create_acls(const action_context& in, const parameters& given) {
 result<json> delete_acl(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const client::acl_binding acl, read_acl(given));
   MOLDAU_TRY(require_confirmation(given, acl.principal));
-  MOLDAU_TRY_ASSIGN(const auto operation,
-                    read_acl_word(acl_operation_names, client::acl_operation::all, given.text("operation")));
+  MOLDAU_TRY_ASSIGN(const auto operation, read_acl_word(operations::acl_operation_names, client::acl_operation::all,
+                                                        given.text("operation")));
   const client::acl_filter exact{acl.resource, acl.name,  acl.pattern,   acl.principal,
                                  acl.host,     operation, acl.permission};
   const auto deleted = in.admin.delete_acls({exact}).get();

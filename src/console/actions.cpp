@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/topic_name.hpp"
-#include "console/service_topics.hpp"
+#include "operations/service_topics.hpp"
 
 namespace moldau::console {
 
@@ -20,7 +20,7 @@ result<void> confirm_losses(const parameters& given, const std::string& name, co
 
 result<void> check_ordinary_topic(const action_context& in, const client::described_topic& topic,
                                   const std::vector<client::config_entry>& settings) {
-  const auto use = describe_service_topic(in.admin, in.settings.consumer, topic, settings);
+  const auto use = operations::describe_service_topic(in.admin, in.settings.consumer, topic, settings);
   if (!use) return {};
   return fail(errc::invalid_argument, *use + " Make this change with the moldau tool if you mean it.");
 }

@@ -11,13 +11,15 @@
 #include <vector>
 
 #include "console/actions.hpp"
-#include "console/connect_cluster.hpp"
 #include "console/sessions.hpp"
 #include "console/source.hpp"
 #include "console/workspace.hpp"
 #include "http/server.hpp"
+#include "operations/connect_cluster.hpp"
 
 namespace moldau::console {
+
+using operations::connect_cluster;
 
 /// The routes under /api. Belongs to its world's core, which never waits for another server: such requests run on
 /// workers, a limited number for each server.

@@ -93,7 +93,9 @@ void api::add_connect_routes(http::server& to) {
   add_connect(to, http::method::get, "/api/connector", {"name"},
               [](connect_cluster& workers, const parameters& given, const cluster_sample* cluster) -> result<json> {
                 MOLDAU_TRY_ASSIGN(const std::string name, given.text("name"));
-                return workers.describe(name, cluster);
+                MOLDAU_TRY_ASSIGN(json described, workers.describe(name));
+                if (cluster != nullptr) add_cluster_facts(described, *cluster);
+                return described;
               });
   add_connect(to, http::method::get, "/api/connector/offsets", {"name"},
               [](connect_cluster& workers, const parameters& given, const cluster_sample*) -> result<json> {

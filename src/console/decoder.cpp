@@ -7,10 +7,10 @@
 #include "console/actions.hpp"
 #include "console/graph.hpp"
 #include "console/number_formats.hpp"
-#include "console/secrets.hpp"
 #include "data/base64.hpp"
 #include "data/change_event.hpp"
 #include "moldau/connect/utf8.hpp"
+#include "operations/secrets.hpp"
 #include "records/reader.hpp"
 #include "records/row_text.hpp"
 #include "records/schema_resolver.hpp"
@@ -136,11 +136,11 @@ std::optional<shown_record> record_decoder::decode(partition_id partition, const
     return shown;
   };
   out.key = decode_part(record.key, settings_.key_format, true);
-  if (holds_connect_secrets(record)) {
+  if (operations::holds_connect_secrets(record)) {
     out.value = shown_field{.text = std::string(connect::hidden),
                             .size_bytes = record.value->size(),
                             .is_hidden = true,
-                            .error = std::string(connect_secrets_refusal)};
+                            .error = std::string(operations::connect_secrets_refusal)};
   } else {
     out.value = decode_part(record.value, settings_.value_format, false);
   }

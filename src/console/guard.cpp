@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "config/topic_rules.hpp"
 #include "console/json.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/hosts.hpp"
 
 namespace moldau::console {
 namespace {
@@ -17,14 +17,6 @@ using connect::detail::equals_without_case;
 
 bool consists_of(std::string_view text, std::string_view characters) {
   return !text.empty() && text.find_first_not_of(characters) == std::string_view::npos;
-}
-
-bool is_ipv4_address(std::string_view host) {
-  const auto is_octet = [](const auto& part) {
-    const std::string_view digits(part.begin(), part.end());
-    return consists_of(digits, "0123456789") && connect::detail::parse<int>(digits).value_or(256) < 256;
-  };
-  return std::ranges::count(host, '.') == 3 && std::ranges::all_of(std::views::split(host, '.'), is_octet);
 }
 
 /// DNS rebinding needs a name that the attacker controls, so any IP address is safe. So is any port: it may be
@@ -38,7 +30,7 @@ bool is_own_host(const access_options& rules, std::string_view host) {
     return host.contains(':') && consists_of(host.substr(1, host.size() - 2), "0123456789abcdefABCDEF:.");
   }
   const auto is_host = [&](std::string_view name) { return equals_without_case(name, host); };
-  return is_ipv4_address(host) || is_host("localhost") || std::ranges::any_of(rules.host_names, is_host);
+  return operations::is_ipv4_address(host) || is_host("localhost") || std::ranges::any_of(rules.host_names, is_host);
 }
 
 /// A proxy may add TLS in front of a console that has none.
@@ -48,10 +40,6 @@ bool is_own_origin(const access_options& rules, std::string_view origin, std::st
 }
 
 }  // namespace
-
-bool is_loopback(std::string_view host) {
-  return equals_without_case(host, "localhost") || host == "::1" || (host.starts_with("127.") && is_ipv4_address(host));
-}
 
 std::string_view path_within_cluster(std::string_view path) {
   if (!path.starts_with(clusters_path)) return path;

@@ -16,9 +16,6 @@ inline constexpr std::string_view oidc_callback_path = "/oidc/callback";
 /// "/api/topics" for "/clusters/NAME/api/topics". Any other path stays as it is.
 [[nodiscard]] std::string_view path_within_cluster(std::string_view path);
 
-/// False for every name but "localhost": a name may resolve to any address.
-[[nodiscard]] bool is_loopback(std::string_view host);
-
 /// The response that refuses a request for its host name or its origin; nothing if it may be served.
 [[nodiscard]] std::optional<http::response> check_access(const access_options& rules, const http::request& request);
 

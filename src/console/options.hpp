@@ -13,23 +13,13 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/schema/registry_client.hpp"
+#include "operations/connectors.hpp"
 #include "security/audit/http_events.hpp"
 #include "security/basic_auth.hpp"
 #include "security/oauth/token.hpp"
 #include "security/tls/settings.hpp"
 
 namespace moldau::console {
-
-/// A request to a Connect worker. `target` is percent-encoded.
-struct worker_request {
-  std::string url = {};
-  std::string verb = "GET";
-  std::string target = {};
-  std::string body = {};
-  std::int64_t timeout_ms = 0;
-};
-/// Sends it and blocks until the response comes. Called on several threads at once.
-using worker_transport = std::function<result<http::response>(const worker_request&)>;
 
 struct access_options {
   /// Empty: no login.
@@ -111,7 +101,7 @@ struct options {
 
   /// Each Connect cluster: its workers' URLs, separated by commas.
   std::vector<std::string> connect = {};
-  worker_transport send_to_worker = {};
+  operations::worker_transport send_to_worker = {};
 
   /// Gives nothing without a registry. Called on workers.
   std::function<std::optional<schema::registry_client>()> registry = [] { return std::nullopt; };

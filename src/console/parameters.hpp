@@ -10,10 +10,11 @@
 
 #include "http/message.hpp"
 #include "moldau/core/result.hpp"
+#include "operations/connectors.hpp"
 
 namespace moldau::console {
 
-using connector_config = std::map<std::string, std::string>;
+using operations::connector_config;
 
 /// The query of a GET, or the JSON body of a POST. All errors are `invalid_argument`.
 class parameters {

@@ -13,8 +13,8 @@
 
 #include "console/query_process.hpp"
 #include "console/records.hpp"
-#include "console/secrets.hpp"
 #include "data/json.hpp"
+#include "operations/secrets.hpp"
 #include "sql/session.hpp"
 
 namespace moldau::console {
@@ -78,7 +78,7 @@ result<json> run_page_query(const options& settings, const parameters& given, st
       .samples_all = samples_all == "true",
       .skips_bad_records = skips == "true",
       .on_warning = [&](std::string_view sentence) { warnings.push_back(with_page_remedies(std::string(sentence))); },
-      .holds_secrets = &holds_connect_secrets};
+      .holds_secrets = &operations::holds_connect_secrets};
   // The consumers and the result need memory too.
   const sql::engine_lock lock{.memory_bytes = memory_bytes / 4 * 3, .threads = 2};
   MOLDAU_TRY_ASSIGN(sql::session session, sql::session::open(std::move(reading), {.lock = lock}));

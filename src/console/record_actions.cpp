@@ -6,11 +6,11 @@
 
 #include "console/actions.hpp"
 #include "console/encoder.hpp"
-#include "console/secrets.hpp"
-#include "console/service_topics.hpp"
-#include "console/setting_effects.hpp"
 #include "moldau/client/producer.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/secrets.hpp"
+#include "operations/service_topics.hpp"
+#include "operations/setting_effects.hpp"
 
 namespace moldau::console {
 namespace {
@@ -92,9 +92,9 @@ result<void> read_partition(const parameters& given, const std::string& number, 
 
 result<json> check_and_write(const action_context& in, const parameters& given, const client::described_topic& topic,
                              const new_record& record) {
-  const std::vector<client::config_entry> settings = try_topic_settings(in.admin, topic.name);
+  const std::vector<client::config_entry> settings = operations::try_topic_settings(in.admin, topic.name);
   MOLDAU_TRY(check_ordinary_topic(in, topic, settings));
-  if (record.key && !record.value && may_be_compacted(settings)) {
+  if (record.key && !record.value && operations::may_be_compacted(settings)) {
     MOLDAU_TRY(confirm_losses(given, topic.name, "This tombstone deletes the earlier records with its key for good."));
   }
   return write_record(in, topic, record);
@@ -125,7 +125,7 @@ result<dead_letter> read_dead_letter(const action_context& in, const parameters&
   dead_letter out;
   bool is_secret = false;
   MOLDAU_TRY(in.records.read_one(place, [&](partition_id, const record_view& record) {
-    is_secret = holds_connect_secrets(record);
+    is_secret = operations::holds_connect_secrets(record);
     out.content = {.key = copy_of(record.key), .value = copy_of(record.value)};
     if (record.timestamp_ms >= 0) out.content.timestamp_ms = record.timestamp_ms;
     for (const header_view& header : record.headers) {
@@ -139,7 +139,7 @@ result<dead_letter> read_dead_letter(const action_context& in, const parameters&
       }
     }
   }));
-  if (is_secret) return fail(errc::topic_authorization_failed, std::string(connect_secrets_refusal));
+  if (is_secret) return fail(errc::topic_authorization_failed, std::string(operations::connect_secrets_refusal));
   return out;
 }
 

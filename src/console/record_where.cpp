@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "console/secrets.hpp"
+#include "operations/secrets.hpp"
 
 namespace moldau::console {
 
@@ -29,8 +29,8 @@ result<void> record_where::evaluate(std::span<const client::record_batch> batche
   for (const client::record_batch& batch : batches) {
     for (const record_view& record : batch) {
       if (record.offset.value() >= ranges.at(batch.partition()).stop) break;
-      if (holds_connect_secrets(record)) {
-        outcomes_.emplace(&record, fail(errc::invalid_record, std::string(connect_secrets_refusal)));
+      if (operations::holds_connect_secrets(record)) {
+        outcomes_.emplace(&record, fail(errc::invalid_record, std::string(operations::connect_secrets_refusal)));
       } else {
         fetched.push_back({batch.topic(), batch.partition(), &record});
       }

@@ -11,8 +11,8 @@
 #include "console/record_where.hpp"
 #include "console/sample.hpp"
 #include "console/scan.hpp"
-#include "console/secrets.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/secrets.hpp"
 
 namespace moldau::console {
 namespace {
@@ -374,10 +374,10 @@ result<std::string> record_browser::download(const parameters& given) const {
   std::optional<std::string> out;
   bool is_secret = false;
   MOLDAU_TRY(read_one(given, [&](partition_id, const record_view& record) {
-    is_secret = part == "value" && holds_connect_secrets(record);
+    is_secret = part == "value" && operations::holds_connect_secrets(record);
     if (const auto& bytes = part == "key" ? record.key : record.value) out.emplace(as_text(*bytes));
   }));
-  if (is_secret) return fail(errc::topic_authorization_failed, std::string(connect_secrets_refusal));
+  if (is_secret) return fail(errc::topic_authorization_failed, std::string(operations::connect_secrets_refusal));
   if (!out) return fail(errc::not_found, fmt::format("The record's {} is null.", part));
   return *std::move(out);
 }

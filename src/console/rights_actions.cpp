@@ -1,14 +1,15 @@
 #include <utility>
 
-#include "console/acl_names.hpp"
 #include "console/actions.hpp"
+#include "operations/acl_names.hpp"
 
 namespace moldau::console {
 namespace {
 
 json operations_view(const std::vector<client::acl_operation>& allowed) {
   json names = json::array();
-  for (const client::acl_operation one : allowed) names.push_back(acl_word(acl_operation_names, one));
+  for (const client::acl_operation one : allowed)
+    names.push_back(operations::acl_word(operations::acl_operation_names, one));
   return {{"operations", std::move(names)}};
 }
 

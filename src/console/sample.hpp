@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "moldau/client/admin.hpp"
+#include "operations/connectors.hpp"
 
 /// The state of the cluster and of Connect at one moment. A published sample is immutable. Unknown numbers are empty.
 namespace moldau::console {
@@ -142,22 +143,8 @@ struct cluster_sample {
   sentences risks = {};
 };
 
-struct connector_sample {
-  std::string name = {};
-  /// "source", "sink" or "unknown".
-  std::string type = {};
-  std::string class_name = {};
-  std::string state = {};
-  std::size_t tasks = 0;
-  std::size_t failed_tasks = 0;
-  std::set<std::string> topics = {};
-  /// A sink's consumer group and dead-letter topic.
-  std::string group = {};
-  std::string dead_letter_topic = {};
-  sentences problems = {};
-};
-
-using connect_sample = std::vector<connector_sample>;
+using operations::connect_sample;
+using operations::connector_sample;
 /// By Connect cluster; null for one that doesn't respond.
 using connect_samples = std::vector<std::shared_ptr<const connect_sample>>;
 

@@ -430,7 +430,7 @@ void cluster_sampler::add_quorum(cluster_sample& out, const result<client::descr
 }
 
 void cluster_sampler::add_risks(cluster_sample& out, const result<client::described_quorum>& quorum) {
-  cluster_outline outline;
+  operations::cluster_outline outline;
   for (const auto& [id, node] : out.nodes) {
     if (node.state != "up") continue;
     if (node.is_broker) outline.brokers.push_back(id);
@@ -451,7 +451,7 @@ void cluster_sampler::add_risks(cluster_sample& out, const result<client::descri
         for (const auto& [id, partition] : topic.partitions) outline.add_partition(name, partition.placement);
       }
     }
-    risks_ = find_risks(admin_, outline);
+    risks_ = operations::find_risks(admin_, outline);
     risks_outline_ = std::move(outline);
     risks_due_ms_ = now_ms_() + risks_interval_ms;
   }

@@ -4,8 +4,8 @@
 #include <functional>
 
 #include "console/options.hpp"
-#include "console/risks.hpp"
 #include "console/sample.hpp"
+#include "operations/risks.hpp"
 
 namespace moldau::console {
 
@@ -39,8 +39,8 @@ class cluster_sampler {
   /// Has its own connections: a broker holds a request for a missing controller, and all requests behind it.
   client::admin controller_admin_;
   /// These take many requests, so several samples share them while the nodes stay as they were.
-  cluster_risks risks_;
-  cluster_outline risks_outline_;
+  operations::cluster_risks risks_;
+  operations::cluster_outline risks_outline_;
   std::int64_t risks_due_ms_ = 0;
 };
 

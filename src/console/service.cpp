@@ -16,6 +16,7 @@
 #include "console/login.hpp"
 #include "http/client.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/hosts.hpp"
 #include "rt_asio/host.hpp"
 #include "security/basic_login.hpp"
 #include "security/tls/https.hpp"
@@ -183,7 +184,7 @@ result<void> serve(std::vector<options> clusters, const std::function<void(const
     workers += api::workers_needed(one);
   }
   const bool has_login = !chosen.access.users.empty() || chosen.login.is_used();
-  if (!has_login && !is_loopback(address.host)) return login_needed(address.host);
+  if (!has_login && !operations::is_loopback(address.host)) return login_needed(address.host);
   chosen.access.host_names.push_back(address.host);
 
   rt_asio::host host({.cores = 1, .workers = workers});
@@ -214,7 +215,7 @@ result<void> serve(std::vector<options> clusters, const std::function<void(const
     if (is_stopping) return;
     outcome = server.listen(address);
     // "localhost" is looked up like any name.
-    if (outcome && !has_login && !is_loopback(server.local().host)) {
+    if (outcome && !has_login && !operations::is_loopback(server.local().host)) {
       outcome = login_needed(server.local().host);
     }
     if (!outcome) return host.stop();

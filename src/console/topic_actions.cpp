@@ -7,8 +7,8 @@
 
 #include "console/actions.hpp"
 #include "console/sample.hpp"
-#include "console/service_topics.hpp"
-#include "console/setting_effects.hpp"
+#include "operations/service_topics.hpp"
+#include "operations/setting_effects.hpp"
 
 namespace moldau::console {
 namespace {
@@ -21,7 +21,7 @@ result<client::described_topic> confirmed_topic(const action_context& in, const 
   if (id != topic.id.to_string()) {
     return fail(errc::already_exists, fmt::format("The topic '{}' was created again since the preview.", topic.name));
   }
-  MOLDAU_TRY(check_ordinary_topic(in, topic, try_topic_settings(in.admin, topic.name)));
+  MOLDAU_TRY(check_ordinary_topic(in, topic, operations::try_topic_settings(in.admin, topic.name)));
   return topic;
 }
 
@@ -79,8 +79,8 @@ result<json> configure_topic(const action_context& in, const parameters& given) 
   }
   if (changes.empty()) return fail(errc::invalid_argument, "No setting is changed.");
   const client::config_resource topic{.type = client::resource_type::topic, .name = name};
-  const std::vector<client::config_entry> settings = try_topic_settings(in.admin, name);
-  const sentences losses = describe_losses(settings, changes);
+  const std::vector<client::config_entry> settings = operations::try_topic_settings(in.admin, name);
+  const sentences losses = operations::describe_losses(settings, changes);
   // Connect and the registry need compaction, even where another policy would delete nothing.
   if (!losses.empty() || std::ranges::count(changes, "cleanup.policy", &client::config_change::name) > 0) {
     MOLDAU_TRY_ASSIGN(const client::described_topic described, describe_named_topic(in.admin, given, "name"));
@@ -95,7 +95,7 @@ result<json> grow_topic(const action_context& in, const parameters& given) {
   MOLDAU_TRY_ASSIGN(const client::described_topic topic, describe_named_topic(in.admin, given, "name"));
   MOLDAU_TRY(require_confirmation(given, topic.name));
   MOLDAU_TRY_ASSIGN(const std::int64_t total, given.number("partitions", 1, INT32_MAX));
-  MOLDAU_TRY(check_ordinary_topic(in, topic, try_topic_settings(in.admin, topic.name)));
+  MOLDAU_TRY(check_ordinary_topic(in, topic, operations::try_topic_settings(in.admin, topic.name)));
   MOLDAU_TRY(
       require_all(in.admin.create_partitions({{topic.name, {.total = static_cast<std::int32_t>(total)}}}).get()));
   return json::object();

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "operations/connect_cluster.hpp"
+
 namespace moldau::console {
 namespace {
 
@@ -240,22 +242,23 @@ result<json> group_view(const cluster_sample& cluster, const connect_samples& co
   return out;
 }
 
-json connector_view(std::size_t connect, const connector_sample& connector) {
-  return {{"connect", connect},
-          {"name", connector.name},
-          {"type", connector.type},
-          {"class", connector.class_name},
-          {"state", connector.state},
-          {"tasks", connector.tasks},
-          {"failed_tasks", connector.failed_tasks},
-          {"problems", connector.problems}};
+void add_cluster_facts(json& connector, const cluster_sample& cluster) {
+  const std::string group = text_member(connector, "group");
+  if (!group.empty() && cluster.groups.contains(group)) {
+    auto topics = connector.at("topics").get<std::set<std::string>>();
+    for (const auto& [topic, input] : cluster.groups.at(group).inputs) topics.insert(topic);
+    connector["topics"] = topics;
+  }
+  const auto letters = cluster.topics.find(text_member(connector.at("dead_letters"), "topic"));
+  if (letters != cluster.topics.end()) connector["dead_letters"]["records"] = or_null(records_in(letters->second));
 }
 
 json connectors_view(const connect_samples& connect) {
   json connectors = json::array();
   for (std::size_t i = 0; i < connect.size(); ++i) {
     if (connect[i] == nullptr) continue;
-    for (const connector_sample& connector : *connect[i]) connectors.push_back(connector_view(i, connector));
+    for (const connector_sample& connector : *connect[i])
+      connectors.push_back(operations::connector_view(i, connector));
   }
   return {{"connectors", std::move(connectors)}};
 }

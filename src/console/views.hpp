@@ -17,7 +17,8 @@ namespace moldau::console {
 [[nodiscard]] json groups_view(const cluster_sample& cluster, const connect_samples& connect);
 [[nodiscard]] result<json> group_view(const cluster_sample& cluster, const connect_samples& connect,
                                       const lag_history& history, const std::string& name);
-[[nodiscard]] json connector_view(std::size_t connect, const connector_sample& connector);
+/// Completes a result of `connect_cluster::describe` with the topics of its group and its number of dead letters.
+void add_cluster_facts(json& connector, const cluster_sample& cluster);
 [[nodiscard]] json connectors_view(const connect_samples& connect);
 [[nodiscard]] json settings_view(std::vector<client::config_entry> entries);
 

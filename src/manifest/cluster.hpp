@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "console/options.hpp"
 #include "copy/timing.hpp"
 #include "manifest/planner.hpp"
 #include "manifest/resources.hpp"
 #include "manifest/selection.hpp"
+#include "operations/connectors.hpp"
 
 /// Reads and changes a running cluster, moldau's or Apache Kafka's. All calls block.
 namespace moldau::manifest {
@@ -19,7 +19,7 @@ struct endpoints {
   client::admin& admin;
   copy::timing time;
   /// It must turn every status but 2xx into an error, and 404 into `not_found`.
-  console::worker_transport worker = {};
+  operations::worker_transport worker = {};
   std::int64_t timeout_ms = 0;
   std::function<void(const std::string&)> warn = [](const std::string&) {};
 };

@@ -9,10 +9,10 @@
 #include "base/assert.hpp"
 #include "config/text.hpp"
 #include "connect/declared_keys.hpp"
-#include "console/connect_cluster.hpp"
 #include "copy/applier.hpp"
 #include "manifest/batches.hpp"
 #include "metadata/acls.hpp"
+#include "operations/connect_cluster.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -40,7 +40,7 @@ struct change_sender {
   bool validate_only = false;
   bool needs_rights = true;
   std::vector<std::string> refusals = {};
-  console::connect_cluster workers{0, {"the worker"}, at.worker, at.timeout_ms};
+  operations::connect_cluster workers{0, {"the worker"}, at.worker, at.timeout_ms};
 
   void refuse(const resource_id& id, const error& why, const std::string& field = {}) {
     if (!needs_rights &&
@@ -143,10 +143,10 @@ struct change_sender {
     if (!checked) return refuse({kind::connector, name}, checked.error(), "class");
     // The worker lists neither this family nor the settings of nested plug-ins in full.
     std::set<std::string, std::less<>> declared{"topic.creation.*"};
-    for (const console::json& field : checked->at("fields")) {
-      const std::string setting = console::text_member(field, "name");
+    for (const operations::json& field : checked->at("fields")) {
+      const std::string setting = operations::text_member(field, "name");
       declared.insert(setting);
-      for (const console::json& cause : field.at("errors"))
+      for (const operations::json& cause : field.at("errors"))
         refuse({kind::connector, name}, {errc::invalid_config, setting + ": " + cause.get<std::string>()}, setting);
     }
     if (!files.connectors.contains(name)) return;
@@ -172,15 +172,15 @@ struct change_sender {
   }
 
   result<void> create_connector(const std::string& name, const connector_change& change) {
-    console::json body{{"name", name}, {"config", change.config.value()}};
+    operations::json body{{"name", name}, {"config", change.config.value()}};
     // A connector that the file stops must not run even for a moment.
     if (change.state) body["initial_state"] = config::upper_case(state_names.at(std::to_underlying(*change.state)));
     const auto made = at.worker({.verb = "POST",
                                  .target = "/connectors",
-                                 .body = console::json_text(body),
+                                 .body = operations::json_text(body),
                                  .timeout_ms = std::max<std::int64_t>(at.timeout_ms, 90'000)});
-    if (made || workers.describe(name, nullptr)) return {};
-    return fail(made.error().code, console::hide_secrets_in(made.error().message, *change.config, {}));
+    if (made || workers.describe(name)) return {};
+    return fail(made.error().code, operations::hide_secrets_in(made.error().message, *change.config, {}));
   }
 
   result<void> update_connector(const std::string& name, const connector_change& change) {

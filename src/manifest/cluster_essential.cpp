@@ -4,9 +4,9 @@
 #include <ranges>
 
 #include "config/text.hpp"
-#include "console/service_topics.hpp"
-#include "console/setting_effects.hpp"
 #include "copy/acl_matching.hpp"
+#include "operations/service_topics.hpp"
+#include "operations/setting_effects.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -27,7 +27,7 @@ bool has_service_records(const endpoints& at, const client::client_options& read
                          const topic& one) {
   const auto described = at.time.wait(at.admin.describe_topics({name}));
   return described && described->contains(name) && described->at(name) &&
-         console::describe_service_topic(at.admin, {.client = reader}, *described->at(name), one.entries);
+         operations::describe_service_topic(at.admin, {.client = reader}, *described->at(name), one.entries);
 }
 
 /// The nodes log in as one of these. Apache Kafka doesn't show them.
@@ -60,7 +60,7 @@ void find_essential(const endpoints& at, const client::client_options& reader, c
                name.contains("-KTABLE-FK-JOIN-")) {
       cluster.essential[id] = "it is named like a Streams application's own topic";
     } else if (name.starts_with("__") || name == copy::registry_topic || name == "moldau-redrive-progress" ||
-               (console::may_be_compacted(one.entries) &&
+               (operations::may_be_compacted(one.entries) &&
                 (is_named_like_connects(name, cluster) || has_service_records(at, reader, name, one)))) {
       cluster.essential[id] = "a service such as Connect or the registry keeps its state there";
     }

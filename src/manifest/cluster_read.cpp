@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "console/connect_cluster.hpp"
 #include "copy/messages.hpp"
 #include "manifest/batches.hpp"
+#include "operations/connect_cluster.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -98,23 +98,23 @@ result<void> read_cluster_users(const endpoints& at, const selection& chosen, re
   return {};
 }
 
-bool is_between_workers(const console::json& described) {
+bool is_between_workers(const operations::json& described) {
   return described.at("state") == "UNASSIGNED" || described.at("state") == "RESTARTING";
 }
 
 result<void> read_cluster_connectors(const endpoints& at, const selection& chosen, resources& into) {
-  console::connect_cluster workers(0, {"the worker"}, at.worker, at.timeout_ms);
+  operations::connect_cluster workers(0, {"the worker"}, at.worker, at.timeout_ms);
   const auto listed = workers.take_sample();
   if (!listed)
     return fail(errc::unknown_server_error, "the connectors can't be read (see --worker): " + listed.error().message);
   constexpr std::int64_t poll_ms = 100;
   std::int64_t waited_ms = 0;
-  for (const console::connector_sample& one : *listed) {
+  for (const operations::connector_sample& one : *listed) {
     if (!chosen.includes(kind::connector, one.name)) continue;
-    auto described = workers.describe(one.name, nullptr);
+    auto described = workers.describe(one.name);
     for (; described && is_between_workers(*described) && waited_ms < at.timeout_ms; waited_ms += poll_ms) {
       at.time.sleep_ms(poll_ms);
-      described = workers.describe(one.name, nullptr);
+      described = workers.describe(one.name);
     }
     if (!described && described.error().code == errc::not_found) continue;
     if (!described) return unreadable("connector " + one.name, described.error());
@@ -124,7 +124,7 @@ result<void> read_cluster_connectors(const endpoints& at, const selection& chose
     out.is_state_known = !is_between_workers(*described);
     if (!out.is_state_known)
       into.warnings.push_back(fmt::format("the state of connector {} is left out, because it has no worker", one.name));
-    const std::string state = console::text_member(*described, "state");
+    const std::string state = operations::text_member(*described, "state");
     if (state == "PAUSED") out.state = connector_state::paused;
     if (state == "STOPPED") out.state = connector_state::stopped;
     out.has_failed = state == "FAILED" || one.failed_tasks > 0;

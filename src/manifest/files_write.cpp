@@ -9,11 +9,11 @@
 
 #include "bytes/crc32c.hpp"
 #include "config/text.hpp"
-#include "console/acl_names.hpp"
-#include "console/json.hpp"
 #include "data/percent_encoding.hpp"
 #include "manifest/secrets.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/acl_names.hpp"
+#include "operations/json.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -27,7 +27,7 @@ std::string yaml_text(const std::string& text) {
   };
   const bool is_plain = std::isalpha(static_cast<unsigned char>(text[0])) != 0 && std::ranges::all_of(text, is_safe) &&
                         std::ranges::count(keywords, config::upper_case(text)) == 0;
-  return is_plain ? text : console::json_text(text);
+  return is_plain ? text : operations::json_text(text);
 }
 
 std::string yaml_value(const std::string& text) {
@@ -79,7 +79,7 @@ std::string write_acls(const copy::acl_set& acls) {
   std::map<client::acl_binding, std::vector<std::string>> rules;
   for (client::acl_binding acl : acls) {
     const auto operation = std::exchange(acl.operation, client::acl_operation::any);
-    rules[acl].push_back(console::acl_word(console::acl_operation_names, operation));
+    rules[acl].push_back(operations::acl_word(operations::acl_operation_names, operation));
   }
   std::string out = rules.empty() ? "" : "  authorization:\n    type: simple\n    acls:\n";
   for (const auto& [rule, operations] : rules) {

@@ -8,9 +8,9 @@
 #include "config/value.hpp"
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
-#include "console/secrets.hpp"
-#include "console/setting_effects.hpp"
 #include "copy/messages.hpp"
+#include "operations/secrets.hpp"
+#include "operations/setting_effects.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -39,9 +39,9 @@ bool is_same_setting(const std::string& name, const std::string& one, const std:
 /// Whether removing this setting, beside the other changes, deletes records that the topic now keeps.
 bool removal_deletes_records(const topic& now, std::vector<client::config_change> changes, const std::string& name) {
   if (!name.starts_with("retention.") && name != "cleanup.policy" && name != "remote.storage.enable") return false;
-  const auto with_removal = console::describe_losses(now.entries, changes);
+  const auto with_removal = operations::describe_losses(now.entries, changes);
   std::erase_if(changes, [&](const client::config_change& one) { return one.name == name; });
-  const auto without = console::describe_losses(now.entries, changes);
+  const auto without = operations::describe_losses(now.entries, changes);
   return std::ranges::any_of(with_removal,
                              [&](const std::string& loss) { return std::ranges::count(without, loss) == 0; });
 }
@@ -128,7 +128,7 @@ struct planner {
                       "in the file, or add --prune topic:{}",
                       wanted.at.of("config"), name, one.name, now.config.at(one.name), name));
     }
-    for (const std::string& loss : console::describe_losses(now.entries, changes))
+    for (const std::string& loss : operations::describe_losses(now.entries, changes))
       out.warnings.push_back(fmt::format("topic {}: {}", name, loss));
     out.settings[{.name = name}] = std::move(changes);
   }
@@ -219,7 +219,7 @@ struct planner {
     detail_lines details;
     copy::setting_values config;
     bool is_password_given = false;
-    for (const auto& [setting, shown] : console::hide_secrets(wanted.config, {})) {
+    for (const auto& [setting, shown] : operations::hide_secrets(wanted.config, {})) {
       const std::string& written = wanted.config.at(setting);
       const std::string* const stored = find_in(now.config, setting);
       const auto [value, differs] = plan_connector_value(written, stored);

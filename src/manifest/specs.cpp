@@ -7,10 +7,10 @@
 
 #include "base/topic_name.hpp"
 #include "config/text.hpp"
-#include "console/acl_names.hpp"
 #include "copy/messages.hpp"
 #include "data/percent_encoding.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/acl_names.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -44,7 +44,7 @@ void read_acl_rule(const field_reader& in, const yaml_node& rule, const std::str
     in.refuse(rule, "an ACL needs either 'operations' or 'operation'");
   for (const yaml_node& one : single.is_null() ? in.list(rule["operations"]) : std::span(&single, 1)) {
     if (one.is_null()) in.refuse(rule["operations"], "'operations' has an empty entry");
-    const std::size_t index = in.choice(one, std::span(console::acl_operation_names).subspan(first_acl_code));
+    const std::size_t index = in.choice(one, std::span(operations::acl_operation_names).subspan(first_acl_code));
     acl.operation = static_cast<client::acl_operation>(first_acl_code + index);
     into.acls.insert(acl);
     into.at.lines[copy::describe_acl(acl)] = rule.line;

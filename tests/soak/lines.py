@@ -35,7 +35,7 @@ THREADED = {
     "sql": ("sql", ["src/sql", *FAKES], ["src/sql/tests"]),
     "registry": ("registry registry.nodes", [*PROGRAM, "tests/registry"], SCRIPTS),
     "rest": ("rest.listener", PROGRAM, ["src/rest/tests", *SCRIPTS]),
-    "console": ("console console.api", PROGRAM, ["src/console/tests", *SCRIPTS]),
+    "console": ("console operations console.api", PROGRAM, ["src/console/tests", "src/operations/tests", *SCRIPTS]),
     "connect": ("connect connect_worker connect.kills connect.commands connect.secrets connect.https", PROGRAM,
                 ["src/connect/tests", "tests/connect", *SCRIPTS]),
     "connectors": ("*_connector common_* connectors.http connectors.examples", PROGRAM,

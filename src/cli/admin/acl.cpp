@@ -14,7 +14,7 @@
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
-#include "console/acl_names.hpp"
+#include "operations/acl_names.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -23,9 +23,9 @@ using client::acl_binding;
 using client::acl_filter;
 using client::acl_operation;
 using client::acl_resource;
-using console::acl_operation_names;
-using console::acl_resource_names;
-using console::acl_word;
+using operations::acl_operation_names;
+using operations::acl_resource_names;
+using operations::acl_word;
 
 result<acl_operation> parse_acl_operation(std::string_view text) {
   const auto folded = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };

@@ -10,9 +10,9 @@
 #include "cli/admin/redrive_progress.hpp"
 #include "cli/io/io_progress.hpp"
 #include "config/definition.hpp"
-#include "console/service_topics.hpp"
-#include "console/setting_effects.hpp"
 #include "moldau/connect/config.hpp"
+#include "operations/service_topics.hpp"
+#include "operations/setting_effects.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -72,11 +72,11 @@ std::vector<std::string> broker_warnings(client::admin& admin, const client::con
     if (std::string name = topic_property_behind(one.name); !name.empty())
       of_topics.push_back({std::move(name), one.what, one.value});
   }
-  if (console::describe_losses({}, of_topics).empty()) return {};
+  if (operations::describe_losses({}, of_topics).empty()) return {};
   std::set<std::string> out;
   for (const auto& settings : affected_broker_settings(admin, of)) {
     // Each topic has its own other settings, so this assumes the worst of those.
-    for (const std::string& one : console::describe_losses(present_defaults(settings, of_topics), of_topics))
+    for (const std::string& one : operations::describe_losses(present_defaults(settings, of_topics), of_topics))
       out.insert("for the topics that use this default: " + one);
   }
   return {out.begin(), out.end()};
@@ -87,8 +87,8 @@ std::vector<std::string> broker_warnings(client::admin& admin, const client::con
 std::vector<std::string> config_warnings(const context& in, client::admin& admin, const client::config_resource& of,
                                          const std::vector<client::config_change>& changes) {
   if (of.type == client::resource_type::broker) return broker_warnings(admin, of, changes);
-  if (of.type != client::resource_type::topic || console::describe_losses({}, changes).empty()) return {};
-  std::vector<std::string> out = console::describe_losses(console::try_topic_settings(admin, of.name), changes);
+  if (of.type != client::resource_type::topic || operations::describe_losses({}, changes).empty()) return {};
+  std::vector<std::string> out = operations::describe_losses(operations::try_topic_settings(admin, of.name), changes);
   if (out.empty()) return out;
   for (std::string& one : out) one = fmt::format("{}: {}", of.name, one);
   auto of_service = service_topic_warnings(in, admin, {of.name});
@@ -106,8 +106,8 @@ std::map<std::string, std::vector<std::string>> service_topic_warnings(const con
     if (!topic || topic->is_internal) continue;
     if (name == redrive_progress::topic_name)
       out[name].push_back(name + ": Without its records, 'group redrive' may send dead letters again.");
-    const auto use =
-        console::describe_service_topic(admin, {.client = *client}, *topic, console::try_topic_settings(admin, name));
+    const auto use = operations::describe_service_topic(admin, {.client = *client}, *topic,
+                                                        operations::try_topic_settings(admin, name));
     if (use) out[name].push_back(fmt::format("{}: {}", name, *use));
   }
   return out;

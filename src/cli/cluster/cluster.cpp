@@ -11,8 +11,8 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
-#include "console/risks.hpp"
 #include "moldau/client/admin.hpp"
+#include "operations/risks.hpp"
 
 namespace moldau::cli {
 
@@ -34,7 +34,7 @@ int cluster_describe(const context& in) {
     if (!node.is_fenced) running.push_back(node.id);
   }
   const auto reports =
-      console::read_node_reports(*admin, running, quorum ? running_voters(*quorum) : std::vector<broker_id>());
+      operations::read_node_reports(*admin, running, quorum ? running_voters(*quorum) : std::vector<broker_id>());
   const auto release_of = [&](broker_id id) {
     return reports.contains(id) && reports.at(id) ? std::optional(reports.at(id)->release) : std::nullopt;
   };

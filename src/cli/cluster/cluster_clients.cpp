@@ -15,7 +15,7 @@
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
-#include "console/risks.hpp"
+#include "operations/risks.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -64,7 +64,7 @@ int cluster_clients(const context& in, const cluster_arguments& told) {
   if (!brokers) return report(in, brokers.error());
   std::map<wire::client_identity, client_total> clients;
   std::vector<std::int32_t> unknown;
-  for (const auto& [id, found] : console::read_node_reports(*admin, *brokers, {}, true)) {
+  for (const auto& [id, found] : operations::read_node_reports(*admin, *brokers, {}, true)) {
     if (!found) {
       io::note(fmt::format("the clients of broker {} are unknown: {}", id.value(), found.error().message));
       unknown.push_back(id.value());

@@ -19,12 +19,12 @@
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
 #include "client/admin/log_dir_reports.hpp"
-#include "console/risks.hpp"
+#include "operations/risks.hpp"
 
 namespace moldau::cli {
 namespace {
 
-using console::name_some;
+using operations::name_some;
 
 /// A broker that has died but isn't fenced yet must not hold up the report.
 constexpr auto disk_probe_timeout = std::chrono::seconds(3);
@@ -42,7 +42,7 @@ struct health_report {
   /// Risks that don't make the cluster unhealthy.
   std::vector<std::string> warnings;
   std::vector<std::string> unknown;
-  console::cluster_outline outline;
+  operations::cluster_outline outline;
 };
 
 result<void> check_quorum_health(const context& in, health_report& out) {
@@ -213,7 +213,7 @@ result<health_report> check_health(const context& in) {
   }
   MOLDAU_TRY(check_partition_health(admin, out));
   check_disk_health(admin, cluster.nodes, out);
-  console::cluster_risks risks = console::find_risks(admin, out.outline);
+  operations::cluster_risks risks = operations::find_risks(admin, out.outline);
   out.warnings.insert(out.warnings.end(), risks.warnings.begin(), risks.warnings.end());
   out.unknown = std::move(risks.unknown);
   return out;

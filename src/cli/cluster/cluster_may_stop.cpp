@@ -15,7 +15,7 @@
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
-#include "console/risks.hpp"
+#include "operations/risks.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -97,7 +97,7 @@ result<stop_facts> read_stop_facts(const context& in, client::admin& admin, brok
   MOLDAU_TRY(read_running_nodes(in, admin, node, out));
   MOLDAU_TRY_ASSIGN(const auto names, list_topics_to_check(admin, node, out.running_brokers.contains(node)));
   if (names.empty()) return out;
-  const auto min_in_sync = console::read_min_in_sync(admin, names);
+  const auto min_in_sync = operations::read_min_in_sync(admin, names);
   MOLDAU_TRY_ASSIGN(const auto moving, admin.list_reassignments().get());
   MOLDAU_TRY_ASSIGN(const auto described, admin.describe_topics(names).get());
   for (const auto& [name, topic] : described) {

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "cli/text/table.hpp"
-#include "console/risks.hpp"
 #include "metadata/reassignment.hpp"
+#include "operations/risks.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -67,7 +67,7 @@ void check_replica_stop(broker_id node, const stop_facts& cluster, const stop_ru
     if (replicas <= needed) (replicas == 1 ? single : blocked).insert(one.topic);
     if (left + 1 < replicas && (left < needed || rules.is_strict)) behind.push_back(name);
   }
-  using console::name_some;
+  using operations::name_some;
   if (!behind.empty())
     out.obstacles.push_back("these partitions have too few other replicas in sync: " + name_some(behind));
   if (!failing.empty())

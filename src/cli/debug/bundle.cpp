@@ -25,8 +25,8 @@
 #include "cli/text/table.hpp"
 #include "config/text.hpp"
 #include "connect/url_secrets.hpp"
-#include "console/connect_cluster.hpp"
 #include "data/percent_encoding.hpp"
+#include "operations/connect_cluster.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -96,7 +96,7 @@ struct bundle_collector {
     if (!entries) return add_problem(name, entries.error().message);
     std::map<std::string, std::string> values;
     for (const client::config_entry& one : *entries) values[one.name] = one.value.value_or("");
-    const auto masked = console::hide_secrets(values, {});
+    const auto masked = operations::hide_secrets(values, {});
     json shown{{"set", json::object()}, {"defaults", json::object()}};
     for (const client::config_entry& one : *entries) {
       shown[one.source == client::config_source::default_value ? "defaults" : "set"][one.name] =
@@ -137,17 +137,17 @@ struct bundle_collector {
 
   /// A task's trace may quote a record, so only its state is kept.
   void add_connectors() {
-    console::connect_cluster workers(0, {given.connect.worker}, make_worker_transport(in, given.connect),
-                                     in.timeout_ms);
+    operations::connect_cluster workers(0, {given.connect.worker}, make_worker_transport(in, given.connect),
+                                        in.timeout_ms);
     const auto listed = workers.take_sample();
     if (!listed) return add_problem("connectors", listed.error().message);
     json all = json::object();
-    for (const console::connector_sample& one : *listed) {
+    for (const operations::connector_sample& one : *listed) {
       all[one.name] = {
           {"type", one.type}, {"state", one.state}, {"tasks", one.tasks}, {"failed_tasks", one.failed_tasks}};
-      const auto described = workers.describe(one.name, nullptr);
+      const auto described = workers.describe(one.name);
       if (described) {
-        all[one.name]["config"] = mask_free_text(described->at("config").get<console::connector_config>());
+        all[one.name]["config"] = mask_free_text(described->at("config").get<operations::connector_config>());
       } else {
         add_problem("connector " + one.name, described.error().message);
       }

@@ -16,8 +16,8 @@
 #include "cli/profile/profile_store.hpp"
 #include "cli/profile/same_cluster.hpp"
 #include "config/text.hpp"
-#include "console/guard.hpp"
 #include "http/client.hpp"
+#include "operations/hosts.hpp"
 #include "security/sasl/client_settings.hpp"
 #include "security/tls/settings.hpp"
 
@@ -84,7 +84,7 @@ void set_option(CLI::Option& option, const std::string& value) {
 bool hides_passwords(std::string_view urls) {
   return std::ranges::all_of(std::views::split(urls, ','), [](const auto part) {
     const auto url = http::parse_url(std::string(config::trimmed(std::string_view(part.begin(), part.end()))));
-    return url && (url->is_https || console::is_loopback(url->server.host));
+    return url && (url->is_https || operations::is_loopback(url->server.host));
   });
 }
 

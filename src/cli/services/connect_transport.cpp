@@ -14,8 +14,8 @@ bool is_worker_rebalancing(const error& why) {
 
 }  // namespace
 
-console::worker_transport make_worker_transport(const context& in, connector_arguments worker) {
-  return [in, worker = std::move(worker)](const console::worker_request& request) -> result<http::response> {
+operations::worker_transport make_worker_transport(const context& in, connector_arguments worker) {
+  return [in, worker = std::move(worker)](const operations::worker_request& request) -> result<http::response> {
     constexpr std::int64_t backoff_ns = 200'000'000;
     context call = in;
     call.timeout_ms = request.timeout_ms;

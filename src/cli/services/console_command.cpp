@@ -15,9 +15,9 @@
 #include "cli/text/timestamps.hpp"
 #include "config/property_parser.hpp"
 #include "config/users_file.hpp"
-#include "console/guard.hpp"
 #include "console/service.hpp"
 #include "http/client.hpp"
+#include "operations/hosts.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -58,8 +58,8 @@ result<security::tls::settings> read_console_tls(const std::string& path) {
   return out;
 }
 
-console::worker_transport console_transport(io::http_credentials credentials) {
-  return [credentials = std::move(credentials)](const console::worker_request& request) -> result<http::response> {
+operations::worker_transport console_transport(io::http_credentials credentials) {
+  return [credentials = std::move(credentials)](const operations::worker_request& request) -> result<http::response> {
     // A worker behind a proxy has a path before its own.
     MOLDAU_TRY_ASSIGN(http::url url, http::parse_url(request.url));
     if (url.target.ends_with('/')) url.target.pop_back();
@@ -237,7 +237,7 @@ int run_console(context in, const console_arguments& given) {
     static_cast<void>(io::write_out(fmt::format("The console is at {}\n", url)));
     static_cast<void>(io::flush_out());
     const auto parsed = http::parse_url(url);
-    if (parsed && !parsed->is_https && !console::is_loopback(parsed->server.host)) {
+    if (parsed && !parsed->is_https && !operations::is_loopback(parsed->server.host)) {
       io::note("passwords and records cross the network unencrypted: see --tls");
     }
   });

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "console/parameters.hpp"
+#include "operations/hosts.hpp"
 
 namespace moldau::console {
 namespace {
@@ -15,10 +16,11 @@ int refusal_status(const access_options& rules, std::vector<http::name_value> he
 }
 
 TEST(Guard, KnowsLoopbackAddressesFromNamesThatResembleThem) {
-  for (const char* host : {"127.0.0.1", "127.8.9.10", "::1", "localhost"}) EXPECT_TRUE(is_loopback(host)) << host;
+  for (const char* host : {"127.0.0.1", "127.8.9.10", "::1", "localhost"})
+    EXPECT_TRUE(operations::is_loopback(host)) << host;
   for (const char* host :
        {"", "0.0.0.0", "::", "10.0.0.1", "127.example.org", "127.0.0.1.example.org", "127.0.0.256"}) {
-    EXPECT_FALSE(is_loopback(host)) << host;
+    EXPECT_FALSE(operations::is_loopback(host)) << host;
   }
 }
 

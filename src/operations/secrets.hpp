@@ -4,11 +4,12 @@
 #include <string_view>
 
 #include "connect/setting_secrets.hpp"
-#include "console/parameters.hpp"
 #include "moldau/core/record.hpp"
+#include "operations/connectors.hpp"
 
-/// Keeps connectors' secrets from the pages. Kafka Connect's workers send them in the clear.
-namespace moldau::console {
+/// Keeps connectors' secrets from the console's pages and the tool's output. Kafka Connect's workers send them in the
+/// clear.
+namespace moldau::operations {
 
 /// The definitions of a connector's plug-ins, which tell its secrets.
 struct secret_keys {
@@ -32,4 +33,4 @@ struct secret_keys {
 inline constexpr std::string_view connect_secrets_refusal =
     "This record of Connect's may hold secrets, so its value is hidden.";
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

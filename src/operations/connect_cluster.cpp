@@ -1,4 +1,4 @@
-#include "console/connect_cluster.hpp"
+#include "operations/connect_cluster.hpp"
 
 #include <fmt/format.h>
 
@@ -7,12 +7,11 @@
 
 #include "connect/plain_trace.hpp"
 #include "connect/url_secrets.hpp"
-#include "console/views.hpp"
 #include "data/json.hpp"
 #include "data/percent_encoding.hpp"
 #include "moldau/connect/config.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 /// Kafka Connect's own limit: a validation may connect to a database, and a change waits for a rebalance.
@@ -97,7 +96,7 @@ json state_view(const json& part) {
 }
 
 /// Adds a problem if the connector or task has failed, or has no worker. Returns whether it has failed.
-bool check_state(const json& part, std::string_view subject, sentences& problems) {
+bool check_state(const json& part, std::string_view subject, std::vector<std::string>& problems) {
   const std::string state = text_member(part, "state");
   const std::string trace = connect::plain_trace(text_member(part, "trace"));
   const std::string reason = trace.substr(0, std::min(trace.find('\n'), problem_length_max));
@@ -113,6 +112,17 @@ bool check_state(const json& part, std::string_view subject, sentences& problems
 }
 
 }  // namespace
+
+json connector_view(std::size_t connect, const connector_sample& connector) {
+  return {{"connect", connect},
+          {"name", connector.name},
+          {"type", connector.type},
+          {"class", connector.class_name},
+          {"state", connector.state},
+          {"tasks", connector.tasks},
+          {"failed_tasks", connector.failed_tasks},
+          {"problems", connector.problems}};
+}
 
 connect_cluster::connect_cluster(std::size_t id, std::vector<std::string> urls, worker_transport send,
                                  std::int64_t timeout_ms)
@@ -260,7 +270,7 @@ result<connect_sample> connect_cluster::take_sample() {
   return out;
 }
 
-result<json> connect_cluster::describe(const std::string& name, const cluster_sample* cluster) {
+result<json> connect_cluster::describe(const std::string& name) {
   MOLDAU_TRY_ASSIGN(const std::string path, path_of("connectors", name));
   MOLDAU_TRY_ASSIGN(const connector_config config, stored_config(name));
   auto found = call("GET", path + "/status");
@@ -268,9 +278,6 @@ result<json> connect_cluster::describe(const std::string& name, const cluster_sa
   json status = found.value_or(json());
   definition_cache cache;
   MOLDAU_TRY_ASSIGN(connector_sample connector, summarize(name, status, config, cache));
-  if (cluster != nullptr && !connector.group.empty() && cluster->groups.contains(connector.group)) {
-    for (const auto& [topic, input] : cluster->groups.at(connector.group).inputs) connector.topics.insert(topic);
-  }
 
   json out = connector_view(id_, connector);
   out.update(state_view(status["connector"]));
@@ -283,12 +290,10 @@ result<json> connect_cluster::describe(const std::string& name, const cluster_sa
   out["config"] = shown;
   out["revision"] = revision_of(shown);
   out["topics"] = connector.topics;
+  out["group"] = or_null(connector.group);
   out["dead_letters"] = nullptr;
-  if (const std::string& topic = connector.dead_letter_topic; !topic.empty()) {
-    const bool is_known = cluster != nullptr && cluster->topics.contains(topic);
-    out["dead_letters"] = {{"topic", topic},
-                           {"records", is_known ? or_null(records_in(cluster->topics.at(topic))) : json()}};
-  }
+  if (!connector.dead_letter_topic.empty())
+    out["dead_letters"] = {{"topic", connector.dead_letter_topic}, {"records", nullptr}};
   return out;
 }
 
@@ -432,4 +437,4 @@ result<void> connect_cluster::change(const std::string& verb, const std::string&
   return {};
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

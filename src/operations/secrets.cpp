@@ -1,4 +1,4 @@
-#include "console/secrets.hpp"
+#include "operations/secrets.hpp"
 
 #include <fmt/format.h>
 
@@ -8,9 +8,9 @@
 
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
-#include "console/service_topics.hpp"
+#include "operations/service_topics.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 /// A shorter secret can't be told from other text.
@@ -129,4 +129,4 @@ result<connector_config> restore_secrets(connector_config given, const connector
   return given;
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

@@ -1,4 +1,4 @@
-#include "console/setting_effects.hpp"
+#include "operations/setting_effects.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -11,7 +11,7 @@
 
 #include "moldau/connect/config.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 /// Empty if it is unknown.
@@ -164,4 +164,4 @@ bool may_be_compacted(const std::vector<client::config_entry>& settings) {
   return may_contain(changed_settings(settings, none).before("cleanup.policy"), "compact");
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

@@ -1,4 +1,4 @@
-#include "console/service_topics.hpp"
+#include "operations/service_topics.hpp"
 
 #include <algorithm>
 #include <array>
@@ -6,10 +6,10 @@
 #include <map>
 #include <utility>
 
-#include "console/setting_effects.hpp"
 #include "data/json.hpp"
+#include "operations/setting_effects.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 constexpr std::size_t inspected_records_max = 20;
@@ -125,4 +125,4 @@ std::optional<std::string> describe_service_topic(client::admin& admin, client::
   }
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

@@ -10,7 +10,7 @@
 #include "wire/node_report.hpp"
 
 /// The early warnings that the console and `moldau cluster health` share. Functions with an `admin` block.
-namespace moldau::console {
+namespace moldau::operations {
 
 using node_reports = client::outcomes<broker_id, wire::node_report>;
 
@@ -54,4 +54,4 @@ struct cluster_risks {
 /// "a, b, c", or the first ten and a count.
 [[nodiscard]] std::string name_some(const std::vector<std::string>& names);
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

@@ -7,7 +7,7 @@
 #include <string_view>
 
 /// The parts of an ACL as Kafka's tools spell them, in the order of their numbers.
-namespace moldau::console {
+namespace moldau::operations {
 
 inline constexpr auto acl_operation_names = std::to_array<std::string_view>(
     {"Unknown", "Any", "All", "Read", "Write", "Create", "Delete", "Alter", "Describe", "ClusterAction",
@@ -24,4 +24,4 @@ template <typename Enum, std::size_t Count>
   return std::string(names[index < Count ? index : 0]);
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

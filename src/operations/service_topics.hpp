@@ -10,7 +10,7 @@
 
 /// The topics in which Connect and a schema registry keep their state. They may have any name, and no API tells it, so
 /// their records have to.
-namespace moldau::console {
+namespace moldau::operations {
 
 enum class service_record : std::uint8_t {
   none,
@@ -35,4 +35,4 @@ enum class service_record : std::uint8_t {
                                                                 const client::described_topic& topic,
                                                                 const std::vector<client::config_entry>& settings);
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

@@ -1,4 +1,4 @@
-#include "console/risks.hpp"
+#include "operations/risks.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -10,7 +10,7 @@
 
 #include "client/admin/node_reports.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 constexpr auto node_report_timeout = std::chrono::seconds(3);
@@ -159,4 +159,4 @@ std::string name_some(const std::vector<std::string>& names) {
   return fmt::format("{} and {} more", fmt::join(names.begin(), names.begin() + shown, ", "), names.size() - shown);
 }
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

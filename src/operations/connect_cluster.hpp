@@ -9,12 +9,14 @@
 #include <string_view>
 #include <vector>
 
-#include "console/json.hpp"
-#include "console/options.hpp"
-#include "console/sample.hpp"
-#include "console/secrets.hpp"
+#include "operations/connectors.hpp"
+#include "operations/json.hpp"
+#include "operations/secrets.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
+
+/// The members that a connector has in a list. `connect` is the number of its Connect cluster.
+[[nodiscard]] json connector_view(std::size_t connect, const connector_sample& connector);
 
 /// The REST API of one Connect cluster, moldau's or Kafka's. Calls block, and any thread may make them. No result and
 /// no error contains a secret.
@@ -24,8 +26,8 @@ class connect_cluster {
   connect_cluster(std::size_t id, std::vector<std::string> urls, worker_transport send, std::int64_t timeout_ms);
 
   [[nodiscard]] result<connect_sample> take_sample();
-  /// `cluster` may be null; it tells the number of dead letters.
-  [[nodiscard]] result<json> describe(const std::string& name, const cluster_sample* cluster);
+  /// The brokers aren't asked, so it lacks the topics of a sink's pattern, and the number of dead letters.
+  [[nodiscard]] result<json> describe(const std::string& name);
   [[nodiscard]] result<json> list_plugins();
   [[nodiscard]] result<json> describe_plugin(const std::string& class_name);
 
@@ -64,4 +66,4 @@ class connect_cluster {
   std::atomic<std::size_t> current_ = 0;
 };
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

@@ -1,9 +1,9 @@
-#include "console/connect_cluster.hpp"
+#include "operations/connect_cluster.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 using ::testing::ElementsAre;
@@ -33,9 +33,7 @@ class ClearTextWorker : public ::testing::Test {
     if (found == responses_.end()) return http::response{.status = 404};
     return http::response{.status = found->second.contains("message") ? 400 : 200, .body = found->second.dump()};
   }
-  connector_config shown_config() {
-    return workers_.describe("c", nullptr).value().at("config").get<connector_config>();
-  }
+  connector_config shown_config() { return workers_.describe("c").value().at("config").get<connector_config>(); }
 
   connector_config stored_ = {{"name", "c"},
                               {"connector.class", "Sink"},
@@ -56,7 +54,7 @@ class ClearTextWorker : public ::testing::Test {
 };
 
 TEST_F(ClearTextWorker, SecretsReachNoResponse) {
-  EXPECT_THAT(workers_.describe("c", nullptr).value().dump(), Not(HasSubstr("SECRET")));
+  EXPECT_THAT(workers_.describe("c").value().dump(), Not(HasSubstr("SECRET")));
   EXPECT_EQ(shown_config().at("url"), "jdbc:pg://ann:[hidden]@db/x");
   EXPECT_EQ(shown_config().at("table"), "orders");
   EXPECT_EQ(shown_config().at("other.password"), "${file:/run/s:password}");
@@ -79,7 +77,7 @@ TEST_F(ClearTextWorker, HidesAllSettingsOfAPluginWithoutADefinition) {
   responses_.erase("GET /connector-plugins/Cipher/config");
   EXPECT_EQ(shown_config().at("transforms.t.salt"), "[hidden]");
   responses_.erase("GET /connector-plugins/Sink/config");
-  EXPECT_THAT(workers_.describe("c", nullptr).value().dump(), Not(HasSubstr("SECRET")));
+  EXPECT_THAT(workers_.describe("c").value().dump(), Not(HasSubstr("SECRET")));
   EXPECT_EQ(shown_config().at("connector.class"), "Sink");
   // Workers before Kafka 3.2.
   responses_["PUT /connector-plugins/Sink/config/validate"] =
@@ -130,7 +128,7 @@ TEST_F(ClearTextWorker, MasksNeverOverwriteSecrets) {
 }
 
 TEST_F(ClearTextWorker, RefusesToOverwriteANewerConfiguration) {
-  const std::string revision = workers_.describe("c", nullptr).value().at("revision");
+  const std::string revision = workers_.describe("c").value().at("revision");
   const connector_config loaded = shown_config();
   EXPECT_TRUE(workers_.update("c", loaded, revision));
   responses_["GET /connectors/c/config"]["table"] = "other";
@@ -182,4 +180,4 @@ TEST_F(ClearTextWorker, EscapesNamesAndRepeatsNoChange) {
 }
 
 }  // namespace
-}  // namespace moldau::console
+}  // namespace moldau::operations

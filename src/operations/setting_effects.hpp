@@ -5,7 +5,7 @@
 
 #include "moldau/client/admin.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 
 /// A sentence for each way in which `changes` of a topic's settings can delete records; none if they can't.
 /// A value that `settings` lacks, and a setting that this release doesn't know, count as the worst case.
@@ -15,4 +15,4 @@ namespace moldau::console {
 /// True also if `settings` doesn't tell.
 [[nodiscard]] bool may_be_compacted(const std::vector<client::config_entry>& settings);
 
-}  // namespace moldau::console
+}  // namespace moldau::operations

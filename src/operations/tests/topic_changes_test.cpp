@@ -3,11 +3,11 @@
 
 #include <map>
 
-#include "console/secrets.hpp"
-#include "console/service_topics.hpp"
-#include "console/setting_effects.hpp"
+#include "operations/secrets.hpp"
+#include "operations/service_topics.hpp"
+#include "operations/setting_effects.hpp"
 
-namespace moldau::console {
+namespace moldau::operations {
 namespace {
 
 using setting_values = std::map<std::string, std::string>;
@@ -68,4 +68,4 @@ TEST(ServiceRecords, NeedTheMembersThatConnectWritesInAnyOrder) {
 }
 
 }  // namespace
-}  // namespace moldau::console
+}  // namespace moldau::operations
