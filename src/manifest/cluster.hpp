@@ -27,6 +27,10 @@ struct endpoints {
 /// The chosen resources. One that can't be read is an error. The warnings name the facts that an export would lack.
 [[nodiscard]] result<resources> read_cluster(const endpoints& at, const selection& chosen);
 
+/// Fills each connector's `compared`, for the masked settings whose text stands in the files.
+void compare_masked_settings(const endpoints& at, const resources& files, const secret_lookup& find_secret,
+                             resources& cluster);
+
 /// Fills `cluster.essential`, for the resources that `prune` includes and the files lack. `login` is the caller's name.
 void find_essential(const endpoints& at, const client::client_options& reader, const std::string& login,
                     const resources& files, const selection& prune, resources& cluster);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "config/text.hpp"
 #include "copy/acl_matching.hpp"
@@ -23,11 +24,33 @@ bool is_named_like_connects(const std::string& name, const resources& cluster) {
   return is_among;
 }
 
-bool has_service_records(const endpoints& at, const client::client_options& reader, const std::string& name,
-                         const topic& one) {
-  const auto described = at.time.wait(at.admin.describe_topics({name}));
-  return described && described->contains(name) && described->at(name) &&
-         operations::describe_service_topic(at.admin, {.client = reader}, *described->at(name), one.entries);
+result<bool> has_service_records(const endpoints& at, const client::client_options& reader, const std::string& name) {
+  MOLDAU_TRY_ASSIGN(auto described, at.time.wait(at.admin.describe_topics({name})));
+  const auto found = described.find(name);
+  if (found == described.end()) return fail(errc::unknown_topic_or_partition, "the broker didn't describe it");
+  if (!found->second) return std::unexpected(found->second.error());
+  MOLDAU_TRY_ASSIGN(const auto records, operations::inspect_topic(at.admin, {.client = reader}, *found->second));
+  return records != operations::service_record::none;
+}
+
+/// Empty for an ordinary topic.
+std::string find_reason_to_keep(const endpoints& at, const client::client_options& reader, const std::string& name,
+                                const resources& cluster) {
+  const topic& one = cluster.topics.at(name);
+  if (one.is_mirrored) return "it is a mirror";
+  if (name.ends_with("-changelog") || name.ends_with("-repartition") ||
+      name.ends_with("-subscription-registration-topic") || name.ends_with("-subscription-response-topic") ||
+      name.contains("-KTABLE-FK-JOIN-"))
+    return "it is named like a Streams application's own topic";
+  constexpr const char* of_service = "a service such as Connect or the registry keeps its state there";
+  if (name.starts_with("__") || name == copy::registry_topic || name == "moldau-redrive-progress") return of_service;
+  if (!operations::may_be_compacted(one.entries)) return {};
+  if (is_named_like_connects(name, cluster)) return of_service;
+  const auto has_state = has_service_records(at, reader, name);
+  if (has_state) return *has_state ? of_service : "";
+  const error& why = has_state.error();
+  return "it can't be read, and may hold the state of Connect or a registry: " +
+         (why.message.empty() ? std::string(moldau::name(why.code)) : why.message);
 }
 
 /// The nodes log in as one of these. Apache Kafka doesn't show them.
@@ -52,20 +75,12 @@ void find_essential(const endpoints& at, const client::client_options& reader, c
                     const resources& files, const selection& prune, resources& cluster) {
   for (const auto& [name, one] : cluster.topics) {
     if (files.topics.contains(name) || !prune.includes(kind::topic, name)) continue;
-    const resource_id id{kind::topic, name};
-    if (one.is_mirrored) {
-      cluster.essential[id] = "it is a mirror";
-    } else if (name.ends_with("-changelog") || name.ends_with("-repartition") ||
-               name.ends_with("-subscription-registration-topic") || name.ends_with("-subscription-response-topic") ||
-               name.contains("-KTABLE-FK-JOIN-")) {
-      cluster.essential[id] = "it is named like a Streams application's own topic";
-    } else if (name.starts_with("__") || name == copy::registry_topic || name == "moldau-redrive-progress" ||
-               (operations::may_be_compacted(one.entries) &&
-                (is_named_like_connects(name, cluster) || has_service_records(at, reader, name, one)))) {
-      cluster.essential[id] = "a service such as Connect or the registry keeps its state there";
-    }
+    if (std::string reason = find_reason_to_keep(at, reader, name, cluster); !reason.empty())
+      cluster.essential[{kind::topic, name}] = std::move(reason);
   }
-  if (!prune.has_kind(kind::user)) return;
+  // A user's former kind of login is removed without pruning too.
+  const auto is_declared = [&](const auto& one) { return files.users.contains(one.first); };
+  if (!prune.has_kind(kind::user) && std::ranges::all_of(cluster.users, is_declared)) return;
   const auto keep = [&](std::string_view principal, const char* reason) {
     cluster.essential[{kind::user, std::string(principal.substr(principal.find(':') + 1))}] = reason;
   };

@@ -118,6 +118,7 @@ result<void> read_cluster_connectors(const endpoints& at, const selection& chose
     }
     if (!described && described.error().code == errc::not_found) continue;
     if (!described) return unreadable("connector " + one.name, described.error());
+    if (one.type == "source") into.active_topics[one.name] = one.topics;
     connector& out = into.connectors[one.name];
     out.config = described->at("config").get<copy::setting_values>();
     out.config.erase("name");
@@ -133,6 +134,23 @@ result<void> read_cluster_connectors(const endpoints& at, const selection& chose
 }
 
 }  // namespace
+
+void compare_masked_settings(const endpoints& at, const resources& files, const secret_lookup& find_secret,
+                             resources& cluster) {
+  operations::connect_cluster workers(0, {"the worker"}, at.worker, at.timeout_ms);
+  for (auto& [name, now] : cluster.connectors) {
+    if (!files.connectors.contains(name)) continue;
+    operations::connector_config masked;
+    for (const auto& [setting, written] : files.connectors.at(name).config) {
+      const auto shown = now.config.find(setting);
+      if (shown == now.config.end() || shown->second == written || !hides_written_text(written, shown->second))
+        continue;
+      if (const auto value = resolve_secrets(written, find_secret)) masked[setting] = *value;
+    }
+    // The planner warns of a setting that a worker couldn't compare.
+    if (!masked.empty()) now.compared = workers.compare(name, masked).value_or(now.compared);
+  }
+}
 
 result<resources> read_cluster(const endpoints& at, const selection& chosen) {
   resources out;

@@ -11,6 +11,8 @@ namespace moldau::manifest {
 struct source_file {
   std::string path;
   std::string text;
+  /// A folder's file that isn't YAML by its name. It is only checked for signs of resources.
+  bool is_skipped = false;
 };
 
 /// Reads Strimzi's resources. If the labels `strimzi.io/cluster` differ, `clusters` must choose among them.

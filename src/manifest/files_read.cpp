@@ -8,6 +8,8 @@
 
 #include "copy/messages.hpp"
 #include "data/base64.hpp"
+#include "manifest/binding.hpp"
+#include "manifest/gaps.hpp"
 #include "manifest/specs.hpp"
 
 namespace moldau::manifest {
@@ -30,11 +32,21 @@ bool is_foreign(const yaml_node& document) {
 
 class resource_collector {
  public:
-  explicit resource_collector(const std::set<std::string>& clusters) : clusters_(clusters) {}
+  resource_collector(const std::vector<source_file>& files, const std::set<std::string>& clusters)
+      : clusters_(clusters) {
+    for (const source_file& one : files) {
+      if (!one.is_skipped) read_paths_.insert(normal_path(one.path));
+    }
+  }
 
   void add_file(const source_file& file) {
+    if (file.is_skipped) {
+      if (auto gap = check_skipped_file(file, read_paths_)) out_.gaps.push_back(*std::move(gap));
+      return;
+    }
     const auto documents = parse_yaml(file.text, file.path);
     if (!documents) return mistakes_.push_back(documents.error().message);
+    for (std::string& gap : find_gaps(file, *documents, read_paths_)) out_.gaps.push_back(std::move(gap));
     for (const yaml_node& one : *documents) add_document({file.path, mistakes_, out_.warnings}, one);
   }
 
@@ -42,7 +54,7 @@ class resource_collector {
     check_labels(kafka_labels_, "topics and users");
     check_labels(connect_labels_, "connectors");
     check_colliding_topics();
-    if (mistakes_.empty() && places_.empty())
+    if (mistakes_.empty() && places_.empty() && !out_.binding)
       mistakes_.emplace_back("the files have no KafkaTopic, KafkaUser or KafkaConnector");
     if (!mistakes_.empty()) return fail(errc::invalid_argument, copy::join_some(mistakes_, "\n"));
     return std::move(out_);
@@ -56,6 +68,11 @@ class resource_collector {
       for (const yaml_node& one : list.items) add_document(in, one);
     } else if (type == "Secret") {
       add_secret(in, document);
+    } else if (is_binding(document)) {
+      if (out_.binding)
+        in.refuse(document, fmt::format("the files are also bound at {}. Apply each bound folder by itself",
+                                        out_.binding->at.of()));
+      out_.binding = read_binding(in, document);
     } else if (is_foreign(document)) {
       in.warn(document,
               type.empty() ? "skipping a document without a kind" : "skipping a resource of the kind " + type);
@@ -84,7 +101,9 @@ class resource_collector {
     };
     if (type == kind::topic) store(out_.topics, read_topic(in, name, document["spec"]));
     if (type == kind::user) store(out_.users, read_user(in, name, document["spec"]));
-    if (type == kind::connector) store(out_.connectors, read_connector(in, name, document["spec"]));
+    if (type != kind::connector) return;
+    auto read = read_connector(in, name, document["spec"]);
+    (claim(in, {type, read.first}, metadata) ? out_.connectors : out_.unmanaged_connectors).insert(std::move(read));
   }
 
   /// Registers the name, and returns whether the files manage the resource.
@@ -142,6 +161,7 @@ class resource_collector {
   }
 
   const std::set<std::string>& clusters_;
+  std::set<std::string> read_paths_;
   resources out_;
   std::vector<std::string> mistakes_;
   std::map<resource_id, std::string> places_;
@@ -152,7 +172,7 @@ class resource_collector {
 }  // namespace
 
 result<resources> read_files(const std::vector<source_file>& files, const std::set<std::string>& clusters) {
-  resource_collector collector(clusters);
+  resource_collector collector(files, clusters);
   for (const source_file& one : files) collector.add_file(one);
   return collector.finish();
 }

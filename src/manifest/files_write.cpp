@@ -97,8 +97,7 @@ std::string write_acls(const copy::acl_set& acls) {
 }
 
 std::string write_user(const std::string& name, const user& one) {
-  const bool has_certificate =
-      one.credentials.empty() && name.starts_with("CN=") && name != "CN=" && !name.contains(',');
+  const bool has_certificate = one.credentials.empty() && name_in_files(name) != name;
   std::string out = write_header(kind::user, has_certificate ? name.substr(3) : name);
   if (has_certificate) out += "  authentication:\n    type: tls-external\n";
   if (!one.credentials.empty()) {

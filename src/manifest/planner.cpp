@@ -5,10 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "config/value.hpp"
 #include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
 #include "copy/messages.hpp"
+#include "manifest/binding.hpp"
+#include "manifest/connector_topics.hpp"
 #include "operations/secrets.hpp"
 #include "operations/setting_effects.hpp"
 
@@ -52,10 +55,15 @@ bool is_shown_as(const std::string& value, const std::string& shown) {
   return value == shown || connect::hide_url_secrets(value) == shown;
 }
 
+result<std::string> mask_references(const std::string& written) {
+  return resolve_secrets(written, [](const secret_reference&) { return std::string(connect::hidden); });
+}
+
 struct planner {
   const resources& files;
   const resources& cluster;
   const plan_options& options;
+  std::map<std::string, std::string> used_topics = find_used_topics(files, cluster);
   change_set out = {};
 
   void record(resource_id id, bool exists, detail_lines details) {
@@ -63,11 +71,24 @@ struct planner {
       out.differences.push_back({exists ? action::update : action::create, std::move(id), std::move(details)});
   }
 
+  /// Whether the files have this user, but with the other kind of login.
+  [[nodiscard]] bool has_changed_login(const resource_id& id) const {
+    const auto other = id.first == kind::user ? other_principal(id.second) : std::nullopt;
+    return other && files.users.contains(*other) && !files.users.contains(id.second);
+  }
+
+  [[nodiscard]] bool is_unmanaged(const resource_id& id) const {
+    const auto other = id.first == kind::user ? other_principal(id.second) : std::nullopt;
+    return files.unmanaged.contains(id) || (other && files.unmanaged.contains({kind::user, *other}));
+  }
+
   bool may_prune(const resource_id& id) {
-    if (!options.prune.includes(id.first, id.second) || files.unmanaged.contains(id)) return false;
-    if (!cluster.essential.contains(id)) return true;
-    out.warnings.push_back(fmt::format("{} isn't pruned, because {}", describe(id), cluster.essential.at(id)));
-    return false;
+    if (!options.prune.includes(id.first, id.second) && !has_changed_login(id)) return false;
+    if (is_unmanaged(id) || (files.binding && !is_in_scope(*files.binding, id))) return false;
+    const std::string* reason = id.first == kind::topic ? find_in(used_topics, id.second) : nullptr;
+    if (cluster.essential.contains(id)) reason = &cluster.essential.at(id);
+    if (reason != nullptr) out.warnings.push_back(fmt::format("{} isn't pruned, because {}", describe(id), *reason));
+    return reason == nullptr;
   }
 
   void plan_new_topic(const std::string& name, const topic& wanted) {
@@ -120,7 +141,7 @@ struct planner {
       details.push_back(fmt::format("- {}: {}", setting, value));
     }
     if (changes.empty()) return;
-    const bool may_delete = options.prune.includes(kind::topic, name);
+    const bool may_delete = std::ranges::count(options.prune.patterns, resource_id{kind::topic, name}) > 0;
     for (const client::config_change& one : changes) {
       if (may_delete || wanted.config.contains(one.name) || !removal_deletes_records(now, changes, one.name)) continue;
       out.obstacles.push_back(
@@ -135,12 +156,18 @@ struct planner {
 
   void plan_password(const std::string& name, const user& wanted, const user& now, detail_lines& details) {
     const auto [mechanism, iterations] = *wanted.credentials.begin();
+    // The old password must not stay valid for the other mechanism.
+    auto credentials = now.credentials;
+    constexpr auto sha_512 = client::scram_mechanism::sha_512;
+    if (mechanism != sha_512 && credentials.contains(sha_512) && may_prune({kind::user, name})) {
+      credentials.erase(sha_512);
+      out.deleted_passwords.push_back({name, sha_512});
+      details.emplace_back("- password for SCRAM-SHA-512");
+    }
     if (now.credentials.contains(mechanism) && !options.sets_passwords) {
       if (options.find_secret(wanted.password)) out.kept_passwords.push_back(describe({kind::user, name}));
       return;
     }
-    // The old password must not stay valid for the other mechanism.
-    auto credentials = options.sets_passwords ? now.credentials : wanted.credentials;
     credentials.emplace(mechanism, iterations);
     // As with `moldau user set`. SHA-512 is set last, so the run after an interruption still finds it missing.
     if (now.credentials.empty()) credentials.emplace(client::scram_mechanism::sha_256, iterations);
@@ -209,7 +236,7 @@ struct planner {
     const auto value = resolve_secrets(written, options.find_secret);
     if (stored == nullptr || (options.sets_passwords && stored->contains(connect::hidden))) return {value, true};
     if (value) return {value, !is_shown_as(*value, *stored)};
-    const auto masked = resolve_secrets(written, [](const secret_reference&) { return std::string(connect::hidden); });
+    const auto masked = mask_references(written);
     if (masked && is_shown_as(*masked, *stored)) return {*stored, false};
     return {value, true};
   }
@@ -222,10 +249,15 @@ struct planner {
     for (const auto& [setting, shown] : operations::hide_secrets(wanted.config, {})) {
       const std::string& written = wanted.config.at(setting);
       const std::string* const stored = find_in(now.config, setting);
-      const auto [value, differs] = plan_connector_value(written, stored);
+      const auto [value, differs_visibly] = plan_connector_value(written, stored);
+      const bool* const is_equal = find_in(now.compared, setting);
+      const bool differs = differs_visibly || (is_equal != nullptr && !*is_equal);
       const std::string place = fmt::format("{}: connector {}", wanted.at.of(setting), name);
       if (value) config[setting] = *value;
-      if (!value) out.missing_secrets.push_back(fmt::format("{}: {}", place, value.error().message));
+      if (!value) {
+        (mask_references(written) ? out.missing_secrets : out.obstacles)
+            .push_back(fmt::format("{}: {}", place, value.error().message));
+      }
       const bool is_masked = stored != nullptr && stored->contains(connect::hidden);
       const bool has_reference = written.contains(secret_prefix);
       if (differs) {
@@ -234,7 +266,8 @@ struct planner {
             stored != nullptr && !stored->empty() && !stored->contains("${") && !is_masked && !has_reference;
         details.push_back(is_public ? describe_value(setting, stored, shown)
                                     : (stored == nullptr ? "+ " : "~ ") + setting);
-      } else if (is_masked && (!has_reference || (*stored == connect::hidden && !connect::is_reference(written)))) {
+      } else if (is_masked && hides_written_text(written, *stored)) {
+        if (is_equal != nullptr) continue;
         out.warnings.push_back(
             fmt::format("{}: {} holds a password, which can't be compared. After changing it, use --set-passwords",
                         place, setting));
@@ -271,14 +304,53 @@ struct planner {
       details.emplace_back("- all its records");
     }
     if (type == kind::user) details = plan_user(name, {}, cluster.users.at(name));
+    if (has_changed_login(id)) details.insert(details.begin(), "the files give this name another kind of login");
     if (type == kind::connector) out.deleted_connectors.push_back(name);
     out.differences.push_back({action::remove, id, std::move(details)});
+  }
+
+  /// Without a binding, this may be another team's folder or scope.
+  void warn_of_emptied_scopes() {
+    const std::set<resource_id> declared = list_ids(files);
+    for (const resource_id& pattern : options.prune.patterns) {
+      const auto is_declared = [&](const resource_id& id) { return matches_pattern(pattern, id); };
+      const auto is_deleted = [&](const difference& one) {
+        return one.what == action::remove && matches_pattern(pattern, one.id);
+      };
+      if (std::ranges::any_of(declared, is_declared) || std::ranges::none_of(out.differences, is_deleted)) continue;
+      out.warnings.push_back(
+          fmt::format("pruning empties the scope '{0}:{1}', because the files have no {0} in it. A {2} guards against "
+                      "the wrong folder",
+                      kind_names.at(std::to_underlying(pattern.first)), pattern.second, binding_kind));
+    }
   }
 };
 
 }  // namespace
 
+std::vector<std::string> check_files(const resources& files, const selection& prune) {
+  std::vector<std::string> out = check_scope(files, prune);
+  if (prune.is_empty() || files.gaps.empty()) return out;
+  out.insert(out.end(), files.gaps.begin(), files.gaps.end());
+  out.emplace_back("--prune needs all files in full, because it deletes what they lack");
+  return out;
+}
+
+selection choose_for_plan(const resources& files, const selection& prune) {
+  selection out = prune;
+  out.names.merge(list_ids(files));
+  for (const auto& [name, one] : files.users) {
+    if (const auto other = other_principal(name)) out.names.emplace(kind::user, *other);
+  }
+  // Their topics are in use too, but they alone don't call for a worker.
+  if (out.has_kind(kind::connector)) {
+    for (const auto& [name, one] : files.unmanaged_connectors) out.names.emplace(kind::connector, name);
+  }
+  return out;
+}
+
 change_set plan_changes(const resources& files, const resources& cluster, const plan_options& options) {
+  if (auto refusals = check_files(files, options.prune); !refusals.empty()) return {.obstacles = std::move(refusals)};
   planner plan{files, cluster, options};
   for (const auto& [name, wanted] : files.topics) {
     if (const topic* const now = find_in(cluster.topics, name)) {
@@ -297,7 +369,12 @@ change_set plan_changes(const resources& files, const resources& cluster, const 
   for (const resource_id& id : list_ids(cluster)) {
     if (known.insert(id).second && plan.may_prune(id)) plan.plan_deletion(id);
   }
-  for (std::string& one : options.prune.report_unmatched(known)) plan.out.warnings.push_back(std::move(one));
+  if (files.binding) {
+    for (const difference& one : plan.out.differences) MOLDAU_ASSERT(is_in_scope(*files.binding, one.id));
+  } else {
+    plan.warn_of_emptied_scopes();
+    for (std::string& one : options.prune.report_unmatched(known)) plan.out.warnings.push_back(std::move(one));
+  }
   return std::move(plan.out);
 }
 

@@ -53,11 +53,18 @@ struct change_set {
 };
 
 struct plan_options {
-  /// Resources that are deleted unless the files have them.
+  /// Resources that are deleted unless the files have or use them. A pattern that is a topic's exact name also allows
+  /// removing the settings that keep its records.
   selection prune = {};
   bool sets_passwords = false;
   secret_lookup find_secret = {};
 };
+
+/// The obstacles that need no cluster: anything outside the scope of bound files, and gaps in files that prune.
+[[nodiscard]] std::vector<std::string> check_files(const resources& files, const selection& prune);
+
+/// The resources of the cluster that `plan_changes` needs.
+[[nodiscard]] selection choose_for_plan(const resources& files, const selection& prune);
 
 /// Depends only on its arguments, so the run after an interrupted one plans the rest. Unlike `copy::make_plan`, it
 /// takes every value as written, and adapts none to the cluster.

@@ -83,6 +83,20 @@ struct connector {
   bool has_failed = false;
   /// A connector without a worker doesn't show whether it is paused or stopped.
   bool is_state_known = true;
+  /// Whether a masked setting equals the one in the files, where the worker could tell.
+  std::map<std::string, bool> compared = {};
+};
+
+/// Ties a folder to its clusters, and to the names that it owns there.
+struct binding {
+  /// Clusters' ids, and workers' URLs. Without a worker, the folder owns no connector.
+  std::vector<std::string> clusters = {};
+  std::vector<std::string> workers = {};
+  /// The kind of name, such as "topic" or "group", and a pattern. An empty kind stands for all.
+  std::vector<std::pair<std::string, std::string>> scope = {};
+  /// The rights outside the scope that its users and connectors may have.
+  copy::acl_set grants = {};
+  location at = {};
 };
 
 /// The content of a set of files, or of a cluster.
@@ -94,12 +108,29 @@ struct resources {
   // Only in files:
   /// These are neither changed nor pruned.
   std::set<resource_id> unmanaged = {};
+  std::map<std::string, connector> unmanaged_connectors = {};
   secret_values secrets = {};
+  std::optional<manifest::binding> binding = {};
+  /// Signs that resources are missing from the files as they were read. Each begins with its path.
+  std::vector<std::string> gaps = {};
   // Only in a cluster:
   bool has_authorizer = true;
   /// Pruning keeps these, each for the given reason.
   std::map<resource_id, std::string> essential = {};
+  /// By source connector, the topics that it has written, as far as the worker tracks them.
+  std::map<std::string, std::set<std::string>> active_topics = {};
 };
+
+/// A user's `metadata.name`. With a certificate, its principal has "CN=" before that.
+[[nodiscard]] inline std::string name_in_files(const std::string& user) {
+  return user.starts_with("CN=") && user != "CN=" && !user.contains(',') ? user.substr(3) : user;
+}
+
+/// The principal of the same `metadata.name` with the other kind of login. A whole subject has none.
+[[nodiscard]] inline std::optional<std::string> other_principal(const std::string& user) {
+  if (user.contains(',')) return std::nullopt;
+  return name_in_files(user) == user ? "CN=" + user : name_in_files(user);
+}
 
 [[nodiscard]] inline bool is_internal_topic(std::string_view name) {
   return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state" ||

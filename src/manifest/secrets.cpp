@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/text.hpp"
+#include "connect/references.hpp"
 #include "connect/url_secrets.hpp"
 #include "data/percent_encoding.hpp"
 #include "moldau/connect/utf8.hpp"
@@ -74,6 +75,11 @@ result<std::string> resolve_secrets(std::string_view text, const secret_lookup& 
     text.remove_prefix(end + 1);
   }
   return out.append(text);
+}
+
+bool hides_written_text(std::string_view written, std::string_view shown) {
+  return shown.contains(connect::hidden) &&
+         (!written.contains(secret_prefix) || (shown == connect::hidden && !connect::is_reference(written)));
 }
 
 std::string masks_to_references(std::string text, std::string_view connector_name, std::string_view setting) {

@@ -22,6 +22,8 @@ inline constexpr std::string_view secret_prefix = "${secrets:";
 
 /// Replaces those references in a connector's setting. Those of other providers are left to the worker.
 [[nodiscard]] result<std::string> resolve_secrets(std::string_view text, const secret_lookup& find);
+/// Whether the mask in a worker's value `shown` may hide text of the file itself, and not only its secrets.
+[[nodiscard]] bool hides_written_text(std::string_view written, std::string_view shown);
 [[nodiscard]] std::string masks_to_references(std::string text, std::string_view connector_name,
                                               std::string_view setting);
 

@@ -6,13 +6,12 @@
 #include <algorithm>
 
 namespace moldau::manifest {
-namespace {
 
 bool matches_pattern(const resource_id& pattern, const resource_id& id) {
-  return pattern.first == id.first && fnmatch(pattern.second.c_str(), id.second.c_str(), 0) == 0;
+  if (pattern.first != id.first) return false;
+  const bool is_by_name = id.first == kind::user && !pattern.second.starts_with("CN=");
+  return fnmatch(pattern.second.c_str(), (is_by_name ? name_in_files(id.second) : id.second).c_str(), 0) == 0;
 }
-
-}  // namespace
 
 result<selection> selection::parse(const std::vector<std::string>& scopes) {
   selection out;

@@ -25,32 +25,6 @@ location locate(const field_reader& in, const yaml_node& name, const yaml_node& 
   return out;
 }
 
-void read_acl_rule(const field_reader& in, const yaml_node& rule, const std::string& name, user& into) {
-  in.check_fields(rule, {"resource", "type", "host", "operation", "operations"});
-  const yaml_node& resource = in.required(rule, "resource");
-  in.check_fields(resource, {"type", "name", "patternType"});
-  client::acl_binding acl{.name = "kafka-cluster", .principal = "User:" + name};
-  acl.resource =
-      static_cast<client::acl_resource>(first_acl_code + in.choice(in.required(resource, "type"), acl_resource_types));
-  if (acl.resource != client::acl_resource::cluster) acl.name = in.text(in.required(resource, "name"));
-  if (in.choice(resource["patternType"], std::to_array<std::string_view>({"literal", "prefix"})) == 1)
-    acl.pattern = client::acl_pattern::prefixed;
-  if (in.choice(rule["type"], std::to_array<std::string_view>({"allow", "deny"})) == 1)
-    acl.permission = client::acl_permission::deny;
-  if (!rule["host"].is_null()) acl.host = in.text(rule["host"]);
-
-  const yaml_node& single = rule["operation"];
-  if (single.is_null() == rule["operations"].is_null())
-    in.refuse(rule, "an ACL needs either 'operations' or 'operation'");
-  for (const yaml_node& one : single.is_null() ? in.list(rule["operations"]) : std::span(&single, 1)) {
-    if (one.is_null()) in.refuse(rule["operations"], "'operations' has an empty entry");
-    const std::size_t index = in.choice(one, std::span(operations::acl_operation_names).subspan(first_acl_code));
-    acl.operation = static_cast<client::acl_operation>(first_acl_code + index);
-    into.acls.insert(acl);
-    into.at.lines[copy::describe_acl(acl)] = rule.line;
-  }
-}
-
 /// Returns the name in the user's principal.
 std::string read_authentication(const field_reader& in, const yaml_node& section, const std::string& name, user& into) {
   if (section.is_null()) return name;
@@ -98,6 +72,32 @@ void read_quota_fields(const field_reader& in, const yaml_node& section, user& i
 }
 
 }  // namespace
+
+void read_acl_rule(const field_reader& in, const yaml_node& rule, const std::string& name, user& into) {
+  in.check_fields(rule, {"resource", "type", "host", "operation", "operations"});
+  const yaml_node& resource = in.required(rule, "resource");
+  in.check_fields(resource, {"type", "name", "patternType"});
+  client::acl_binding acl{.name = "kafka-cluster", .principal = "User:" + name};
+  acl.resource =
+      static_cast<client::acl_resource>(first_acl_code + in.choice(in.required(resource, "type"), acl_resource_types));
+  if (acl.resource != client::acl_resource::cluster) acl.name = in.text(in.required(resource, "name"));
+  if (in.choice(resource["patternType"], std::to_array<std::string_view>({"literal", "prefix"})) == 1)
+    acl.pattern = client::acl_pattern::prefixed;
+  if (in.choice(rule["type"], std::to_array<std::string_view>({"allow", "deny"})) == 1)
+    acl.permission = client::acl_permission::deny;
+  if (!rule["host"].is_null()) acl.host = in.text(rule["host"]);
+
+  const yaml_node& single = rule["operation"];
+  if (single.is_null() == rule["operations"].is_null())
+    in.refuse(rule, "an ACL needs either 'operations' or 'operation'");
+  for (const yaml_node& one : single.is_null() ? in.list(rule["operations"]) : std::span(&single, 1)) {
+    if (one.is_null()) in.refuse(rule["operations"], "'operations' has an empty entry");
+    const std::size_t index = in.choice(one, std::span(operations::acl_operation_names).subspan(first_acl_code));
+    acl.operation = static_cast<client::acl_operation>(first_acl_code + index);
+    into.acls.insert(acl);
+    into.at.lines[copy::describe_acl(acl)] = rule.line;
+  }
+}
 
 std::pair<std::string, topic> read_topic(const field_reader& in, const yaml_node& name, const yaml_node& spec) {
   in.check_fields(spec, {"topicName", "partitions", "replicas", "config"});

@@ -16,4 +16,7 @@ namespace moldau::manifest {
 [[nodiscard]] std::pair<std::string, connector> read_connector(const field_reader& in, const yaml_node& name,
                                                                const yaml_node& spec);
 
+/// Adds the ACLs of one entry of `acls` to the user of that name.
+void read_acl_rule(const field_reader& in, const yaml_node& rule, const std::string& name, user& into);
+
 }  // namespace moldau::manifest

@@ -315,6 +315,28 @@ result<json> connect_cluster::describe_plugin(const std::string& class_name) {
   return json{{"fields", std::move(fields)}};
 }
 
+result<std::map<std::string, bool>> connect_cluster::compare(const std::string& name, const connector_config& values) {
+  MOLDAU_TRY_ASSIGN(const std::string path, path_of("connectors", name));
+  MOLDAU_TRY_ASSIGN(const connector_config stored, stored_config(name));
+  std::map<std::string, bool> out;
+  connector_config masked;
+  for (const auto& [setting, value] : values) {
+    const auto found = stored.find(setting);
+    if (found != stored.end() && found->second.contains(connect::hidden)) {
+      masked[setting] = value;
+    } else {
+      out[setting] = found != stored.end() && found->second == value;
+    }
+  }
+  // Only moldau's workers mask values.
+  if (masked.empty()) return out;
+  MOLDAU_TRY_ASSIGN(const json equal, call_with_secrets("PUT", path + "/config/compare", masked, masked));
+  for (const auto& [setting, value] : masked) {
+    if (member(equal, setting).is_boolean()) out[setting] = member(equal, setting).get<bool>();
+  }
+  return out;
+}
+
 result<json> connect_cluster::validate(const std::string& name, connector_config config) {
   const std::string class_name = config_value(config, "connector.class");
   if (class_name.empty()) return fail(errc::invalid_argument, "The configuration has no connector.class.");

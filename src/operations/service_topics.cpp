@@ -30,18 +30,23 @@ bool has_connect_key(const record_view& record) {
   return std::ranges::any_of(starts, [&](std::string_view start) { return key.starts_with(start); });
 }
 
-std::optional<topic_partition> first_partition_with_records(client::admin& admin,
-                                                            const client::described_topic& topic) {
+result<std::optional<topic_partition>> first_partition_with_records(client::admin& admin,
+                                                                    const client::described_topic& topic) {
   std::map<topic_partition, client::offset_spec> wanted;
+  result<std::optional<topic_partition>> otherwise = std::optional<topic_partition>();
   for (const client::described_partition& one : topic.partitions) {
-    if (one.leader != no_broker) wanted[{topic.name, one.id}] = client::offset_spec::latest();
+    if (one.leader == no_broker) {
+      otherwise = fail(errc::leader_not_available, "a partition has no leader");
+    } else {
+      wanted[{topic.name, one.id}] = client::offset_spec::latest();
+    }
   }
-  const auto ends = admin.list_offsets(std::move(wanted)).get();
-  if (!ends) return std::nullopt;
-  for (const auto& [partition, end] : *ends) {
-    if (end && end->offset > offset(0)) return partition;
+  MOLDAU_TRY_ASSIGN(const auto ends, admin.list_offsets(std::move(wanted)).get());
+  for (const auto& [partition, end] : ends) {
+    if (!end) otherwise = std::unexpected(end.error());
+    if (end && end->offset > offset(0)) return std::optional(partition);
   }
-  return std::nullopt;
+  return otherwise;
 }
 
 /// The kind of the first records, if all of them may be a service's.
@@ -65,6 +70,8 @@ result<service_record> inspect_first_records(client::consumer_options reader, co
         if (kind != service_record::none) out = kind;
       }
     }
+    if (polled.empty() && out == service_record::none)
+      return fail(errc::timed_out, "its records didn't arrive in time");
     if (polled.empty() || !polled.ends.empty()) break;
   }
   return out;
@@ -101,15 +108,19 @@ std::vector<client::config_entry> try_topic_settings(client::admin& admin, const
   return std::move(described->at(resource)).value_or(std::vector<client::config_entry>());
 }
 
+result<service_record> inspect_topic(client::admin& admin, client::consumer_options reader,
+                                     const client::described_topic& topic) {
+  MOLDAU_TRY_ASSIGN(const auto partition, first_partition_with_records(admin, topic));
+  return partition ? inspect_first_records(std::move(reader), *partition) : service_record::none;
+}
+
 std::optional<std::string> describe_service_topic(client::admin& admin, client::consumer_options reader,
                                                   const client::described_topic& topic,
                                                   const std::vector<client::config_entry>& settings) {
   if (topic.is_internal) return "This topic is internal, and the cluster needs it as it is.";
   service_record kind = topic.name == "_schemas" ? service_record::schema : service_record::none;
   if (kind == service_record::none && may_be_compacted(settings)) {
-    if (const auto partition = first_partition_with_records(admin, topic)) {
-      kind = inspect_first_records(std::move(reader), *partition).value_or(service_record::none);
-    }
+    kind = inspect_topic(admin, std::move(reader), topic).value_or(service_record::none);
   }
   switch (kind) {
     case service_record::none:

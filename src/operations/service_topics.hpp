@@ -29,6 +29,10 @@ enum class service_record : std::uint8_t {
 /// A topic's settings; empty if this user can't get them. Blocks.
 [[nodiscard]] std::vector<client::config_entry> try_topic_settings(client::admin& admin, const std::string& topic);
 
+/// The kind of a topic's first records; `none` also for an empty topic. Blocks. Errors: why it can't be read.
+[[nodiscard]] result<service_record> inspect_topic(client::admin& admin, client::consumer_options reader,
+                                                   const client::described_topic& topic);
+
 /// A sentence that says which service needs the topic; nothing for an ordinary topic, or one that can't be read.
 /// It reads the first records of a compacted topic with `reader`. Blocks.
 [[nodiscard]] std::optional<std::string> describe_service_topic(client::admin& admin, client::consumer_options reader,

@@ -20,6 +20,11 @@ from testbed.worker import FILE_SINK, Worker
 PRUNE_ALL = ("--prune", "topic:*", "--prune", "user:*")
 # An empty set of files is refused. This user has nothing that a cluster stores.
 NOTHING = resource("User", "nobody")
+GUIDES_CLUSTER = "q1Sh-9_ISia_zwGINzRvyQ"
+
+
+def binding(cluster, *scope, **more):
+    return {"apiVersion": "moldau/v1", "kind": "FolderBinding", "spec": {"cluster": cluster, "scope": scope, **more}}
 
 
 class ApplyTest(unittest.TestCase):
@@ -39,6 +44,9 @@ class ApplyTest(unittest.TestCase):
 
     def diff(self, resources, *words, code=0):
         return self.tool("diff", "-", *self.options, *words, stdin=to_yaml(*resources), code=code)
+
+    def cluster_id(self):
+        return self.diff([NOTHING]).err.split("moldau: cluster ")[1].split()[0]
 
     def topics(self):
         return sorted(row[0] for row in self.tool("topic", "list").rows)
@@ -78,6 +86,8 @@ class Brokers(ApplyTest):
         (self.folder / "kafka" / ".git" / "broken.yaml").write_text("[")
         (self.folder / "kafka" / "loop").symlink_to(".")
         (self.folder / "kafka" / "shop.yaml").write_text(fenced_blocks("apply.md", "yaml")[0])
+        binding = fenced_blocks("apply.md", "yaml")[1]
+        (self.folder / "kafka" / "moldau.yaml").write_text(binding.replace(GUIDES_CLUSTER, self.cluster_id()))
         out = run_shell("".join(fenced_blocks("apply.md", "sh")), self.folder,
                         {"MOLDAU_BOOTSTRAP_SERVER": self.broker.bootstrap})
         self.assertEqual([line for line in out.splitlines() if not line.startswith(" ")],
@@ -92,8 +102,8 @@ class Brokers(ApplyTest):
                 (resource("Topic", "new", config={"retention.ms": "soon"}), "soon", 2),
                 (resource("Topic", "old", config={"retension.ms": 1}), "retension", 2),
                 (resource("Topic", "new", replicas=3), "replicas", 2),
-                (resource("Topic", "old", partitions=1), "partitions", 1),
-                (resource("Topic", "old", replicas=2), "replicas", 1),
+                (resource("Topic", "old", partitions=1), "partitions", 2),
+                (resource("Topic", "old", replicas=2), "replicas", 2),
                 (resource("User", "new", authentication=SCRAM), "authentication", 1),
                 (resource("User", "new", quotas={"producerByteRate": 1.5}), "1.5", 2),
                 (resource("User", "new", authorization=acls(rule("topic", "logs-*", "Read"))), "   {", 2)):
@@ -158,12 +168,58 @@ class Brokers(ApplyTest):
         self.apply([resource("Topic", name, config={"retention.ms": -1}) for name in ("shop.a", "shop.b", "shopping")])
         files = [resource("Topic", "shop.a", partitions=4)]
         self.assertIn("the default would delete records", self.apply(files, code=2).err)
-        listed = self.diff(files, "--prune", "topic:shop.*", "--output", "json", code=1).json
+        self.assertIn("--prune topic:shop.a", self.diff(files, "--prune", "topic:shop.*", code=2).err)
+        scopes = ("--prune", "topic:shop.*", "--prune", "topic:shop.a")
+        listed = self.diff(files, *scopes, "--output", "json", code=1).json
         self.assertEqual([(one["action"], one["name"]) for one in listed], [("update", "shop.a"), ("delete", "shop.b")])
+        self.assertEqual({one["cluster"] for one in listed}, {self.cluster_id()})
+        self.assertIn("empties the scope 'topic:shop.*'", self.diff([NOTHING], *scopes, code=1).err)
         self.apply([], *PRUNE_ALL, code=2)
         self.apply(files, "--prune", "topic", code=2)
-        self.assertIn("delete topic shop.b", self.apply(files, "--prune", "topic:shop.*").lines)
+        self.assertIn("delete topic shop.b", self.apply(files, *scopes).lines)
         self.assertEqual(self.topics(), ["shop.a", "shopping"])
+
+    def test_a_bound_folder_stays_in_its_cluster_and_scope(self):
+        self.apply([resource("Topic", "billing-invoices")])
+        folder = self.folder / "bound"
+        (folder / "topics").mkdir(parents=True)
+        (folder / "topics" / "a.yaml").write_text(to_yaml(resource("Topic", "shop-a")))
+        (folder / "users.yaml").write_text(to_yaml(resource(
+            "User", "shop", authentication={"type": "tls-external"}, authorization=acls(rule("topic", "shop-a", "Read")))))
+        (folder / "moldau.yaml").write_text(to_yaml(binding("another", "shop", "shop-*")))
+        for path in (folder, folder / "topics"):
+            self.assertIn("bound to the cluster another", self.tool("apply", path, code=2).err)
+        (folder / "moldau.yaml").write_text(to_yaml(binding(self.cluster_id(), "shop", "shop-*")))
+        done = self.tool("apply", folder, "--prune", "all")
+        self.assertEqual(done.err, f"moldau: cluster {self.cluster_id()} at {self.broker.bootstrap}\n")
+        self.assertIn("outside the scope", self.tool("apply", folder, "--prune", "topic:*", code=2).err)
+        for part in ("topics", "moldau.yaml"):
+            self.assertIn("isn't among the paths", self.tool("apply", folder / part, "--prune", "all", code=2).err)
+        (folder / "topics" / "a.yaml").rename(folder / "topics" / "a.yaml.tpl")
+        self.assertIn("a.yaml.tpl", self.tool("diff", folder, "--prune", "all", code=2).err)
+        self.tool("diff", folder / "moldau.yaml", "-", "--prune", "all", code=1, stdin=to_yaml(resource("Topic", "shop-a")))
+
+        (folder / "topics" / "a.yaml.tpl").unlink()
+        (folder / "users.yaml").unlink()
+        self.tool("apply", folder, "--prune", "all")
+        self.assertEqual((self.topics(), self.tool("export", "user:*").out), (["billing-invoices"], ""))
+
+    def test_another_kind_of_login_ends_the_old_one(self):
+        rights = acls(rule("topic", "a", "Read"))
+        self.apply([resource("User", "ann", authentication=SCRAM, authorization=rights), secret("ann", "word")])
+        certified = resource("User", "ann", authentication={"type": "tls-external"}, authorization=rights)
+        self.assertIn("delete user ann", self.apply([certified]).lines)
+        self.assertEqual([row[0] for row in self.tool("acl", "list").rows], ["User:CN=ann"])
+        self.assertEqual(self.tool("user", "list", "--output", "json").json, [])
+
+    def test_pruning_keeps_a_compacted_topic_that_it_cannot_read(self):
+        rights = acls(rule("topic", "*", "Describe", "DescribeConfigs", "Delete"))
+        self.apply([resource("User", "job", authentication=SCRAM, authorization=rights), secret("job", "word"),
+                    resource("Topic", "state", config={"cleanup.policy": "compact"}), resource("Topic", "old")])
+        self.tool("produce", "state", "--json", stdin='{"key": "a", "value": "b"}\n')
+        done = self.apply([resource("Topic", "__consumer_offsets")], "--prune", "topic:*", *self.wait_for_login("job", "word"))
+        self.assertIn("topic state isn't pruned, because it can't be read", done.err)
+        self.assertEqual(self.topics(), ["state"])
 
     def test_a_reader_can_compare_but_changes_nothing(self):
         rights = acls(*(rule(kind, "*", "Describe", "DescribeConfigs") for kind in ("topic", "cluster")))
@@ -222,7 +278,7 @@ class Connectors(ApplyTest):
         self.assertEqual(done.err.count("declares no setting"), 1, done.err)
 
     def test_creates_changes_and_prunes(self):
-        self.tool("apply", "-", *self.options, stdin=fenced_blocks("apply.md", "yaml")[1])
+        self.tool("apply", "-", *self.options, stdin=fenced_blocks("apply.md", "yaml")[-1])
         self.assertEqual(self.state("shop-archive"), "STOPPED")
         topic = resource("Topic", "lines")
         refused = self.apply([topic, self.sink("copy", {"errors.tolerance": "some"})], code=2)
@@ -241,6 +297,36 @@ class Connectors(ApplyTest):
         self.assertEqual((self.state("copy"), self.worker.ask("GET", "/connectors").json), ("PAUSED", ["copy"]))
         self.assertEqual(self.topics(), ["lines", "workers-config", "workers-offset", "workers-status"])
         self.diff(files)
+
+    def test_a_second_run_keeps_the_topics_of_a_routed_source(self):
+        (self.folder / "in.txt").write_text("a\n")
+        source = resource("Connector", "shop-in", **{"class": FILE_SINK.replace("Sink", "Source")}, config={
+            "file": str(self.folder / "in.txt"), "topic": "raw-shop-lines", "transforms": "r", "transforms.r.regex": "raw-(.*)",
+            "transforms.r.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.r.replacement": "$1"})
+        self.apply([source])
+        wait_until("the worker tracks the topic",
+                   lambda: self.worker.ask("GET", "/connectors/shop-in/topics").json["shop-in"]["topics"])
+        self.tool("topic", "create", "shop-old")
+        done = self.apply([source], "--prune", "topic:shop-*")
+        self.assertIn("topic shop-lines isn't pruned, because connector shop-in has written it", done.err)
+        self.assertEqual([one for one in self.topics() if one.startswith("shop")], ["shop-lines"])
+        self.apply([NOTHING], "--prune", "connector:*", "--prune", "topic:shop-*")
+
+    def test_a_bound_folder_refuses_another_worker(self):
+        files = [self.sink("shop-copy", {"topics": "shop-a"}, state="stopped")]
+        cluster = self.cluster_id()
+        self.assertIn("needs a 'worker'", self.apply([*files, binding(cluster, "shop-*")], code=2).err)
+        elsewhere = binding(cluster, "shop-*", worker="http://127.0.0.1:1")
+        self.assertIn("bound to the worker", self.apply([*files, elsewhere], code=2).err)
+        done = self.apply([*files, binding(cluster, "shop-*", worker=self.options[1])], "--prune", "all")
+        self.assertIn(f"worker {self.options[1]} of cluster {cluster}", done.err)
+
+    def test_a_masked_setting_of_the_files_is_compared(self):
+        first, second = (self.sink("db", {"db.password": text}, state="stopped") for text in ("first", "second"))
+        self.apply([first])
+        self.assertNotIn("can't be compared", self.diff([first]).err)
+        self.assertEqual(self.apply([second]).lines, ["update connector db", "  ~ db.password", "applied 1 change"])
+        self.diff([second])
 
     def test_secrets_reach_the_worker_and_no_output(self):
         def stored():

@@ -23,6 +23,7 @@ from testbed.worker import FILE_SINK, Worker
 # The API keys that change topics, ACLs, partitions, settings, quotas and passwords.
 CHANGES = {19, 20, 30, 31, 37, 44, 49, 51}
 SETTINGS = {"retention.ms": ["-1", "60000"], "cleanup.policy": ["compact", "delete"], "max.message.bytes": ["999", "9999"]}
+TOPICS = ["a", "b.c", "D_e", "007", "true", "f-"]
 QUOTAS = {"producerByteRate": "producer_byte_rate", "requestPercentage": "request_percentage"}
 
 
@@ -53,7 +54,7 @@ def draw_files(draw, old_topics):
         return [one for one in items if draw.random() < 0.6]
 
     files, state = [resource("User", "nobody")], {"topics": {}, "users": set(), "acls": set(), "quotas": set()}
-    for name in some(["a", "b.c", "D_e", "007", "true", "f-"]):
+    for name in some(TOPICS):
         partitions = old_topics.get(name, [1])[0] + draw.randrange(2)
         config = {key: draw.choice(SETTINGS[key]) for key in some(SETTINGS)}
         files.append(resource("Topic", name, partitions=partitions, config=config))
@@ -137,13 +138,15 @@ class RandomFiles(FaultTest):
         folder = self.folder / "files"
         folder.mkdir()
         worker = f"--worker=http://{self.worker.name}"
-        words = (folder, worker, "--prune", "topic:*", "--prune", "user:*", "--prune", "connector:*")
+        # Only a topic's own name allows removing its retention.
+        words = (folder, worker, "--prune", "topic:*", "--prune", "user:*", "--prune", "connector:*",
+                 *(f"--prune=topic:{name}" for name in TOPICS))
         expected, partial_runs = {"topics": {}}, 0
         for seed in range(int(os.environ.get("MOLDAU_APPLY_SEEDS", "20"))):
             draw, before = random.Random(seed), expected
             files, expected = draw_files(draw, before["topics"])
             for index in range(3):
-                (folder / f"{index}.yml").write_text(to_yaml(*files[index::3]))
+                (folder / f"{index}.yml").write_text(to_yaml(*files[index::3], secret("unused", "word")))
             if seed % 3 and self.is_killed(words, draw.randrange(4, 17)):
                 partial_runs += self.read_state() not in (before, expected)
             self.tool(self.broker, "apply", *words)

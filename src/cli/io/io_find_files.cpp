@@ -17,27 +17,29 @@ namespace {
 struct file_finder {
   const std::set<std::string>& extensions;
   std::set<std::filesystem::path> seen = {};
-  std::vector<std::string> found = {};
+  found_files found = {};
 
   void visit(const std::filesystem::path& path) {
     // A pipe has no canonical path, and a missing file fails when it is read.
     std::error_code unresolved;
     const auto target = std::filesystem::canonical(path, unresolved);
     if (!seen.insert(unresolved ? path : target).second) return;
-    if (!std::filesystem::is_directory(path)) return found.push_back(path);
+    if (!std::filesystem::is_directory(path)) return found.matching.push_back(path);
     const std::set<std::filesystem::directory_entry> entries(std::filesystem::directory_iterator(path), {});
     for (const auto& one : entries) {
       if (one.path().filename().string().starts_with('.')) continue;
-      if (one.is_directory() || extensions.contains(config::upper_case(one.path().extension().string())))
+      if (one.is_directory() || extensions.contains(config::upper_case(one.path().extension().string()))) {
         visit(one.path());
+      } else if (std::error_code ignored; one.is_regular_file(ignored)) {
+        found.skipped.push_back(one.path());
+      }
     }
   }
 };
 
 }  // namespace
 
-result<std::vector<std::string>> find_files(const std::vector<std::string>& paths,
-                                            const std::set<std::string>& extensions) {
+result<found_files> find_files(const std::vector<std::string>& paths, const std::set<std::string>& extensions) {
   file_finder finder{extensions};
   try {
     for (const std::string& path : paths) finder.visit(path);
@@ -45,6 +47,21 @@ result<std::vector<std::string>> find_files(const std::vector<std::string>& path
     return fail(errc::io_error, fmt::format("{}: {}", why.path1().string(), why.code().message()));
   }
   return finder.found;
+}
+
+std::optional<std::string> find_file_above(const std::string& path, std::string_view name) {
+  std::error_code ignored;
+  auto folder = std::filesystem::absolute(path, ignored).lexically_normal();
+  for (; folder.has_relative_path(); folder = folder.parent_path()) {
+    if (std::filesystem::is_regular_file(folder / name, ignored)) return (folder / name).string();
+    if (std::filesystem::exists(folder / ".git", ignored)) break;
+  }
+  return std::nullopt;
+}
+
+std::string real_file_path(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::is_regular_file(path, ignored) ? std::filesystem::canonical(path, ignored).string() : "";
 }
 
 result<std::string> read_bounded(const std::string& path, std::size_t bytes_max, overflow rule) {

@@ -5,23 +5,27 @@
 #include <algorithm>
 #include <array>
 #include <ranges>
+#include <set>
 #include <utility>
 
 #include "cli/admin/propagation.hpp"
 #include "cli/backup/real_timing.hpp"
 #include "cli/cluster/cluster_state.hpp"
 #include "cli/io/io.hpp"
+#include "cli/io/io_certificate.hpp"
 #include "cli/io/io_clock.hpp"
-#include "cli/io/io_find_files.hpp"
 #include "cli/io/io_progress.hpp"
 #include "cli/io/io_sources.hpp"
+#include "cli/manifest/manifest_folder.hpp"
+#include "cli/manifest/manifest_target.hpp"
 #include "cli/services/connect_transport.hpp"
 #include "cli/text/table.hpp"
 #include "cli/text/units.hpp"
+#include "config/text.hpp"
 #include "copy/messages.hpp"
+#include "manifest/binding.hpp"
 #include "manifest/cluster.hpp"
 #include "manifest/files.hpp"
-#include "manifest/yaml.hpp"
 #include "security/sasl/client_settings.hpp"
 
 namespace moldau::cli {
@@ -46,7 +50,7 @@ result<void> print_manifest_text(const std::string& text) {
   return written || written.error().code == errc::closed ? result<void>() : written;
 }
 
-result<void> print_differences(const context& in, const manifest::change_set& changes) {
+result<void> print_differences(const context& in, const manifest::change_set& changes, const std::string& cluster_id) {
   constexpr std::array verbs{"create", "update", "delete"};
   std::string text;
   json list = json::array();
@@ -57,7 +61,8 @@ result<void> print_differences(const context& in, const manifest::change_set& ch
     list.push_back({{"action", verb},
                     {"kind", manifest::kind_names.at(std::to_underlying(one.id.first))},
                     {"name", one.id.second},
-                    {"details", one.details}});
+                    {"details", one.details},
+                    {"cluster", cluster_id.empty() ? json() : json(cluster_id)}});
   }
   return print_manifest_text(in.output == output_form::json ? to_line(list) + "\n" : text);
 }
@@ -78,10 +83,11 @@ class manifest_run {
   result<bool> diff() {
     MOLDAU_TRY(load_files());
     MOLDAU_TRY_ASSIGN(const manifest::change_set changes, plan());
-    MOLDAU_TRY(print_differences(in_, changes));
-    for (const auto* lines : {&changes.warnings, &changes.obstacles, &changes.missing_secrets})
-      note_manifest_warnings(*lines);
-    MOLDAU_TRY_ASSIGN(const auto refusals, manifest::check_changes(at_, changes, files_, false));
+    MOLDAU_TRY(print_differences(in_, changes, cluster_id_));
+    note_manifest_warnings(changes.warnings);
+    note_manifest_warnings(changes.missing_secrets);
+    MOLDAU_TRY_ASSIGN(auto refusals, manifest::check_changes(at_, changes, files_, false));
+    refusals.insert(refusals.end(), changes.obstacles.begin(), changes.obstacles.end());
     if (!refusals.empty()) return fail(errc::invalid_argument, copy::join_some(refusals, "\n"));
     return !changes.differences.empty();
   }
@@ -94,7 +100,7 @@ class manifest_run {
       refusals.insert(refusals.end(), lines->begin(), lines->end());
     if (!refusals.empty())
       return fail(errc::invalid_argument, copy::join_some(refusals, "\n") + "\nnothing was changed");
-    MOLDAU_TRY(print_differences(in_, changes));
+    MOLDAU_TRY(print_differences(in_, changes, cluster_id_));
     note_manifest_warnings(changes.warnings);
     if (!changes.kept_passwords.empty()) {
       io::note("existing passwords change only with --set-passwords: " +
@@ -113,42 +119,39 @@ class manifest_run {
 
  private:
   result<void> load_files() {
-    MOLDAU_TRY_ASSIGN(options_.prune, manifest::selection::parse(given_.scopes));
-    MOLDAU_TRY_ASSIGN(const auto paths, io::find_files(given_.paths, {".YAML", ".YML", ".JSON"}));
-    std::vector<manifest::source_file> sources;
-    for (const std::string& path : paths) {
-      auto text = io::read_bounded(path, manifest::file_bytes_max, io::overflow::refuse);
-      if (!text) return fail(errc::invalid_argument, text.error().message);
-      sources.push_back({path == "-" ? "standard input" : path, std::move(*text)});
-    }
-    MOLDAU_TRY_ASSIGN(files_, manifest::read_files(sources, {given_.clusters.begin(), given_.clusters.end()}));
+    MOLDAU_TRY_ASSIGN(files_, read_manifest_paths(given_));
+    MOLDAU_TRY_ASSIGN(options_.prune, manifest::parse_pruning(given_.scopes, files_.binding));
     note_manifest_warnings(files_.warnings);
+    if (options_.prune.is_empty()) note_manifest_warnings(files_.gaps);
     for (auto& [name, topic] : files_.topics) convert_units(topic.config);
     options_.sets_passwords = given_.sets_passwords;
     options_.find_secret = manifest::make_secret_lookup(io::provider_sources(), given_.secrets_folder, files_.secrets);
     return {};
   }
 
-  /// A production cluster's connectors must not go to a worker that happens to run on this machine.
-  result<void> check_default_worker() const {
-    const auto root = ask_worker(in_, {.user = given_.connect.user}, "GET", "/");
-    if (!root)
-      return fail(errc::invalid_argument, "connectors need a worker; name it with --worker: " + root.error().message);
-    MOLDAU_TRY_ASSIGN(const auto cluster, at_.admin.describe_cluster().get());
-    if (root->contains("kafka_cluster_id") && root->at("kafka_cluster_id") == cluster.id) return {};
-    return fail(errc::invalid_argument,
-                "the worker on this machine belongs to another cluster; name one with --worker");
+  /// The name of this command's own principal, as far as its properties tell.
+  result<std::string> read_own_login() const {
+    MOLDAU_TRY_ASSIGN(const auto properties, in_.client_properties());
+    const auto login = security::sasl::read_client_settings({properties.begin(), properties.end()});
+    if (login && !login->username.empty()) return login->username;
+    const auto protocol = properties.find("security.protocol");
+    const bool uses_tls = protocol != properties.end() && config::equal_ignoring_case(protocol->second, "SSL");
+    return uses_tls ? io::own_certificate_subject(properties) : "";
   }
 
   result<manifest::change_set> plan() {
-    const manifest::selection chosen{.patterns = options_.prune.patterns, .names = manifest::list_ids(files_)};
-    if (chosen.has_kind(manifest::kind::connector) && given_.connect.worker.empty()) MOLDAU_TRY(check_default_worker());
+    const manifest::selection chosen = manifest::choose_for_plan(files_, options_.prune);
+    MOLDAU_TRY_ASSIGN(cluster_id_, check_target_cluster(in_, at_.admin, files_, chosen));
+    if (const auto refusals = manifest::check_files(files_, options_.prune); !refusals.empty())
+      return fail(errc::invalid_argument, copy::join_some(refusals, "\n"));
+    MOLDAU_TRY_ASSIGN(cluster_id_, check_target_worker(in_, at_.admin, given_.connect, files_, chosen, cluster_id_));
     MOLDAU_TRY_ASSIGN(manifest::resources cluster, manifest::read_cluster(at_, chosen));
-    MOLDAU_TRY_ASSIGN(const auto properties, in_.client_properties());
     MOLDAU_TRY_ASSIGN(const auto reader, in_.client_options());
-    const auto login = security::sasl::read_client_settings({properties.begin(), properties.end()});
-    manifest::find_essential(at_, reader, login ? login->username : "", files_, options_.prune, cluster);
+    MOLDAU_TRY_ASSIGN(const std::string login, read_own_login());
+    manifest::find_essential(at_, reader, login, files_, options_.prune, cluster);
+    manifest::compare_masked_settings(at_, files_, options_.find_secret, cluster);
     essential_ = cluster.essential;
+    active_topics_ = cluster.active_topics;
     return manifest::plan_changes(files_, cluster, options_);
   }
 
@@ -158,6 +161,7 @@ class manifest_run {
     for (std::int64_t backoff_ms = 10;; backoff_ms = std::min<std::int64_t>(2 * backoff_ms, 500)) {
       MOLDAU_TRY_ASSIGN(manifest::resources cluster, manifest::read_cluster(at, pending));
       cluster.essential = essential_;
+      cluster.active_topics = active_topics_;
       const auto rest =
           manifest::plan_changes(files_, cluster, {.prune = options_.prune, .find_secret = options_.find_secret});
       const auto compared = std::exchange(pending.names, {});
@@ -207,6 +211,8 @@ class manifest_run {
   manifest::resources files_;
   manifest::plan_options options_;
   std::map<manifest::resource_id, std::string> essential_;
+  std::map<std::string, std::set<std::string>> active_topics_;
+  std::string cluster_id_;
 };
 
 result<void> export_manifests(const context& in, const manifest_arguments& given) {

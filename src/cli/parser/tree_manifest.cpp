@@ -18,8 +18,9 @@ void tree::add_manifests() {
   for (CLI::App* command : {&apply, &diff}) {
     command->add_option("-f,path", given->paths, "Files, or folders with their subfolders; - is standard input")
         ->required();
-    repeated(command->add_option("--prune", given->scopes,
-                                 "Delete the resources of this scope that the files lack, such as 'topic:shop-*'"));
+    repeated(command->add_option(
+        "--prune", given->scopes,
+        "Delete the resources of this scope that the files lack, such as 'topic:shop-*', or all in a bound folder"));
     command->add_option("--secrets", given->secrets_folder, "A folder with a file NAME/KEY for each secret")
         ->check(CLI::ExistingDirectory);
     command->add_flag("--set-passwords", given->sets_passwords,

@@ -41,6 +41,7 @@ void rest_api::add_routes(http::server& to) {
   add(to, get, "/connectors/{connector}/config", &rest_api::show_config);
   add(to, put, "/connectors/{connector}/config", &rest_api::put_config, true);
   add(to, patch, "/connectors/{connector}/config", &rest_api::patch_config, true);
+  add(to, put, "/connectors/{connector}/config/compare", &rest_api::compare_config, true);
   add(to, get, "/connectors/{connector}/status", &rest_api::show_status);
   add(to, get, "/connectors/{connector}/tasks", &rest_api::show_tasks);
   add(to, get, "/connectors/{connector}/tasks/{task}/status", &rest_api::show_task_status);
@@ -235,6 +236,19 @@ rest_api::answer rest_api::patch_config(const http::request& asked) {
     }
   }
   co_return co_await store(name, std::move(config), std::nullopt, 200);
+}
+
+/// Not in Kafka, whose workers show every value. `moldau apply` learns from it whether a masked one has changed.
+rest_api::answer rest_api::compare_config(const http::request& asked) {
+  MOLDAU_CO_TRY_ASSIGN(const json given, read_object(asked.body));
+  MOLDAU_CO_TRY_ASSIGN(const properties values, read_properties(given));
+  MOLDAU_CO_TRY_ASSIGN(const configured_connector* const found, find(asked.parameter("connector")));
+  json out = json::object();
+  for (const auto& [key, text] : values) {
+    const auto stored = found->config.find(key);
+    out[key] = stored != found->config.end() && stored->second == text;
+  }
+  co_return json_response(200, out);
 }
 
 rest_api::answer rest_api::remove(const http::request& asked) {

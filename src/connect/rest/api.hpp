@@ -73,6 +73,7 @@ class rest_api {
   answer show_config(const http::request& asked);
   answer put_config(const http::request& asked);
   answer patch_config(const http::request& asked);
+  answer compare_config(const http::request& asked);
   answer remove(const http::request& asked);
   answer show_status(const http::request& asked);
   answer show_tasks(const http::request& asked);

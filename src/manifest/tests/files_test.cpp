@@ -1,8 +1,10 @@
 #include "manifest/files.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 
+#include "manifest/binding.hpp"
 #include "manifest/planner.hpp"
 #include "manifest/yaml.hpp"
 
@@ -116,6 +118,91 @@ TEST(ManifestPlanner, LeavesThrottlesAndUnmanagedTopicsAlone) {
   const change_set changes = plan_changes(files, cluster, {.prune = selection::parse({"topic:*"}).value()});
   ASSERT_EQ(changes.differences.size(), 1U);
   EXPECT_TRUE(changes.deleted_topics.contains("c"));
+}
+
+/// The obstacles to pruning with these files beside a topic's, as one text.
+std::string pruning_obstacles(std::vector<source_file> files) {
+  files.push_back({"shop/topics.yaml", document("Topic", "")});
+  const resources read = read_files(files).value();
+  EXPECT_TRUE(plan_changes(read, {}, {}).obstacles.empty());
+  const change_set changes = plan_changes(read, {}, {.prune = selection::parse({"topic:*"}).value()});
+  return fmt::format("{}", fmt::join(changes.obstacles, "\n"));
+}
+
+TEST(ManifestPlanner, PruningRefusesFilesThatItCannotReadInFull) {
+  const std::vector<std::pair<source_file, std::string>> cases{
+      {{"shop/kustomization.yaml", "resources: [topics.yaml, ../base]"}, "../base isn't among the files"},
+      {{"shop/kustomization.yaml", "resources: ['https://example.org/base']"}, "isn't among the files"},
+      {{"shop/kustomization.yaml", "resources: [topics.yaml]\nnamePrefix: a-"}, ":2: 'namePrefix' takes effect only"},
+      {{"shop/more.yaml.tpl", "", true}, "Render, rename or remove it"},
+      {{"shop/more.txt", document("Topic", ""), true}, "Render, rename or remove it"},
+      {{"shop/more.yaml", "# nothing\n"}, "more.yaml: this is empty"},
+      {{"shop/Chart.yaml", "name: shop"}, "Helm chart"},
+      {{"shop/more.yaml", "kind: ENC[AES256_GCM,data:a]"}, "Decrypt it first"},
+      {{"shop/more.yaml", document("User", "", "name: '${TEAM}'")}, "has a placeholder"},
+      {{"shop/more.yaml", "kind: Template\nobjects: [{kind: KafkaTopic, metadata: {name: b}}]"}, "inside another"}};
+  for (const auto& [file, part] : cases) {
+    const std::string obstacles = pruning_obstacles({file});
+    EXPECT_TRUE(obstacles.contains(part)) << obstacles << "\nlacks: " << part;
+  }
+}
+
+TEST(ManifestPlanner, PruningTakesAFolderWithItsUsualOtherFiles) {
+  EXPECT_EQ(
+      pruning_obstacles({{"./shop/kustomization.yaml", "namespace: a\nresources: [./topics.yaml, users/]\npatches: []"},
+                         {"shop/users/a.yaml", document("User", "")},
+                         {"shop/sink.yaml", document("Connector", "  class: A\n  config: {file: '${env:A}'}")},
+                         {"shop/order.json", R"({"type": "record"})"},
+                         {"shop/topics.yaml.tpl", document("Topic", ""), true},
+                         {"shop/README.md", document("Topic", ""), true},
+                         {"shop/CODEOWNERS", "* @shop", true}}),
+      "");
+}
+
+TEST(ManifestPlanner, AUserMatchesByItsNameAndLosesItsFormerLogin) {
+  const user with_password{.credentials = {{client::scram_mechanism::sha_512, 4096}}};
+  const user with_quota{.quotas = {{"producer_byte_rate", 1}}};
+  const auto removed = [&](const std::string& text, const std::vector<std::string>& scopes) {
+    const resources cluster{.users = {{"a", with_password}, {"CN=a", with_quota}, {"CN=b", with_quota}}};
+    std::string out;
+    for (const difference& one :
+         plan_changes(parsed(text), cluster, {.prune = selection::parse(scopes).value()}).differences) {
+      if (one.what == action::remove) out += one.id.second + " ";
+    }
+    return out;
+  };
+  const std::string certified = document("User", "  authentication: {type: tls-external}");
+  EXPECT_EQ(removed(certified, {}), "a ");
+  EXPECT_EQ(removed(document("User", ""), {}), "CN=a ");
+  EXPECT_EQ(removed(certified + document("User", ""), {}), "");
+  EXPECT_EQ(removed(document("Topic", ""), {"user:a"}), "CN=a a ");
+  EXPECT_EQ(removed(document("Topic", ""), {"user:CN=*"}), "CN=a CN=b ");
+  EXPECT_EQ(removed(document("Topic", ""), {"user:C*"}), "");
+  EXPECT_EQ(removed(document("User", "", "name: a, annotations: {strimzi.io/managed: 'false'}"), {"user:*"}), "CN=b ");
+}
+
+TEST(ManifestPlanner, KeepsAndNamesDeadLettersAndAnUnmanagedConnectorsTopics) {
+  const resources files =
+      parsed(document("Topic", "") + document("Connector", "  class: A\n  config: {topic: b}",
+                                              "name: c, annotations: {strimzi.io/pause-reconciliation: 'true'}"));
+  const resources cluster{.topics = {{"a", {}}, {"a.DLT", {}}, {"b", {}}, {"gone.DLT", {}}}};
+  const change_set changes = plan_changes(files, cluster, {.prune = selection::parse({"topic:*"}).value()});
+  ASSERT_EQ(changes.differences.size(), 1U);
+  EXPECT_TRUE(changes.deleted_topics.contains("gone.DLT"));
+  EXPECT_EQ(changes.warnings, (std::vector<std::string>{
+                                  "topic a.DLT isn't pruned, because it is named like a declared topic's dead letters",
+                                  "topic b isn't pruned, because connector c uses it, by its topic"}));
+}
+
+TEST(ManifestFiles, AMisspeltOrSecondBindingIsRefused) {
+  const std::string spec = "\nspec: {cluster: c, scope: a}\n---\n";
+  const std::string bound = "apiVersion: moldau/v1\nkind: FolderBinding";
+  EXPECT_TRUE(parsed(bound + spec).binding);
+  expect_refusal("apiVersion: moldau/v1\nkind: FolderBindings" + spec, "did you mean 'FolderBinding'?");
+  expect_refusal(bound + "\nspec: {scope: a}", "needs 'cluster'");
+  expect_refusal(bound + "\nspec: {cluster: c, scope: ['topics:a']}", "is no scope");
+  expect_refusal(bound + spec + bound + spec, "also bound at f:1");
+  EXPECT_FALSE(parse_pruning({"all"}, std::nullopt));
 }
 
 TEST(ManifestSecrets, RefusesPathsAndOneVariableForTwoSecrets) {
