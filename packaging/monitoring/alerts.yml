@@ -135,6 +135,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has dropped records of HTTP producers; its log says why."
+      - alert: MoldauCertificateExpiring
+        expr: moldau_certificate_left_seconds < moldau_certificate_notice_seconds
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.role }} {{ $labels.subject }} of the listener {{ $labels.listener }} on {{ $labels.instance }} is near its end, or past it."
+
+  - name: moldau-users
+    rules:
+      - alert: MoldauUserThrottled
+        # Its connections' pauses add up to half of the time. Leave out the users that are meant to run at their quota.
+        expr: sum by (job, user) (rate(moldau_user_throttle_milliseconds_total[5m])) > 500
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A quota slows the user {{ $labels.user }} down; moldau cluster clients shows its clients."
+      - alert: MoldauUserCreatesManyProducers
+        # Brokers remember each producer id for a day.
+        expr: sum by (job, user) (rate(moldau_user_producer_ids_total[5m])) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The user {{ $labels.user }} creates more than one producer a second, instead of reusing them."
 
   # A group's series move with its coordinator, so these rules leave out the instance.
   - name: moldau-groups
@@ -160,6 +183,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Records of {{ $labels.topic }} were deleted before the group {{ $labels.group }} read them."
+      - alert: MoldauGroupRebalancing
+        # A rolling restart ends before this fires, and a job that reads alone has the two other reasons.
+        expr: >-
+          sum by (job, group) (increase(moldau_group_rebalances_total{reason!~"first_member|last_member"}[10m])) > 1.5
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The group {{ $labels.group }} keeps rebalancing; moldau group describe names the member and the reason."
       - alert: MoldauGroupLagUnknown
         expr: max by (job, group) (moldau_group_lag_unknown_partitions) > 0
         for: 10m

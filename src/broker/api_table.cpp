@@ -179,7 +179,7 @@ constexpr api_entry all[] = {
     {api_key::fetch_snapshot, &fetch_snapshot, on_cluster(cluster_action), forwarding::never,
      errors_of<fetch_snapshot_request, fetch_snapshot_response>},
     {api_key::describe_cluster, &describe_cluster,
-     per_resource({inspect_cluster, alter_cluster, cluster_action, describe_cluster_configs})},
+     per_resource({inspect_cluster, alter_cluster, cluster_action, describe_cluster_configs, describe_group})},
     {api_key::describe_producers, &describe_producers, per_resource({read_topic})},
     {api_key::broker_registration, &broker_registration, on_cluster(cluster_action), forwarding::never,
      errors_of<broker_registration_request, broker_registration_response>},

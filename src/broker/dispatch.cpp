@@ -14,6 +14,7 @@
 #include "broker/metrics.hpp"
 #include "broker/node_services.hpp"
 #include "broker/refusals.hpp"
+#include "broker/reports/user_meters.hpp"
 #include "broker/shard.hpp"
 
 namespace moldau::broker {
@@ -101,6 +102,7 @@ rt::task<answer> dispatch(shard& at, request& what, bool is_counted) {
   if (!is_counted) co_return done;
   const rt::time_point now = at.world().now();
   at.metrics().answered(what, done, now);
+  count_user_request(at, what, done, now);
   at.note_client(what);
   if (at.log().on(base::log_level::debug)) {
     at.log().debug("{} v{} from {} ({}, {} bytes): {} after {} us", info.name, what.api_version, what.peer->host,

@@ -30,6 +30,7 @@
 #include "broker/replication/partition_roles.hpp"
 #include "broker/replication/throttle.hpp"
 #include "broker/reports/node_reporter.hpp"
+#include "broker/reports/user_meters.hpp"
 #include "broker/wiring/broker_watch.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "broker/wiring/controller_channel.hpp"
@@ -64,6 +65,9 @@ node::node(options chosen)
       security_(std::make_unique<node_security>(main_world(), registry_, log_)),
       connections_(std::make_shared<const connection_factory>(static_config(), security_.get())),
       quota_usage_(make_quota_usage(static_config())),
+      users_(
+          std::make_unique<user_meters>(registry_, main_world().core_count(),
+                                        static_cast<std::size_t>(static_config().int32("moldau.metrics.users.max")))),
       refusals_(std::make_unique<broker::refusals>(log_)),
       throttle_(std::make_unique<replication_throttle>()),
       quorum_traffic_(std::make_shared<peer::traffic>()),

@@ -98,6 +98,7 @@ class node final : public control_plane {
   [[nodiscard]] broker::refusals& refusals() override { return *refusals_; }
   [[nodiscard]] const std::shared_ptr<const connection_factory>& connections() const override { return connections_; }
   [[nodiscard]] broker::quota_usage& quota_usage() override { return *quota_usage_; }
+  [[nodiscard]] user_meters& users() override { return *users_; }
   [[nodiscard]] replication_throttle& throttle() override { return *throttle_; }
   [[nodiscard]] disk_monitor& disks() override;
   [[nodiscard]] const disk_watchdog& watchdog() const override;
@@ -151,6 +152,7 @@ class node final : public control_plane {
   std::unique_ptr<node_security> security_;
   std::shared_ptr<const connection_factory> connections_;
   std::unique_ptr<broker::quota_usage> quota_usage_;
+  std::unique_ptr<user_meters> users_;
   std::unique_ptr<broker::refusals> refusals_;
   std::unique_ptr<replication_throttle> throttle_;
   std::shared_ptr<peer::traffic> quorum_traffic_;

@@ -25,6 +25,7 @@ class quota_usage;
 class refusals;
 struct replication_throttle;
 class shard;
+class user_meters;
 
 /// The facts and parts of a node that any core may use. Callers include the headers of the parts that they need.
 class node_services {
@@ -60,6 +61,7 @@ class node_services {
   [[nodiscard]] virtual broker::refusals& refusals() = 0;
   [[nodiscard]] virtual const std::shared_ptr<const connection_factory>& connections() const = 0;
   [[nodiscard]] virtual broker::quota_usage& quota_usage() = 0;
+  [[nodiscard]] virtual user_meters& users() = 0;
   [[nodiscard]] virtual replication_throttle& throttle() = 0;
   /// For `disk_monitor::admit`, once the logs are open.
   [[nodiscard]] virtual disk_monitor& disks() = 0;

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/memory_budget.hpp"
+#include "broker/reports/byte_rate.hpp"
 #include "broker/response_errors.hpp"
 #include "bytes/block_pool.hpp"
 #include "moldau/core/bytes.hpp"
@@ -24,6 +25,7 @@ namespace moldau::broker {
 
 struct api_entry;
 class authenticator;
+class user_meter;
 
 /// The principal of a client that hasn't authenticated.
 inline constexpr std::string_view anonymous_principal = "User:ANONYMOUS";
@@ -53,6 +55,11 @@ struct peer_info {
   std::set<std::string, std::less<>> audited_writes;
   /// The client is above a quota: its next request isn't read before this time (KIP-219).
   rt::time_point muted_until{};
+  /// Its user's meter, from its first counted request on; the end of the pauses that are counted; and their recent
+  /// rate.
+  std::shared_ptr<user_meter> user = nullptr;
+  rt::time_point counted_pause_until{};
+  byte_rate paused_ms{rt::time_point()};
   /// The connection's place among those that haven't logged in yet (`admission`); 0 afterwards, and without a login.
   std::uint64_t login_ticket = 0;
   /// A lookup of schema ids has failed: batches that need validation are refused until then, to keep their order.

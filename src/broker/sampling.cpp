@@ -20,6 +20,8 @@
 #include "broker/shard.hpp"
 #include "broker/wiring/metadata_service.hpp"
 #include "config/topic_config.hpp"
+#include "data/percent_encoding.hpp"
+#include "moldau/connect/utf8.hpp"
 #include "replica/partition.hpp"
 #include "storage/log.hpp"
 
@@ -265,6 +267,18 @@ void print_replica_manager(const node_sample& sample, page& to) {
            sample.offline_directories);
 }
 
+void print_certificates(const node_sample& sample, page& to) {
+  for (const certificate_end& one : sample.certificates) {
+    const base::labels of{{"listener", one.listener},
+                          {"role", one.is_authority ? "authority" : "certificate"},
+                          {"subject", connect::is_utf8(one.subject) ? one.subject : data::percent_encode(one.subject)}};
+    to.gauge("moldau_certificate_left_seconds", "Until a listener's certificate or authority expires",
+             one.left_ms / 1000, of);
+    to.gauge("moldau_certificate_notice_seconds", "The time before that from which the node warns",
+             one.notice_ms / 1000, of);
+  }
+}
+
 /// Interpolates within the bucket, as Prometheus' `histogram_quantile` does.
 double quantile_ms(const std::vector<std::uint64_t>& buckets, double quantile) {
   const auto bounds = base::histogram::seconds();
@@ -409,6 +423,7 @@ rt::task<node_sample> take_sample(control_plane& of, bool is_quorum_started) {
   out.offline_directories = of.directories().failed_count();
   out.image = of.view().image;
   out.config = of.view().config;
+  if (out.state == node_state::serving) out.certificates = list_certificate_ends(of);
   // Also while the node waits for a majority: an alert on the sum of active controllers needs a series to fire.
   if (is_quorum_started && out.state != node_state::failed) {
     const raft::quorum& quorum = of.metadata().quorum();
@@ -442,6 +457,7 @@ std::string to_text(const node_sample& sample) {
   }
   if (!sample.shows_partitions()) print_topic_totals(sample, to);
   print_replica_manager(sample, to);
+  print_certificates(sample, to);
   print_request_times(sample.request_times, to);
   to.counter("moldau_connections_refused_total", "Connections refused because of max.connections.per.ip",
              sample.connections_refused);

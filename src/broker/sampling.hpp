@@ -10,6 +10,7 @@
 #include "broker/admin_port.hpp"
 #include "broker/metrics.hpp"
 #include "broker/quorum_meter.hpp"
+#include "broker/reports/certificate_ends.hpp"
 #include "config/broker_config.hpp"
 #include "metadata/image.hpp"
 #include "moldau/core/ids.hpp"
@@ -59,6 +60,7 @@ struct node_sample {
   std::shared_ptr<const metadata::image> image;
   std::shared_ptr<const config::broker_config> config;
   std::vector<core_sample> cores;
+  std::vector<certificate_end> certificates;
   std::uint64_t connections_refused = 0;
   double uptime_seconds = 0;
   double start_seconds = 0;

@@ -20,6 +20,8 @@ struct topic_arguments {
   bool if_exists = false;
   bool internal = false;
   bool validate_only = false;
+  /// Of a list: "name" or "size".
+  std::string order = "name";
 };
 int topic_list(const context& in, const topic_arguments& told);
 int topic_create(const context& in, const topic_arguments& told);

@@ -56,13 +56,6 @@ struct login_options {
   [[nodiscard]] bool is_used() const { return !password_mechanisms.empty() || oidc.has_value(); }
 };
 
-/// The rules of `moldau cluster health`, so that the console agrees with that command.
-struct quorum_rules {
-  std::function<bool(const client::described_quorum&, const client::quorum_replica&)> is_running = {};
-  std::function<std::vector<std::string>(const client::described_quorum&)> problems = {};
-  std::function<std::int64_t(const client::described_quorum&)> spare_voters = {};
-};
-
 /// For the child processes that run SQL.
 struct query_options {
   /// The properties from which `options::consumer` and `options::registry` were made.
@@ -95,7 +88,6 @@ struct options {
 
   /// For reading records; its `client` is for all other requests to the cluster too.
   client::consumer_options consumer = {};
-  quorum_rules quorum = {};
   /// Topics that groups write to, by group. The cluster knows them only for transactions.
   std::map<std::string, std::set<std::string>> outputs = {};
 

@@ -26,7 +26,8 @@ void add_problems(const cluster_sample& cluster, const graph& pipeline, json& to
   };
   for (const std::string& text : cluster.problems) add(text, nullptr);
   for (const auto& [id, node] : cluster.nodes) {
-    for (const std::string& text : node.problems) add(fmt::format("Node {}: {}", id.value(), text), nullptr);
+    for (const std::string& text : node.problems)
+      add(text.starts_with("broker ") ? text : fmt::format("Node {}: {}", id.value(), text), nullptr);
   }
   // The nodes are sorted by id, so the topics, which one dead broker can affect by the thousand, come last.
   for (const auto& [id, node] : pipeline.nodes) {

@@ -91,6 +91,8 @@ struct group_sample {
   count lag = {};
   std::optional<double> rate = {};
   sentences problems = {};
+  /// The causes of its recent rebalances, the latest first.
+  sentences rebalances = {};
 };
 
 struct disk_sample {

@@ -3,17 +3,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <set>
 #include <utility>
 
 #include "client/admin/log_dir_reports.hpp"
 #include "console/trends.hpp"
+#include "operations/health.hpp"
+#include "operations/quorum.hpp"
+#include "operations/rebalances.hpp"
 
 namespace moldau::console {
 namespace {
 
 constexpr std::size_t concurrent_commit_reads = 64;
-constexpr std::int64_t disk_free_percent_min = 5;
 constexpr std::int64_t risks_interval_ms = 30'000;
+constexpr std::int64_t settings_interval_ms = 10'000;
+constexpr auto settings_timeout = std::chrono::seconds(3);
 
 using log_dirs = client::outcomes<broker_id, std::vector<client::log_dir_report>>;
 
@@ -43,25 +49,18 @@ void add_brokers(cluster_sample& out, const client::described_cluster& cluster) 
     node_sample& node = out.nodes[broker.id] = {.address = broker, .is_broker = true};
     if (!broker.is_fenced) continue;
     node.state = "fenced";
-    node.problems.emplace_back("The broker is fenced: it has stopped, or can't reach the controller.");
+    node.problems.push_back(operations::describe_fenced_broker(broker.id));
   }
 }
 
 void add_disk(cluster_sample& out, broker_id broker, const client::log_dir_report& directory) {
   node_sample& node = out.nodes.at(broker);
   disk_sample disk{.path = directory.path};
-  for (const std::string& text : directory.status.problems) node.problems.push_back(text);
-  for (const std::string& text : directory.status.warnings)
-    out.risks.push_back(fmt::format("node {}: {}", broker.value(), text));
   if (directory.state != errc::none) {
     disk.error = name(directory.state);
-    node.problems.push_back(fmt::format("The disk {} is offline.", disk.path));
   } else if (directory.total_bytes > 0 && directory.usable_bytes >= 0) {
     disk.total_bytes = directory.total_bytes;
     disk.usable_bytes = directory.usable_bytes;
-    if (directory.usable_bytes < directory.total_bytes / 100 * disk_free_percent_min) {
-      node.problems.push_back(fmt::format("The disk {} has less than {}% free.", disk.path, disk_free_percent_min));
-    }
   }
   for (const client::log_dir_replica& replica : directory.replicas) {
     disk.size_bytes += replica.size_bytes;
@@ -75,10 +74,9 @@ void add_disk(cluster_sample& out, broker_id broker, const client::log_dir_repor
     if (!replica.tiering_error.empty()) {
       // One sentence for each broker is enough: an outage fails all its partitions alike.
       const std::string subject = fmt::format("Tiered storage fails on broker {}: ", broker.value());
-      for (sentences* problems : {&out.problems, &node.problems, &out.topics.at(replica.partition.topic).problems}) {
-        const auto is_known = [&](const std::string& one) { return one.starts_with(subject); };
-        if (std::ranges::none_of(*problems, is_known)) problems->push_back(subject + replica.tiering_error);
-      }
+      sentences& problems = out.topics.at(replica.partition.topic).problems;
+      const auto is_known = [&](const std::string& one) { return one.starts_with(subject); };
+      if (std::ranges::none_of(problems, is_known)) problems.push_back(subject + replica.tiering_error);
     }
     const auto move = out.moves.find(replica.partition);
     if (move != out.moves.end() && std::ranges::count(move->second.replicas.adding, broker) > 0) {
@@ -134,14 +132,9 @@ void check_partitions(cluster_sample& out) {
       const client::described_partition& placed = partition.placement;
       count_replicas(out, placed);
       const auto move = out.moves.find({name, id});
-      // A replica that is being added isn't missing.
-      const auto is_missing = [&](broker_id broker) {
-        return std::ranges::count(placed.in_sync_replicas, broker) == 0 &&
-               (move == out.moves.end() || std::ranges::count(move->second.replicas.adding, broker) == 0);
-      };
       if (placed.leader == no_broker) {
         ++offline;
-      } else if (std::ranges::any_of(placed.replicas, is_missing)) {
+      } else if (operations::is_under_replicated(placed, move == out.moves.end() ? nullptr : &move->second.replicas)) {
         ++under_replicated;
       }
     }
@@ -241,7 +234,10 @@ result<cluster_sample> cluster_sampler::take(const cluster_sample& before) {
   } else {
     warn_missing(out, "moves", moving.error());
   }
-  add_disks(out, disks.get());
+  const auto directories = disks.get();
+  add_disks(out, directories);
+  if (directories) judge_brokers(out, *directories);
+  add_rebalances(out);
   check_partitions(out);
   if (may_describe) add_risks(out, described_quorum);
   for (const auto& [group, topics] : options_.outputs) {
@@ -409,9 +405,8 @@ void cluster_sampler::add_quorum(cluster_sample& out, const result<client::descr
     // A cluster with ZooKeeper has no quorum, and its brokers name the real controller. Others name any broker.
     if (quorum.error().code == errc::unsupported_version) return;
     out.controller = no_broker;
-    if (is_silence(quorum.error()) || quorum.error().code == errc::not_leader_or_follower) {
-      out.problems.emplace_back(
-          "The metadata quorum has no leader, so brokers and partitions are shown as they last were.");
+    if (operations::is_leaderless(quorum.error())) {
+      out.problems.emplace_back(operations::leaderless_quorum_problem);
     } else {
       warn_missing(out, "metadata quorum", quorum.error());
     }
@@ -419,13 +414,53 @@ void cluster_sampler::add_quorum(cluster_sample& out, const result<client::descr
   }
   out.has_quorum = true;
   out.controller = quorum->leader;
-  out.problems = options_.quorum.problems(*quorum);
+  out.problems = operations::quorum_problems(*quorum);
   for (const client::quorum_replica& voter : quorum->voters) {
     node_sample& node = out.nodes[voter.id];
     node.is_voter = true;
-    if (options_.quorum.is_running(*quorum, voter)) continue;
+    if (operations::is_running(*quorum, voter)) continue;
     if (!node.is_broker) node.state = "down";
     node.problems.emplace_back("The voter is down or cut off from the quorum's leader.");
+  }
+}
+
+void cluster_sampler::judge_brokers(cluster_sample& out, const log_dirs& directories) {
+  const bool may_read_settings =
+      !options_.login.is_used() || std::ranges::count(out.allowed, client::acl_operation::describe_configs) > 0;
+  const auto brokers = std::ranges::count_if(out.nodes, [](const auto& one) { return one.second.address.has_value(); });
+  for (const auto& [broker, found] : directories) {
+    if (!found) continue;
+    broker_settings& settings = settings_[broker];
+    if (may_read_settings && out.taken_ms >= settings.due_ms) {
+      const client::config_resource resource{client::resource_type::broker, std::to_string(broker.value())};
+      auto described = admin_.describe_configs({resource}).within(settings_timeout).get();
+      if (described && (*described)[resource]) settings.entries = *std::move((*described)[resource]);
+      settings.due_ms = now_ms_() + settings_interval_ms;
+    }
+    const operations::broker_findings findings = operations::judge_broker(broker, *found, settings.entries);
+    sentences& problems = out.nodes.at(broker).problems;
+    problems.insert(problems.end(), findings.problems.begin(), findings.problems.end());
+    out.risks.insert(out.risks.end(), findings.warnings.begin(), findings.warnings.end());
+    // A user may be denied that topic.
+    if (!options_.login.is_used() && !out.topics.contains("__consumer_offsets"))
+      operations::add_group_warning(settings.entries, static_cast<std::size_t>(brokers), out.risks);
+  }
+}
+
+void cluster_sampler::add_rebalances(cluster_sample& out) {
+  std::set<broker_id> coordinators;
+  for (const auto& [name, group] : out.groups) {
+    if (!group.description) continue;
+    const auto node = out.nodes.find(group.description->coordinator);
+    if (node != out.nodes.end() && node->second.state == "up") coordinators.insert(node->first);
+  }
+  for (const auto& [name, rebalances] : operations::read_rebalances(admin_, coordinators)) {
+    const auto group = out.groups.find(name);
+    if (group == out.groups.end()) continue;
+    group->second.rebalances = operations::describe_causes(rebalances);
+    if (rebalances.keeps_rebalancing) {
+      group->second.problems.push_back(fmt::format("The group {}.", operations::summarize_rebalances(rebalances)));
+    }
   }
 }
 
@@ -441,7 +476,7 @@ void cluster_sampler::add_risks(cluster_sample& out, const result<client::descri
   }
   if (quorum) {
     outline.voters = quorum->voters.size();
-    outline.spare_voters = options_.quorum.spare_voters(*quorum);
+    outline.spare_voters = operations::spare_voters(*quorum);
   }
   if (out.taken_ms >= risks_due_ms_ || outline.brokers != risks_outline_.brokers ||
       outline.spare_voters != risks_outline_.spare_voters) {

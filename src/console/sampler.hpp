@@ -2,7 +2,10 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <vector>
 
+#include "client/admin/log_dir_reports.hpp"
 #include "console/options.hpp"
 #include "console/sample.hpp"
 #include "operations/risks.hpp"
@@ -31,6 +34,9 @@ class cluster_sampler {
   void read_offsets(cluster_sample& out);
   void read_transactions(cluster_sample& out);
   void add_quorum(cluster_sample& out, const result<client::described_quorum>& quorum) const;
+  void judge_brokers(cluster_sample& out,
+                     const client::outcomes<broker_id, std::vector<client::log_dir_report>>& directories);
+  void add_rebalances(cluster_sample& out);
   void add_risks(cluster_sample& out, const result<client::described_quorum>& quorum);
 
   const options& options_;
@@ -42,6 +48,11 @@ class cluster_sampler {
   operations::cluster_risks risks_;
   operations::cluster_outline risks_outline_;
   std::int64_t risks_due_ms_ = 0;
+  struct broker_settings {
+    std::vector<client::config_entry> entries;
+    std::int64_t due_ms = 0;
+  };
+  std::map<broker_id, broker_settings> settings_;
 };
 
 }  // namespace moldau::console

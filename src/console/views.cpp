@@ -218,6 +218,7 @@ result<json> group_view(const cluster_sample& cluster, const connect_samples& co
   json out = group_summary(name, group, sink_groups(connect));
   out["protocol"] = or_null(description.protocol);
   out["coordinator"] = broker_view(description.coordinator);
+  out["rebalances"] = group.rebalances;
   json& members = out["members"] = json::array();
   for (const client::group_member_info& one : description.members) {
     members.push_back({{"id", one.id},

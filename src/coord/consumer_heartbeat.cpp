@@ -140,6 +140,7 @@ result<consumer_heartbeat_result> group_coordinator::renew_consumer(const consum
   // A new group takes its place only once its records are in the log.
   auto created = existing ? nullptr : std::make_unique<consumer_group>(std::string(request.group_id));
   consumer_group& group = existing ? **existing : *created;
+  const std::int32_t epoch_before = group.epoch();
   consumer_edit edit(group);
   consumer_reconciler steps(edit, topics_, consumer_settings_, now_.wall_ms);
   if (const classic_group* old = find_classic(request.group_id)) MOLDAU_TRY(upgrade(*old, edit, steps));
@@ -161,6 +162,12 @@ result<consumer_heartbeat_result> group_coordinator::renew_consumer(const consum
   MOLDAU_TRY(store(edit));
 
   if (created) install_consumer_group(std::move(created));
+  if (group.epoch() != epoch_before) {
+    note_rebalance(group.id(),
+                   {is_joining ? rebalance_reason::joined : rebalance_reason::subscription, id,
+                    member.subscription.client_id, member.subscription.client_host},
+                   group.members().size() > 1);
+  }
   reset_session(group, member);
   // Left from the member's time with the classic protocol.
   timers_.cancel({timer_kind::join, group.id(), id});
@@ -222,14 +229,17 @@ result<consumer_heartbeat_result> group_coordinator::leave_consumer_group(
     MOLDAU_TRY(store(edit));
     timers_.cancel({timer_kind::revocation, group->id(), member->id});
   } else {
-    MOLDAU_TRY(remove_consumers(*group, {member->id}, "it left"));
+    MOLDAU_TRY(remove_consumers(*group, {member->id}, rebalance_reason::left, "it left"));
   }
   return consumer_heartbeat_result{.member_id = std::string(request.member_id), .member_epoch = request.member_epoch};
 }
 
-result<void> group_coordinator::remove_consumers(consumer_group& group, const name_set& members,
+result<void> group_coordinator::remove_consumers(consumer_group& group, const name_set& members, rebalance_reason kind,
                                                  std::string_view reason) {
   const std::string id = group.id();
+  rebalance_cause cause{.reason = kind};
+  if (const consumer_member* first = members.empty() ? nullptr : group.find(*members.begin()))
+    cause = {kind, first->id, first->subscription.client_id, first->subscription.client_host};
   std::unique_ptr<classic_group> downgraded;
   {
     consumer_edit edit(group);
@@ -243,7 +253,11 @@ result<void> group_coordinator::remove_consumers(consumer_group& group, const na
     log_.info("member {} is removed from consumer group {}: {}", member, id, reason);
     cancel_member_timers(id, member);
   }
-  if (downgraded) install_classic_group(std::move(downgraded), true);
+  if (downgraded) {
+    install_classic_group(std::move(downgraded), true);
+  } else {
+    note_rebalance(id, std::move(cause), !group.members().empty());
+  }
   return {};
 }
 
@@ -252,7 +266,9 @@ void group_coordinator::expire_consumer(consumer_group& group, const timer_key& 
   const std::string_view reason = due.kind == timer_kind::session      ? "it sent no heartbeat in its session timeout"
                                   : due.kind == timer_kind::revocation ? "it didn't give up its partitions in time"
                                                                        : "it didn't join again in time";
-  if (const auto removed = remove_consumers(group, {due.member}, reason); !removed) {
+  const auto kind =
+      due.kind == timer_kind::session ? rebalance_reason::session_timeout : rebalance_reason::rebalance_timeout;
+  if (const auto removed = remove_consumers(group, {due.member}, kind, reason); !removed) {
     log_.debug("cannot remove member {} of group {} yet: {}", due.member, due.group, removed.error().message);
     start_timer(due.kind, due.group, due.member, removal_retry_ms);
   }

@@ -226,7 +226,7 @@ void group_coordinator::install_classic_group(std::unique_ptr<classic_group> gro
   classic_group& installed = *group;
   groups_[installed.id()].classic = std::move(group);
   for (const auto& [id, member] : installed.members()) reset_session(installed, member);
-  if (needs_rebalance) prepare_rebalance(installed, "its last member of the consumer protocol has gone");
+  if (needs_rebalance) prepare_rebalance(installed, {.detail = "the last member of the consumer protocol has gone"});
 }
 
 result<join_result> group_coordinator::join_consumer_group(consumer_group& group,
@@ -257,6 +257,8 @@ result<join_result> group_coordinator::join_consumer_group(consumer_group& group
   join_result out{.protocol_type = std::string(embedded_protocol_type),
                   .protocol_name = subscription.classic_protocols.front().name,
                   .member_id = id};
+  const std::int32_t epoch_before = group.epoch();
+  const auto reason = group.find(id) == nullptr ? rebalance_reason::joined : rebalance_reason::subscription;
   std::unique_ptr<classic_group> downgraded;
   {
     consumer_edit edit(group);
@@ -282,6 +284,9 @@ result<join_result> group_coordinator::join_consumer_group(consumer_group& group
     install_classic_group(std::move(downgraded), !group.is_stable());
     return out;
   }
+  if (group.epoch() != epoch_before)
+    note_rebalance(group.id(), {reason, id, subscription.client_id, subscription.client_host},
+                   group.members().size() > 1);
   cancel_member_timers(group.id(), id);
   reset_session(group, *group.find(id));
   start_timer(timer_kind::sync, group.id(), id, subscription.rebalance_timeout_ms);
@@ -349,7 +354,8 @@ leave_result group_coordinator::remove_from_consumer_group(consumer_group& group
     if (found) leaving.insert((*found)->id);
   }
   if (leaving.empty()) return out;
-  if (const auto removed = remove_consumers(group, leaving, "by a LeaveGroup request"); !removed) {
+  if (const auto removed = remove_consumers(group, leaving, rebalance_reason::left, "by a LeaveGroup request");
+      !removed) {
     return {.error = removed.error().code, .members = {}};
   }
   return out;

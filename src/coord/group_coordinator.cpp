@@ -59,7 +59,7 @@ void group_coordinator::loaded(instant now) {
     classic_group& group = *entry.classic;
     for (const auto& [name, member] : group.members()) reset_session(group, member);
     if (group.members().size() > static_cast<std::size_t>(options_.max_size)) {
-      prepare_rebalance(group, "it is over group.max.size since this was changed");
+      prepare_rebalance(group, {.detail = "the group is larger than group.max.size"});
     }
   }
   start_timer(timer_kind::retention, {}, {}, options_.retention_check_interval_ms);

@@ -19,6 +19,7 @@
 #include "coord/coordinator.hpp"
 #include "coord/group_api.hpp"
 #include "coord/offset_store.hpp"
+#include "coord/rebalance_history.hpp"
 #include "coord/runtime.hpp"
 #include "coord/share/share_api.hpp"
 #include "coord/share/share_group.hpp"
@@ -137,6 +138,8 @@ class group_coordinator final : public coordinator, private state_machine {
   [[nodiscard]] std::vector<listed_group> list(const group_filter& wanted) const;
   [[nodiscard]] described_group describe(std::string_view group, std::int16_t api_version) const;
   [[nodiscard]] described_consumer_group describe_consumer(std::string_view group) const;
+  /// Null for a group that has had no rebalance here.
+  [[nodiscard]] const rebalance_history* find_rebalances(std::string_view group) const;
   /// Answers one code a group, in order. A share group gets `would_block` until its offsets have been deleted.
   void remove_groups(std::span<const std::string_view> groups, instant now, reply<std::vector<errc>> done);
 
@@ -175,6 +178,8 @@ class group_coordinator final : public coordinator, private state_machine {
     std::unique_ptr<consumer_group> consumer;
     std::unique_ptr<share_group> share;
     std::unique_ptr<streams_group> streams;
+    /// Null until the first one. A share group has none.
+    std::unique_ptr<rebalance_history> rebalances;
 
     [[nodiscard]] bool is_empty() const;
     [[nodiscard]] std::vector<record> tombstones() const;
@@ -234,8 +239,12 @@ class group_coordinator final : public coordinator, private state_machine {
   [[nodiscard]] static join_result current_generation(const classic_group& group, const classic_member& member);
 
   // Rebalancing; see group_rebalance.cpp.
-  void rebalance_or_complete(classic_group& group, std::string_view reason);
-  void prepare_rebalance(classic_group& group, std::string_view reason);
+  void rebalance_or_complete(classic_group& group, rebalance_cause cause);
+  void prepare_rebalance(classic_group& group, rebalance_cause cause);
+  /// Call once the group has its entry.
+  void note_rebalance(std::string_view group, rebalance_cause cause, bool has_other_members);
+  [[nodiscard]] static rebalance_cause caused_by(const classic_member& member, rebalance_reason reason,
+                                                 std::optional<std::string_view> detail = {});
   void complete_join_if_all_joined(classic_group& group);
   void complete_join(classic_group& group);
   void continue_initial_delay(classic_group& group);
@@ -259,7 +268,8 @@ class group_coordinator final : public coordinator, private state_machine {
   result<void> admit_consumer(const consumer_group& group, consumer_reconciler& steps, const std::string& id,
                               std::optional<std::string_view> instance, bool is_classic);
   /// May replace the group by a classic one.
-  result<void> remove_consumers(consumer_group& group, const name_set& members, std::string_view reason);
+  result<void> remove_consumers(consumer_group& group, const name_set& members, rebalance_reason kind,
+                                std::string_view reason);
   void expire_consumer(consumer_group& group, const timer_key& due);
   /// Appends the edit's records as one batch, and keeps the edit if that succeeds. Errors are a response's.
   result<void> store(consumer_edit& edit);
@@ -311,7 +321,8 @@ class group_coordinator final : public coordinator, private state_machine {
   /// Returns whether the member's tasks have changed.
   result<bool> reconcile_streams_member(const streams_group& group, const streams_request& request);
   result<streams_heartbeat_result> leave_streams_group(const streams_request& request);
-  result<void> remove_streams_member(const streams_group& group, const std::string& member, std::string_view reason);
+  result<void> remove_streams_member(const streams_group& group, const std::string& member, rebalance_reason kind,
+                                     std::string_view reason);
   void expire_streams_member(const streams_group& group, const timer_key& due);
   void start_streams_timers(const streams_group& group);
 

@@ -223,7 +223,7 @@ void group_coordinator::add_member(classic_group& group, const join_group_reques
   member.is_new = true;
   const classic_member& added = group.add(std::move(member), request.protocol_type);
   start_timer(timer_kind::session, group.id(), added.id, new_member_timeout_ms);
-  rebalance_or_complete(group, "a member joins");
+  rebalance_or_complete(group, caused_by(added, rebalance_reason::joined));
 }
 
 void group_coordinator::update_member(classic_group& group, classic_member& member, const join_group_request& request,
@@ -232,7 +232,7 @@ void group_coordinator::update_member(classic_group& group, classic_member& memb
   // A join that still waits was sent by a connection that its client has given up.
   group.answer_join(member, refuse(errc::unknown_member_id, member.id));
   member.awaiting_join = std::move(done);
-  rebalance_or_complete(group, "a member joins again");
+  rebalance_or_complete(group, caused_by(member, rebalance_reason::rejoined, request.reason));
 }
 
 void group_coordinator::replace_static_member(classic_group& group, const join_group_request& request,
@@ -251,7 +251,7 @@ void group_coordinator::replace_static_member(classic_group& group, const join_g
 
   if (group.is(classic_state::completing_rebalance)) {
     // The leader may be assigning for the old id right now.
-    prepare_rebalance(group, "a static member returns");
+    prepare_rebalance(group, caused_by(member, rebalance_reason::rejoined, "it is static, and has restarted"));
     return;
   }
   if (!group.is(classic_state::stable)) {
@@ -259,7 +259,8 @@ void group_coordinator::replace_static_member(classic_group& group, const join_g
     return;
   }
   if (group.protocol_name() != group.select_protocol()) {
-    rebalance_or_complete(group, "a static member returns and changes the protocol");
+    rebalance_or_complete(group,
+                          caused_by(member, rebalance_reason::rejoined, "it is static, and changes the protocol"));
     return;
   }
   // Nothing changes but the member's id: it is stored, and the member goes on with its assignment.

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "coord/group_coordinator.hpp"
 
 namespace moldau::coord {
@@ -25,15 +26,33 @@ void group_coordinator::stop_sync_timer(classic_group& group) {
   timers_.cancel({timer_kind::sync, group.id(), {}});
 }
 
-void group_coordinator::rebalance_or_complete(classic_group& group, std::string_view reason) {
+rebalance_cause group_coordinator::caused_by(const classic_member& member, rebalance_reason reason,
+                                             std::optional<std::string_view> detail) {
+  return {reason, member.id, member.client_id, member.client_host, std::string(detail.value_or(""))};
+}
+
+void group_coordinator::note_rebalance(std::string_view group, rebalance_cause cause, bool has_other_members) {
+  const auto found = groups_.find(group);
+  MOLDAU_ASSERT(found != groups_.end());
+  auto& history = found->second.rebalances;
+  if (history == nullptr) history = std::make_unique<rebalance_history>();
+  history->add(std::move(cause), has_other_members, now_.monotonic_ms);
+}
+
+const rebalance_history* group_coordinator::find_rebalances(std::string_view group) const {
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? nullptr : found->second.rebalances.get();
+}
+
+void group_coordinator::rebalance_or_complete(classic_group& group, rebalance_cause cause) {
   if (group.can_rebalance()) {
-    prepare_rebalance(group, reason);
+    prepare_rebalance(group, std::move(cause));
   } else {
     complete_join_if_all_joined(group);
   }
 }
 
-void group_coordinator::prepare_rebalance(classic_group& group, std::string_view reason) {
+void group_coordinator::prepare_rebalance(classic_group& group, rebalance_cause cause) {
   if (group.is(classic_state::completing_rebalance)) {
     // Who waits for an assignment of this generation must join again.
     for (auto& [id, member] : group.members()) member.assignment = {};
@@ -41,7 +60,10 @@ void group_coordinator::prepare_rebalance(classic_group& group, std::string_view
   }
   stop_sync_timer(group);
   const bool initial = group.is(classic_state::empty);
-  log_.debug("group {} rebalances after generation {}: {}", group.id(), group.generation(), reason);
+  log_.debug("group {} rebalances after generation {}: {} {} {:?}", group.id(), group.generation(), name(cause.reason),
+             cause.member_id, cause.detail);
+  const bool has_other_members = group.members().size() > (group.find(cause.member_id) == nullptr ? 0U : 1U);
+  note_rebalance(group.id(), std::move(cause), has_other_members);
   group.move_to(classic_state::preparing_rebalance, now_.wall_ms);
   if (initial) {
     // The first members of a group come together: it waits for the others (group.initial.rebalance.delay.ms).
@@ -133,11 +155,12 @@ void group_coordinator::expire_session(classic_group& group, const std::string& 
   const classic_member* found = group.find(member);
   if (found == nullptr || found->waits_for_others()) return;
   log_.info("member {} of group {} has sent no heartbeat in its session timeout", member, group.id());
+  rebalance_cause cause = caused_by(*found, rebalance_reason::session_timeout);
   remove_member(group, member);
   if (group.is(classic_state::preparing_rebalance)) {
     if (group.all_joined()) complete_join(group);
   } else {
-    rebalance_or_complete(group, "a member's session has ended");
+    rebalance_or_complete(group, std::move(cause));
   }
 }
 
@@ -145,12 +168,14 @@ void group_coordinator::expire_sync(classic_group& group) {
   if (group.pending_sync().empty()) return;
   if (!group.is(classic_state::completing_rebalance) && !group.is(classic_state::stable)) return;
   const auto late = group.pending_sync();
+  rebalance_cause cause{.reason = rebalance_reason::rebalance_timeout};
   for (const std::string& id : late) {
+    if (const classic_member* member = group.find(id)) cause = caused_by(*member, cause.reason);
     log_.info("member {} of group {} hasn't asked for its assignment in time", id, group.id());
     timers_.cancel({timer_kind::session, group.id(), id});
     remove_member(group, id);
   }
-  prepare_rebalance(group, "members haven't asked for their assignment in time");
+  prepare_rebalance(group, std::move(cause));
 }
 
 void group_coordinator::sync(const sync_group_request& request, instant now, reply<sync_result> done) {
@@ -208,7 +233,7 @@ void group_coordinator::assignment_stored(const std::string& id, std::int32_t ge
   if (error != errc::none) {
     log_.warn("cannot store the assignment of group {}: {}", id, moldau::name(error));
     propagate_assignment(*group, append_error_to_response(error));
-    rebalance_or_complete(*group, "its assignment can't be stored");
+    rebalance_or_complete(*group, {.detail = "the assignment couldn't be stored"});
     return;
   }
   propagate_assignment(*group, errc::none);
@@ -267,13 +292,14 @@ void group_coordinator::leave(std::string_view id, std::span<const leaving_membe
         out.members[i] = errc::fenced_instance_id;
         continue;
       }
-      const auto removed = remove_streams_member(*streams, name, "an admin removed it");
+      const auto removed = remove_streams_member(*streams, name, rebalance_reason::left, "an admin removed it");
       out.members[i] = removed ? errc::none : removed.error().code;
     }
     return respond(std::move(out));
   }
   if (group == nullptr) return done(std::move(out));
   bool left = false;
+  rebalance_cause cause{.reason = rebalance_reason::left};
   for (std::size_t i = 0; i < members.size(); ++i) {
     const leaving_member& one = members[i];
     std::string name(one.id);
@@ -290,6 +316,7 @@ void group_coordinator::leave(std::string_view id, std::span<const leaving_membe
     }
     log_.info("member {} leaves group {}: {}", name, group->id(), one.reason.value_or("no reason given"));
     timers_.cancel({timer_kind::session, group->id(), name});
+    if (const classic_member* member = group->find(name)) cause = caused_by(*member, cause.reason, one.reason);
     remove_member(*group, name);
     out.members[i] = errc::none;
     left = true;
@@ -298,7 +325,7 @@ void group_coordinator::leave(std::string_view id, std::span<const leaving_membe
     if (group->is(classic_state::preparing_rebalance)) {
       complete_join_if_all_joined(*group);
     } else if (!group->is(classic_state::empty)) {
-      rebalance_or_complete(*group, "members leave");
+      rebalance_or_complete(*group, std::move(cause));
     }
   }
   respond(std::move(out));

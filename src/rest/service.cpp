@@ -12,6 +12,7 @@
 #include "broker/access/quota_meter.hpp"
 #include "broker/access/request_quota.hpp"
 #include "broker/control_plane.hpp"
+#include "broker/reports/user_meters.hpp"
 #include "broker/shard.hpp"
 #include "broker/topic_view.hpp"
 #include "bytes/murmur2.hpp"
@@ -171,6 +172,13 @@ std::optional<broker::client_quota> service::find_quota(broker::quota_kind kind,
   return table == nullptr ? std::nullopt : table->find(kind, of.user(), client_id);
 }
 
+void service::count_for_user(const user_rights& of, broker::user_measure measure, std::uint64_t amount) {
+  rt::world& here = node_.main_world();
+  node_.users()
+      .find(broker::user_label(fmt::format("User:{}", of.user())), here.now())
+      ->add(here, here.now(), measure, amount);
+}
+
 void service::charge_quota(broker::quota_kind kind, const user_rights& of, std::uint64_t amount) {
   if (const auto quota = find_quota(kind, of)) node_.quota_usage().record(*quota, amount, node_.main_world().now());
 }
@@ -181,6 +189,8 @@ std::optional<http::response> service::check_quota(broker::quota_kind kind, cons
   const rt::duration pause = node_.quota_usage().record(*quota, 0, node_.main_world().now());
   if (pause <= rt::duration::zero()) return std::nullopt;
   node_.shard_of(0).quota_meter().note_pause(*quota, pause);
+  count_for_user(of, broker::user_measure::throttled_ms,
+                 static_cast<std::uint64_t>(std::chrono::round<std::chrono::milliseconds>(pause).count()));
   http::response out =
       error_response({error_code::over_quota, fmt::format("The user's {} is used up.", broker::quota_name(kind))});
   out.headers.emplace_back("Retry-After", std::to_string(std::chrono::ceil<std::chrono::seconds>(pause).count()));
@@ -189,6 +199,7 @@ std::optional<http::response> service::check_quota(broker::quota_kind kind, cons
 
 rt::task<http::response> service::run_within_quota(const http::request& request, timed_handler handler) {
   const user_rights rights(node_, request);
+  count_for_user(rights, broker::user_measure::requests, 1);
   if (auto refused = check_quota(broker::quota_kind::request, rights)) co_return *std::move(refused);
   request_time time(node_.main_world(), broker::socket_charge + request.decode_time);
   http::response out = co_await handler(request, time);
@@ -252,6 +263,7 @@ rt::task<http::response> service::produce(const http::request& request, request_
     co_return out;
   }
   charge_quota(broker::quota_kind::produce, rights, bytes);
+  count_for_user(rights, broker::user_measure::produced_bytes, bytes);
   audit_write(request, rights, topic);
   co_await options_.writer->write(topic, parsed->records);
   if (drops_records(*parsed)) dropped_.report(world, topic, parsed->records);

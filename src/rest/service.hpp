@@ -10,6 +10,7 @@
 
 #include "base/metrics.hpp"
 #include "broker/access/client_quotas.hpp"
+#include "broker/reports/user_meters.hpp"
 #include "http/client.hpp"
 #include "http/server.hpp"
 #include "rest/dropped_records.hpp"
@@ -66,6 +67,7 @@ class service {
   /// Returns a 429 while the user's quota is overdrawn.
   [[nodiscard]] std::optional<http::response> check_quota(broker::quota_kind kind, const user_rights& of);
   void charge_quota(broker::quota_kind kind, const user_rights& of, std::uint64_t amount);
+  void count_for_user(const user_rights& of, broker::user_measure measure, std::uint64_t amount);
   [[nodiscard]] std::optional<broker::client_quota> find_quota(broker::quota_kind kind, const user_rights& of) const;
 
   /// Logs a write to a topic in `moldau.audit.topics`, once for each connection and user.

@@ -52,12 +52,17 @@ struct node_query {
   /// The receiver, or a controller that the receiver asks in turn, because clients can't reach controllers.
   broker_id node = no_broker;
   bool with_clients = false;
+  /// Asks only for the recent rebalances of the groups that the user may describe: of `group`, or else of all.
+  bool only_rebalances = false;
+  std::string group = {};
 
   [[nodiscard]] std::string encode() const {
-    return report_fields::join({std::to_string(node.value()), with_clients ? "1" : "0"});
+    return report_fields::join(
+        {std::to_string(node.value()), with_clients ? "1" : "0", only_rebalances ? "1" : "0", group});
   }
   [[nodiscard]] static node_query decode(std::string_view list) {
-    return {broker_id(report_fields::take_number<std::int32_t>(list)), report_fields::take(list) == "1"};
+    return {broker_id(report_fields::take_number<std::int32_t>(list)), report_fields::take(list) == "1",
+            report_fields::take(list) == "1", std::string(report_fields::take(list))};
   }
 };
 
@@ -75,13 +80,74 @@ struct client_traffic {
   std::int64_t written_bytes_per_second = 0;
   std::int64_t read_bytes_per_second = 0;
   std::int64_t connections = 0;
+  /// The pauses that quotas impose, summed over the connections.
+  std::int64_t throttled_ms_per_second = 0;
 
   void add(const client_traffic& other) {
     written_bytes_per_second += other.written_bytes_per_second;
     read_bytes_per_second += other.read_bytes_per_second;
     connections += other.connections;
+    throttled_ms_per_second += other.throttled_ms_per_second;
   }
   friend auto operator<=>(const client_traffic&, const client_traffic&) = default;
+};
+
+/// Also of connections that have closed. Ordered by the rate of writes first.
+struct user_traffic {
+  std::int64_t written_bytes_per_second = 0;
+  std::int64_t read_bytes_per_second = 0;
+  std::int64_t requests_per_minute = 0;
+  std::int64_t throttled_ms_per_second = 0;
+  std::int64_t producer_ids_per_minute = 0;
+
+  void add(const user_traffic& other) {
+    written_bytes_per_second += other.written_bytes_per_second;
+    read_bytes_per_second += other.read_bytes_per_second;
+    requests_per_minute += other.requests_per_minute;
+    throttled_ms_per_second += other.throttled_ms_per_second;
+    producer_ids_per_minute += other.producer_ids_per_minute;
+  }
+  friend auto operator<=>(const user_traffic&, const user_traffic&) = default;
+};
+
+struct rebalance_report {
+  struct cause {
+    std::int64_t age_ms = 0;
+    /// Empty if no single member caused it.
+    std::string member_id;
+    std::string client_id;
+    std::string host;
+    /// As in the metrics' label, and in words.
+    std::string reason;
+    std::string text;
+  };
+
+  /// Within `window_minutes`.
+  std::int64_t count = 0;
+  std::int64_t window_minutes = 0;
+  bool keeps_rebalancing = false;
+  /// The latest few, the newest first.
+  std::vector<cause> causes = {};
+
+  [[nodiscard]] std::string encode() const {
+    using report_fields::join;
+    std::vector<std::string> rows;
+    for (const cause& one : causes)
+      rows.push_back(join({std::to_string(one.age_ms), one.member_id, one.client_id, one.host, one.reason, one.text}));
+    return join({std::to_string(count), std::to_string(window_minutes), keeps_rebalancing ? "1" : "0", join(rows)});
+  }
+
+  [[nodiscard]] static rebalance_report decode(std::string_view list) {
+    using report_fields::take;
+    using report_fields::take_number;
+    rebalance_report out{take_number(list), take_number(list), take(list) == "1"};
+    for (std::string_view rest = take(list); !rest.empty();) {
+      std::string_view row = take(rest);
+      const auto take_text = [&] { return std::string(take(row)); };
+      out.causes.push_back({take_number(row), take_text(), take_text(), take_text(), take_text(), take_text()});
+    }
+    return out;
+  }
 };
 
 struct node_report {
@@ -93,6 +159,10 @@ struct node_report {
   std::map<client_identity, client_traffic> clients;
   /// The least busy clients are left out of a long list.
   std::int64_t omitted_clients = 0;
+  /// By the user's name. Nothing from release 0.7 and earlier.
+  std::optional<std::map<std::string, user_traffic>> users;
+  /// By group.
+  std::map<std::string, rebalance_report> rebalances;
 
   [[nodiscard]] std::string encode() const {
     using report_fields::join;
@@ -100,11 +170,22 @@ struct node_report {
     for (const auto& [name, value] : security) settings += join({name, value});
     std::vector<std::string> rows;
     for (const auto& [who, traffic] : clients) {
-      rows.push_back(join({who.principal, who.client_id, who.address, who.software,
-                           std::to_string(traffic.written_bytes_per_second),
-                           std::to_string(traffic.read_bytes_per_second), std::to_string(traffic.connections)}));
+      rows.push_back(
+          join({who.principal, who.client_id, who.address, who.software,
+                std::to_string(traffic.written_bytes_per_second), std::to_string(traffic.read_bytes_per_second),
+                std::to_string(traffic.connections), std::to_string(traffic.throttled_ms_per_second)}));
     }
-    return join({release, join(warnings), settings, join(rows), std::to_string(omitted_clients)});
+    std::vector<std::string> user_rows;
+    for (const auto& [name, one] : users.value_or(std::map<std::string, user_traffic>())) {
+      user_rows.push_back(
+          join({name, std::to_string(one.written_bytes_per_second), std::to_string(one.read_bytes_per_second),
+                std::to_string(one.requests_per_minute), std::to_string(one.throttled_ms_per_second),
+                std::to_string(one.producer_ids_per_minute)}));
+    }
+    std::string groups;
+    for (const auto& [group, one] : rebalances) groups += join({group, one.encode()});
+    return join(
+        {release, join(warnings), settings, join(rows), std::to_string(omitted_clients), join(user_rows), groups});
   }
 
   [[nodiscard]] static node_report decode(std::string_view list) {
@@ -121,9 +202,20 @@ struct node_report {
     for (std::string_view rest = take(list); !rest.empty();) {
       std::string_view row = take(rest);
       const client_identity who{take_text(row), take_text(row), take_text(row), take_text(row)};
-      out.clients[who] = {take_number(row), take_number(row), take_number(row)};
+      out.clients[who] = {take_number(row), take_number(row), take_number(row), take_number(row)};
     }
     out.omitted_clients = take_number(list);
+    if (list.empty()) return out;
+    auto& users = out.users.emplace();
+    for (std::string_view rest = take(list); !rest.empty();) {
+      std::string_view row = take(rest);
+      const std::string name = take_text(row);
+      users[name] = {take_number(row), take_number(row), take_number(row), take_number(row), take_number(row)};
+    }
+    for (std::string_view rest = take(list); !rest.empty();) {
+      const std::string group = take_text(rest);
+      out.rebalances[group] = rebalance_report::decode(take(rest));
+    }
     return out;
   }
 };

@@ -14,6 +14,7 @@ moldau_test(interop.cli KIND interop PROGRAM UNITTEST test_topics test_records t
 foreach(suite apply apply_random bundle)
   moldau_test(cli.${suite} KIND cli PROGRAM UNITTEST test_${suite} TIMEOUT 300 READS docs/guide/apply.md)
 endforeach()
+moldau_test(cli.tenants KIND cli PROGRAM UNITTEST test_tenants TIMEOUT 300)
 moldau_test(interop.apply KIND interop PROGRAM UNITTEST test_apply.Brokers TIMEOUT 300 READS docs/guide/apply.md
             ENVIRONMENT MOLDAU_INTEROP_BROKER=kafka REQUIRES interop_peers)
 moldau_test(interop.apply_connectors KIND interop PROGRAM UNITTEST test_apply.Connectors TIMEOUT 300

@@ -217,7 +217,8 @@ class Brokers(ApplyTest):
         self.apply([resource("User", "job", authentication=SCRAM, authorization=rights), secret("job", "word"),
                     resource("Topic", "state", config={"cleanup.policy": "compact"}), resource("Topic", "old")])
         self.tool("produce", "state", "--json", stdin='{"key": "a", "value": "b"}\n')
-        done = self.apply([resource("Topic", "__consumer_offsets")], "--prune", "topic:*", *self.wait_for_login("job", "word"))
+        login = self.wait_for_login("job", "word")
+        done = self.apply([resource("Topic", "__consumer_offsets")], "--prune", "topic:*", *login)
         self.assertIn("topic state isn't pruned, because it can't be read", done.err)
         self.assertEqual(self.topics(), ["state"])
 
@@ -301,7 +302,8 @@ class Connectors(ApplyTest):
     def test_a_second_run_keeps_the_topics_of_a_routed_source(self):
         (self.folder / "in.txt").write_text("a\n")
         source = resource("Connector", "shop-in", **{"class": FILE_SINK.replace("Sink", "Source")}, config={
-            "file": str(self.folder / "in.txt"), "topic": "raw-shop-lines", "transforms": "r", "transforms.r.regex": "raw-(.*)",
+            "file": str(self.folder / "in.txt"), "topic": "raw-shop-lines",
+            "transforms": "r", "transforms.r.regex": "raw-(.*)",
             "transforms.r.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.r.replacement": "$1"})
         self.apply([source])
         wait_until("the worker tracks the topic",

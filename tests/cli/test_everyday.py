@@ -46,6 +46,7 @@ ANSWERS = {
     "May I stop a node?": r"\Anode 1 must not stop\n- the quorum",
     "Which release does each node run?": r"RELEASE\n1 .* \d+\.\d+\.\d+\n",
     "Who is connected, and who writes most?": r"(?s)WRITES.*User:ANONYMOUS",
+    "Which topics take the most space?": r"(?s)SIZE.*orders +2 +1 +\d+ B",
     "How do I get a more detailed log?": ("moldau cluster log-level", r"1 +info"),
     "How full are the disks?": r"/broker/",
     "How do I make a backup?": ("moldau restore backups -t prices --as old && moldau consume old -e -f %k", r"cake\Z"),

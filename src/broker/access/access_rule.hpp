@@ -76,7 +76,7 @@ class access_rule {
     std::ranges::copy(declared, declared_.begin());
   }
 
-  std::array<privilege, 4> declared_{};
+  std::array<privilege, 5> declared_{};
   std::size_t count_;
   std::optional<privilege> whole_;
 };

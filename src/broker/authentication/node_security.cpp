@@ -397,6 +397,11 @@ std::vector<sasl::client_settings> node_security::scram_logins() const {
   return out;
 }
 
+std::shared_ptr<const security::tls::context> node_security::client_context(std::string_view listener) const {
+  const version_ptr found = current(listener);
+  return found == nullptr ? nullptr : found->client_tls;
+}
+
 peer::security_options node_security::outbound(std::string_view listener, const rt::world& here) const {
   const version_ptr found = current(listener);
   const std::scoped_lock locked(guard_);

@@ -72,6 +72,8 @@ class node_security {
   [[nodiscard]] std::shared_ptr<const secure_listener> listener(std::string_view name) const;
   /// For a connection from `here` to that listener of another node.
   [[nodiscard]] peer::security_options outbound(std::string_view listener, const rt::world& here) const;
+  /// Null unless this node connects to that listener of other nodes with TLS.
+  [[nodiscard]] std::shared_ptr<const security::tls::context> client_context(std::string_view listener) const;
   /// This node's own logins that need a SCRAM user in the metadata.
   [[nodiscard]] std::vector<security::sasl::client_settings> scram_logins() const;
   [[nodiscard]] login_monitor& logins() { return logins_; }

@@ -2,6 +2,7 @@
 #include "broker/auditing/events.hpp"
 #include "broker/control_plane.hpp"
 #include "broker/handlers.hpp"
+#include "broker/reports/user_meters.hpp"
 #include "broker/serve.hpp"
 #include "broker/shard.hpp"
 #include "broker/transactions/transaction_calls.hpp"
@@ -50,6 +51,9 @@ rt::task<init_producer_id_response> answer_init_producer_id(shard& at, request& 
     out.error_code = fenced_for(done.error, what.api_version >= init_producer_fenced_since);
     out.producer_id = done.producer.id;
     out.producer_epoch = done.producer.epoch;
+    // A transactional id keeps its producer id, and gets later epochs.
+    if (done.error == errc::none && done.producer.epoch == producer_epoch(0))
+      count_for_user(at, what, user_measure::producer_ids, 1);
     co_return out;
   }
   // KIP-679: a client that may write to any topic may be idempotent.
@@ -63,6 +67,7 @@ rt::task<init_producer_id_response> answer_init_producer_id(shard& at, request& 
   if (id) {
     out.producer_id = *id;
     out.producer_epoch = producer_epoch(0);
+    count_for_user(at, what, user_measure::producer_ids, 1);
   } else {
     out.error_code = id.error().code;
   }

@@ -90,6 +90,10 @@ std::vector<group_lag> coordinated_groups(shard& at) {
       if (const auto* classic = coordinator->find_classic(group.id)) group.members = classic->members().size();
       if (const auto* consumer = coordinator->find_consumer(group.id)) group.members = consumer->members().size();
       if (const auto* streams = coordinator->find_streams(group.id)) group.members = streams->state().members.size();
+      if (const auto* history = coordinator->find_rebalances(group.id)) {
+        for (const auto& [reason, count] : history->totals()) group.rebalance_totals[name(reason)] = count;
+        group.recent_rebalances = history->report(at.groups().now_ms());
+      }
       if (!group.is_share_group) {
         if (const auto* offsets = coordinator->offsets().find(group.id)) {
           add_committed_offsets(*offsets, at.image(), group);

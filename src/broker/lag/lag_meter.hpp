@@ -6,10 +6,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/lag/backlog.hpp"
 #include "rt/spawn.hpp"
+#include "wire/node_report.hpp"
 
 namespace moldau::broker {
 
@@ -32,6 +34,9 @@ struct group_lag {
   bool is_share_group = false;
   std::size_t members = 0;
   std::map<std::string, std::vector<position>> topics = {};
+  /// By the label of their reason.
+  std::map<std::string_view, std::uint64_t> rebalance_totals = {};
+  wire::rebalance_report recent_rebalances = {};
 };
 
 /// Measures the lag of the groups that this broker coordinates, when asked. Lives on core 0.

@@ -14,13 +14,14 @@ namespace moldau::broker {
 namespace {
 
 /// The series of one name. They are written directly, because there may be one for each partition of each group.
-class gauge_family {
+class series_family {
  public:
-  gauge_family(std::string_view name, std::string_view help) : name_(name), help_(help) {}
+  series_family(std::string_view name, std::string_view help, std::string_view type = "gauge")
+      : name_(name), help_(help), type_(type) {}
 
   void add(std::string_view labels, std::int64_t value) { add_text(labels, fmt::format_int(value).c_str()); }
   void add_text(std::string_view labels, std::string_view value) {
-    if (text.empty()) text = fmt::format("# HELP {0} {1}\n# TYPE {0} gauge\n", name_, help_);
+    if (text.empty()) text = fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name_, help_, type_);
     text.append(name_).append(labels).append(" ").append(value).append("\n");
   }
 
@@ -29,6 +30,7 @@ class gauge_family {
  private:
   std::string_view name_;
   std::string_view help_;
+  std::string_view type_;
 };
 
 /// Prometheus would refuse the whole page for a name that isn't UTF-8.
@@ -44,17 +46,20 @@ std::string label_text(std::string_view name) {
 
 struct group_families {
   bool shows_partitions = true;
-  gauge_family records{"moldau_group_lag_records", "Records of a topic that wait for a group"};
-  gauge_family seconds{"moldau_group_lag_seconds", "Age of the oldest record of a topic that waits for a group"};
-  gauge_family expired{"moldau_group_expired_records", "Records of a topic that were deleted before a group read them"};
-  gauge_family position{"moldau_group_position", "Sum of a group's offsets in a topic"};
-  gauge_family unknown{"moldau_group_lag_unknown_partitions", "Partitions whose lag couldn't be measured"};
-  gauge_family members{"moldau_group_members", "Members of a group"};
-  gauge_family exporter_offset{"kafka_consumergroup_current_offset", "A group's committed offset in a partition"};
-  gauge_family exporter_offset_sum{"kafka_consumergroup_current_offset_sum", "Sum of a group's offsets in a topic"};
-  gauge_family exporter_lag{"kafka_consumergroup_lag", "Records of a partition that wait for a group"};
-  gauge_family exporter_lag_sum{"kafka_consumergroup_lag_sum", "Records of a topic that wait for a group"};
-  gauge_family exporter_members{"kafka_consumergroup_members", "Members of a group"};
+  series_family records{"moldau_group_lag_records", "Records of a topic that wait for a group"};
+  series_family seconds{"moldau_group_lag_seconds", "Age of the oldest record of a topic that waits for a group"};
+  series_family expired{"moldau_group_expired_records",
+                        "Records of a topic that were deleted before a group read them"};
+  series_family position{"moldau_group_position", "Sum of a group's offsets in a topic"};
+  series_family unknown{"moldau_group_lag_unknown_partitions", "Partitions whose lag couldn't be measured"};
+  series_family members{"moldau_group_members", "Members of a group"};
+  series_family rebalances{"moldau_group_rebalances_total", "Rebalances of a group, by their reason", "counter"};
+  series_family rebalancing{"moldau_group_rebalancing", "1 while a group keeps rebalancing, with the latest cause"};
+  series_family exporter_offset{"kafka_consumergroup_current_offset", "A group's committed offset in a partition"};
+  series_family exporter_offset_sum{"kafka_consumergroup_current_offset_sum", "Sum of a group's offsets in a topic"};
+  series_family exporter_lag{"kafka_consumergroup_lag", "Records of a partition that wait for a group"};
+  series_family exporter_lag_sum{"kafka_consumergroup_lag_sum", "Records of a topic that wait for a group"};
+  series_family exporter_members{"kafka_consumergroup_members", "Members of a group"};
 };
 
 /// Returns the number of partitions whose lag is unknown.
@@ -108,6 +113,17 @@ std::int64_t add_group_topic(const std::string& group, const std::string& topic,
   return unknown;
 }
 
+void add_group_rebalances(const std::string& name, const group_lag& group, group_families& to) {
+  for (const auto& [reason, count] : group.rebalance_totals)
+    to.rebalances.add(fmt::format(R"({{group="{}",reason="{}"}})", name, reason), static_cast<std::int64_t>(count));
+  if (!group.recent_rebalances.keeps_rebalancing) return;
+  // The member's id is left out, because each join has a new one.
+  const wire::rebalance_report::cause& latest = group.recent_rebalances.causes.front();
+  to.rebalancing.add(fmt::format(R"({{group="{}",client_id="{}",host="{}",reason="{}"}})", name,
+                                 label_text(latest.client_id), label_text(latest.host), latest.reason),
+                     1);
+}
+
 std::string partition_labels(std::string_view topic, std::int32_t partition) {
   return fmt::format(R"({{partition="{}",topic="{}"}})", partition, topic);
 }
@@ -124,29 +140,30 @@ std::string group_series(std::span<const group_lag> groups, std::int64_t now_ms,
     }
     const std::string labels = fmt::format(R"({{group="{}"}})", name);
     all.unknown.add(labels, unknown);
+    add_group_rebalances(name, group, all);
     all.members.add(labels, static_cast<std::int64_t>(group.members));
     all.exporter_members.add(fmt::format(R"({{consumergroup="{}"}})", name), static_cast<std::int64_t>(group.members));
   }
   std::string out;
-  for (const gauge_family* one :
-       {&all.records, &all.seconds, &all.expired, &all.position, &all.unknown, &all.members, &all.exporter_offset,
-        &all.exporter_offset_sum, &all.exporter_lag, &all.exporter_lag_sum, &all.exporter_members}) {
+  for (const series_family* one : {&all.records, &all.seconds, &all.expired, &all.position, &all.unknown, &all.members,
+                                   &all.rebalances, &all.rebalancing, &all.exporter_offset, &all.exporter_offset_sum,
+                                   &all.exporter_lag, &all.exporter_lag_sum, &all.exporter_members}) {
     out += one->text;
   }
   return out;
 }
 
 std::string topic_series(const node_sample& sample) {
-  gauge_family brokers("kafka_brokers", "Brokers that serve");
-  gauge_family broker_info("kafka_broker_info", "1 for each broker that serves, with its first listener");
-  gauge_family partitions("kafka_topic_partitions", "Partitions of a topic");
-  gauge_family newest("kafka_topic_partition_current_offset", "A partition's high watermark");
-  gauge_family oldest("kafka_topic_partition_oldest_offset", "A partition's first offset");
-  gauge_family leader("kafka_topic_partition_leader", "A partition's leader; -1 is none");
-  gauge_family preferred("kafka_topic_partition_leader_is_preferred", "1 if a partition's first replica leads it");
-  gauge_family replicas("kafka_topic_partition_replicas", "A partition's replicas");
-  gauge_family in_sync("kafka_topic_partition_in_sync_replica", "A partition's in-sync replicas");
-  gauge_family lacking("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync");
+  series_family brokers("kafka_brokers", "Brokers that serve");
+  series_family broker_info("kafka_broker_info", "1 for each broker that serves, with its first listener");
+  series_family partitions("kafka_topic_partitions", "Partitions of a topic");
+  series_family newest("kafka_topic_partition_current_offset", "A partition's high watermark");
+  series_family oldest("kafka_topic_partition_oldest_offset", "A partition's first offset");
+  series_family leader("kafka_topic_partition_leader", "A partition's leader; -1 is none");
+  series_family preferred("kafka_topic_partition_leader_is_preferred", "1 if a partition's first replica leads it");
+  series_family replicas("kafka_topic_partition_replicas", "A partition's replicas");
+  series_family in_sync("kafka_topic_partition_in_sync_replica", "A partition's in-sync replicas");
+  series_family lacking("kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync");
 
   const bool shows_partitions = sample.shows_partitions();
   const auto& registered = *sample.image->brokers;
@@ -181,7 +198,7 @@ std::string topic_series(const node_sample& sample) {
     }
   }
   std::string out;
-  for (const gauge_family* one :
+  for (const series_family* one :
        {&brokers, &broker_info, &partitions, &newest, &oldest, &leader, &preferred, &replicas, &in_sync, &lacking}) {
     out += one->text;
   }

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -18,9 +19,12 @@
 #include "broker/authentication/secure_listener.hpp"
 #include "broker/connection.hpp"
 #include "broker/control_plane.hpp"
+#include "broker/reports/certificate_ends.hpp"
+#include "broker/reports/user_meters.hpp"
 #include "broker/shard.hpp"
 #include "broker/wiring/connection_factory.hpp"
 #include "broker/wiring/disk_monitor.hpp"
+#include "broker/wiring/group_service.hpp"
 #include "config/access.hpp"
 #include "config/listener_security.hpp"
 #include "config/text.hpp"
@@ -31,19 +35,8 @@ namespace moldau::broker {
 namespace {
 
 constexpr std::size_t reported_clients_max = 1000;
+constexpr std::size_t reported_groups_max = 1000;
 constexpr std::int64_t controller_report_timeout_ms = 2'000;
-
-/// Empty while the certificate's end is far.
-std::string describe_certificate_end(const security::tls::certificate_info& of, std::int64_t now_ms) {
-  constexpr std::int64_t hour_ms = 3'600'000;
-  constexpr std::int64_t day_ms = 24 * hour_ms;
-  const std::int64_t left_ms = of.not_after_ms - now_ms;
-  if (left_ms <= 0) return "has expired";
-  // Short-lived certificates are renewed by a machine, at the latest in their last tenth.
-  if (left_ms > std::min(30 * day_ms, (of.not_after_ms - of.not_before_ms) / 10)) return {};
-  if (left_ms >= 2 * day_ms) return fmt::format("expires in {} days", left_ms / day_ms);
-  return left_ms >= 2 * hour_ms ? fmt::format("expires in {} hours", left_ms / hour_ms) : "expires within two hours";
-}
 
 void add_listener_report(control_plane& node, const config::endpoint& listener, wire::node_report& out) {
   const auto add = [&](std::string_view setting, std::string_view value) {
@@ -60,12 +53,6 @@ void add_listener_report(control_plane& node, const config::endpoint& listener, 
   if (secured->tls == nullptr) return;
   for (const std::string_view name : {"ssl.client.auth", "ssl.principal.mapping.rules"})
     add(name, text_in(given, name));
-  const auto& certificate = secured->tls->certificate();
-  if (!certificate) return;
-  if (const std::string end = describe_certificate_end(*certificate, node.main_world().wall_ms()); !end.empty()) {
-    out.warnings.push_back(fmt::format("the certificate '{}' of the listener {} {}. Renew it", certificate->subject,
-                                       listener.listener, end));
-  }
 }
 
 /// Call on core 0.
@@ -83,20 +70,50 @@ wire::node_report report_own_node(control_plane& node) {
   }
   for (const config::endpoint& one : config.broker_listeners()) add_listener_report(node, one, out);
   for (const config::endpoint& one : config.controller_listeners()) add_listener_report(node, one, out);
+  for (const certificate_end& one : list_certificate_ends(node)) {
+    if (std::string text = describe_near_end(one); !text.empty()) out.warnings.push_back(std::move(text));
+  }
   return out;
 }
 
+/// Call on the core of `here`. `paused` has the throttled time of the open connections there, by user.
+void add_user_traffic(shard& here, const std::map<const user_meter*, std::int64_t>& paused,
+                      std::map<std::string, wire::user_traffic>& out) {
+  constexpr std::int64_t minute_seconds = 60;
+  for (const auto& meter : here.owner().users().all()) {
+    const auto rate = [&](user_measure what) { return meter->per_minute(here.world(), what); };
+    const auto open = paused.find(meter.get());
+    const wire::user_traffic traffic{
+        rate(user_measure::produced_bytes) / minute_seconds, rate(user_measure::fetched_bytes) / minute_seconds,
+        rate(user_measure::requests),
+        std::max(rate(user_measure::throttled_ms) / minute_seconds, open == paused.end() ? 0 : open->second),
+        rate(user_measure::producer_ids)};
+    if (traffic != wire::user_traffic()) out[meter->name()].add(traffic);
+  }
+}
+
+/// A long pause is counted at its start, and outlasts the window of the rate.
+std::int64_t throttled_ms_per_second(const peer_info& peer, rt::time_point now) {
+  constexpr std::int64_t always = 1000;
+  const std::int64_t rate = peer.paused_ms.per_second(now);
+  return rate == 0 && peer.muted_until - now > std::chrono::milliseconds(always) ? always : std::min(rate, always);
+}
+
 rt::task<void> add_connected_clients(shard& at, wire::node_report& out) {
+  auto& users = out.users.emplace();
   for (unsigned core = 0; core < at.world().core_count(); ++core) {
     co_await at.world().call_on(core, [&]() -> rt::task<void> {
       const rt::time_point now = at.on_core(core).world().now();
+      std::map<const user_meter*, std::int64_t> paused;
       at.on_core(core).for_each_connection([&](const connection& one) {
         const peer_info& peer = one.peer();
         if (peer.controller || !one.is_identified()) return;
         const std::string software = fmt::format("{:.64} {:.64}", peer.software_name, peer.software_version);
         out.clients[{peer.principal, one.client_id(), peer.address, std::string(config::trimmed(software))}].add(
-            {one.produced().per_second(now), one.fetched().per_second(now), 1});
+            {one.produced().per_second(now), one.fetched().per_second(now), 1, throttled_ms_per_second(peer, now)});
+        paused[peer.user.get()] += throttled_ms_per_second(peer, now);
       });
+      add_user_traffic(at.on_core(core), paused, users);
       co_return;
     });
   }
@@ -106,6 +123,36 @@ rt::task<void> add_connected_clients(shard& at, wire::node_report& out) {
   out.omitted_clients = static_cast<std::int64_t>(all.size() - reported_clients_max);
   out.clients.clear();
   out.clients.insert(all.begin(), all.begin() + reported_clients_max);
+}
+
+rt::task<wire::node_report> report_rebalances(shard& at, request& what, const std::string& only_group) {
+  std::vector<std::pair<std::string, wire::rebalance_report>> found;
+  for (unsigned core = 0; core < at.world().core_count(); ++core) {
+    co_await at.world().call_on(core, [&]() -> rt::task<void> {
+      const group_service& groups = at.on_core(core).groups();
+      for (const coord::group_coordinator* coordinator : groups.loaded()) {
+        const auto add = [&](const std::string& group) {
+          const coord::rebalance_history* const history = coordinator->find_rebalances(group);
+          if (history == nullptr) return;
+          if (auto report = history->report(groups.now_ms()); report.count > 0)
+            found.emplace_back(group, std::move(report));
+        };
+        if (only_group.empty()) {
+          for (const coord::listed_group& one : coordinator->list({})) add(one.id);
+        } else {
+          add(only_group);
+        }
+      }
+      co_return;
+    });
+  }
+  std::ranges::sort(found, std::ranges::greater(), [](const auto& one) { return one.second.count; });
+  wire::node_report out;
+  for (auto& [group, report] : found) {
+    if (out.rebalances.size() == reported_groups_max) break;
+    if (authorize(at, what, privileges::describe_group, group, audit::no)) out.rebalances[group] = std::move(report);
+  }
+  co_return out;
 }
 
 std::optional<rt::endpoint> find_controller_address(shard& at, broker_id id) {
@@ -143,6 +190,10 @@ rt::task<std::optional<wire::node_report>> fetch_controller_report(shard& at, br
 }  // namespace
 
 rt::task<std::optional<wire::node_report>> report_node(shard& at, request& what, wire::node_query query) {
+  if (query.only_rebalances) {
+    if (what.peer->controller) co_return std::nullopt;
+    co_return co_await report_rebalances(at, what, query.group);
+  }
   // A broker that asks a controller for a client applies that client's rights itself.
   const bool is_relayed = what.peer->controller && has_cluster_privilege(at, what, privileges::cluster_action);
   if (!is_relayed && !has_cluster_privilege(at, what, privileges::inspect_cluster)) co_return std::nullopt;

@@ -13,7 +13,7 @@ class shard;
 struct request;
 
 /// The report with the parts that this client may see. Nothing if it lacks Describe on the cluster, or if the query is
-/// for a controller that gives none.
+/// for a controller that gives none. Rebalances need only Describe on their group.
 [[nodiscard]] rt::task<std::optional<wire::node_report>> report_node(shard& at, request& what, wire::node_query query);
 
 /// A sentence if the cluster has ACLs that this node ignores; otherwise empty.

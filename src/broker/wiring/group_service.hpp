@@ -23,6 +23,8 @@ class group_service final : public host_of<coord::group_coordinator> {
   void on_publish(const std::map<topic_id, std::string>& topics_deleted);
   /// For the lag of any broker's groups in this core's partitions.
   [[nodiscard]] backlog_finder& backlogs() { return backlogs_; }
+  /// By the coordinators' clock.
+  [[nodiscard]] std::int64_t now_ms() const { return now().monotonic_ms; }
   [[nodiscard]] lead_confirmation& leads() { return leads_; }
 
  private:

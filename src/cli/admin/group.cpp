@@ -16,6 +16,7 @@
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
 #include "moldau/client/admin.hpp"
+#include "operations/rebalances.hpp"
 
 namespace moldau::cli {
 
@@ -128,6 +129,32 @@ void print_group(const client::described_group& group, const std::vector<progres
   fmt::print("{}", out.to_text());
   if (std::ranges::any_of(rows, [](const progress_row& row) { return !row.committed && row.lag() > 0; }))
     io::note("in a partition without a commit, all records count as lag");
+}
+
+json rebalances_json(const wire::rebalance_report& of) {
+  json causes = json::array();
+  for (const auto& one : of.causes) {
+    causes.push_back({{"age_ms", one.age_ms},
+                      {"member", one.member_id.empty() ? json() : json(one.member_id)},
+                      {"client_id", one.client_id},
+                      {"host", one.host},
+                      {"reason", one.reason},
+                      {"text", one.text}});
+  }
+  return {{"count", of.count},
+          {"window_minutes", of.window_minutes},
+          {"keeps_rebalancing", of.keeps_rebalancing},
+          {"causes", std::move(causes)}};
+}
+
+/// Scripts read the table of a sound group, so its history goes to standard error. The runs of a job are left out.
+void print_rebalances(const wire::rebalance_report& of) {
+  const auto is_of_a_job = [](const auto& one) { return one.reason == "first_member" || one.reason == "last_member"; };
+  if (!of.keeps_rebalancing && std::ranges::all_of(of.causes, is_of_a_job)) return;
+  std::string text = fmt::format("  the group {}\n", printable(operations::summarize_rebalances(of)));
+  for (const std::string& line : operations::describe_causes(of)) text += fmt::format("    {}\n", printable(line));
+  if (of.keeps_rebalancing) return fmt::print("{}", text);
+  io::tell(text);
 }
 
 /// A coordinator that lacks a group's protocol lists the group, but a request to describe it says that it doesn't
@@ -305,10 +332,14 @@ int group_describe(const context& in, const group_arguments& told) {
       code = report(in, rows.error(), id);
       continue;
     }
+    std::map<std::string, wire::rebalance_report> rebalances;
+    if (group->coordinator != no_broker) rebalances = operations::read_rebalances(*admin, {group->coordinator}, id);
     if (in.output == output_form::json) {
       shown.push_back(group_json(*group, *rows));
+      shown.back()["rebalances"] = rebalances.contains(id) ? rebalances_json(rebalances.at(id)) : json();
     } else {
       print_group(*group, *rows, told.members);
+      if (rebalances.contains(id)) print_rebalances(rebalances.at(id));
     }
   }
   if (in.output == output_form::json) print_json(shown);

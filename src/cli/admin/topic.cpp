@@ -10,6 +10,7 @@
 #include "cli/admin/topic_sizes.hpp"
 #include "cli/commands.hpp"
 #include "cli/io/io.hpp"
+#include "cli/io/io_progress.hpp"
 #include "cli/parser/suggest.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
@@ -120,6 +121,30 @@ void suggest_topic(client::admin& admin, const std::string& name) {
     io::tell(fmt::format("  did you mean '{}'?\n", near));
 }
 
+/// Puts the largest first, counting the larger of its local and remote parts. Returns the sizes by topic.
+result<std::map<std::string, stored_size>> sort_by_size(const context& in, client::admin& admin,
+                                                        std::vector<client::listed_topic>& topics) {
+  std::map<std::string, stored_size> out;
+  if (topics.empty()) return out;
+  std::vector<std::string> names;
+  names.reserve(topics.size());
+  for (const client::listed_topic& one : topics) names.push_back(one.name);
+  MOLDAU_TRY_ASSIGN(const auto described, admin.describe_topics(std::move(names)).get());
+  auto sizes = read_partition_sizes(in, admin, described);
+  for (const auto& [name, topic] : described) {
+    if (!topic) continue;
+    stored_size& total = out[name] = {.local_bytes = 0};
+    for (const auto& partition : topic->partitions) total.add(sizes[{name, partition.id}]);
+  }
+  std::ranges::sort(topics, {}, [&](const client::listed_topic& one) {
+    const stored_size& size = out[one.name];
+    return std::pair(-std::max(size.local_bytes, size.remote_bytes).value_or(-1), std::string_view(one.name));
+  });
+  if (!out[topics.back().name].local_bytes)
+    io::note("topics of unknown size come last: a leader didn't respond, or this user lacks Describe on the cluster");
+  return out;
+}
+
 }  // namespace
 
 int topic_list(const context& in, const topic_arguments& told) {
@@ -129,6 +154,9 @@ int topic_list(const context& in, const topic_arguments& told) {
   if (!topics) return report(in, topics.error(), "listing topics");
   std::ranges::sort(*topics, {}, &client::listed_topic::name);
   if (!told.internal) std::erase_if(*topics, [](const auto& topic) { return topic.is_internal; });
+  const bool has_sizes = told.order == "size";
+  auto sizes = has_sizes ? sort_by_size(in, *admin, *topics) : std::map<std::string, stored_size>();
+  if (!sizes) return report(in, sizes.error(), "reading the topics' sizes");
   if (in.output == output_form::json) {
     json out = json::array();
     for (const auto& topic : *topics) {
@@ -137,13 +165,19 @@ int topic_list(const context& in, const topic_arguments& told) {
                      {"internal", topic.is_internal},
                      {"partitions", topic.partitions},
                      {"replication_factor", topic.replication_factor}});
+      if (has_sizes) add_size(out.back(), (*sizes)[topic.name]);
     }
     print_json(out);
     return exit_ok;
   }
-  table out({"TOPIC", "PARTITIONS", "REPLICAS"});
+  std::vector<std::string> titles{"TOPIC", "PARTITIONS", "REPLICAS"};
+  if (has_sizes) titles.emplace_back("SIZE");
+  table out(std::move(titles));
   for (const auto& topic : *topics) {
-    out.add({topic.name, std::to_string(topic.partitions), std::to_string(topic.replication_factor)});
+    std::vector<std::string> row{topic.name, std::to_string(topic.partitions),
+                                 std::to_string(topic.replication_factor)};
+    if (has_sizes) row.push_back((*sizes)[topic.name].to_text());
+    out.add(std::move(row));
   }
   fmt::print("{}", out.to_text());
   return exit_ok;

@@ -12,6 +12,7 @@
 #include "cli/text/table.hpp"
 #include "cli/text/timestamps.hpp"
 #include "moldau/client/admin.hpp"
+#include "operations/quorum.hpp"
 #include "operations/risks.hpp"
 
 namespace moldau::cli {
@@ -24,7 +25,7 @@ int cluster_describe(const context& in) {
   const auto quorum = probe_quorum(in);
   // A broker's response names any live broker as the controller, to which clients may send their requests.
   const broker_id controller = quorum ? quorum->leader : found->controller;
-  if (!quorum && is_leaderless(quorum.error())) {
+  if (!quorum && operations::is_leaderless(quorum.error())) {
     io::tell(
         "moldau: warning: the metadata quorum has no leader, so brokers shown as alive may be down: see 'moldau "
         "cluster health'\n");
@@ -33,8 +34,8 @@ int cluster_describe(const context& in) {
   for (const auto& node : found->nodes) {
     if (!node.is_fenced) running.push_back(node.id);
   }
-  const auto reports =
-      operations::read_node_reports(*admin, running, quorum ? running_voters(*quorum) : std::vector<broker_id>());
+  const auto reports = operations::read_node_reports(
+      *admin, running, quorum ? operations::running_voters(*quorum) : std::vector<broker_id>());
   const auto release_of = [&](broker_id id) {
     return reports.contains(id) && reports.at(id) ? std::optional(reports.at(id)->release) : std::nullopt;
   };
@@ -148,7 +149,7 @@ int cluster_quorum(const context& in) {
                        {"log_end_offset", replica.log_end_offset.value()},
                        {"last_fetch", replica.last_fetch_ms},
                        {"last_caught_up", replica.last_caught_up_ms},
-                       {"running", is_running(*found, replica)}});
+                       {"running", operations::is_running(*found, replica)}});
       }
       return out;
     };
@@ -171,13 +172,14 @@ int cluster_quorum(const context& in) {
   const auto add = [&](const client::quorum_replica& replica, const char* role) {
     out.add({std::to_string(replica.id.value()), role, std::to_string(replica.log_end_offset.value()),
              std::to_string(end_of_leader - replica.log_end_offset), show_timestamp(replica.last_caught_up_ms),
-             is_running(*found, replica) ? "running" : "down",
+             operations::is_running(*found, replica) ? "running" : "down",
              replica.directory.is_zero() ? "-" : replica.directory.to_string()});
   };
   for (const auto& voter : found->voters) add(voter, voter.id == found->leader ? "leader" : "follower");
   for (const auto& observer : found->observers) add(observer, "observer");
   fmt::print("{}", out.to_text());
-  for (const std::string& problem : quorum_problems(*found)) io::tell(fmt::format("moldau: warning: {}\n", problem));
+  for (const std::string& problem : operations::quorum_problems(*found))
+    io::tell(fmt::format("moldau: warning: {}\n", problem));
   return exit_ok;
 }
 

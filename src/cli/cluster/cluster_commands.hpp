@@ -17,6 +17,7 @@ struct cluster_arguments {
   std::vector<std::int32_t> partitions;
   bool unclean = false;
   bool is_strict = false;
+  bool by_user = false;
   std::int64_t wait_s = 0;
   std::vector<std::string> allowed_outages;
   /// Empty for all that run.

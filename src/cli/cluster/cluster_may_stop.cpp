@@ -15,6 +15,7 @@
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "operations/quorum.hpp"
 #include "operations/risks.hpp"
 
 namespace moldau::cli {
@@ -42,7 +43,7 @@ std::set<broker_id> fetched_after(const client::described_quorum& quorum, std::i
 result<void> read_running_nodes(const context& in, client::admin& admin, broker_id node, stop_facts& out) {
   MOLDAU_TRY_ASSIGN(const auto cluster, admin.describe_cluster().get());
   auto quorum = probe_quorum(in);
-  if (!quorum && is_leaderless(quorum.error()))
+  if (!quorum && operations::is_leaderless(quorum.error()))
     return fail(errc::not_leader_or_follower, "the metadata quorum has no leader");
   MOLDAU_TRY(quorum);
   const auto has_node = [&](const auto& list) {
@@ -58,7 +59,7 @@ result<void> read_running_nodes(const context& in, client::admin& admin, broker_
   std::int64_t since_ms = -1;
   for (const client::quorum_replica& voter : quorum->voters) {
     since_ms = std::max(since_ms, voter.last_fetch_ms);
-    if (is_running(*quorum, voter)) expected.insert(voter.id);
+    if (operations::is_running(*quorum, voter)) expected.insert(voter.id);
   }
   expected.erase(node);
   const std::int64_t deadline_ns = io::steady_ns() + next_fetch_timeout_ns;
@@ -70,7 +71,7 @@ result<void> read_running_nodes(const context& in, client::admin& admin, broker_
   std::erase_if(out.running_brokers, [&](broker_id id) { return id != node && !running.contains(id); });
   for (const client::quorum_replica& voter : quorum->voters) {
     out.voters.insert(voter.id);
-    if (running.contains(voter.id) && can_vote(*quorum, voter)) out.working_voters.insert(voter.id);
+    if (running.contains(voter.id) && operations::can_vote(*quorum, voter)) out.working_voters.insert(voter.id);
   }
   return {};
 }

@@ -13,6 +13,7 @@
 #include "cli/io/io_progress.hpp"
 #include "cli/text/json_text.hpp"
 #include "cli/text/table.hpp"
+#include "operations/quorum.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -44,7 +45,8 @@ void warn_if_no_spare_voter(std::size_t voters, std::int64_t working) {
 }
 
 std::int64_t working_voters_without(const client::described_quorum& quorum, broker_id id) {
-  return std::ranges::count_if(quorum.voters, [&](const auto& one) { return one.id != id && can_vote(quorum, one); });
+  return std::ranges::count_if(quorum.voters,
+                               [&](const auto& one) { return one.id != id && operations::can_vote(quorum, one); });
 }
 
 /// Goes by the voters as they are afterwards: a request that was repeated at a new leader fails though it took effect.
@@ -81,8 +83,9 @@ int cluster_add_voter(const context& in, const cluster_arguments& told) {
   if (!admin) return report(admin.error());
   const auto quorum = admin->describe_quorum().get();
   if (!quorum) return report(in, quorum.error(), "describing the quorum");
-  const auto observer = std::ranges::find_if(
-      quorum->observers, [&](const client::quorum_replica& one) { return one.id == id && is_running(*quorum, one); });
+  const auto observer = std::ranges::find_if(quorum->observers, [&](const client::quorum_replica& one) {
+    return one.id == id && operations::is_running(*quorum, one);
+  });
   const bool votes = find_voter(*quorum, id) != nullptr;
   if (observer == quorum->observers.end()) {
     if (votes) return report_voter_change(in, *admin, {}, id, true);

@@ -59,6 +59,8 @@ void tree::add_topic() {
   CLI::App& topic = add_folder("topic", "List, create, describe, alter and delete topics");
   CLI::App& list = add(topic, "list", "Names of all topics", [this] { return topic_list(context_, topic_); });
   list.add_flag("--internal", topic_.internal, "Internal topics too");
+  list.add_option("--sort", topic_.order, "The order; size adds each topic's size, and puts the largest first")
+      ->check(CLI::IsMember({"name", "size"}));
 
   CLI::App& create = add(topic, "create", "Create topics", [this] { return topic_create(context_, topic_); });
   create.add_option("name", topic_.names, "Topics")->required();
@@ -224,8 +226,11 @@ void tree::add_cluster() {
   const auto add_broker_choice = [this](CLI::App& to) {
     repeated(to.add_option("--node", cluster_.brokers, "Only this broker; by default all that run"));
   };
-  add_broker_choice(add(cluster, "clients", "Connected clients and their traffic, the busiest writer first",
-                        [this] { return cluster_clients(context_, cluster_); }));
+  CLI::App& clients = add(cluster, "clients", "Connected clients and their traffic, the busiest writer first",
+                          [this] { return cluster_clients(context_, cluster_); });
+  add_broker_choice(clients);
+  clients.add_flag("--users", cluster_.by_user,
+                   "Sum by user, with requests and new producer ids, also of closed connections");
   CLI::App& level = add(cluster, "log-level", "Show the brokers' log level, or change it until their next start",
                         [this] { return cluster_log_level(context_, cluster_); });
   level.add_option("level", cluster_.log_level, "The new level")

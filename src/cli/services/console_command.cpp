@@ -7,7 +7,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "cli/cluster/cluster_state.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_http.hpp"
 #include "cli/io/io_progress.hpp"
@@ -87,15 +86,13 @@ result<void> add_console_registry(const context& in, console::options& to) {
 
 result<console::options> read_console_options(const context& in, const console_arguments& given) {
   if (in.output == output_form::json) return fail(errc::invalid_argument, "the console has no --output json");
-  console::options out{
-      .listen = given.listen,
-      .access = {.host_names = given.host_names, .is_https = !given.tls_file.empty()},
-      .is_read_only = given.is_read_only,
-      .interval_ms = given.interval_ms,
-      .version = in.given->version,
-      .quorum = {.is_running = &is_running, .problems = &quorum_problems, .spare_voters = &spare_voters},
-      .connect = given.connect,
-      .audit_directory = given.audit_directory};
+  console::options out{.listen = given.listen,
+                       .access = {.host_names = given.host_names, .is_https = !given.tls_file.empty()},
+                       .is_read_only = given.is_read_only,
+                       .interval_ms = given.interval_ms,
+                       .version = in.given->version,
+                       .connect = given.connect,
+                       .audit_directory = given.audit_directory};
   if (!given.users_file.empty()) {
     MOLDAU_TRY_ASSIGN(const std::string text, io::read_file(given.users_file));
     MOLDAU_TRY_ASSIGN(out.access.users, config::parse_users_file(given.users_file, text));

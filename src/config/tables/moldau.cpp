@@ -85,6 +85,8 @@ constexpr definition moldau_table[] = {
      "The only URLs that listeners may use for OAuth keys and tokens, also when changed at run time; * allows all."},
     {"moldau.metrics.detail", string, "partition", one_of("partition,topic"), medium, cluster_wide, built,
      "The finest level that /metrics reports; topic leaves out the series of single partitions."},
+    {"moldau.metrics.users.max", int32, "500", at_least(0), low, read_only, built,
+     "The most users that have series of their own in /metrics; the rest are counted together."},
     {"moldau.replica.fetch.ahead.min.bytes", int32, "8192", at_least(0), low, read_only, built,
      "Bytes of one partition that a response must have before a follower fetches again while it syncs them."},
     {"moldau.rest.anonymous", string, "auto", one_of("auto,true,false"), medium, read_only, built,

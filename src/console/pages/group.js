@@ -59,6 +59,7 @@ function groupView(group) {
       { title: "Partitions", number: (member) => member.partitions },
     ],
   });
+  const rebalances = group.rebalances ?? [];
   return [
     problemList(group.problems),
     stats([
@@ -70,6 +71,7 @@ function groupView(group) {
     card("Lag over time", h(LagChart, { history: group.history })),
     card("Offsets", offsets),
     card("Members", members),
+    rebalances.length > 0 && card("Recent rebalances", html`<ul>${rebalances.map((line) => html`<li>${userText(line)}</li>`)}</ul>`),
   ];
 }
 

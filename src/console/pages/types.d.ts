@@ -168,6 +168,8 @@ export type History = [time_ms: number, lag: Count][];
 export interface Group extends GroupTotals {
   protocol: string | null;
   coordinator: Count;
+  /** The causes of its recent rebalances, the latest first. */
+  rebalances?: string[];
   members: { id: string; instance_id: string | null; client_id: string; host: string; partitions: Count }[];
   partitions: {
     topic: string;

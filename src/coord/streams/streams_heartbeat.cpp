@@ -204,12 +204,17 @@ result<std::shared_ptr<const topology_plan>> group_coordinator::store_streams_me
   if (records.empty() && epoch == group.state().epoch) return plan;
   // A static member's restart needs no new assignment.
   const bool is_restart = replaced && are_assigned_alike(group.find(*replaced)->metadata, metadata);
-  if (!is_restart || is_new_topology || epoch != group.state().epoch) {
-    records.push_back(streams_records::of_epoch(group_id, raised(epoch)));
-  }
+  const bool rebalances = !is_restart || is_new_topology || epoch != group.state().epoch;
+  if (rebalances) records.push_back(streams_records::of_epoch(group_id, raised(epoch)));
   const bool was_empty = group.is_empty();
   MOLDAU_TRY(append_now(std::move(records)));
 
+  if (rebalances) {
+    note_rebalance(group_id,
+                   {known == nullptr ? rebalance_reason::joined : rebalance_reason::subscription, std::string(id),
+                    metadata.client_id, metadata.client_host},
+                   !was_empty);
+  }
   if (replaced) cancel_member_timers(group_id, *replaced);
   if (known == nullptr) log_.info("member {} joins streams group {}", id, group_id);
   if (plan->obstacle) log_.info("streams group {} isn't ready: {}", group_id, plan->obstacle->detail);
@@ -267,19 +272,23 @@ result<streams_heartbeat_result> group_coordinator::leave_streams_group(const st
     MOLDAU_TRY(append_now({streams_records::of_current(group->id(), id, away)}));
     timers_.cancel({timer_kind::revocation, group->id(), id});
   } else {
-    MOLDAU_TRY(remove_streams_member(*group, id, "it left"));
+    MOLDAU_TRY(remove_streams_member(*group, id, rebalance_reason::left, "it left"));
   }
   return streams_heartbeat_result{.member_id = id, .member_epoch = request.message.member_epoch};
 }
 
 result<void> group_coordinator::remove_streams_member(const streams_group& group, const std::string& member,
-                                                      std::string_view reason) {
+                                                      rebalance_reason kind, std::string_view reason) {
   const std::string& id = group.id();
+  rebalance_cause cause{kind, member};
+  if (const streams_member* known = group.find(member))
+    cause = {kind, member, known->metadata.client_id, known->metadata.client_host};
   std::vector<record> records = streams_records::member_tombstones(id, member);
   // The epoch comes first, so that the group stays even if this member's records are all that it has.
   records.insert(records.begin(), streams_records::of_epoch(id, raised(group.state().epoch)));
   MOLDAU_TRY(append_now(std::move(records)));
   log_.info("member {} is removed from streams group {}: {}", member, id, reason);
+  note_rebalance(id, std::move(cause), !group.is_empty());
   cancel_member_timers(id, member);
   return {};
 }
@@ -289,7 +298,9 @@ void group_coordinator::expire_streams_member(const streams_group& group, const 
   if (due.kind == timer_kind::join || group.find(due.member) == nullptr) return;
   const std::string_view reason = due.kind == timer_kind::session ? "it sent no heartbeat in its session timeout"
                                                                   : "it didn't give up its tasks in time";
-  if (const auto removed = remove_streams_member(group, due.member, reason); !removed) {
+  const auto kind =
+      due.kind == timer_kind::session ? rebalance_reason::session_timeout : rebalance_reason::rebalance_timeout;
+  if (const auto removed = remove_streams_member(group, due.member, kind, reason); !removed) {
     log_.debug("cannot remove member {} of group {} yet: {}", due.member, due.group, removed.error().message);
     start_timer(due.kind, due.group, due.member, streams_removal_retry_ms);
   }

@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -130,6 +131,29 @@ certificate_info describe(const x509_st* certificate) {
     out.alternative_names.push_back(name->type == GEN_DNS ? "DNS:" + std::string(raw.begin(), raw.end())
                                                           : "IP:" + address_text(raw));
   }
+  return out;
+}
+
+std::vector<certificate_info> list_authorities(const context& of) {
+  constexpr int trusted_max = 20;
+  std::vector<certificate_info> out;
+  const auto add_all = [&](const STACK_OF(X509) * all) {
+    for (int i = 0; i < sk_X509_num(all); ++i) {
+      if (X509_check_ca(sk_X509_value(all, i)) == 0) continue;
+      certificate_info one = describe(sk_X509_value(all, i));
+      const auto known = std::ranges::find(out, one.subject, &certificate_info::subject);
+      if (known == out.end()) {
+        out.push_back(std::move(one));
+      } else if (one.not_after_ms > known->not_after_ms) {
+        *known = std::move(one);
+      }
+    }
+  };
+  STACK_OF(X509)* chain = nullptr;
+  if (SSL_CTX_get0_chain_certs(of.native(), &chain) == 1) add_all(chain);
+  STACK_OF(X509)* const trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(of.native()));
+  if (sk_X509_num(trusted) <= trusted_max) add_all(trusted);
+  sk_X509_pop_free(trusted, X509_free);
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "security/tls/context.hpp"
 #include "security/tls/handles.hpp"
@@ -13,6 +14,9 @@ namespace moldau::security::tls {
 [[nodiscard]] std::string subject_of(const x509_st* certificate);
 [[nodiscard]] std::string issuer_of(const x509_st* certificate);
 [[nodiscard]] certificate_info describe(const x509_st* certificate);
+/// The authorities in the context's own chain and trust store; of several with one name, the one that lasts longest.
+/// A large trust store is taken for a public bundle, which always has some old roots, and is left out.
+[[nodiscard]] std::vector<certificate_info> list_authorities(const context& of);
 /// "2031-05-01 12:00:00 UTC".
 [[nodiscard]] std::string utc_text(std::int64_t ms);
 

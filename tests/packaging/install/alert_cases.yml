@@ -205,6 +205,41 @@ tests:
             exp_annotations: {summary: "app has skipped failed records, or sent them to its dead-letter topic."}
   - interval: 1m
     input_series:
+      - {series: 'moldau_user_throttle_milliseconds_total{job="moldau",instance="a",user="u"}', values: 0+600x59 35400+54000x59}
+      - {series: 'moldau_user_producer_ids_total{job="moldau",instance="a",user="u"}', values: 0+5x59 295+600x59}
+      # A rolling restart of ten minutes, and later a member that drops out every five minutes.
+      - {series: 'moldau_group_rebalances_total{job="moldau",group="g",reason="left"}', values: 0x9 0+4x10 40x38 40+0.4x59}
+      - {series: 'moldau_group_rebalances_total{job="moldau",group="job",reason="first_member"}', values: 0+1x119}
+      - {series: 'moldau_certificate_left_seconds{job="moldau",instance="a",listener="L",role="authority",subject="CN=ca"}', values: 9000-60x119}
+      - {series: 'moldau_certificate_notice_seconds{job="moldau",instance="a",listener="L",role="authority",subject="CN=ca"}', values: 5400x119}
+    alert_rule_test:
+      - {alertname: MoldauUserThrottled, eval_time: 59m}
+      - {alertname: MoldauUserCreatesManyProducers, eval_time: 59m}
+      - {alertname: MoldauGroupRebalancing, eval_time: 28m}
+      - {alertname: MoldauGroupRebalancing, eval_time: 59m}
+      - {alertname: MoldauCertificateExpiring, eval_time: 59m}
+      - alertname: MoldauUserThrottled
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, user: u}
+            exp_annotations: {summary: "A quota slows the user u down; moldau cluster clients shows its clients."}
+      - alertname: MoldauUserCreatesManyProducers
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, user: u}
+            exp_annotations: {summary: "The user u creates more than one producer a second, instead of reusing them."}
+      - alertname: MoldauGroupRebalancing
+        eval_time: 105m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, group: g}
+            exp_annotations: {summary: "The group g keeps rebalancing; moldau group describe names the member and the reason."}
+      - alertname: MoldauCertificateExpiring
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: moldau, instance: a, listener: L, role: authority, subject: CN=ca}
+            exp_annotations: {summary: "The authority CN=ca of the listener L on a is near its end, or past it."}
+  - interval: 1m
+    input_series:
       - {series: 'moldau_mirror_lag_seconds{job="moldau-mirror",topic="t"}', values: 1x59 60+60x59}
       - {series: 'moldau_mirror_offsets_age_seconds{job="moldau-mirror"}', values: 5x59 60+60x59}
       - {series: 'moldau_mirror_stuck_partitions{job="moldau-mirror",topic="t"}', values: 0x59 1x59}

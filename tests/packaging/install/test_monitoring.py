@@ -18,6 +18,7 @@ from pathlib import Path
 
 from support import read_yaml, run
 from testbed import ROOT
+from testbed.certificates import Authority
 from testbed.node import Node
 from testbed.ports import free_ports
 from testbed.process import die_with_parent
@@ -84,6 +85,13 @@ class Served(unittest.TestCase):
             "moldau.schema.registry.listener": "http://127.0.0.1:0", "moldau.rest.listener": "http://127.0.0.1:0",
             "remote.log.storage.system.enable": "true", "moldau.tiering.url": self.folder,
             "broker.session.timeout.ms": 9000}, ports[3 * i:3 * i + 2]) for i in range(3)]
+        first = self.nodes[0]
+        listeners = f"PLAINTEXT://{first.bootstrap},SSL://127.0.0.1:{free_ports(1)[0]}"
+        first.properties |= {"listeners": f"{listeners},CONTROLLER://127.0.0.1:{first.controller_port}",
+                             "advertised.listeners": listeners, "ssl.keystore.type": "PEM",
+                             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+                             "ssl.keystore.location": Authority(self.folder).issue("node").pem}
+        first.write_config()
         for node in self.nodes:
             self.addCleanup(node.launch().kill)
         for node in self.nodes:
@@ -101,6 +109,10 @@ class Served(unittest.TestCase):
         self.until_it_succeeds("topic", "create", "invoices", "-p", 1, "-r", 3, "--if-not-exists")
         run(MOLDAU, "-b", self.bootstrap, "produce", "invoices", input="read\n")
         run(MOLDAU, "-b", self.bootstrap, "consume", "invoices", "-g", "billing", "-o", "beginning", "-c", "1")
+        # A second member makes a group rebalance.
+        for _ in range(2):
+            self.launch(MOLDAU, "-b", self.bootstrap, "-Xgroup.protocol=consumer", "consume", "counts", "-g", "pair",
+                        stdout=subprocess.DEVNULL)
         waiting = json.dumps({"value": "waiting", "timestamp": int(time.time() - 600) * 1000})
         run(MOLDAU, "-b", self.bootstrap, "produce", "invoices", "--json", input=waiting)
 

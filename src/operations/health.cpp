@@ -1,3 +1,5 @@
+#include "operations/health.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,40 +15,18 @@
 #include <vector>
 
 #include "balance/plan.hpp"
-#include "cli/cluster/cluster_commands.hpp"
-#include "cli/cluster/cluster_state.hpp"
-#include "cli/cluster/tiering_health.hpp"
-#include "cli/text/json_text.hpp"
-#include "cli/text/table.hpp"
 #include "client/admin/log_dir_reports.hpp"
+#include "operations/quorum.hpp"
 #include "operations/risks.hpp"
+#include "operations/tiering_health.hpp"
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
-
-using operations::name_some;
 
 /// A broker that has died but isn't fenced yet must not hold up the report.
 constexpr auto disk_probe_timeout = std::chrono::seconds(3);
 
-struct health_report {
-  std::optional<client::described_quorum> quorum;
-  std::size_t brokers = 0;
-  std::size_t partitions = 0;
-  std::size_t single_replica_partitions = 0;
-  bool has_offsets_topic = false;
-  std::vector<std::int32_t> fenced;
-  std::vector<std::string> offline;
-  std::vector<std::string> under_replicated;
-  std::vector<std::string> problems;
-  /// Risks that don't make the cluster unhealthy.
-  std::vector<std::string> warnings;
-  std::vector<std::string> unknown;
-  operations::cluster_outline outline;
-};
-
-result<void> check_quorum_health(const context& in, health_report& out) {
-  auto quorum = probe_quorum(in);
+result<void> check_quorum_health(result<client::described_quorum> quorum, health_report& out) {
   if (quorum) {
     out.problems = quorum_problems(*quorum);
     out.outline.voters = quorum->voters.size();
@@ -54,9 +34,7 @@ result<void> check_quorum_health(const context& in, health_report& out) {
     out.outline.running_voters = running_voters(*quorum);
     out.quorum = *std::move(quorum);
   } else if (is_leaderless(quorum.error())) {
-    out.problems.emplace_back(
-        "the metadata quorum has no leader, so brokers and partitions are shown as they last were: start a majority of "
-        "the voters. If they run, their logs and /readyz tell the reason");
+    out.problems.emplace_back(leaderless_quorum_problem);
   } else if (quorum.error().code != errc::unsupported_version) {
     return std::unexpected(quorum.error());
   }
@@ -86,10 +64,9 @@ result<void> check_partition_health(client::admin& admin, health_report& out) {
       out.outline.add_partition(name, partition);
       if (partition.replicas.size() == 1) ++out.single_replica_partitions;
       const auto move = moving.find({name, partition.id});
-      const std::size_t adding = move == moving.end() ? 0 : move->second.adding.size();
       if (partition.leader == no_broker) {
         out.offline.push_back(fmt::format("{}-{}", name, partition.id.value()));
-      } else if (partition.in_sync_replicas.size() + adding < partition.replicas.size()) {
+      } else if (is_under_replicated(partition, move == moving.end() ? nullptr : &move->second)) {
         out.under_replicated.push_back(fmt::format("{}-{}", name, partition.id.value()));
       }
     }
@@ -113,24 +90,12 @@ std::optional<std::int64_t> find_number(const std::vector<client::config_entry>&
   return number;
 }
 
-void add_group_warning(const std::vector<client::config_entry>& entries, health_report& out) {
-  const auto replicas = find_number(entries, "offsets.topic.replication.factor");
-  if (out.has_offsets_topic || !replicas || std::cmp_less_equal(*replicas, out.brokers)) return;
-  std::string warning = fmt::format(
-      "consumer groups don't work: offsets.topic.replication.factor is {}, but the cluster has {}. Lower it, or start "
-      "more brokers",
-      *replicas, counted(out.brokers, "broker", "brokers"));
-  if (std::ranges::count(out.warnings, warning) == 0) out.warnings.push_back(std::move(warning));
-}
-
-void add_directory_findings(broker_id broker, const client::log_dir_report& directory, health_report& out) {
+void add_directory_findings(broker_id broker, const client::log_dir_report& directory, broker_findings& out) {
   if (directory.state != errc::none) {
     out.problems.push_back(
         fmt::format("broker {}: the log directory {} is offline. Repair or replace its disk, and restart the broker",
                     broker.value(), directory.path));
   }
-  if (directory.total_bytes > 0)
-    out.outline.disks.push_back({broker, directory.path, directory.usable_bytes, directory.total_bytes});
   for (const std::string& text : directory.status.problems)
     out.problems.push_back(fmt::format("broker {}: {}", broker.value(), text));
   for (const std::string& text : directory.status.warnings)
@@ -175,101 +140,82 @@ void check_disk_health(client::admin& admin, const std::vector<client::cluster_n
       out.outline.brokers.push_back(probe.broker);
     }
     if (!directories || directories->empty() || !directories->begin()->second) continue;
-    add_tiering_problem(probe.broker, *directories->begin()->second, out.problems);
-    for (const client::log_dir_report& directory : *directories->begin()->second)
-      add_directory_findings(probe.broker, directory, out);
-    if (!configs || configs->empty() || !configs->begin()->second) continue;
-    add_group_warning(*configs->begin()->second, out);
-    const auto configured = find_number(*configs->begin()->second, "moldau.log.reserve.bytes");
-    // Apache Kafka and older versions keep no reserve.
-    if (!configured) continue;
-    for (const client::described_log_dir& directory : *directories->begin()->second) {
-      if (directory.state != errc::none || directory.total_bytes <= 0) continue;
-      const std::int64_t reserve =
-          *configured >= 0 ? *configured : balance::default_write_reserve(directory.total_bytes);
-      if (directory.usable_bytes >= reserve) continue;
-      out.problems.push_back(
-          fmt::format("broker {} refuses producers: {} has {} free, less than its reserve of {}. Lower a topic's "
-                      "retention, delete a topic, or enlarge the disk",
-                      probe.broker.value(), directory.path, balance::format_bytes(directory.usable_bytes),
-                      balance::format_bytes(reserve)));
+    const bool has_settings = configs && !configs->empty() && configs->begin()->second;
+    const auto settings = has_settings ? *configs->begin()->second : std::vector<client::config_entry>();
+    const broker_findings found = judge_broker(probe.broker, *directories->begin()->second, settings);
+    out.problems.insert(out.problems.end(), found.problems.begin(), found.problems.end());
+    out.warnings.insert(out.warnings.end(), found.warnings.begin(), found.warnings.end());
+    for (const client::log_dir_report& directory : *directories->begin()->second) {
+      if (directory.total_bytes > 0)
+        out.outline.disks.push_back({probe.broker, directory.path, directory.usable_bytes, directory.total_bytes});
     }
+    if (!out.has_offsets_topic) add_group_warning(settings, out.brokers, out.warnings);
   }
 }
 
-result<health_report> check_health(const context& in) {
+}  // namespace
+
+bool is_under_replicated(const client::described_partition& partition, const client::reassignment* move) {
+  return std::ranges::any_of(partition.replicas, [&](broker_id broker) {
+    return std::ranges::count(partition.in_sync_replicas, broker) == 0 &&
+           (move == nullptr || std::ranges::count(move->adding, broker) == 0);
+  });
+}
+
+std::string describe_fenced_broker(broker_id broker) {
+  return fmt::format(
+      "broker {0} is fenced. Start it; if it is gone for good: moldau cluster drain {0}, then moldau "
+      "cluster unregister {0}",
+      broker.value());
+}
+
+broker_findings judge_broker(broker_id broker, const std::vector<client::log_dir_report>& directories,
+                             const std::vector<client::config_entry>& settings) {
+  broker_findings out;
+  add_tiering_problem(broker, directories, out.problems);
+  for (const client::log_dir_report& directory : directories) add_directory_findings(broker, directory, out);
+  const auto configured = find_number(settings, "moldau.log.reserve.bytes");
+  // Apache Kafka and older versions keep no reserve.
+  if (!configured) return out;
+  for (const client::described_log_dir& directory : directories) {
+    if (directory.state != errc::none || directory.total_bytes <= 0) continue;
+    const std::int64_t reserve = *configured >= 0 ? *configured : balance::default_write_reserve(directory.total_bytes);
+    if (directory.usable_bytes >= reserve) continue;
+    out.problems.push_back(fmt::format(
+        "broker {} refuses producers: {} has {} free, less than its reserve of {}. Lower a topic's "
+        "retention, delete a topic, or enlarge the disk",
+        broker.value(), directory.path, balance::format_bytes(directory.usable_bytes), balance::format_bytes(reserve)));
+  }
+  return out;
+}
+
+void add_group_warning(const std::vector<client::config_entry>& settings, std::size_t brokers,
+                       std::vector<std::string>& warnings) {
+  const auto replicas = find_number(settings, "offsets.topic.replication.factor");
+  if (!replicas || std::cmp_less_equal(*replicas, brokers)) return;
+  std::string warning = fmt::format(
+      "consumer groups don't work: offsets.topic.replication.factor is {}, but the cluster has {} {}. Lower it, or "
+      "start more brokers",
+      *replicas, brokers, brokers == 1 ? "broker" : "brokers");
+  if (std::ranges::count(warnings, warning) == 0) warnings.push_back(std::move(warning));
+}
+
+result<health_report> check_health(client::admin& admin, const client::described_cluster& cluster,
+                                   result<client::described_quorum> quorum) {
   health_report out;
-  MOLDAU_TRY_ASSIGN(auto admin, connect_to_cluster(in));
-  MOLDAU_TRY_ASSIGN(const auto cluster, admin.describe_cluster().get());
-  MOLDAU_TRY(check_quorum_health(in, out));
+  MOLDAU_TRY(check_quorum_health(std::move(quorum), out));
   out.brokers = cluster.nodes.size();
   for (const client::cluster_node& node : cluster.nodes) {
     if (!node.is_fenced) continue;
     out.fenced.push_back(node.id.value());
-    out.problems.push_back(
-        fmt::format("broker {0} is fenced. Start it; if it is gone for good: moldau cluster drain {0}, then moldau "
-                    "cluster unregister {0}",
-                    node.id.value()));
+    out.problems.push_back(describe_fenced_broker(node.id));
   }
   MOLDAU_TRY(check_partition_health(admin, out));
   check_disk_health(admin, cluster.nodes, out);
-  operations::cluster_risks risks = operations::find_risks(admin, out.outline);
+  cluster_risks risks = find_risks(admin, out.outline);
   out.warnings.insert(out.warnings.end(), risks.warnings.begin(), risks.warnings.end());
   out.unknown = std::move(risks.unknown);
   return out;
 }
 
-void print_health_json(const health_report& health) {
-  json quorum = nullptr;
-  if (health.quorum) {
-    quorum = {{"leader", health.quorum->leader.value()},
-              {"voters", health.quorum->voters.size()},
-              {"spare_voters", spare_voters(*health.quorum)}};
-  }
-  print_json({{"healthy", health.problems.empty()},
-              {"quorum", std::move(quorum)},
-              {"brokers", health.brokers},
-              {"fenced_brokers", health.fenced},
-              {"partitions", health.partitions},
-              {"single_replica_partitions", health.single_replica_partitions},
-              {"offline_partitions", health.offline},
-              {"under_replicated_partitions", health.under_replicated},
-              {"problems", health.problems},
-              {"warnings", health.warnings},
-              {"unknown", health.unknown}});
-}
-
-void print_health_text(const health_report& health) {
-  fmt::print("{}\n", health.problems.empty() ? "healthy" : "unhealthy");
-  if (health.quorum) {
-    fmt::print("quorum      leader {}, {}, {} more may fail\n", health.quorum->leader.value(),
-               counted(health.quorum->voters.size(), "voter", "voters"), spare_voters(*health.quorum));
-  } else {
-    fmt::print("quorum      no leader\n");
-  }
-  fmt::print("brokers     {}, {} fenced\n", health.brokers, health.fenced.size());
-  fmt::print("partitions  {}, {} offline, {} under-replicated\n", health.partitions, health.offline.size(),
-             health.under_replicated.size());
-  if (health.brokers > 1 && health.single_replica_partitions > 0) {
-    fmt::print("            {} with only one replica, offline whenever its broker is down\n",
-               health.single_replica_partitions);
-  }
-  for (const std::string& problem : health.problems) fmt::print("- {}\n", printable(problem));
-  for (const std::string& warning : health.warnings) fmt::print("warning: {}\n", printable(warning));
-  for (const std::string& text : health.unknown) fmt::print("unknown: {}\n", printable(text));
-}
-
-}  // namespace
-
-int cluster_health(const context& in, bool is_strict) {
-  const auto health = check_health(in);
-  if (!health) return report(in, health.error(), "checking the cluster");
-  if (in.output == output_form::json) {
-    print_health_json(*health);
-  } else {
-    print_health_text(*health);
-  }
-  return health->problems.empty() && (!is_strict || health->warnings.empty()) ? exit_ok : exit_failed;
-}
-
-}  // namespace moldau::cli
+}  // namespace moldau::operations

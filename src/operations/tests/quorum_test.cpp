@@ -1,10 +1,10 @@
-#include "cli/cluster/cluster_state.hpp"
+#include "operations/quorum.hpp"
 
 #include <gtest/gtest.h>
 
 #include <cstdint>
 
-namespace moldau::cli {
+namespace moldau::operations {
 namespace {
 
 client::quorum_replica fetched_at(std::int32_t id, std::int64_t at_ms) {
@@ -30,4 +30,4 @@ TEST(QuorumProblems, IgnoreAnEarlierObserverEntryOfAVoter) {
 }
 
 }  // namespace
-}  // namespace moldau::cli
+}  // namespace moldau::operations

@@ -1,8 +1,8 @@
-#include "cli/cluster/tiering_health.hpp"
+#include "operations/tiering_health.hpp"
 
 #include <fmt/format.h>
 
-namespace moldau::cli {
+namespace moldau::operations {
 
 void add_tiering_problem(broker_id broker, const std::vector<client::log_dir_report>& directories,
                          std::vector<std::string>& problems) {
@@ -19,4 +19,4 @@ void add_tiering_problem(broker_id broker, const std::vector<client::log_dir_rep
                                  first.partition.value(), others, stuck.front()->tiering_error));
 }
 
-}  // namespace moldau::cli
+}  // namespace moldau::operations
