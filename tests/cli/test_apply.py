@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 from testbed.cases import KIND, with_moldau_only
+from testbed.certificates import Authority
 from testbed.cluster import ClusterTest
 from testbed.guide import fenced_blocks, run_shell
 from testbed.manifests import SCRAM, WITH_ACLS, acls, resource, rule, secret, to_yaml
@@ -354,6 +355,31 @@ class Connectors(ApplyTest):
         secrets = to_yaml(secret("db", "a", "db.password"), secret("db", "b", "db.url.password"))
         self.tool("apply", "-", *self.options, stdin=exported.out + secrets)
         self.assertEqual(self.tool("export", *self.options).out, exported.out)
+
+
+class Certificates(ApplyTest):
+    def test_pruning_keeps_the_user_of_the_commands_own_certificate(self):
+        authority = Authority(self.folder / "authority")
+        plain, controller, secure = free_ports(3)
+        listeners = f"PLAINTEXT://127.0.0.1:{plain},SSL://127.0.0.1:{secure}"
+
+        def stores(name):
+            return {"ssl.keystore.type": "PEM", "ssl.keystore.location": authority.issue(name).pem,
+                    "ssl.truststore.type": "PEM", "ssl.truststore.location": authority.certificate}
+
+        self.broker = Node("moldau", self.folder, {
+            **WITH_ACLS, **stores("node"), "ssl.client.auth": "required", "advertised.listeners": listeners,
+            "listeners": f"{listeners},CONTROLLER://127.0.0.1:{controller}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"}, (plain, controller))
+        self.addCleanup(self.broker.kill)
+        self.broker.start()
+        rights = acls(rule("cluster", "", "All"))
+        self.apply([resource("User", name, authentication={"type": "tls-external"}, authorization=rights)
+                    for name in ("shop-job", "shop-old")])
+        done = self.apply([NOTHING], "--prune", "user:shop-*", "-b", f"127.0.0.1:{secure}", "-Xsecurity.protocol=SSL",
+                          *(f"-X{key}={value}" for key, value in stores("shop-job").items()))
+        self.assertIn("user CN=shop-job isn't pruned", done.err)
+        self.assertEqual([row[0] for row in self.tool("acl", "list").rows], ["User:CN=shop-job"])
 
 
 class RebalancingWorker(http.server.BaseHTTPRequestHandler):

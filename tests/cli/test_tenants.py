@@ -1,5 +1,6 @@
 """The metrics, the commands and the console name the user or the member that causes trouble."""
 
+import base64
 import json
 import os
 import re
@@ -99,6 +100,20 @@ class Tenants(unittest.TestCase):
         users = {one["user"]: one for one in self.tool("--output", "json", "cluster", "clients", "--users").json["users"]}
         self.assertGreater(users["noisy"]["throttled_ms_per_second"], 0)
         self.assertGreater(users["quiet"]["producer_ids_per_minute"], 0, "its connections have closed")
+
+    def test_an_http_producer_counts_under_its_own_name(self):
+        url = f"http://127.0.0.1:{free_ports(1)[0]}"
+        self.start(**{"moldau.rest.listener": url})
+        self.tool("topic", "create", "events")
+        self.add_user("web", "--producer", "--topic", "events")
+        body = json.dumps({"records": [{"value": "x" * 1000}]}).encode()
+        headers = {"Content-Type": "application/vnd.kafka.json.v2+json",
+                   "Authorization": "Basic " + base64.b64encode(b"web:word").decode()}
+        urllib.request.urlopen(urllib.request.Request(f"{url}/topics/events", body, headers), timeout=60).close()
+        self.assertEqual(self.series("moldau_user_requests_total")['user="web"'], 1)
+        produced = self.series("moldau_user_produced_bytes_total")
+        self.assertGreater(produced.pop('user="web"'), 1000)
+        self.assertEqual(sum(produced.values()), 0, "the node's own writer isn't counted")
 
     def test_a_group_that_keeps_rebalancing_shows_with_its_member(self):
         self.start()
