@@ -13,23 +13,13 @@
 #include "moldau/client/admin.hpp"
 #include "moldau/client/consumer.hpp"
 #include "moldau/schema/registry_client.hpp"
+#include "operations/connectors.hpp"
 #include "security/audit/http_events.hpp"
 #include "security/basic_auth.hpp"
 #include "security/oauth/token.hpp"
 #include "security/tls/settings.hpp"
 
 namespace moldau::console {
-
-/// A request to a Connect worker. `target` is percent-encoded.
-struct worker_request {
-  std::string url = {};
-  std::string verb = "GET";
-  std::string target = {};
-  std::string body = {};
-  std::int64_t timeout_ms = 0;
-};
-/// Sends it and blocks until the response comes. Called on several threads at once.
-using worker_transport = std::function<result<http::response>(const worker_request&)>;
 
 struct access_options {
   /// Empty: no login.
@@ -66,13 +56,6 @@ struct login_options {
   [[nodiscard]] bool is_used() const { return !password_mechanisms.empty() || oidc.has_value(); }
 };
 
-/// The rules of `moldau cluster health`, so that the console agrees with that command.
-struct quorum_rules {
-  std::function<bool(const client::described_quorum&, const client::quorum_replica&)> is_running = {};
-  std::function<std::vector<std::string>(const client::described_quorum&)> problems = {};
-  std::function<std::int64_t(const client::described_quorum&)> spare_voters = {};
-};
-
 /// For the child processes that run SQL.
 struct query_options {
   /// The properties from which `options::consumer` and `options::registry` were made.
@@ -105,13 +88,12 @@ struct options {
 
   /// For reading records; its `client` is for all other requests to the cluster too.
   client::consumer_options consumer = {};
-  quorum_rules quorum = {};
   /// Topics that groups write to, by group. The cluster knows them only for transactions.
   std::map<std::string, std::set<std::string>> outputs = {};
 
   /// Each Connect cluster: its workers' URLs, separated by commas.
   std::vector<std::string> connect = {};
-  worker_transport send_to_worker = {};
+  operations::worker_transport send_to_worker = {};
 
   /// Gives nothing without a registry. Called on workers.
   std::function<std::optional<schema::registry_client>()> registry = [] { return std::nullopt; };

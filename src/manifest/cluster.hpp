@@ -5,11 +5,11 @@
 #include <string>
 #include <vector>
 
-#include "console/options.hpp"
 #include "copy/timing.hpp"
 #include "manifest/planner.hpp"
 #include "manifest/resources.hpp"
 #include "manifest/selection.hpp"
+#include "operations/connectors.hpp"
 
 /// Reads and changes a running cluster, moldau's or Apache Kafka's. All calls block.
 namespace moldau::manifest {
@@ -19,13 +19,17 @@ struct endpoints {
   client::admin& admin;
   copy::timing time;
   /// It must turn every status but 2xx into an error, and 404 into `not_found`.
-  console::worker_transport worker = {};
+  operations::worker_transport worker = {};
   std::int64_t timeout_ms = 0;
   std::function<void(const std::string&)> warn = [](const std::string&) {};
 };
 
 /// The chosen resources. One that can't be read is an error. The warnings name the facts that an export would lack.
 [[nodiscard]] result<resources> read_cluster(const endpoints& at, const selection& chosen);
+
+/// Fills each connector's `compared`, for the masked settings whose text stands in the files.
+void compare_masked_settings(const endpoints& at, const resources& files, const secret_lookup& find_secret,
+                             resources& cluster);
 
 /// Fills `cluster.essential`, for the resources that `prune` includes and the files lack. `login` is the caller's name.
 void find_essential(const endpoints& at, const client::client_options& reader, const std::string& login,

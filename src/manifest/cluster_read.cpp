@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "console/connect_cluster.hpp"
 #include "copy/messages.hpp"
 #include "manifest/batches.hpp"
+#include "operations/connect_cluster.hpp"
 
 namespace moldau::manifest {
 namespace {
@@ -98,33 +98,34 @@ result<void> read_cluster_users(const endpoints& at, const selection& chosen, re
   return {};
 }
 
-bool is_between_workers(const console::json& described) {
+bool is_between_workers(const operations::json& described) {
   return described.at("state") == "UNASSIGNED" || described.at("state") == "RESTARTING";
 }
 
 result<void> read_cluster_connectors(const endpoints& at, const selection& chosen, resources& into) {
-  console::connect_cluster workers(0, {"the worker"}, at.worker, at.timeout_ms);
+  operations::connect_cluster workers(0, {"the worker"}, at.worker, at.timeout_ms);
   const auto listed = workers.take_sample();
   if (!listed)
     return fail(errc::unknown_server_error, "the connectors can't be read (see --worker): " + listed.error().message);
   constexpr std::int64_t poll_ms = 100;
   std::int64_t waited_ms = 0;
-  for (const console::connector_sample& one : *listed) {
+  for (const operations::connector_sample& one : *listed) {
     if (!chosen.includes(kind::connector, one.name)) continue;
-    auto described = workers.describe(one.name, nullptr);
+    auto described = workers.describe(one.name);
     for (; described && is_between_workers(*described) && waited_ms < at.timeout_ms; waited_ms += poll_ms) {
       at.time.sleep_ms(poll_ms);
-      described = workers.describe(one.name, nullptr);
+      described = workers.describe(one.name);
     }
     if (!described && described.error().code == errc::not_found) continue;
     if (!described) return unreadable("connector " + one.name, described.error());
+    if (one.type == "source") into.active_topics[one.name] = one.topics;
     connector& out = into.connectors[one.name];
     out.config = described->at("config").get<copy::setting_values>();
     out.config.erase("name");
     out.is_state_known = !is_between_workers(*described);
     if (!out.is_state_known)
       into.warnings.push_back(fmt::format("the state of connector {} is left out, because it has no worker", one.name));
-    const std::string state = console::text_member(*described, "state");
+    const std::string state = operations::text_member(*described, "state");
     if (state == "PAUSED") out.state = connector_state::paused;
     if (state == "STOPPED") out.state = connector_state::stopped;
     out.has_failed = state == "FAILED" || one.failed_tasks > 0;
@@ -133,6 +134,23 @@ result<void> read_cluster_connectors(const endpoints& at, const selection& chose
 }
 
 }  // namespace
+
+void compare_masked_settings(const endpoints& at, const resources& files, const secret_lookup& find_secret,
+                             resources& cluster) {
+  operations::connect_cluster workers(0, {"the worker"}, at.worker, at.timeout_ms);
+  for (auto& [name, now] : cluster.connectors) {
+    if (!files.connectors.contains(name)) continue;
+    operations::connector_config masked;
+    for (const auto& [setting, written] : files.connectors.at(name).config) {
+      const auto shown = now.config.find(setting);
+      if (shown == now.config.end() || shown->second == written || !hides_written_text(written, shown->second))
+        continue;
+      if (const auto value = resolve_secrets(written, find_secret)) masked[setting] = *value;
+    }
+    // The planner warns of a setting that a worker couldn't compare.
+    if (!masked.empty()) now.compared = workers.compare(name, masked).value_or(now.compared);
+  }
+}
 
 result<resources> read_cluster(const endpoints& at, const selection& chosen) {
   resources out;

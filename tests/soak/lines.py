@@ -31,7 +31,7 @@ THREADED = {
     "sql": "sql",
     "registry": "registry registry.nodes",
     "rest": "rest.listener",
-    "console": "console console.api",
+    "console": "console operations console.api",
     "connect": "connect connect_worker connect.kills connect.commands connect.secrets connect.https",
     "connectors": "*_connector common_* connectors.http connectors.examples",
     "streams": "streams_whole streams.query_service",
@@ -39,7 +39,7 @@ THREADED = {
 # The subject of each threaded part, unless it is src/<part>.
 THREADED_ABOUT = {"runtime": "src/rt src/rt_asio", "client": "src/client include/moldau_adapters",
                   "broker": "src/broker src/replica src/storage", "registry": "src/registry src/schema",
-                  "connectors": "connectors"}
+                  "console": "src/console src/operations", "connectors": "connectors"}
 
 
 class Failed(Exception):

@@ -7,7 +7,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "cli/cluster/cluster_state.hpp"
 #include "cli/io/io.hpp"
 #include "cli/io/io_http.hpp"
 #include "cli/io/io_progress.hpp"
@@ -15,9 +14,9 @@
 #include "cli/text/timestamps.hpp"
 #include "config/property_parser.hpp"
 #include "config/users_file.hpp"
-#include "console/guard.hpp"
 #include "console/service.hpp"
 #include "http/client.hpp"
+#include "operations/hosts.hpp"
 
 namespace moldau::cli {
 namespace {
@@ -58,8 +57,8 @@ result<security::tls::settings> read_console_tls(const std::string& path) {
   return out;
 }
 
-console::worker_transport console_transport(io::http_credentials credentials) {
-  return [credentials = std::move(credentials)](const console::worker_request& request) -> result<http::response> {
+operations::worker_transport console_transport(io::http_credentials credentials) {
+  return [credentials = std::move(credentials)](const operations::worker_request& request) -> result<http::response> {
     // A worker behind a proxy has a path before its own.
     MOLDAU_TRY_ASSIGN(http::url url, http::parse_url(request.url));
     if (url.target.ends_with('/')) url.target.pop_back();
@@ -87,15 +86,13 @@ result<void> add_console_registry(const context& in, console::options& to) {
 
 result<console::options> read_console_options(const context& in, const console_arguments& given) {
   if (in.output == output_form::json) return fail(errc::invalid_argument, "the console has no --output json");
-  console::options out{
-      .listen = given.listen,
-      .access = {.host_names = given.host_names, .is_https = !given.tls_file.empty()},
-      .is_read_only = given.is_read_only,
-      .interval_ms = given.interval_ms,
-      .version = in.given->version,
-      .quorum = {.is_running = &is_running, .problems = &quorum_problems, .spare_voters = &spare_voters},
-      .connect = given.connect,
-      .audit_directory = given.audit_directory};
+  console::options out{.listen = given.listen,
+                       .access = {.host_names = given.host_names, .is_https = !given.tls_file.empty()},
+                       .is_read_only = given.is_read_only,
+                       .interval_ms = given.interval_ms,
+                       .version = in.given->version,
+                       .connect = given.connect,
+                       .audit_directory = given.audit_directory};
   if (!given.users_file.empty()) {
     MOLDAU_TRY_ASSIGN(const std::string text, io::read_file(given.users_file));
     MOLDAU_TRY_ASSIGN(out.access.users, config::parse_users_file(given.users_file, text));
@@ -237,7 +234,7 @@ int run_console(context in, const console_arguments& given) {
     static_cast<void>(io::write_out(fmt::format("The console is at {}\n", url)));
     static_cast<void>(io::flush_out());
     const auto parsed = http::parse_url(url);
-    if (parsed && !parsed->is_https && !console::is_loopback(parsed->server.host)) {
+    if (parsed && !parsed->is_https && !operations::is_loopback(parsed->server.host)) {
       io::note("passwords and records cross the network unencrypted: see --tls");
     }
   });
