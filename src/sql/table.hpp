@@ -50,6 +50,8 @@ class table {
   /// A query that needs no column, such as a count, reads the first. So that one should be cheap.
   [[nodiscard]] virtual const std::vector<column>& columns() const = 0;
   [[nodiscard]] virtual std::uint64_t estimate_rows() const = 0;
+  /// Whether it has only the last row of each key, although the request's view is `all`.
+  [[nodiscard]] virtual bool has_current_rows() const { return false; }
   /// `chosen` has at least one index of `columns()`.
   [[nodiscard]] virtual result<std::shared_ptr<table_scan>> scan(std::vector<std::size_t> chosen,
                                                                  const row_filter& filter) const = 0;
@@ -65,6 +67,8 @@ struct table_request {
   /// Empty if the query names none.
   std::string key_type = {};
   std::string value_type = {};
+  /// Whether the query has only the name, as in `FROM revenue`. For a view's topic, that means its current rows.
+  bool is_plain_name = false;
 };
 
 /// The engine calls it on the thread that runs the statement.
