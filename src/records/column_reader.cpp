@@ -11,6 +11,7 @@
 #include "records/avro_columns.hpp"
 #include "records/json_columns.hpp"
 #include "records/schema_resolver.hpp"
+#include "records/view_header.hpp"
 
 namespace moldau::records {
 
@@ -68,7 +69,7 @@ column_reader::~column_reader() = default;
 result<row_view> column_reader::read(const record_view& record) {
   const bool is_key = state_->values.options_.is_key;
   const std::optional<bytes_view>& bytes = is_key ? record.key : record.value;
-  if (bytes && schema::find_id_header(record.headers, is_key) == nullptr) {
+  if (bytes && schema::find_id_header(record.headers, is_key) == nullptr && !find_view_header(record.headers)) {
     state_->clear_cells();
     const form last = state_->last_form;
     if (last == form::json ? state_->json.read(as_text(*bytes), state_->cells)

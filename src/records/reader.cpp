@@ -8,6 +8,7 @@
 #include "moldau/connect/connector.hpp"
 #include "records/schema_resolver.hpp"
 #include "records/simple_forms.hpp"
+#include "records/view_header.hpp"
 
 namespace moldau::records {
 
@@ -69,7 +70,11 @@ result<decoded> reader::read_as(form wanted, const record_view& record) {
 result<decoded> reader::detect(const record_view& record, bytes_view bytes) {
   if (schema::find_id_header(record.headers, options_.is_key) != nullptr)
     return read_registered(form::registry, record);
-  if (begins_like_document(as_text(bytes))) return detect_json(as_text(bytes));
+  if (begins_like_document(as_text(bytes))) {
+    auto json = detect_json(as_text(bytes));
+    if (json && json->form == form::json) apply_view_types(record, options_.is_key, json->content);
+    return json;
+  }
   const auto id = apparent_schema_id(bytes);
   if (!id) return as_text_or_bytes(bytes);
   if (!schemas_) {

@@ -10,8 +10,10 @@ namespace moldau::sql {
 
 result<std::unique_ptr<engine>> open_engine(const engine_options& options) {
   std::error_code failed;
-  const std::filesystem::path file =
-      std::filesystem::read_symlink("/proc/self/exe", failed).parent_path().parent_path() / "lib/moldau/sql/engine.so";
+  std::filesystem::path root = std::filesystem::read_symlink("/proc/self/exe", failed).parent_path().parent_path();
+  // A view's program is in libexec/moldau.
+  if (root.filename() == "libexec") root = root.parent_path();
+  const std::filesystem::path file = root / "lib/moldau/sql/engine.so";
   void* const library = dlopen(file.c_str(), RTLD_LAZY | RTLD_LOCAL);
   void* const entry = library == nullptr ? nullptr : dlsym(library, open_engine_function_name);
   if (entry == nullptr) {

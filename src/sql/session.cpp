@@ -28,7 +28,7 @@ std::unexpected<error> add_remedy(error why, bool may_lack_columns) {
   if (why.message.contains(R"(syntax error at or near "-")")) {
     why.message += "\n  a name with a hyphen needs double quotes, as in \"page-views\"";
   } else if (fold_case(why.message).contains("emit changes")) {
-    why.message += "\n  a query answers once, so leave out EMIT CHANGES; 'moldau consume --where' follows a topic";
+    why.message += "\n  a query answers once, so leave out EMIT CHANGES; 'moldau sql --follow' keeps it up to date";
   } else if (why.message.starts_with("Catalog Error: Table with name /") ||
              why.message.starts_with("Binder Error: No extension found")) {
     why.message.resize(std::min(why.message.size(), why.message.find('\n')));

@@ -8,6 +8,7 @@
 #include "base/nearest.hpp"
 #include "base/topic_name.hpp"
 #include "sql/topic_table.hpp"
+#include "sql/view_table.hpp"
 
 namespace moldau::sql {
 
@@ -119,11 +120,15 @@ result<std::shared_ptr<const table>> topic_catalog::open(const table_request& re
     if (statement_.has_record_column) add_record_column(inferred);
     layout = std::make_shared<topic_layout>(std::move(inferred));
   }
-  return std::make_shared<topic_table>(topic_table::definition{.context = context_,
-                                                               .layout = layout,
-                                                               .ranges = topic->ranges,
-                                                               .request = request,
-                                                               .needs_all_fields = statement_.needs_all_fields});
+  topic_table::definition opened{.context = context_,
+                                 .layout = layout,
+                                 .ranges = topic->ranges,
+                                 .request = request,
+                                 .needs_all_fields = statement_.needs_all_fields};
+  if (request.is_plain_name) {
+    MOLDAU_TRY_ASSIGN(opened, resolve_view(std::move(opened), *admin_, statement_.has_record_column));
+  }
+  return std::make_shared<topic_table>(std::move(opened));
 }
 
 }  // namespace moldau::sql

@@ -11,6 +11,7 @@
 #include "moldau/connect/utf8.hpp"
 #include "sql/inference.hpp"
 #include "sql/partition_reader.hpp"
+#include "sql/view_table.hpp"
 
 namespace moldau::sql {
 namespace {
@@ -121,6 +122,7 @@ class sampler {
   /// Ignores bad records: the scan reports those that the query needs.
   result<void> add_record(const record_view& record) {
     has_records_ = true;
+    note_view_header(record, topic_, layout_);
     for (const header_view& header : record.headers) {
       header_forms_.has_bytes |= header.value && !connect::is_utf8(as_text(*header.value));
     }

@@ -24,6 +24,8 @@ struct topic_layout {
   /// Otherwise `_key` or `_value` holds the record's bytes.
   bool decodes_keys = false;
   bool decodes_values = false;
+  /// For the topic of a materialized view: the last sampled record's header. See view_table.hpp.
+  std::string view_header = {};
 
   void add(column_source source, column added);
   /// The columns whose source is `field`, which are adjacent.

@@ -23,7 +23,9 @@ class topic_table final : public table {
 
   const std::vector<column>& columns() const override { return topic_.layout->columns; }
   std::uint64_t estimate_rows() const override;
+  bool has_current_rows() const override { return topic_.request.view == table_view::latest; }
   result<std::shared_ptr<table_scan>> scan(std::vector<std::size_t> chosen, const row_filter& filter) const override;
+  [[nodiscard]] const definition& source() const { return topic_; }
 
  private:
   [[nodiscard]] result<std::vector<scan_part>> plan_latest() const;

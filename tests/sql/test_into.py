@@ -192,7 +192,7 @@ class Into(SqlTest):
 
     def test_common_mistakes_get_a_remedy(self):
         self.assertIn("--into", self.sql("CREATE TABLE t AS SELECT 1")[1])
-        self.assertIn("consume --where", self.refusal("SELECT * FROM t EMIT CHANGES"))
+        self.assertIn("sql --follow", self.refusal("SELECT * FROM t EMIT CHANGES"))
         self.assertIn("read_csv(", self.refusal("FROM '/dev/stdin'"))
 
     def test_a_failure_says_how_many_records_were_written(self):

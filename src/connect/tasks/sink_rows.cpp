@@ -11,16 +11,17 @@
 #include "data/json.hpp"
 #include "data/logical_types.hpp"
 #include "data/wrapped_rows.hpp"
+#include "records/view_header.hpp"
 #include "schema/formats/id_headers.hpp"
 
 namespace moldau::connect {
 namespace {
 
-/// Whether the data is in a registry's format, which JsonConverter would refuse. It ignores a header beside an
-/// envelope.
+/// Whether the data is in a registry's format or a view's, which JsonConverter would refuse. It ignores a header beside
+/// an envelope.
 bool has_registry_format(const record_view& raw, bool is_key) {
   const std::string_view text = as_text((is_key ? raw.key : raw.value).value_or(bytes_view()));
-  return text.starts_with('\0') ||
+  return text.starts_with('\0') || records::find_view_header(raw.headers) ||
          (moldau::schema::find_id_header(raw.headers, is_key) != nullptr && !text.contains(R"("payload")"));
 }
 

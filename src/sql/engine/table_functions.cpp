@@ -57,7 +57,8 @@ table_request read_arguments(duckdb_v2_function_bind_info_handle info, table_vie
           .view = shown,
           .tail_records = shown == table_view::tail ? get(duckdb_v2_value_get_bigint, next()) : 0,
           .key_type = next_text(),
-          .value_type = next_text()};
+          .value_type = next_text(),
+          .is_plain_name = next_text() == "name"};
 }
 
 using table_opener = std::shared_ptr<const table> (*)(table_context&, duckdb_v2_function_bind_info_handle);
@@ -158,6 +159,8 @@ void resolve_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context
     call(duckdb_v2_replacement_scan_set_function_name, info, owned_name(get(duckdb_v2_qname_parse, str("topic"))));
     call(duckdb_v2_replacement_scan_add_argument, info,
          owned_value(get(duckdb_v2_value_create_varchar, get(duckdb_v2_context_get_factory, context), str(name))));
+    call(duckdb_v2_replacement_scan_add_named_argument, info, str("called_by"),
+         owned_value(get(duckdb_v2_value_create_varchar, get(duckdb_v2_context_get_factory, context), str("name"))));
   });
 }
 
@@ -175,7 +178,7 @@ void register_function(duckdb_v2_connection_handle connection, std::string_view 
     call(duckdb_v2_function_signature_add_parameter, signature, str("records"), parse_type(factory, "BIGINT"),
          owned_value(get(duckdb_v2_value_create_bigint, factory, 10)), DUCKDB_V2_FUNCTION_PARAMETER_KIND_STANDARD);
   }
-  for (const std::string_view option : {"key_type", "value_type"}) {
+  for (const std::string_view option : {"key_type", "value_type", "called_by"}) {
     call(duckdb_v2_function_signature_add_parameter, signature, str(option), text,
          owned_value(get(duckdb_v2_value_create_varchar, factory, str(""))),
          DUCKDB_V2_FUNCTION_PARAMETER_KIND_NAMED_ONLY);
