@@ -48,7 +48,7 @@ def install_product(build: Path, tree: Path) -> None:
     # CMake skips the files that haven't been built.
     connectors = {path.parent.name for path in ROOT.glob("connectors/*/CMakeLists.txt")} - {"common", "parquet"}
     for name in ("bin/moldau", "libexec/moldau/moldau-demo", "libexec/moldau/shop-revenue", "share/man/man1/moldau.1",
-                 "lib/moldau/object_store.so", f"{SQL}/engine.so",
+                 "libexec/moldau/moldau-view", "lib/moldau/object_store.so", f"{SQL}/engine.so",
                  *([f"{PARQUET}/parquet.so"] if platform.machine() == "x86_64" else []),
                  *(f"lib/moldau/connectors/{name}.so" for name in sorted(connectors))):
         if not (tree / name).is_file():

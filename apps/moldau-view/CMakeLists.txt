@@ -1,0 +1,10 @@
+# The process in which a Connect worker runs a materialized view.
+find_package(nlohmann_json REQUIRED)
+add_executable(moldau-view main.cpp)
+set_target_properties(moldau-view PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/libexec/moldau)
+target_compile_options(moldau-view PRIVATE ${MOLDAU_COLD_OPTIONS})
+target_link_libraries(moldau-view PRIVATE moldau_views_durable moldau_client_factory nlohmann_json::nlohmann_json)
+add_dependencies(product moldau-view)
+if(NOT MOLDAU_SANITIZE)
+  install(TARGETS moldau-view RUNTIME DESTINATION libexec/moldau COMPONENT program OPTIONAL)
+endif()

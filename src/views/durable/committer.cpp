@@ -1,0 +1,286 @@
+#include "views/durable/committer.hpp"
+
+#include <fmt/format.h>
+
+#include <unordered_map>
+
+#include "records/view_header.hpp"
+#include "sql/partition_reader.hpp"
+#include "sql/view_table.hpp"
+#include "views/durable/aborted_results.hpp"
+#include "views/runner/stored_view.hpp"
+
+namespace moldau::views {
+namespace {
+
+/// A commit becomes visible in each partition separately, so the result has only one.
+constexpr partition_id result_partition{0};
+constexpr std::int64_t report_interval_ms = 1000;
+constexpr std::int64_t save_interval_ms = 10'000;
+constexpr std::size_t erased_rows_max = 20'000;
+/// No key of a result, which is JSON, is this or greater.
+constexpr std::string_view after_all_keys = "\xff";
+
+/// Big-endian, so that earlier generations come first.
+std::string generation_prefix(std::uint32_t generation) {
+  std::string out;
+  for (int shift = 24; shift >= 0; shift -= 8) out.push_back(static_cast<char>(generation >> shift));
+  return out;
+}
+
+std::string held_prefix(std::uint32_t generation) {
+  return generation_prefix(generation) + 'h';
+}
+
+/// A row whose types have changed must be written again, even if its JSON is the same.
+std::size_t digest_row(std::string_view header, std::string_view value) {
+  return (std::hash<std::string_view>()(header) * 31) + std::hash<std::string_view>()(value);
+}
+
+}  // namespace
+
+std::string operator_prefix(std::uint32_t generation) {
+  return generation_prefix(generation) + 'o';
+}
+
+error classify_transaction_error(const client::transaction_error& why) {
+  const bool is_final = why.recovery == client::recovery::give_up;
+  if (why.code == errc::producer_fenced || (why.code == errc::invalid_producer_epoch && is_final))
+    return {errc::producer_fenced, "another process has taken over the view, so this one has stopped"};
+  const bool is_lasting = is_final || why.code == errc::message_too_large || why.code == errc::invalid_record ||
+                          why.code == errc::topic_authorization_failed;
+  return {is_lasting ? why.code : errc::request_timed_out, "the view can't commit: " + why.message};
+}
+
+committer::committer(parts with, std::string header, topic_id state_topic, const progress& start)
+    : in_(with),
+      header_(std::move(header)),
+      state_topic_(sql::view_state_topic(in_.options.name)),
+      state_topic_id_(state_topic),
+      committed_(start),
+      held_(in_.store, held_prefix(start.generation)) {}
+
+result<void> committer::begin(bool is_new) {
+  if (is_new) {
+    MOLDAU_TRY(send_definition(false));
+    MOLDAU_TRY(commit_transaction(committed_));
+  }
+  if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(overwrite_aborted_results());
+  MOLDAU_TRY(erase_rows("", generation_prefix(committed_.generation)));
+  return committed_.is_loaded ? erase_held_rows() : result<void>();
+}
+
+result<void> committer::overwrite_aborted_results() {
+  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
+  MOLDAU_TRY_ASSIGN(const auto rows, find_aborted_results(in_.reads, range));
+  for (const auto& [key, row] : rows) MOLDAU_TRY(send_result(key, row.value, row.value ? row.header : header_));
+  return rows.empty() ? result<void>() : commit_transaction(committed_);
+}
+
+result<void> committer::finish() {
+  if (!position_ || transaction_ || in_.store.rows().changes()->has_changes()) return {};
+  return in_.store.save(*position_);
+}
+
+result<void> committer::begin_transaction() {
+  if (transaction_) return {};
+  auto begun = in_.producer.begin_transaction();
+  if (!begun) return std::unexpected(classify_transaction_error(begun.error()));
+  transaction_ = *std::move(begun);
+  return {};
+}
+
+result<void> committer::send(const client::outgoing_record& record) {
+  MOLDAU_TRY(begin_transaction());
+  const auto sent = transaction_->send(record, 0);
+  if (sent) return {};
+  if (const auto status = transaction_->status(); !status)
+    return std::unexpected(classify_transaction_error(status.error()));
+  return fail(sent.error().code == errc::out_of_memory ? errc::request_timed_out : sent.error().code,
+              fmt::format("a record for '{}' can't be written: {}", record.topic, sent.error().message));
+}
+
+result<void> committer::send_result(std::string_view key, std::optional<std::string_view> value,
+                                    std::string_view types) {
+  const header_view header{records::view_header_name, as_bytes(types)};
+  client::outgoing_record record{.topic = in_.options.name, .partition = result_partition, .headers = {&header, 1}};
+  if (in_.view.plan.key != key_kind::none) record.key = as_bytes(key);
+  if (value) record.value = as_bytes(*value);
+  if (++report_.records_written % 1024 == 0) report_if_due();
+  return send(record);
+}
+
+result<void> committer::send_definition(bool is_loaded) {
+  const std::string text = write_definition(in_.view);
+  const header_view headers[] = {{records::view_header_name, as_bytes(header_)}, {sql::view_loading_header, {}}};
+  return send({.topic = state_topic_,
+               .partition = sql::view_definition_partition,
+               .key = as_bytes(definition_key),
+               .value = as_bytes(text),
+               .headers = std::span(headers, is_loaded ? 1 : 2)});
+}
+
+result<void> committer::write(std::vector<result_change> changes) {
+  const bool is_held = !committed_.is_loaded && in_.view.plan.key != key_kind::none;
+  for (const result_change& change : changes) {
+    if (!is_held) {
+      MOLDAU_TRY(send_result(change.key, change.value, header_));
+    } else if (change.value) {
+      held_.put(change.key, *change.value);
+    } else {
+      held_.erase(change.key);
+    }
+  }
+  return {};
+}
+
+result<void> committer::check_skipping(const bad_record& bad) const {
+  if (in_.options.skips_bad_records || !in_.options.dead_letter_topic.empty()) return {};
+  return fail(errc::invalid_record, bad.message +
+                                        "\n  the view's property errors.tolerance=all skips such records, and "
+                                        "errors.deadletterqueue.topic.name also keeps them");
+}
+
+result<void> committer::skip(const bad_record& bad) {
+  ++report_.records_skipped;
+  if (const std::int64_t now_ms = in_.options.loop.steady_ms(); now_ms >= next_warning_ms_) {
+    next_warning_ms_ = now_ms + save_interval_ms;
+    in_.options.warn("skipped: " + bad.message);
+  }
+  if (in_.options.dead_letter_topic.empty()) return {};
+  const std::pair<std::string_view, std::string> context[] = {
+      {"__connect.errors.topic", bad.partition.topic},
+      {"__connect.errors.partition", std::to_string(bad.partition.partition.value())},
+      {"__connect.errors.offset", std::to_string(bad.record.offset.value())},
+      {"__connect.errors.connector.name", in_.options.name},
+      {"__connect.errors.exception.message", bad.message}};
+  std::vector<header_view> headers(bad.record.headers.begin(), bad.record.headers.end());
+  for (const auto& [name, text] : context) headers.push_back({name, as_bytes(text)});
+  return send(
+      {.topic = in_.options.dead_letter_topic, .key = bad.record.key, .value = bad.record.value, .headers = headers});
+}
+
+result<void> committer::publish_held_rows() {
+  MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(in_.admin, {in_.options.name, result_partition}));
+  // The rows of the query that this one replaces.
+  std::unordered_map<std::string, std::size_t> published;
+  MOLDAU_TRY(sql::for_each_record(in_.reads, range, [&](const record_view& record) -> result<void> {
+    const std::string key(as_text(record.key.value_or(bytes_view())));
+    if (record.value) {
+      published[key] = digest_row(records::find_view_header(record.headers).value_or(""), as_text(*record.value));
+    } else {
+      published.erase(key);
+    }
+    report_if_due();
+    return {};
+  }));
+  result<void> sent;
+  try {
+    held_.walk("", after_all_keys, [&](std::string_view key, std::string_view value) {
+      const auto before = published.extract(std::string(key));
+      if (!before || before.mapped() != digest_row(header_, value)) sent = send_result(key, value, header_);
+      return sent.has_value();
+    });
+  } catch (const error& why) {
+    return std::unexpected(why);
+  }
+  MOLDAU_TRY(sent);
+  for (const auto& [key, digest] : published) MOLDAU_TRY(send_result(key, std::nullopt, header_));
+  return {};
+}
+
+result<void> committer::commit(const progress& reached) {
+  if (in_.store.size_bytes() > in_.options.state_bytes_max) {
+    return fail(errc::invalid_request,
+                fmt::format("the view's state takes {} bytes, and view.state.max.bytes allows {}. Raise that property, "
+                            "or let rows expire with a condition on now(); EXPLAIN names the state that grows",
+                            in_.store.size_bytes(), in_.options.state_bytes_max));
+  }
+  if (!reached.is_loaded || committed_.is_loaded) return commit_transaction(reached);
+  if (in_.view.plan.key != key_kind::none) MOLDAU_TRY(publish_held_rows());
+  MOLDAU_TRY(send_definition(true));
+  MOLDAU_TRY(commit_transaction(reached));
+  return erase_held_rows();
+}
+
+result<void> committer::commit_transaction(progress reached) {
+  MOLDAU_TRY(in_.store.status());
+  client::outgoing_record record{.topic = state_topic_, .partition = changelog_partition};
+  result<void> sent;
+  in_.store.rows().changes()->take([&](const streams::changelog_record& change) {
+    record.key = change.key;
+    record.value = change.value;
+    return (sent = send(record)).has_value();
+  });
+  MOLDAU_TRY(sent);
+  reached.state_bytes = in_.store.size_bytes();
+  const std::string text = write_progress(reached);
+  record.key = as_bytes(progress_key);
+  record.value = as_bytes(text);
+  MOLDAU_TRY(begin_transaction());
+  auto delivery = transaction_->send(record);
+  if (const auto done = transaction_->commit().get(); !done)
+    return std::unexpected(classify_transaction_error(done.error()));
+  transaction_.reset();
+  MOLDAU_TRY_ASSIGN(const client::delivery last, delivery.get());
+  position_ = last.offset + 1;
+  committed_ = std::move(reached);
+  ++report_.commits;
+  const std::int64_t now_ms = in_.options.loop.steady_ms();
+  if (!in_.store.needs_saving() && now_ms < next_save_ms_) return {};
+  next_save_ms_ = now_ms + save_interval_ms;
+  return in_.store.save(*position_);
+}
+
+result<void> committer::erase_rows(std::string from, const std::string& to) {
+  while (true) {
+    std::vector<std::string> keys;
+    in_.store.rows().walk(as_bytes(from), as_bytes(to), [&](bytes_view key, bytes_view, std::int64_t) {
+      keys.emplace_back(as_text(key));
+      return keys.size() < erased_rows_max;
+    });
+    if (keys.empty()) return in_.store.status();
+    for (const std::string& key : keys) in_.store.rows().put(as_bytes(key), std::nullopt, 0);
+    MOLDAU_TRY(commit_transaction(committed_));
+    report_if_due();
+    from = keys.back();
+  }
+}
+
+result<void> committer::erase_held_rows() {
+  const std::string prefix = held_prefix(committed_.generation);
+  return erase_rows(prefix, prefix + std::string(after_all_keys));
+}
+
+result<void> committer::check_own_topics() {
+  for (const auto& [name, id] :
+       {std::pair(in_.options.name, committed_.result_topic), {state_topic_, state_topic_id_}}) {
+    MOLDAU_TRY_ASSIGN(const auto described, describe_topic(in_.admin, name));
+    if (described && described->id == id) continue;
+    return fail(errc::invalid_request,
+                fmt::format("the view's topic '{}' was deleted. Run DROP MATERIALIZED VIEW {} DELETE TOPIC, and create "
+                            "the view again",
+                            name, sql::quote_name(in_.options.name)));
+  }
+  return {};
+}
+
+result<void> committer::observe(const progress&, std::uint64_t records_read) {
+  report_.records_read = records_read;
+  report_if_due();
+  if (in_.options.loop.steady_ms() < next_check_ms_) return {};
+  next_check_ms_ = in_.options.loop.steady_ms() + report_interval_ms;
+  return check_own_topics();
+}
+
+void committer::report_if_due() {
+  const std::int64_t now_ms = in_.options.loop.steady_ms();
+  if (now_ms < next_report_ms_) return;
+  next_report_ms_ = now_ms + report_interval_ms;
+  report_.note = !committed_.is_loaded            ? "the view is reading the records that existed at its creation"
+                 : committed_.skipped_records > 0 ? "the view has skipped bad records"
+                                                  : "";
+  in_.options.report(report_);
+}
+
+}  // namespace moldau::views

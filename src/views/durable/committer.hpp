@@ -1,0 +1,77 @@
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "moldau/client/transaction.hpp"
+#include "views/durable/durable_view.hpp"
+#include "views/durable/local_store.hpp"
+
+namespace moldau::views {
+
+/// The prefix of the operators' keys in the changelog.
+[[nodiscard]] std::string operator_prefix(std::uint32_t generation);
+/// Makes the error of a transactional call retriable unless a new start would meet it again.
+[[nodiscard]] error classify_transaction_error(const client::transaction_error& why);
+
+/// Writes a view's results, dead letters, state and progress in one transaction. docs/internals/views-runner.md has the
+/// rules.
+class committer final : public destination {
+ public:
+  /// All must outlive the committer.
+  struct parts {
+    const durable_options& options;
+    const definition& view;
+    client::admin& admin;
+    client::producer& producer;
+    sql::read_context& reads;
+    local_store& store;
+  };
+
+  /// `header` is the text of the view's header. `start` is the last commit, or the first progress of a new definition.
+  committer(parts with, std::string header, topic_id state_topic, const progress& start);
+
+  /// Commits a new definition, and cleans up after earlier definitions, loads and aborted commits.
+  [[nodiscard]] result<void> begin(bool is_new);
+  /// Saves the store if it has no uncommitted change.
+  [[nodiscard]] result<void> finish();
+
+  result<void> write(std::vector<result_change> changes) override;
+  result<void> check_skipping(const bad_record& bad) const override;
+  result<void> skip(const bad_record& bad) override;
+  result<void> commit(const progress& reached) override;
+  bool is_full() const override { return in_.store.needs_saving(); }
+  result<void> observe(const progress& reached, std::uint64_t records_read) override;
+
+ private:
+  [[nodiscard]] result<void> begin_transaction();
+  [[nodiscard]] result<void> send(const client::outgoing_record& record);
+  [[nodiscard]] result<void> send_result(std::string_view key, std::optional<std::string_view> value,
+                                         std::string_view types);
+  [[nodiscard]] result<void> overwrite_aborted_results();
+  [[nodiscard]] result<void> send_definition(bool is_loaded);
+  [[nodiscard]] result<void> publish_held_rows();
+  [[nodiscard]] result<void> commit_transaction(progress reached);
+  [[nodiscard]] result<void> erase_rows(std::string from, const std::string& to);
+  [[nodiscard]] result<void> erase_held_rows();
+  [[nodiscard]] result<void> check_own_topics();
+  void report_if_due();
+
+  parts in_;
+  std::string header_;
+  std::string state_topic_;
+  topic_id state_topic_id_;
+  progress committed_;
+  /// The result's rows until the view is loaded.
+  prefixed_state held_;
+  std::optional<client::transaction> transaction_;
+  /// The changelog's offset after the last commit of this process.
+  std::optional<offset> position_;
+  view_report report_;
+  std::int64_t next_report_ms_ = 0;
+  std::int64_t next_check_ms_ = 0;
+  std::int64_t next_save_ms_ = 0;
+  std::int64_t next_warning_ms_ = 0;
+};
+
+}  // namespace moldau::views

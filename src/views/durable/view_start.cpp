@@ -1,0 +1,178 @@
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "records/view_header.hpp"
+#include "sql/view_table.hpp"
+#include "views/durable/committer.hpp"
+#include "views/durable/durable_view.hpp"
+#include "views/runner/stored_view.hpp"
+
+namespace moldau::views {
+namespace {
+
+std::string make_view_header(const std::string& name, const plan& of, std::span<const sql::result_column> outputs) {
+  records::view_types types{.name = name, .value = connect::schema::structure()};
+  for (const sql::result_column& column : outputs) types.value = types.value.field(column.name, column.schema);
+  if (of.key != key_kind::none) types.key = connect::schema::structure();
+  for (const std::size_t index : of.key_columns)
+    types.key = types.key.field(outputs[index].name, outputs[index].schema);
+  if (types.key && types.key.field_count() == 0) types.key = types.key.field("_id", connect::schema::string());
+  return records::write_view_header(types);
+}
+
+class view_start {
+ public:
+  view_start(const durable_options& options, client::admin admin)
+      : options_(options),
+        state_topic_(sql::view_state_topic(options.name)),
+        admin_(std::move(admin)),
+        reads_({.consumer = options.loop.consumer, .registry = options.registry, .on_warning = options.warn},
+               options.loop.stop) {}
+
+  result<void> run() {
+    MOLDAU_TRY_ASSIGN(const auto existing, describe_topic(admin_, state_topic_));
+    if (!existing) {
+      // A view that is refused leaves no topic behind.
+      MOLDAU_TRY(define());
+      MOLDAU_TRY(check_result_topic(admin_, options_.name, std::nullopt));
+    }
+    MOLDAU_TRY_ASSIGN(const auto state_topic, ensure_topic({.name = state_topic_,
+                                                            .partitions = 2,
+                                                            .configs = {{"cleanup.policy", "compact"},
+                                                                        {"segment.bytes", "67108864"},
+                                                                        {"max.message.bytes", "33554432"}}}));
+    MOLDAU_TRY_ASSIGN(client::producer producer, fence_former_owner());
+    MOLDAU_TRY_ASSIGN(auto stored,
+                      read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
+    const bool is_new =
+        !stored || stored->definition.query != options_.query || stored->definition.revision < options_.revision;
+    if (is_new) {
+      MOLDAU_TRY_ASSIGN(stored, create(stored));
+    }
+    const auto& [view, start] = *stored;
+    MOLDAU_TRY(check_topic_names(view));
+    if (!options_.dead_letter_topic.empty()) MOLDAU_TRY(ensure_topic({.name = options_.dead_letter_topic}));
+
+    local_store store({.folder = options_.state_folder,
+                       .memory_bytes = options_.cache_bytes,
+                       .warn = options_.warn,
+                       .wall_ms = options_.loop.wall_ms});
+    MOLDAU_TRY(restore(store, state_topic.id));
+    prefixed_state state(store, operator_prefix(start.generation));
+    MOLDAU_TRY_ASSIGN(dataflow operators, dataflow::open(view.plan, state, options_.limits));
+    committer output({options_, view, admin_, producer, reads_, store},
+                     make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
+    MOLDAU_TRY(output.observe(start, 0));
+    MOLDAU_TRY(output.begin(is_new));
+    MOLDAU_TRY(run_view_loop(view, start, operators, output, admin_, options_.loop));
+    return output.finish();
+  }
+
+ private:
+  result<void> define() {
+    if (defined_) return {};
+    sql::read_options reading = reads_.options();
+    reading.on_progress = [this](std::uint64_t, std::uint64_t) { report("the view is inferring its inputs' columns"); };
+    MOLDAU_TRY_ASSIGN(definition made, define_view(std::move(reading), admin_, options_.query, options_.loop.wall_ms(),
+                                                   options_.loop.stop));
+    made.revision = options_.revision;
+    // The first run then uses exactly what later runs read.
+    MOLDAU_TRY_ASSIGN(defined_, read_definition(write_definition(made), options_.registry));
+    return check_topic_names(*defined_);
+  }
+
+  result<void> check_topic_names(const definition& view) const {
+    std::vector<std::string> used = {options_.name, state_topic_};
+    if (!options_.dead_letter_topic.empty()) used.push_back(options_.dead_letter_topic);
+    const auto written = std::ssize(used);
+    for (const input_topic& input : view.inputs) used.push_back(input.name);
+    for (auto name = used.begin(); name != used.end(); ++name) {
+      if (options_.forbidden_topics.contains(*name))
+        return fail(errc::invalid_request, fmt::format("a view can't use Connect's internal topic '{}'", *name));
+      if (name - used.begin() < written && std::ranges::count(used, *name) > 1) {
+        return fail(errc::invalid_request,
+                    fmt::format("the view writes '{}', so it can't use that topic for anything else", *name));
+      }
+    }
+    return {};
+  }
+
+  result<stored_view> create(const std::optional<stored_view>& before) {
+    MOLDAU_TRY(define());
+    MOLDAU_TRY_ASSIGN(const bool has_records, check_result_topic(admin_, options_.name, before));
+    if (has_records) MOLDAU_TRY(check_replacement(options_.name, before->definition.plan, defined_->plan));
+    const char* const policy = defined_->plan.key == key_kind::none ? "delete" : "compact";
+    MOLDAU_TRY_ASSIGN(const auto topic,
+                      ensure_topic({.name = options_.name, .partitions = 1, .configs = {{"cleanup.policy", policy}}}));
+    if (topic.partitions.size() > 1)
+      options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
+    stored_view out{*defined_, initial_progress(*defined_)};
+    out.progress.result_topic = topic.id;
+    if (before) out.progress.generation = before->progress.generation + 1;
+    return out;
+  }
+
+  /// An existing topic needs no right to create topics.
+  result<client::described_topic> ensure_topic(const client::new_topic& wanted) {
+    MOLDAU_TRY_ASSIGN(auto topic, describe_topic(admin_, wanted.name));
+    if (!topic) {
+      MOLDAU_TRY_ASSIGN(const auto outcomes, admin_.create_topics({wanted}).get());
+      if (const auto& made = outcomes.at(wanted.name); !made && made.error().code != errc::topic_already_exists) {
+        return fail(made.error().code,
+                    fmt::format("the topic '{}' can't be created: {}", wanted.name, made.error().message));
+      }
+      MOLDAU_TRY_ASSIGN(topic, describe_topic(admin_, wanted.name));
+      if (!topic) return fail(errc::leader_not_available, fmt::format("the topic '{}' isn't ready yet", wanted.name));
+      return *topic;
+    }
+    const auto policy = wanted.configs.find("cleanup.policy");
+    if (policy == wanted.configs.end()) return *topic;
+    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, wanted.name));
+    if (std::ssize(topic->partitions) >= wanted.partitions &&
+        (configs.empty() || configs.at(policy->first) == policy->second)) {
+      return *topic;
+    }
+    return fail(errc::invalid_request, fmt::format("the view's topic '{}' needs cleanup.policy={}{}", wanted.name,
+                                                   policy->second, wanted.partitions > 1 ? " and two partitions" : ""));
+  }
+
+  result<client::producer> fence_former_owner() const {
+    client::producer_options chosen = options_.producer;
+    chosen.transactional_id = "moldau-view-" + options_.name;
+    MOLDAU_TRY_ASSIGN(client::producer producer, client::producer::make(std::move(chosen)));
+    const auto done = producer.init_transactions().stopped_by(options_.loop.stop).get();
+    if (!done) return std::unexpected(classify_transaction_error(done.error()));
+    return producer;
+  }
+
+  result<void> restore(local_store& store, topic_id id) {
+    MOLDAU_TRY_ASSIGN(const sql::offset_range range, list_range(admin_, {state_topic_, changelog_partition}));
+    MOLDAU_TRY_ASSIGN(const auto configs, read_topic_configs(admin_, state_topic_));
+    return store.restore(
+        reads_, {.range = range, .id = id, .tombstone_retention_ms = tombstone_retention_ms(configs).value_or(0)},
+        [this] { report("the view is restoring its state"); });
+  }
+
+  void report(const char* note) {
+    if (options_.loop.steady_ms() < next_report_ms_) return;
+    next_report_ms_ = options_.loop.steady_ms() + 1000;
+    options_.report({.note = note});
+  }
+
+  const durable_options& options_;
+  std::string state_topic_;
+  client::admin admin_;
+  sql::read_context reads_;
+  std::optional<definition> defined_;
+  std::int64_t next_report_ms_ = 0;
+};
+
+}  // namespace
+
+result<void> run_durable_view(const durable_options& options) {
+  MOLDAU_TRY_ASSIGN(client::admin admin, client::admin::make(options.admin));
+  return view_start(options, std::move(admin)).run();
+}
+
+}  // namespace moldau::views

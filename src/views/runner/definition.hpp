@@ -1,0 +1,74 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <stop_token>
+#include <string>
+#include <vector>
+
+#include "sql/read_options.hpp"
+#include "sql/topic_layout.hpp"
+#include "views/plan.hpp"
+#include "views/runner/offsets.hpp"
+
+namespace moldau::views {
+
+/// The settings that decide a view's rows. A change of any of them rebuilds the view.
+struct view_query {
+  std::string text;
+  std::string time_zone = "UTC";
+  std::string key_type = "auto";
+  std::string value_type = "auto";
+  bool samples_all = false;
+
+  friend bool operator==(const view_query&, const view_query&) = default;
+};
+
+struct input_topic {
+  std::string name;
+  topic_id id = {};
+  std::shared_ptr<const sql::topic_layout> layout = {};
+};
+
+/// Everything that is fixed when a view is created.
+struct definition {
+  view_query query;
+  /// A higher one rebuilds the view with the same query.
+  std::int64_t revision = 0;
+  views::plan plan = {};
+  /// One for each of the plan's inputs.
+  std::vector<input_topic> inputs = {};
+  /// The inputs' offsets. The ends were listed after `created_ms`.
+  positions begins = {};
+  positions ends = {};
+  std::int64_t created_ms = 0;
+};
+
+/// The part of a view's state that each commit writes.
+struct progress {
+  /// It counts the view's definitions, and begins the keys of their state.
+  std::uint32_t generation = 1;
+  topic_id result_topic = {};
+  /// The next offset of each partition.
+  positions read = {};
+  /// The value of `now()`.
+  std::int64_t clock_us = 0;
+  /// The view has read all records that existed at this time.
+  std::int64_t caught_up_ms = 0;
+  /// Whether it has reached the definition's ends.
+  bool is_loaded = false;
+  std::uint64_t skipped_records = 0;
+  std::uint64_t state_bytes = 0;
+};
+
+/// Infers the inputs' columns, and plans the query. The types and the sampling of `options` are those of `query`.
+///
+/// Errors: those of `plan_view`; `unknown_topic_or_partition` also if an input has no columns because it is empty.
+[[nodiscard]] result<definition> define_view(sql::read_options options, client::admin& admin, const view_query& query,
+                                             std::int64_t now_ms, const std::stop_token& stop);
+[[nodiscard]] progress initial_progress(const definition& of);
+
+/// Whether the new plan's rows can replace the old one's in the same topic. Errors: `invalid_request`, with the remedy.
+[[nodiscard]] result<void> check_replacement(const std::string& view, const plan& before, const plan& after);
+
+}  // namespace moldau::views

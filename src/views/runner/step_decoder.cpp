@@ -1,0 +1,111 @@
+#include "views/runner/step_decoder.hpp"
+
+#include <fmt/format.h>
+
+#include "data/change_event.hpp"
+#include "data/json.hpp"
+#include "data/logical_types.hpp"
+
+namespace moldau::views {
+
+using effect = input_record::effect;
+
+std::vector<input_record> keep_removals(const plan& of, std::span<const input_record> changes) {
+  std::vector<input_record> out;
+  for (input_record change : changes) {
+    if (of.inputs[change.input].mode == input_mode::records) continue;
+    if (change.kind == effect::row) change.kind = effect::removal;
+    change.row = {};
+    out.push_back(change);
+  }
+  return out;
+}
+
+step_decoder::step_decoder(const definition& of) : definition_(of) {
+  for (std::size_t i = 0; i < of.inputs.size(); ++i) {
+    const view_input& input = of.plan.inputs.at(i);
+    const sql::topic_layout& layout = *of.inputs[i].layout;
+    inputs_.push_back(
+        {.rows = {layout, {.columns = input.columns, .is_current_table = input.mode != input_mode::records}},
+         .keys = records::reader(layout.keys),
+         .values = records::reader(layout.values)});
+  }
+}
+
+result<void> step_decoder::decode(std::span<const client::record_batch> batches) {
+  records_.clear();
+  changes_.clear();
+  row_indexes_.clear();
+  decoded_keys_.clear();
+  for (input_decoder& input : inputs_) input.rows.clear();
+  for (const client::record_batch& batch : batches) {
+    std::vector<std::size_t> readers;
+    for (std::size_t i = 0; i < inputs_.size(); ++i) {
+      if (definition_.inputs[i].name == batch.topic()) readers.push_back(i);
+    }
+    for (const record_view& record : batch) MOLDAU_TRY(add_record(batch, record, readers));
+  }
+  for (input_decoder& input : inputs_) {
+    input.encoded.clear();
+    encode_rows(input.rows.buffers(), input.encoded);
+  }
+  for (std::size_t i = 0; i < changes_.size(); ++i) {
+    if (changes_[i].kind == effect::row) changes_[i].row = inputs_[changes_[i].input].encoded.row(row_indexes_[i]);
+  }
+  return {};
+}
+
+result<void> step_decoder::add_record(const client::record_batch& batch, const record_view& record,
+                                      std::span<const std::size_t> inputs) {
+  step_record& added = records_.emplace_back(step_record{.batch = &batch, .record = &record, .begin = changes_.size()});
+  for (const std::size_t input : inputs) {
+    auto done = add_change(input, batch.partition(), record);
+    if (done) continue;
+    if (done.error().code != errc::invalid_record) return done;
+    added.fault = std::move(done.error().message);
+  }
+  if (added.fault) {
+    const auto removals = keep_removals(definition_.plan, std::span(changes_).subspan(added.begin));
+    changes_.resize(added.begin);
+    changes_.insert(changes_.end(), removals.begin(), removals.end());
+    row_indexes_.resize(changes_.size());
+  }
+  added.end = changes_.size();
+  return {};
+}
+
+result<void> step_decoder::add_change(std::size_t input, partition_id partition, const record_view& record) {
+  input_decoder& decoder = inputs_[input];
+  const bool is_table = definition_.plan.inputs[input].mode != input_mode::records;
+  input_record change{.input = input,
+                      .kind = effect::removal,
+                      .partition = partition.value(),
+                      .offset = record.offset.value(),
+                      .timestamp_ms = record.timestamp_ms};
+  if (is_table && record.key) {
+    MOLDAU_TRY_ASSIGN(change.key, read_key(input, record));
+  } else if (is_table) {
+    MOLDAU_TRY_ASSIGN(const records::decoded value, decoder.values.read(record));
+    MOLDAU_TRY_ASSIGN(const data::row_change row, data::read_row(value.content));
+    if (row.operation != data::row_operation::truncate)
+      return fail(errc::invalid_record, "latest() and lookup() need a key in every record");
+    change.kind = effect::truncation;
+  }
+  const std::size_t index = decoder.rows.size();
+  result<void> done;
+  if (!is_table || (record.key && record.value)) done = decoder.rows.append(partition, record);
+  // The decoder leaves out a delete event.
+  if (decoder.rows.size() > index) change.kind = effect::row;
+  changes_.push_back(change);
+  row_indexes_.push_back(index);
+  return done;
+}
+
+result<std::string_view> step_decoder::read_key(std::size_t input, const record_view& record) {
+  if (!definition_.inputs[input].layout->decodes_keys) return as_text(*record.key);
+  // A key's bytes change with the version of its schema.
+  MOLDAU_TRY_ASSIGN(const records::decoded key, inputs_[input].keys.read(record));
+  return decoded_keys_.emplace_back(data::to_json(data::to_readable(key.content.schema, key.content.value)));
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,63 @@
+#pragma once
+
+#include <deque>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "moldau/client/consumer.hpp"
+#include "sql/row_decoder.hpp"
+#include "views/dataflow.hpp"
+#include "views/runner/definition.hpp"
+
+namespace moldau::views {
+
+/// A record of a topic, which is a change of each input that reads this topic.
+struct step_record {
+  const client::record_batch* batch = nullptr;
+  const record_view* record = nullptr;
+  /// Its share of `step_decoder::changes()`.
+  std::size_t begin = 0;
+  std::size_t end = 0;
+  /// Why it is a bad record. Its changes are then those of `keep_removals`.
+  std::optional<std::string> fault = {};
+};
+
+/// A bad record adds no row. It still ends its key's earlier row, as in a query that skips bad records.
+[[nodiscard]] std::vector<input_record> keep_removals(const plan& of, std::span<const input_record> changes);
+
+/// Decodes records into the columns that a view's inputs had at its creation.
+class step_decoder {
+ public:
+  /// `of` must outlive the decoder.
+  explicit step_decoder(const definition& of);
+
+  /// The results are valid until the next call, and as long as the batches. Errors: those of the registry.
+  [[nodiscard]] result<void> decode(std::span<const client::record_batch> batches);
+  [[nodiscard]] std::span<step_record> records() { return records_; }
+  [[nodiscard]] std::span<const input_record> changes() const { return changes_; }
+
+ private:
+  struct input_decoder {
+    sql::row_decoder rows;
+    records::reader keys;
+    records::reader values;
+    sql::row_batch encoded = {};
+  };
+
+  [[nodiscard]] result<void> add_record(const client::record_batch& batch, const record_view& record,
+                                        std::span<const std::size_t> inputs);
+  [[nodiscard]] result<void> add_change(std::size_t input, partition_id partition, const record_view& record);
+  [[nodiscard]] result<std::string_view> read_key(std::size_t input, const record_view& record);
+
+  const definition& definition_;
+  std::deque<input_decoder> inputs_;
+  std::vector<step_record> records_;
+  std::vector<input_record> changes_;
+  /// For each change that is a row: its index in its input's rows.
+  std::vector<std::size_t> row_indexes_;
+  std::deque<std::string> decoded_keys_;
+};
+
+}  // namespace moldau::views

@@ -1,0 +1,253 @@
+#include "views/runner/view_loop.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "views/runner/input_reader.hpp"
+#include "views/runner/step_decoder.hpp"
+
+namespace moldau::views {
+namespace {
+
+constexpr std::int64_t commit_interval_ms = 100;
+/// The intervals at which the loop lists its inputs' ends. The clock moves only then.
+constexpr std::int64_t clock_interval_ms = 250;
+constexpr std::int64_t check_interval_ms = 1000;
+constexpr std::size_t step_records_max = 16'384;
+constexpr std::size_t step_input_bytes_max = std::size_t{8} << 20U;
+
+/// The records before these ends include all that existed at this time.
+struct read_target {
+  std::int64_t time_ms = 0;
+  positions ends;
+};
+
+bool needs_smaller_step(const error& why) {
+  return why.code == errc::invalid_record || why.code == errc::message_too_large;
+}
+
+bad_record describe_bad_record(const step_record& from, const std::string& cause) {
+  const topic_partition partition{from.batch->topic(), from.batch->partition()};
+  return {partition, *from.record,
+          fmt::format("the record at offset {} in {} can't be used: {}", from.record->offset.value(),
+                      sql::describe_partition(partition), cause)};
+}
+
+class view_loop {
+ public:
+  view_loop(const definition& view, progress start, dataflow& operators, destination& output, client::admin& admin,
+            const loop_options& options)
+      : view_(view),
+        operators_(operators),
+        output_(output),
+        options_(options),
+        progress_(std::move(start)),
+        committed_(progress_.read),
+        decoder_(view),
+        streams_(admin, progress_, options.stop),
+        lookups_(admin, progress_, options.stop) {}
+
+  result<void> run() {
+    MOLDAU_TRY(start());
+    while (!options_.stop.stop_requested()) {
+      MOLDAU_TRY_ASSIGN(const auto batches, gather());
+      if (!batches.empty()) {
+        MOLDAU_TRY(read_lookups());
+        MOLDAU_TRY(process(batches));
+      }
+      if (options_.steady_ms() >= next_check_ms_) MOLDAU_TRY(check_inputs());
+      MOLDAU_TRY(advance());
+      MOLDAU_TRY(commit_if_due());
+    }
+    return {};
+  }
+
+ private:
+  result<void> start() {
+    for (const input_topic& topic : view_.inputs) {
+      bool is_only_lookup = true;
+      bool needs_tombstones = false;
+      for (std::size_t i = 0; i < view_.inputs.size(); ++i) {
+        if (view_.inputs[i].name != topic.name) continue;
+        is_only_lookup &= view_.plan.inputs[i].mode == input_mode::lookup;
+        needs_tombstones |= view_.plan.inputs[i].mode != input_mode::records;
+      }
+      MOLDAU_TRY((is_only_lookup ? lookups_ : streams_).add_topic(topic, needs_tombstones, options_.wall_ms()));
+    }
+    MOLDAU_TRY(lookups_.start(options_.consumer));
+    MOLDAU_TRY(streams_.start(options_.consumer));
+    MOLDAU_TRY(read_lookups());
+    if (progress_.is_loaded) return {};
+    target_ = {view_.created_ms, view_.ends};
+    // A count without groups has a row before any record.
+    return move_clock(progress_.clock_us);
+  }
+
+  /// Waits for records. Those that arrive before the next commit make one step, because each step has a fixed cost.
+  result<std::vector<client::record_batch>> gather() {
+    std::vector<client::record_batch> out;
+    std::size_t records = 0;
+    std::size_t bytes = 0;
+    while (true) {
+      const std::int64_t now_ms = options_.steady_ms();
+      const std::int64_t idle_until_ms = target_ ? now_ms + commit_interval_ms : next_check_ms_;
+      const std::int64_t until_ms = !out.empty() || has_uncommitted() ? next_commit_ms_ : idle_until_ms;
+      MOLDAU_TRY_ASSIGN(auto polled,
+                        streams_.poll(std::chrono::milliseconds(std::max<std::int64_t>(0, until_ms - now_ms))));
+      for (client::record_batch& batch : polled) {
+        records += batch.size();
+        for (const record_view& record : batch) bytes += record.value.value_or(bytes_view()).size();
+        out.push_back(std::move(batch));
+      }
+      if (out.empty() || records >= step_records_max || bytes >= step_input_bytes_max ||
+          options_.steady_ms() >= next_commit_ms_ || options_.stop.stop_requested()) {
+        return out;
+      }
+    }
+  }
+
+  /// A record then finds every row that was in a lookup table before that record was written.
+  result<void> read_lookups() {
+    MOLDAU_TRY_ASSIGN(const positions ends, lookups_.find_ends());
+    while (true) {
+      MOLDAU_TRY_ASSIGN(const bool is_reached, lookups_.has_reached(ends));
+      if (is_reached) return {};
+      MOLDAU_TRY_ASSIGN(const auto batches, lookups_.poll(std::chrono::milliseconds(commit_interval_ms)));
+      MOLDAU_TRY(process(batches));
+    }
+  }
+
+  result<void> check_inputs() {
+    const std::int64_t now_ms = options_.wall_ms();
+    MOLDAU_TRY(read_lookups());
+    MOLDAU_TRY_ASSIGN(positions ends, streams_.find_ends());
+    // A view that lags keeps its target, or its clock would never move.
+    if (!target_) target_ = {now_ms, std::move(ends)};
+    next_check_ms_ = options_.steady_ms() + (view_.plan.uses_clock ? clock_interval_ms : check_interval_ms);
+    return {};
+  }
+
+  result<void> advance() {
+    if (!target_) return {};
+    MOLDAU_TRY_ASSIGN(const bool is_reached, streams_.has_reached(target_->ends));
+    if (!is_reached) return {};
+    const std::int64_t time_ms = std::exchange(target_, std::nullopt)->time_ms;
+    progress_.caught_up_ms = std::max(progress_.caught_up_ms, time_ms);
+    if (view_.plan.uses_clock && time_ms * 1000 > progress_.clock_us) MOLDAU_TRY(move_clock(time_ms * 1000));
+    return std::exchange(progress_.is_loaded, true) ? result<void>() : commit();
+  }
+
+  result<void> move_clock(std::int64_t to_us) {
+    auto changes = operators_.step({}, to_us);
+    if (changes) {
+      progress_.clock_us = to_us;
+      MOLDAU_TRY(write(*std::move(changes)));
+      return commit_if_due();
+    }
+    if (!needs_smaller_step(changes.error())) return std::unexpected(changes.error());
+    if (to_us - progress_.clock_us <= 1) return stop_with({errc::invalid_request, changes.error().message});
+    MOLDAU_TRY(move_clock(progress_.clock_us + ((to_us - progress_.clock_us) / 2)));
+    return move_clock(to_us);
+  }
+
+  result<void> process(std::span<const client::record_batch> batches) {
+    MOLDAU_TRY(decoder_.decode(batches));
+    const std::span<step_record> records = decoder_.records();
+    for (std::size_t i = 0; i < records.size(); ++i) {
+      if (!records[i].fault) continue;
+      const auto allowed = output_.check_skipping(describe_bad_record(records[i], *records[i].fault));
+      if (allowed) continue;
+      MOLDAU_TRY(step(records.first(i)));
+      return stop_with(allowed.error());
+    }
+    return step(records);
+  }
+
+  result<void> step(std::span<step_record> records) {
+    if (records.empty()) return commit_if_due();
+    const auto inputs = decoder_.changes().subspan(records.front().begin, records.back().end - records.front().begin);
+    auto changes = operators_.step(inputs, progress_.clock_us);
+    if (changes) return finish_step(records, *std::move(changes));
+    if (!needs_smaller_step(changes.error())) return std::unexpected(changes.error());
+    if (records.size() > 1) {
+      MOLDAU_TRY(step(records.first(records.size() / 2)));
+      return step(records.subspan(records.size() / 2));
+    }
+    const bad_record bad = describe_bad_record(records.front(), changes.error().message);
+    if (changes.error().code == errc::message_too_large) return stop_with({errc::invalid_request, bad.message});
+    if (const auto allowed = output_.check_skipping(bad); !allowed) return stop_with(allowed.error());
+    records.front().fault = changes.error().message;
+    changes = operators_.step(keep_removals(view_.plan, inputs), progress_.clock_us);
+    if (changes) return finish_step(records, *std::move(changes));
+    return fail(errc::invalid_request, bad.message + "\n  it can't be skipped, because that fails too");
+  }
+
+  result<void> finish_step(std::span<const step_record> records, std::vector<result_change> changes) {
+    for (std::size_t i = 0; i < records.size(); ++i) {
+      const step_record& one = records[i];
+      if (one.fault) {
+        MOLDAU_TRY(output_.skip(describe_bad_record(one, *one.fault)));
+        ++progress_.skipped_records;
+      }
+      if (i + 1 == records.size() || records[i + 1].batch != one.batch)
+        progress_.read.at({one.batch->topic(), one.batch->partition()}) = one.record->offset + 1;
+    }
+    records_read_ += records.size();
+    MOLDAU_TRY(write(std::move(changes)));
+    return commit_if_due();
+  }
+
+  result<void> write(std::vector<result_change> changes) {
+    has_changes_ |= !changes.empty();
+    return output_.write(std::move(changes));
+  }
+
+  /// A move of the clock that changes no row waits for the next commit, so an idle view writes nothing.
+  [[nodiscard]] bool has_uncommitted() const { return has_changes_ || progress_.read != committed_; }
+
+  result<void> commit_if_due() {
+    if (output_.is_full() || (options_.steady_ms() >= next_commit_ms_ && has_uncommitted())) MOLDAU_TRY(commit());
+    return output_.observe(progress_, records_read_);
+  }
+
+  result<void> commit() {
+    next_commit_ms_ = options_.steady_ms() + commit_interval_ms;
+    committed_ = progress_.read;
+    has_changes_ = false;
+    return output_.commit(progress_);
+  }
+
+  /// The view's result then includes everything before the cause.
+  result<void> stop_with(error why) {
+    if (has_uncommitted()) MOLDAU_TRY(commit());
+    return std::unexpected(std::move(why));
+  }
+
+  const definition& view_;
+  dataflow& operators_;
+  destination& output_;
+  const loop_options& options_;
+  progress progress_;
+  positions committed_;
+  step_decoder decoder_;
+  input_reader streams_;
+  /// The topics that are only looked up.
+  input_reader lookups_;
+  std::optional<read_target> target_;
+  bool has_changes_ = false;
+  std::uint64_t records_read_ = 0;
+  std::int64_t next_commit_ms_ = 0;
+  std::int64_t next_check_ms_ = 0;
+};
+
+}  // namespace
+
+result<void> run_view_loop(const definition& view, progress start, dataflow& operators, destination& output,
+                           client::admin& admin, const loop_options& options) {
+  auto done = view_loop(view, std::move(start), operators, output, admin, options).run();
+  return !done && done.error().code == errc::cancelled && options.stop.stop_requested() ? result<void>() : done;
+}
+
+}  // namespace moldau::views
