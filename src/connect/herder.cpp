@@ -10,6 +10,7 @@
 #include "connect/connector_keys.hpp"
 #include "connect/tasks/exactly_once.hpp"
 #include "connect/tasks/topic_ids.hpp"
+#include "connect/views/view_task.hpp"
 #include "data/backoff.hpp"
 
 namespace moldau::connect {
@@ -469,6 +470,7 @@ rt::task<void> herder::settle(task_slot& slot) {
   const configured_connector wanted = found != nullptr ? *found : configured_connector();
   const bool is_old = slot.tasks_version != wanted.tasks_version || slot.restarts_asked != slot.restarts_done;
   if ((slot.is_running || slot.has_failed) && (!is_mine || is_old)) {
+    if (slot.is_running) slot.wishes->is_deleted = found == nullptr;
     co_await stop_task(slot);
     slot.has_failed = false;
   }
@@ -590,7 +592,9 @@ rt::task<void> herder::start_task(task_slot& slot, const configured_connector& a
     });
   };
   std::function<void()> body;
-  if (slot.type->kind == abi::plugin_kind::source) {
+  if (slot.type->class_name == view_class_name) {
+    body = [shared = std::make_shared<const environment>(std::move(env))] { run_view_task(*shared); };
+  } else if (slot.type->kind == abi::plugin_kind::source) {
     if (slot.is_exactly_once) connect_transactions(env, slot);
     slot.source = std::make_shared<source_runner>(std::move(env), *slot.offsets);
     body = [runner = slot.source] { runner->run(); };

@@ -106,6 +106,10 @@ void add_common(config_definition& to) {
                 .doc = "How many files the audit log keeps of each kind",
                 .least = 2,
                 .most = 1000});
+  to.push_back({.name = "moldau.views.dir",
+                .default_value = "",
+                .doc = "The folder for the local copies of materialized views' state. By default it is beside a "
+                       "standalone worker's offsets, and in the temporary folder for a distributed worker"});
   add_number("offset.flush.interval.ms", config_type::int64, "60000", "Milliseconds between commits of offsets");
   add_number("offset.flush.timeout.ms", config_type::int64, "5000", "The longest that a commit may take");
   add_number("task.shutdown.graceful.timeout.ms", config_type::int64, "5000",

@@ -59,10 +59,10 @@ class worker_config {
   [[nodiscard]] result<client::consumer_options> consumer_options(const task_id& of, const properties& connector) const;
   [[nodiscard]] result<client::client_options> admin_options(std::string_view connector_name,
                                                              const properties& connector) const;
-
- private:
+  /// `role` is "producer", "consumer" or "admin".
   [[nodiscard]] client::properties client_properties(std::string_view role, const properties& connector) const;
 
+ private:
   settings values_;
   properties given_;
   std::shared_ptr<client::io_thread> thread_;

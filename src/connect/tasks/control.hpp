@@ -45,6 +45,8 @@ class control {
 
   /// The next time that it can, the task commits.
   std::atomic<bool> commit_is_due = false;
+  /// Set before the stop of a task whose connector has been deleted.
+  std::atomic<bool> is_deleted = false;
 
  private:
   std::mutex mutex_;

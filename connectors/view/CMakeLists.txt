@@ -1,0 +1,1 @@
+moldau_connector(view COLD .)
