@@ -34,6 +34,7 @@ nav:
       - guide/demo.md
       - guide/console.md
       - guide/sql.md
+      - guide/views.md
       - guide/install.md
       - guide/containers.md
       - guide/python.md
@@ -165,5 +166,6 @@ nav:
       - internals/client-recovery.md
       - internals/console.md
       - internals/sql.md
+      - internals/views-runner.md
       - internals/kafka-suite.md
       - internals/librdkafka-suite.md

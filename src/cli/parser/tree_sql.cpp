@@ -1,5 +1,6 @@
 #include <CLI/CLI.hpp>
 
+#include "cli/parser/worker_options.hpp"
 #include "cli/sql/sql_command.hpp"
 
 namespace moldau::cli {
@@ -22,6 +23,9 @@ void add_sql_options(CLI::App& command, sql_arguments& arguments) {
   command.add_flag("--sample-all", arguments.samples_all, "Infer the columns from all records instead of a sample");
   command.add_flag("--skip-bad-records", arguments.skips_bad_records,
                    "Skip and count the records that don't fit the columns");
+  command.add_flag("--follow", arguments.follows, "Keep the result up to date: a live table, or its changes in a pipe")
+      ->excludes("--into");
+  add_worker_options(command, arguments.connect);
   command.footer(
       "Every topic is a table. latest('topic') has each key's last row, and tail('topic', 10) each partition's last "
       "records.\n" +

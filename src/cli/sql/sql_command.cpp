@@ -14,6 +14,8 @@
 #include "cli/services/schema.hpp"
 #include "cli/sql/sql_printer.hpp"
 #include "cli/sql/sql_shell.hpp"
+#include "cli/sql/view_commands.hpp"
+#include "cli/sql/view_syntax.hpp"
 #include "sql/names.hpp"
 #include "sql/session.hpp"
 
@@ -47,8 +49,10 @@ class sql_runner {
       if (!session_) MOLDAU_TRY(open_session());
       MOLDAU_TRY_ASSIGN(const auto texts, session_->split(script));
       if (texts.empty() && !is_shell_) return fail(errc::invalid_argument, "there is no statement to run");
-      for (const std::string& text : texts) MOLDAU_TRY(run_statement(text, &text == &texts.back(), stop));
-      if (!is_shell_ && texts.size() == 1 && sql::fold_case(texts[0]).starts_with("create"))
+      for (const std::string& text : texts)
+        MOLDAU_TRY(translate_ksql(text, run_statement(text, &text == &texts.back(), stop)));
+      if (!is_shell_ && texts.size() == 1 && sql::fold_case(texts[0]).starts_with("create") &&
+          !is_view_statement(texts[0]))
         io::note(
             "CREATE makes no topic, and its result ends with this command; --into writes a query's result to a topic");
       return {};
@@ -124,6 +128,7 @@ class sql_runner {
     note_silence(options.consumer.client, in_.timeout_ms);
     note_silence(producer_.client, in_.timeout_ms);
     MOLDAU_TRY_ASSIGN(options.registry, open_registry_if_set(in_));
+    reading_ = options;
     MOLDAU_TRY_ASSIGN(sql::session opened,
                       sql::session::open(std::move(options), {.spill_folder = spill_folder_.path()}));
     session_.emplace(std::move(opened));
@@ -131,7 +136,10 @@ class sql_runner {
   }
 
   result<void> run_statement(const std::string& text, bool is_last, const std::stop_token& stop) {
+    const view_session views{in_, arguments_, reading_, *session_, printer_, stop};
+    if (is_view_statement(text)) return run_view_statement(views, text);
     MOLDAU_TRY_ASSIGN(const sql::statement statement, session_->parse(text, stop));
+    if (arguments_.follows && is_last && (statement.is_query || !is_shell_)) return follow_query(views, text);
     printer_.begin_statement(statement);
     const bool takes_one_result = arguments_.into || arguments_.output == "parquet";
     if (takes_one_result && statement.is_query != is_last) {
@@ -147,6 +155,7 @@ class sql_runner {
   const context& in_;
   const sql_arguments& arguments_;
   bool is_shell_ = false;
+  sql::read_options reading_;
   client::producer_options producer_;
   sql_printer printer_;
   io::private_folder spill_folder_{"moldau-sql-"};

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "cli/context.hpp"
+#include "cli/services/connect.hpp"
 
 namespace CLI {
 class App;
@@ -21,6 +22,9 @@ struct sql_arguments {
   std::string value_type = "auto";
   bool samples_all = false;
   bool skips_bad_records = false;
+  bool follows = false;
+  /// The worker that runs materialized views.
+  connector_arguments connect;
 };
 
 void add_sql_options(CLI::App& command, sql_arguments& arguments);

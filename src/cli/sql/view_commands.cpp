@@ -1,0 +1,312 @@
+#include "cli/sql/view_commands.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/topic_name.hpp"
+#include "cli/io/io.hpp"
+#include "cli/io/io_clock.hpp"
+#include "cli/sql/view_connectors.hpp"
+#include "cli/sql/view_syntax.hpp"
+#include "data/json.hpp"
+#include "moldau/connect/config.hpp"
+#include "sql/view_table.hpp"
+#include "views/runner/stored_view.hpp"
+
+namespace moldau::cli {
+namespace {
+
+struct first_text_sink final : sql::result_sink {
+  bool wants_text() const override { return true; }
+  result<void> begin(const std::vector<std::string>&) override { return {}; }
+  result<void> write(std::span<const connect::value> row) override {
+    text = row.front().text();
+    return {};
+  }
+  result<void> finish() override { return {}; }
+
+  std::string text;
+};
+
+sql::read_options without_progress(sql::read_options options) {
+  options.on_progress = [](std::uint64_t, std::uint64_t) {};
+  return options;
+}
+
+class view_commands {
+ public:
+  view_commands(const view_session& with, view_statement statement, client::admin admin)
+      : with_(with),
+        statement_(std::move(statement)),
+        name_(statement_.name),
+        admin_(std::move(admin)),
+        reads_(without_progress(with.reading), with.stop),
+        connectors_(with.in, with.arguments.connect) {}
+
+  result<void> run() {
+    using enum view_statement::verb;
+    if (statement_.kind == explain) return run_explain();
+    MOLDAU_TRY_ASSIGN(const client::described_cluster cluster, reads_.wait(admin_.describe_cluster()));
+    MOLDAU_TRY(connectors_.check_cluster(cluster.id));
+    return statement_.kind == create ? run_create() : statement_.kind == drop ? run_drop() : run_show();
+  }
+
+ private:
+  static constexpr std::int64_t poll_interval_ns = 100'000'000;
+
+  result<std::optional<views::stored_view>> read_stored(const std::string& view) {
+    return views::read_stored_view(reads_, admin_, view, client::isolation::read_committed);
+  }
+
+  result<void> wait_briefly() const {
+    io::sleep_until_ns(io::steady_ns() + poll_interval_ns);
+    return with_.stop.stop_requested() ? fail(errc::cancelled) : result<void>();
+  }
+
+  result<void> print(const std::vector<std::string>& names, std::vector<std::vector<connect::value>> rows) const {
+    with_.printer.begin_statement({});
+    MOLDAU_TRY(with_.printer.begin(names));
+    for (std::vector<connect::value>& row : rows) {
+      for (connect::value& cell : row) {
+        if (cell.kind() == connect::value_kind::int64 && with_.printer.wants_text()) cell = data::to_json(cell);
+      }
+      MOLDAU_TRY(with_.printer.write(row));
+    }
+    return with_.printer.finish();
+  }
+
+  /// Plans the statement's query as the worker will, and completes the connector's configuration.
+  result<views::definition> define(std::map<std::string, std::string>& config) {
+    MOLDAU_TRY_ASSIGN(views::view_query query, make_view_query(with_, statement_.query));
+    const auto settle = [&](const char* property, std::string& value, std::string_view fallback) {
+      if (config.contains(property)) value = config.at(property);
+      if (value != fallback) config[property] = value;
+    };
+    std::string samples_all = query.samples_all ? "true" : "false";
+    settle("view.time.zone", query.time_zone, "UTC");
+    settle("view.key.type", query.key_type, "auto");
+    settle("view.value.type", query.value_type, "auto");
+    settle("view.sample.all", samples_all, "false");
+    query.samples_all = sql::fold_case(samples_all) == "true";
+    if (with_.arguments.skips_bad_records) config.try_emplace("errors.tolerance", "all");
+    config["connector.class"] = "MaterializedView";
+    config["view.name"] = name_;
+    config["view.query"] = query.text;
+    MOLDAU_TRY_ASSIGN(views::definition planned,
+                      views::define_view(reads_.options(), admin_, query, io::wall_ms(), with_.stop));
+    MOLDAU_TRY_ASSIGN(const client::properties registry, with_.in.registry_properties());
+    for (const views::input_topic& input : planned.inputs) {
+      if (input.name == name_) return fail(errc::invalid_request, "a view can't read its own topic");
+      // An empty topic's columns can only have come from the registry.
+      const bool is_empty = views::count_lag(planned.begins, planned.ends) == 0 ||
+                            planned.ends.at({input.name, partition_id(0)}) == offset(0);
+      const bool may_need_registry = input.layout->decodes_keys || input.layout->decodes_values || is_empty;
+      if (may_need_registry && with_.reading.registry)
+        config.try_emplace("schema.registry.url", registry.at("schema.registry.url"));
+    }
+    return planned;
+  }
+
+  result<void> run_explain() {
+    std::optional<views::plan> plan;
+    if (statement_.query.empty()) {
+      MOLDAU_TRY_ASSIGN(const auto stored, read_stored(name_));
+      if (!stored) return fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
+      plan = stored->definition.plan;
+    } else {
+      MOLDAU_TRY_ASSIGN(views::definition planned, define(statement_.properties));
+      plan = std::move(planned.plan);
+    }
+    return print({"explain_value"}, {{fmt::format("{}", fmt::join(plan->explanation, "\n"))}});
+  }
+
+  result<void> run_create() {
+    if (const auto mistake = base::topic_name_mistake(name_))
+      return fail(errc::invalid_request, "a view's name must be a topic's: " + *mistake);
+    MOLDAU_TRY_ASSIGN(const auto before, connectors_.find(name_));
+    if (before && !statement_.replaces) {
+      const std::string sentence = fmt::format("the view '{}' exists already", name_);
+      if (!statement_.is_conditional)
+        return fail(errc::invalid_request, sentence + "; CREATE OR REPLACE MATERIALIZED VIEW changes it");
+      io::note(sentence);
+      return {};
+    }
+    view_connector connector{.name = before ? before->name : name_, .config = statement_.properties};
+    connector.config["name"] = connector.name;
+    MOLDAU_TRY_ASSIGN(const views::definition planned, define(connector.config));
+    MOLDAU_TRY_ASSIGN(const auto stored, read_stored(name_));
+    MOLDAU_TRY_ASSIGN(const auto topic, views::describe_topic(admin_, name_));
+    if (topic && !before && !stored) {
+      return fail(
+          errc::invalid_request,
+          fmt::format("the topic '{}' exists, and is no view's; choose another name, or delete the topic", name_));
+    }
+    MOLDAU_TRY_ASSIGN(const bool has_records, views::check_result_topic(admin_, name_, stored));
+    const bool rebuilds = needs_rebuild(planned, stored, before, connector);
+    if (rebuilds && has_records) MOLDAU_TRY(views::check_replacement(name_, stored->definition.plan, planned.plan));
+    const std::int64_t revision = stored ? stored->definition.revision + (rebuilds ? 1 : 0) : 0;
+    if (revision > 0) connector.config["view.revision"] = std::to_string(revision);
+    MOLDAU_TRY(connectors_.store(connector, !before));
+    return wait_until_loaded(revision, before);
+  }
+
+  /// A change of other properties keeps the state, which may remember records that retention has removed.
+  static bool needs_rebuild(const views::definition& planned, const std::optional<views::stored_view>& stored,
+                            std::optional<view_connector> before, const view_connector& after) {
+    if (!stored || stored->definition.query != planned.query) return true;
+    if (!before) return false;
+    before->config.erase("view.revision");
+    return before->config == after.config && (planned.plan.key != views::key_kind::none || before->state == "FAILED");
+  }
+
+  result<void> wait_until_loaded(std::int64_t revision, const std::optional<view_connector>& before) {
+    const std::int64_t began_ns = io::steady_ns();
+    const auto has_waited = [&](std::int64_t ms) { return io::steady_ns() - began_ns > ms * 1'000'000; };
+    // The status may still be that of the earlier configuration.
+    std::string old_failure = before && before->state == "FAILED" ? before->message : "";
+    std::string last_note;
+    for (;;) {
+      MOLDAU_TRY_ASSIGN(const auto now, connectors_.find(name_));
+      if (!now) return fail(errc::invalid_request, fmt::format("the view '{}' was dropped meanwhile", name_));
+      if (now->state != "FAILED" || now->message != old_failure || has_waited(with_.in.timeout_ms)) old_failure.clear();
+      if (now->state == "FAILED" && old_failure.empty())
+        return fail(errc::invalid_request,
+                    fmt::format("the view '{}' exists, but has stopped: {}", name_, now->message));
+      if (now->state == "PAUSED" || now->state == "STOPPED") {
+        io::note(fmt::format("the view '{}' is built when 'moldau connect resume' runs it", name_));
+        return {};
+      }
+      const auto stored = read_stored(name_);
+      if (!stored && !stored.error().retriable()) return std::unexpected(stored.error());
+      if (stored && *stored && (*stored)->definition.revision == revision && (*stored)->progress.is_loaded &&
+          now->state == "RUNNING") {
+        break;
+      }
+      const std::string note = now->state == "STALLED"
+                                   ? "the view is stalled: " + now->message
+                                   : "waiting for the view's first result; Ctrl-C leaves it running";
+      if (has_waited(3000) && std::exchange(last_note, note) != note) io::note(printable(note));
+      MOLDAU_TRY(wait_briefly());
+    }
+    MOLDAU_TRY(wait_for_markers());
+    io::note(fmt::format("the view '{}' is running", name_));
+    return {};
+  }
+
+  /// The commit may reach the result's partition later than the state's.
+  result<void> wait_for_markers() {
+    const auto list_ends = [&](client::isolation level) {
+      return views::list_offsets(admin_, {{name_, partition_id(0)}}, client::offset_spec::latest(), level);
+    };
+    MOLDAU_TRY_ASSIGN(const views::positions written, list_ends(client::isolation::read_uncommitted));
+    for (;;) {
+      MOLDAU_TRY_ASSIGN(const views::positions visible, list_ends(client::isolation::read_committed));
+      if (views::count_lag(visible, written) == 0) return {};
+      MOLDAU_TRY(wait_briefly());
+    }
+  }
+
+  result<void> run_drop() {
+    MOLDAU_TRY_ASSIGN(const auto all, connectors_.list());
+    const std::string state_topic = sql::view_state_topic(name_);
+    MOLDAU_TRY_ASSIGN(const auto state, views::describe_topic(admin_, state_topic));
+    if (!all.contains(name_) && !state) {
+      return statement_.is_conditional
+                 ? result<void>()
+                 : fail(errc::invalid_request, fmt::format("there is no materialized view '{}'", name_));
+    }
+    for (const auto& [other, connector] : all) {
+      if (other == name_) continue;
+      MOLDAU_TRY_ASSIGN(const auto stored, read_stored(other));
+      if (stored && std::ranges::count(stored->definition.inputs, name_, &views::input_topic::name) > 0)
+        return fail(errc::invalid_request, fmt::format("the view '{}' reads '{}'; drop that one first", other, name_));
+    }
+    if (all.contains(name_)) MOLDAU_TRY(remove_connector(all.at(name_)));
+    // A view that was refused for another's topic has no state, and must not delete that topic.
+    MOLDAU_TRY_ASSIGN(const auto started, views::describe_topic(admin_, state_topic));
+    if (started && statement_.deletes_topic) MOLDAU_TRY(delete_topic(name_));
+    if (started) MOLDAU_TRY(delete_topic(state_topic));
+    io::note(fmt::format("dropped the view '{}'{}", name_,
+                         started && !statement_.deletes_topic ? "; its topic stays, with the last result" : ""));
+    return {};
+  }
+
+  /// A last commit could create the deleted topics again, so the view's process must end first.
+  result<void> remove_connector(const view_connector& connector) {
+    MOLDAU_TRY(connectors_.pause(connector));
+    for (const std::int64_t end_ns = io::steady_ns() + (with_.in.timeout_ms * 1'000'000); io::steady_ns() < end_ns;) {
+      MOLDAU_TRY_ASSIGN(const auto now, connectors_.find(name_));
+      if (!now || (now->state != "RUNNING" && now->state != "STALLED")) break;
+      MOLDAU_TRY(wait_briefly());
+    }
+    return connectors_.remove(connector);
+  }
+
+  result<void> delete_topic(const std::string& topic) {
+    MOLDAU_TRY_ASSIGN(const auto outcomes, reads_.wait(admin_.delete_topics({topic})));
+    const result<void>& done = outcomes.at(topic);
+    if (done || done.error().code == errc::unknown_topic_or_partition) return {};
+    return fail(done.error().code, fmt::format("the topic '{}' can't be deleted: {}", topic, done.error().message));
+  }
+
+  result<std::int64_t> find_lag(const views::stored_view& view) {
+    std::vector<topic_partition> partitions;
+    for (const views::input_topic& input : view.definition.inputs) {
+      MOLDAU_TRY_ASSIGN(const auto topic, views::describe_topic(admin_, input.name));
+      if (!topic || topic->id != input.id) return fail(errc::unknown_topic_or_partition);
+      std::ranges::move(views::list_partitions(*topic), std::back_inserter(partitions));
+    }
+    MOLDAU_TRY_ASSIGN(
+        const views::positions ends,
+        views::list_offsets(admin_, partitions, client::offset_spec::latest(), client::isolation::read_committed));
+    return views::count_lag(view.progress.read, ends);
+  }
+
+  result<void> run_show() {
+    MOLDAU_TRY_ASSIGN(const auto all, connectors_.list());
+    std::vector<std::vector<connect::value>> rows;
+    for (const auto& [name, connector] : all) {
+      // Unknown numbers stay null.
+      auto& row = rows.emplace_back(std::vector<connect::value>{name, connector.state, {}, {}, {}, connector.message});
+      const auto stored = read_stored(name);
+      if (!stored && connector.message.empty()) row[5] = stored.error().message;
+      if (connector.state == "RUNNING" && stored && !(*stored && (*stored)->progress.is_loaded)) row[1] = "LOADING";
+      if (!stored || !*stored) continue;
+      if (const auto lag = find_lag(**stored)) row[2] = *lag;
+      row[3] = static_cast<std::int64_t>((*stored)->progress.state_bytes);
+      row[4] = static_cast<std::int64_t>((*stored)->progress.skipped_records);
+    }
+    return print({"name", "state", "lag", "state_bytes", "skipped", "message"}, std::move(rows));
+  }
+
+  const view_session& with_;
+  view_statement statement_;
+  std::string name_;
+  client::admin admin_;
+  sql::read_context reads_;
+  view_connectors connectors_;
+};
+
+}  // namespace
+
+result<views::view_query> make_view_query(const view_session& with, const std::string& text) {
+  first_text_sink zone;
+  MOLDAU_TRY_ASSIGN(const sql::statement asked, with.session.parse("SELECT current_setting('TimeZone')", with.stop));
+  MOLDAU_TRY(with.session.run(asked, zone, with.stop));
+  return views::view_query{.text = std::string(connect::detail::trim(text)),
+                           .time_zone = zone.text,
+                           .key_type = with.arguments.key_type,
+                           .value_type = with.arguments.value_type,
+                           .samples_all = with.arguments.samples_all};
+}
+
+result<void> run_view_statement(const view_session& with, const std::string& text) {
+  if (with.arguments.into || with.arguments.output == "parquet" || with.arguments.follows)
+    return fail(errc::invalid_argument, "--into, --follow and --output parquet are for queries");
+  MOLDAU_TRY_ASSIGN(view_statement statement, parse_view_statement(text));
+  MOLDAU_TRY_ASSIGN(client::admin admin, client::admin::make(with.reading.consumer.client));
+  return view_commands(with, std::move(statement), std::move(admin)).run();
+}
+
+}  // namespace moldau::cli

@@ -1,0 +1,35 @@
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "moldau/core/result.hpp"
+
+/// The statements for materialized views, which DuckDB doesn't parse.
+namespace moldau::cli {
+
+struct view_statement {
+  enum class verb : std::uint8_t { create, drop, show, explain };
+
+  verb kind = verb::show;
+  std::string name = {};
+  /// Empty for the `EXPLAIN` of an existing view.
+  std::string query = {};
+  /// Those of `WITH (...)`.
+  std::map<std::string, std::string> properties = {};
+  bool replaces = false;
+  /// `IF EXISTS` or `IF NOT EXISTS`.
+  bool is_conditional = false;
+  bool deletes_topic = false;
+};
+
+[[nodiscard]] bool is_view_statement(std::string_view text);
+/// Errors: `invalid_request`, with the statement's grammar.
+[[nodiscard]] result<view_statement> parse_view_statement(std::string_view text);
+
+/// Adds our spelling to the error of a statement that has ksqlDB's.
+[[nodiscard]] result<void> translate_ksql(std::string_view text, result<void> outcome);
+
+}  // namespace moldau::cli

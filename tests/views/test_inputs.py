@@ -1,0 +1,155 @@
+"""A view reads each record of its inputs once, or stops and says why."""
+
+import json
+import time
+
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient, NewPartitions
+from view_cases import ViewTest, parse, row, state_topic, tombstone
+
+from testbed.waiting import wait_until
+
+
+def event(key, op, **after):
+    value = {"op": op, "before": {"id": key} if op == "d" else None, "after": after or None, "source": {"connector": "postgresql"}}
+    return {"key": None if key is None else json.dumps({"id": key}), "value": json.dumps(value)}
+
+
+class Inputs(ViewTest):
+    def admin(self):
+        return AdminClient({"bootstrap.servers": self.broker.bootstrap})
+
+    def rewrite_progress(self, view, **changed):
+        last = [one for one in self.receive(state_topic(view), 2) if one.key() == b"progress"][-1]
+        self.send(state_topic(view), [{"key": "progress", "value": json.dumps(parse(last.value()) | changed), "partition": 1}])
+
+    def test_added_partitions_are_read_and_aborted_records_are_not(self):
+        self.send("grows", [row(n=1)])
+        self.create("grown", "SELECT sum(n) AS n FROM grows")
+        admin = self.admin()
+        admin.create_partitions([NewPartitions("grows", 2)])["grows"].result()
+        producer = self.producer(**{"transactional.id": "writer", "enable.idempotence": True})
+        producer.init_transactions(60)
+        for number, end in [(10, producer.abort_transaction), (100, producer.commit_transaction)]:
+            producer.begin_transaction()
+            producer.produce("grows", json.dumps({"n": number}), partition=1)
+            producer.flush(60)
+            end(60)
+        self.expect("grown", [(101,)])
+        wait_until("the markers count as read", lambda: self.shown("grown")["lag"] == 0)
+
+    def test_latest_follows_updates_deletes_and_truncations(self):
+        self.send("items", [event(1, "c", id=1, price=5), event(2, "c", id=2, price=7), event(3, "c", id=3, price=9)])
+        query = "SELECT id, price FROM latest('items')"
+        self.create("prices", query)
+        for records, rows in [([event(1, "u", id=1, price=6), event(2, "d")], [(1, 6), (3, 9)]),
+                              ([tombstone('{"id": 3}')], [(1, 6)]),
+                              ([event(None, "t"), event(4, "c", id=4, price=1)], [(4, 1)])]:
+            self.send("items", records)
+            self.expect("prices", rows)
+            self.assertCountEqual(self.rows(query), rows)
+
+    def test_a_lookup_has_every_earlier_row_and_revises_nothing(self):
+        self.send("orders", [row(id=1, customer=1)])
+        self.send("customers", [row(1, id=1, city="Brno")])
+        self.create("shipped", "SELECT o.id, c.city FROM orders o LEFT JOIN lookup('customers') c ON o.customer = c.id")
+        self.send("customers", [row(1, id=1, city="Linz")])
+        self.send("orders", [row(id=2, customer=1)])
+        self.expect("shipped", [(1, "Brno"), (2, "Linz")])
+
+    def test_the_clock_moves_without_records_and_an_idle_view_writes_nothing(self):
+        self.send("beats", [row(host="a") | {"timestamp": 1000}])
+        self.create("alive", "SELECT host, count(*) AS n FROM beats WHERE _timestamp > now() - INTERVAL 1 HOUR GROUP BY ALL")
+        self.send("beats", [row(host="b"), row(host="c") | {"timestamp": int((time.time() - 3600 + 3) * 1000)}])
+        wait_until("b arrives", lambda: ("b", 1) in self.current("alive"))
+        self.expect("alive", [("b", 1)])
+        written = len(self.receive(state_topic("alive"), 2))
+        # Another view's expiry shows that the clock has moved several times meanwhile.
+        self.send("ticks", [row(n=1) | {"timestamp": int((time.time() + 2) * 1000)}])
+        self.create("due", "SELECT count(*) AS n FROM ticks WHERE _timestamp < now()")
+        self.expect("due", [(1,)])
+        self.assertEqual(len(self.receive(state_topic("alive"), 2)), written)
+
+    def test_a_bad_record_stops_the_view_until_it_may_be_skipped(self):
+        self.send("texts", [row(n="1")])
+        query = "SELECT sum(n::INTEGER) AS n FROM texts"
+        self.create("summed", query)
+        self.pause("summed")
+        self.send("texts", [row(n="2"), row(n="x"), row(n="4"), "{broken", row(n="8")])
+        self.resume("summed")
+        self.assertIn("offset 2 in partition 0 of 'texts'", self.wait_for_state("summed", "FAILED"))
+        self.assertEqual(self.current("summed"), [(3,)])
+        self.create("summed", query, "CREATE OR REPLACE", "WITH ('errors.deadletterqueue.topic.name' = 'letters')")
+        self.expect("summed", [(15,)])
+        self.assertEqual([(one.value(), dict(one.headers())["__connect.errors.offset"]) for one in self.receive("letters")],
+                         [(b'{"n": "x"}', b"2"), (b"{broken", b"4")])
+        self.assertEqual(self.shown("summed")["skipped"], 2)
+
+    def test_a_skipped_update_ends_its_row_as_in_a_query(self):
+        self.send("stock", [row(1, id=1, n=1), row(2, id=2, n=2)])
+        query = "SELECT id, n FROM latest('stock')"
+        self.create("in_stock", query, options="WITH ('errors.tolerance' = 'all')")
+        self.send("stock", [{"key": "1", "value": "{broken"}])
+        self.expect("in_stock", [(2, 2)])
+        self.assertEqual(self.sql("--output", "csv", "--skip-bad-records", query)[0], "id,n\n2,2\n")
+
+    def test_large_steps_are_split_and_limits_stop_the_view(self):
+        self.send("lists", [row(items=[1, 2, 3])] * 20)
+        query = "SELECT item, count(*) AS n FROM (SELECT unnest(items) AS item FROM lists) GROUP BY ALL"
+        self.create("counted", query, options="WITH ('view.step.max.rows' = 10)")
+        self.assertEqual(self.changes("counted"), [({"item": item}, {"item": item, "n": 20}) for item in (1, 2, 3)])
+        self.send("lists", [row(items=[1] * 11)])
+        self.assertIn("offset 20 in partition 0 of 'lists'", self.wait_for_state("counted", "FAILED"))
+        self.assertIn("view.state.max.bytes allows 1.", self.refusal(
+            f"CREATE OR REPLACE MATERIALIZED VIEW counted WITH ('view.state.max.bytes' = 1) AS {query}"))
+        self.create("counted", query, "CREATE OR REPLACE")
+        self.expect("counted", [(1, 31), (2, 20), (3, 20)])
+
+    def test_lost_input_stops_the_view_and_a_replacement_recovers(self):
+        self.send("short", [row(n=1)])
+        query = "SELECT sum(n) AS n FROM short"
+        self.create("kept", query)
+        self.pause("kept")
+        self.send("short", [row(n=2), row(n=4)])
+        admin = self.admin()
+        for done in admin.delete_records([TopicPartition("short", 0, 2)]).values():
+            done.result()
+        self.resume("kept")
+        self.assertIn("retention removed offsets 1 to 1 of partition 0 of 'short'", self.wait_for_state("kept", "FAILED"))
+        self.create("kept", query, "CREATE OR REPLACE")
+        self.assertEqual(self.current("kept"), [(4,)])
+        self.pause("kept")
+        admin.delete_topics(["short"])["short"].result()
+        self.send("short", [row(n=8)] * 5)
+        self.resume("kept")
+        self.assertIn("'short' was deleted and created again", self.wait_for_state("kept", "FAILED"))
+        self.assertEqual(self.current("kept"), [(4,)])
+
+    def test_a_pause_beyond_the_tombstones_retention_stops_the_view_at_a_gap(self):
+        self.tool("topic", "create", "users", "--config", "cleanup.policy=compact")
+        self.send("users", [row(1, id=1)])
+        self.create("known", "SELECT id FROM latest('users')")
+        self.pause("known")
+        self.rewrite_progress("known", caught_up_ms=0)
+        self.send("users", [row(2, id=2)])
+        self.resume("known")
+        self.expect("known", [(1,), (2,)])
+        self.pause("known")
+        self.rewrite_progress("known", caught_up_ms=0)
+        # An aborted tombstone leaves the same gap as a compacted one.
+        producer = self.producer(**{"transactional.id": "gap", "enable.idempotence": True})
+        producer.init_transactions(60)
+        producer.begin_transaction()
+        producer.produce("users", **tombstone(1))
+        producer.flush(60)
+        producer.abort_transaction(60)
+        self.resume("known")
+        self.assertIn("may have removed an unread tombstone at offset 2", self.wait_for_state("known", "FAILED"))
+
+    def test_the_state_of_a_later_release_is_refused(self):
+        self.send("old", [row(n=1)])
+        self.create("future", "SELECT sum(n) AS n FROM old")
+        self.pause("future")
+        self.rewrite_progress("future", version=2)
+        self.resume("future")
+        self.assertIn("a later release", self.wait_for_state("future", "FAILED"))

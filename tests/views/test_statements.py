@@ -1,0 +1,91 @@
+"""CREATE, SHOW, EXPLAIN and DROP, with a distributed worker."""
+
+from view_cases import ViewTest, row, state_topic
+
+from testbed.waiting import wait_until
+
+
+class Statements(ViewTest):
+    group = "workers"
+
+    def test_a_view_is_created_shown_explained_and_dropped(self):
+        self.send("visits", [row(page="a"), row(page="a")])
+        query = "SELECT page, count(*) AS n FROM visits GROUP BY ALL"
+        explained = self.sql(f"EXPLAIN CREATE MATERIALIZED VIEW hits AS {query}")[0]
+        self.assertIn("page", explained)
+        self.assertNotIn("hits", self.topics())
+        self.assertEqual(self.sql("--output", "csv", f"CREATE MATERIALIZED VIEW hits AS {query}; FROM hits")[0],
+                         "page,n\na,2\n")
+        self.assertEqual(self.sql("explain /* it */ materialized view \"hits\"")[0], explained)
+        shown = self.shown("hits")
+        self.assertEqual((shown["state"], shown["lag"], shown["skipped"]), ("RUNNING", 0, 0))
+        self.assertGreater(shown["state_bytes"], 0)
+        self.pause("hits")
+        self.send("visits", [row(page="b")] * 3)
+        self.assertEqual([self.shown("hits")[name] for name in ("state", "lag")], ["PAUSED", 3])
+        self.resume("hits")
+        self.expect("hits", [("a", 2), ("b", 3)])
+
+        self.assertIn("exists already", self.refusal(f"CREATE MATERIALIZED VIEW hits AS {query}"))
+        self.sql(f"CREATE MATERIALIZED VIEW IF NOT EXISTS hits AS {query}")
+        self.create("all_hits", "SELECT sum(n) AS n FROM hits")
+        self.assertIn("'all_hits' reads 'hits'", self.refusal("DROP MATERIALIZED VIEW hits"))
+        self.sql("DROP MATERIALIZED VIEW all_hits DELETE TOPIC; DROP MATERIALIZED VIEW hits;"
+                 "DROP MATERIALIZED VIEW IF EXISTS hits")
+        wait_until("only the result is left", lambda: {name for name in self.topics() if "hits" in name} == {"hits"})
+        wait_until("the local state is gone", lambda: not list(self.state.glob("*hits")))
+        self.assertEqual(self.rows("FROM hits ORDER BY page"), [("a", 2), ("b", 3)])
+        self.assertIn("no materialized view", self.refusal("DROP MATERIALIZED VIEW hits"))
+
+    def test_a_replacement_writes_only_the_difference(self):
+        self.send("sales", [row(shop="a", n=1), row(shop="b", n=1), row(shop="b", n=5), row(shop="c", n=7)])
+        self.create("totals", "SELECT shop, sum(n) AS n FROM sales WHERE shop < 'c' GROUP BY ALL")
+        self.create("totals", "SELECT shop, sum(n) AS n FROM sales WHERE shop > 'a' GROUP BY ALL", "CREATE OR REPLACE")
+        self.assertCountEqual(self.changes("totals")[2:], [({"shop": "a"}, None), ({"shop": "c"}, {"shop": "c", "n": 7})])
+        self.send("sales", [row(shop="b", n=1)])
+        self.expect("totals", [("b", 7), ("c", 7)])
+        self.create("totals", "SELECT shop, max(n) AS most FROM sales GROUP BY ALL", "CREATE OR REPLACE")
+        self.assertEqual(self.sql("--output", "csv", "FROM totals ORDER BY 1")[0], "shop,most\na,1\nb,5\nc,7\n")
+        self.assertIn("the key of the view", self.refusal(
+            "CREATE OR REPLACE MATERIALIZED VIEW totals AS SELECT n, count(*) FROM sales GROUP BY ALL"))
+        self.assertEqual(self.task("totals")["state"], "RUNNING")
+
+    def test_a_view_without_a_key_keeps_equal_rows_and_is_not_replaced(self):
+        self.send("lines", [row(level="ERROR"), row(level="INFO"), row(level="ERROR")])
+        query = "SELECT level FROM lines WHERE level = 'ERROR'"
+        self.create("errors", query)
+        self.create("errors", query, "CREATE OR REPLACE")
+        self.assertEqual(self.changes("errors"), [(None, {"level": "ERROR"})] * 2)
+        self.assertEqual(self.rows("FROM errors"), [("ERROR",)] * 2)
+        self.assertIn("DELETE TOPIC", self.refusal("CREATE OR REPLACE MATERIALIZED VIEW errors AS SELECT level FROM lines"))
+
+    def test_other_topics_are_never_written_or_leaked(self):
+        self.send("mine", [row(n=1)])
+        self.send("source", [row(n=1)])
+        self.assertIn("is no view's", self.refusal("CREATE MATERIALIZED VIEW mine AS SELECT n FROM source"))
+        self.configure("mine", "SELECT n FROM source")
+        self.assertIn("isn't this view's", self.wait_for_state("mine", "FAILED"))
+        self.sql("DROP MATERIALIZED VIEW mine DELETE TOPIC")
+        self.assertEqual(self.changes("mine"), [(None, {"n": 1})])
+        self.configure("leak", 'SELECT _value FROM "workers-config"')
+        self.assertIn("Connect's internal topic", self.wait_for_state("leak", "FAILED"))
+        self.assertFalse(self.topics() & {"leak", state_topic("leak"), state_topic("mine")})
+
+    def test_a_configured_view_waits_for_its_input(self):
+        self.configure("early", "SELECT kind, count(*) AS n FROM late GROUP BY ALL")
+        wait_until("the view says why it waits", lambda: "no topic 'late'" in self.task("early").get("trace", ""))
+        self.assertEqual(self.shown("early")["state"], "STALLED")
+        self.send("late", [row(kind="x")])
+        self.expect("early", [("x", 1)])
+
+    def test_settings_that_a_view_would_ignore_are_refused(self):
+        self.send("plain", [row(n=1)])
+        self.assertIn("no transforms or converters", self.refusal(
+            "CREATE MATERIALIZED VIEW avro WITH ('value.converter' = 'AvroConverter') AS SELECT n FROM plain"))
+
+    def test_ksql_gets_our_spelling(self):
+        for statement, advice in [("CREATE STREAM s (n INT) WITH (kafka_topic = 't')", "CREATE MATERIALIZED VIEW"),
+                                  ("SELECT count(*) FROM t WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY k", "time_bucket"),
+                                  ("CREATE MATERIALIZED VIEW v AS SELECT * FROM t EMIT CHANGES", "leave out EMIT CHANGES"),
+                                  ("CREATE MATERIALIZED VIEW v SELECT 1", "should look like")]:
+            self.assertIn(advice, self.refusal(statement))
