@@ -17,7 +17,9 @@ namespace moldau::sql {
 
 class catalog;
 class column_buffer;
+class row_query;
 struct column;
+struct row_query_text;
 
 /// A column's place among the stars of a select list.
 enum class star_position : std::uint8_t { before, between, after };
@@ -90,6 +92,11 @@ class engine {
   [[nodiscard]] virtual result<std::string> evaluate(const std::string& expression) = 0;
   [[nodiscard]] virtual result<std::unique_ptr<prepared_query>> prepare(const std::string& text,
                                                                         std::span<const column> inputs) = 0;
+
+  // These two run their text as it is, for the planner and the operators of views.
+  [[nodiscard]] virtual result<std::unique_ptr<row_query>> prepare_rows(const row_query_text& query) = 0;
+  /// The rows of a small result, as text. A null is empty.
+  [[nodiscard]] virtual result<std::vector<std::vector<std::string>>> fetch_texts(const std::string& text) = 0;
 };
 
 /// A locked engine has no files or network, its settings can't be changed, and `parse` accepts only queries.
@@ -105,6 +112,8 @@ struct engine_options {
   /// A private folder for the data that doesn't fit in memory.
   std::string spill_folder = {};
   std::optional<engine_lock> lock = {};
+  /// Statements that run before the settings are locked.
+  std::vector<std::string> startup = {};
 };
 
 /// Loads the engine's library at the first call. Errors: `invalid_config` if it isn't installed.

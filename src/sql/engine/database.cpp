@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "sql/engine.hpp"
+#include "sql/engine/batch_query.hpp"
 #include "sql/engine/file_calls.hpp"
 #include "sql/engine/prepared.hpp"
 #include "sql/engine/statements.hpp"
@@ -45,11 +46,27 @@ class database final : public engine {
           "SET allowed_configs = ['TimeZone', 'memory_limit', 'threads', 'temp_directory', 'max_temp_directory_size', "
           "'preserve_insertion_order']");
     }
+    for (const std::string& statement : options.startup) execute(statement);
     execute("SET lock_configuration = true");
     context_.is_locked = options.lock.has_value();
     context_.instance = instance_;
     context_.file_connection = file_connection_;
     if (options.tables != nullptr) register_table_functions(connection_, context_);
+  }
+
+  result<std::unique_ptr<row_query>> prepare_rows(const row_query_text& query) override {
+    std::unique_ptr<row_query> out;
+    MOLDAU_TRY(catch_errors([&] { out = prepare_row_query(connection_, query); }));
+    return out;
+  }
+
+  result<std::vector<std::vector<std::string>>> fetch_texts(const std::string& text) override {
+    std::vector<std::vector<std::string>> out;
+    const auto done = catch_errors([&] { out = read_text_rows(connection_, text); });
+    const std::scoped_lock lock(context_.mutex);
+    const auto failure = std::exchange(context_.failure, std::nullopt);
+    if (!done) return std::unexpected(failure.value_or(done.error()));
+    return out;
   }
 
   bool is_complete(std::string_view text) override {

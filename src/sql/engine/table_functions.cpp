@@ -196,6 +196,8 @@ void register_table_functions(duckdb_v2_connection_handle connection, table_cont
   duckdb_v2_opaque borrowed{.ptr = &context};
   register_function<table_view::all>(connection, "topic", borrowed);
   register_function<table_view::latest>(connection, "latest", borrowed);
+  // It differs from `latest` only in a materialized view.
+  register_function<table_view::latest>(connection, "lookup", borrowed);
   register_function<table_view::tail>(connection, "tail", borrowed);
   if (!context.is_locked) register_function<table_view::all, &open_json>(connection, "json_files", borrowed);
   const owned<duckdb_v2_replacement_scan_handle, duckdb_v2_replacement_scan_destroy> scan(

@@ -1,0 +1,103 @@
+#include "views/plan.hpp"
+
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "sql/names.hpp"
+#include "views/errors.hpp"
+#include "views/planner/translator.hpp"
+
+namespace moldau::views {
+namespace {
+
+/// With the other optimisers, DuckDB would see that the tables are empty, or choose operators that SQL can't express.
+constexpr std::string_view disable_optimizers[] = {
+    "SET VARIABLE disabled = (SELECT string_agg(name, ',') FROM duckdb_optimizers() WHERE name NOT IN "
+    "('filter_pushdown', 'unused_columns', 'deliminator'))",
+    "SET disabled_optimizers = getvariable('disabled')"};
+
+std::unique_ptr<sql::engine> open_planning_engine(sql::catalog* tables, const std::string& time_zone,
+                                                  std::span<const std::string_view> startup = {}) {
+  sql::engine_options options{.tables = tables,
+                              .lock = sql::engine_lock{.memory_bytes = std::uint64_t{256} << 20U},
+                              .startup = {"SET GLOBAL TimeZone = " + sql::quote_text(time_zone)}};
+  options.startup.insert(options.startup.end(), startup.begin(), startup.end());
+  return value_or_throw(sql::open_engine(options));
+}
+
+/// DuckDB's bound plan, as SQL over an empty table for each input.
+std::string explain_query(const std::string& query, std::span<const bound_input> inputs, const std::string& time_zone) {
+  const auto engine = open_planning_engine(nullptr, time_zone, disable_optimizers);
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    std::vector<std::string> columns;
+    for (const sql::column& column : inputs[i].table->columns())
+      columns.push_back(sql::quote_name(column.name) + " " + sql::type_text(column));
+    value_or_throw(
+        engine->fetch_texts(fmt::format("CREATE TABLE {} ({})", input_table_name(i), fmt::join(columns, ", "))));
+  }
+  const auto explain = [&] { return value_or_throw(engine->fetch_texts("EXPLAIN (SQL) " + query)).at(0).back(); };
+  std::string text = explain();
+  // A function that `mark_clock` doesn't know would leave the time of the planning in the plan.
+  if (text != explain()) refuse("call a function that reads the clock in this way", "compare a row's time with now()");
+  return text;
+}
+
+void choose_key(const planned_node& last, plan& to) {
+  if (last.unique_keys.empty()) {
+    to.key = last.is_append_only ? key_kind::none : key_kind::row_id;
+    to.explanation.emplace_back(last.is_append_only
+                                    ? "key: none, because rows are only added"
+                                    : "key: _id, a digest of the row, because no columns are known to be unique");
+    return;
+  }
+  to.key = key_kind::columns;
+  to.key_columns = *std::ranges::min_element(last.unique_keys, {}, &column_list::size);
+  std::vector<std::string_view> names;
+  for (const std::size_t column : to.key_columns) names.push_back(to.columns.at(column).name);
+  to.explanation.push_back(names.empty() ? "key: _id, a constant, because there is at most one row"
+                                         : fmt::format("key: {}", fmt::join(names, ", ")));
+}
+
+plan make_plan(sql::catalog& tables, const std::string& text, const std::string& time_zone) {
+  const auto engine = open_planning_engine(&tables, time_zone);
+  const sql_syntax syntax(*engine);
+  syntax_tree query = syntax.parse_query(text);
+  check_query(syntax, query);
+  std::vector<bound_input> inputs = bind_inputs(syntax, tables, query);
+  if (inputs.empty()) refuse("do without a topic", "name one after FROM");
+  // This reports a mistake in the user's own words, and gives the names that an ad-hoc query would have.
+  const auto described = value_or_throw(engine->fetch_texts("DESCRIBE " + text));
+  mark_clock(syntax, query);
+
+  graph nodes(*engine);
+  const syntax_tree bound = syntax.parse_query(explain_query(syntax.print_query(query), inputs, time_zone));
+  const std::vector<planned_node> planned = nodes.finish(translator(syntax, nodes, inputs, time_zone).translate(bound));
+  const planned_node& last = planned.back();
+  if (last.origin == node_origin::lookup) refuse("read only lookup()", "join it with a topic, or use latest()");
+
+  plan out{.time_zone = time_zone};
+  for (bound_input& input : inputs) out.inputs.push_back(std::move(input.input));
+  sql::unique_names names;
+  for (std::size_t i = 0; i < described.size(); ++i)
+    out.columns.push_back({names.add(described[i].at(0)), last.types.at(i)});
+  choose_key(last, out);
+  for (const planned_node& one : planned) {
+    out.uses_clock |= one.kind == node_kind::clock;
+    if (!one.description.empty()) out.explanation.push_back(one.description);
+  }
+  if (out.key == key_kind::row_id)
+    out.explanation.push_back(
+        fmt::format("result: keeps each row's digest{}", last.grows ? "; it grows for ever" : ""));
+  out.operators = write_nodes({planned.begin(), planned.end()});
+  return out;
+}
+
+}  // namespace
+
+result<plan> plan_view(sql::catalog& tables, const std::string& query, const std::string& time_zone) {
+  return catch_errors(errc::invalid_request, "a view can't run this query, because its plan has an unknown form",
+                      [&] { return make_plan(tables, query, time_zone); });
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,109 @@
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "sql/names.hpp"
+#include "views/errors.hpp"
+#include "views/planner/bind_query.hpp"
+
+namespace moldau::views {
+namespace {
+
+constexpr std::string_view file_remedy = "write the file into a topic first, with moldau sql --into";
+
+class input_binder {
+ public:
+  input_binder(const sql_syntax& syntax, sql::catalog& tables) : syntax_(syntax), tables_(tables) {}
+
+  /// `defined` has the names of the enclosing `WITH` clauses, which hide topics.
+  void bind(syntax_tree& tree, const std::set<std::string>& defined) {
+    if (!tree.is_structured()) return;
+    if (tree.contains("cte_map")) return bind_query(tree, defined);
+    if (text_of(tree, "type") == "BASE_TABLE") return bind_name(tree, defined);
+    if (text_of(tree, "type") == "TABLE_FUNCTION" && bind_function(tree)) return;
+    for (syntax_tree& child : tree) bind(child, defined);
+  }
+
+  std::vector<bound_input> inputs;
+
+ private:
+  void bind_query(syntax_tree& query, std::set<std::string> defined) {
+    for (syntax_tree& entry : query["cte_map"]["map"]) {
+      bind(entry["value"], defined);
+      defined.insert(sql::fold_case(text_of(entry, "key")));
+    }
+    for (const auto& member : query.items()) {
+      if (member.key() != "cte_map") bind(member.value(), defined);
+    }
+  }
+
+  void bind_name(syntax_tree& table, const std::set<std::string>& defined) {
+    const auto path = table.at("qualified_name").at("path").get<std::vector<std::string>>();
+    if (path.size() == 1 && defined.contains(sql::fold_case(path[0]))) return;
+    const std::string name = fmt::format("{}", fmt::join(path, "."));
+    if (!tables_.is_table_name(name)) refuse(fmt::format("read the file '{}'", name), file_remedy);
+    replace(table, path.back(), {.name = name, .is_plain_name = true}, input_mode::records);
+  }
+
+  /// Returns whether the function reads a topic.
+  bool bind_function(syntax_tree& table) {
+    const std::string function = function_name(table.at("function"));
+    if (is_any_of(function, {"unnest", "range", "generate_series", "json_each", "json_tree"})) return false;
+    if (function == "tail") refuse("call tail()", "use ORDER BY _timestamp DESC LIMIT 10");
+    if (function.starts_with("read_") || function == "json_files")
+      refuse(fmt::format("read a file with {}()", function), file_remedy);
+    if (!is_any_of(function, {"topic", "latest", "lookup"}))
+      refuse(fmt::format("read from {}()", function), "it reads topics, VALUES, unnest, range and json_each");
+    const input_mode mode = function == "topic"    ? input_mode::records
+                            : function == "latest" ? input_mode::latest
+                                                   : input_mode::lookup;
+    sql::table_request request{.view = mode == input_mode::records ? sql::table_view::all : sql::table_view::latest};
+    for (const syntax_tree& argument : table["function"].at("arguments")) {
+      const syntax_tree& value = argument.at("expression");
+      const std::string option = sql::fold_case(text_of(argument, "name"));
+      if (text_of(value, "class") != "CONSTANT" || !is_any_of(option, {"", "name", "key_type", "value_type"})) {
+        refuse(fmt::format("compute the arguments of {}()", function),
+               fmt::format("write them in single quotes, as in {}('orders', key_type := 'int64')", function));
+      }
+      (option == "key_type"     ? request.key_type
+       : option == "value_type" ? request.value_type
+                                : request.name) = text_of(value.at("literal"), "text");
+    }
+    replace(table, function, request, mode);
+    return true;
+  }
+
+  void replace(syntax_tree& table, const std::string& default_alias, const sql::table_request& request,
+               input_mode mode) {
+    auto opened = value_or_throw(tables_.open(request));
+    if (mode == input_mode::records && opened->has_current_rows()) mode = input_mode::latest;
+    const auto known = std::ranges::find_if(inputs, [&](const bound_input& other) {
+      const sql::table_request& asked = other.input.request;
+      return other.input.mode == mode && asked.name == request.name && asked.view == request.view &&
+             asked.key_type == request.key_type && asked.value_type == request.value_type;
+    });
+    const auto index = static_cast<std::size_t>(known - inputs.begin());
+    if (known == inputs.end()) inputs.push_back({{request, mode}, std::move(opened)});
+    syntax_tree named = syntax_.parse_query("FROM " + input_table_name(index)).at("from_table");
+    named["alias"] = text_of(table, "alias").empty() ? default_alias : text_of(table, "alias");
+    named["column_name_alias"] = table.at("column_name_alias");
+    table = std::move(named);
+  }
+
+  const sql_syntax& syntax_;
+  sql::catalog& tables_;
+};
+
+}  // namespace
+
+std::string input_table_name(std::size_t index) {
+  return fmt::format("moldau_table_{}", index);
+}
+
+std::vector<bound_input> bind_inputs(const sql_syntax& syntax, sql::catalog& tables, syntax_tree& query) {
+  input_binder binder(syntax, tables);
+  binder.bind(query, {});
+  return std::move(binder.inputs);
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,32 @@
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "sql/table.hpp"
+#include "views/plan.hpp"
+#include "views/planner/syntax.hpp"
+
+/// The steps on the user's own query, before DuckDB plans it.
+namespace moldau::views {
+
+/// Refuses the parts whose result could change without a change of the input or of the clock.
+void check_query(const sql_syntax& syntax, const syntax_tree& query);
+
+/// Replaces each spelling of `now()` by `clock_marker`.
+void mark_clock(const sql_syntax& syntax, syntax_tree& query);
+
+struct bound_input {
+  /// Without columns.
+  view_input input;
+  std::shared_ptr<const sql::table> table;
+};
+
+/// The name of the empty table that stands for an input.
+[[nodiscard]] std::string input_table_name(std::size_t index);
+
+/// Replaces each topic by its `input_table_name`.
+[[nodiscard]] std::vector<bound_input> bind_inputs(const sql_syntax& syntax, sql::catalog& tables, syntax_tree& query);
+
+}  // namespace moldau::views

@@ -1,0 +1,123 @@
+#include <algorithm>
+#include <array>
+
+#include "views/errors.hpp"
+#include "views/planner/translator.hpp"
+#include "views/sort_key.hpp"
+
+namespace moldau::views {
+namespace {
+
+struct known_comparison {
+  std::string_view type;
+  comparison_kind kind;
+  /// With its operands swapped.
+  comparison_kind mirrored;
+};
+
+constexpr std::array<known_comparison, 6> known_comparisons = {{
+    {"COMPARE_LESSTHAN", comparison_kind::less, comparison_kind::greater},
+    {"COMPARE_LESSTHANOREQUALTO", comparison_kind::less_or_equal, comparison_kind::greater_or_equal},
+    {"COMPARE_GREATERTHAN", comparison_kind::greater, comparison_kind::less},
+    {"COMPARE_GREATERTHANOREQUALTO", comparison_kind::greater_or_equal, comparison_kind::less_or_equal},
+    {"COMPARE_EQUAL", comparison_kind::equal, comparison_kind::equal},
+    {"COMPARE_NOTEQUAL", comparison_kind::not_equal, comparison_kind::not_equal},
+}};
+
+comparison_kind mirror_comparison(comparison_kind kind) {
+  return std::ranges::find(known_comparisons, kind, &known_comparison::kind)->mirrored;
+}
+
+/// Whether the expression rises with the clock, apart from the steps back that `print_bounds` allows for.
+bool rises_with_clock(const syntax_tree& expression) {
+  if (is_clock(expression)) return true;
+  if (text_of(expression, "class") == "CAST") {
+    const std::string type = text_of(expression.at("type_expr"), "type_name");
+    return (type.starts_with("TIMESTAMP") || is_any_of(type, {"DATE", "BIGINT", "HUGEINT", "DOUBLE", "DECIMAL"})) &&
+           rises_with_clock(expression.at("child"));
+  }
+  const std::string name = function_name(expression);
+  if (!is_any_of(name, {"+", "-", "*", "/", "//", "epoch", "epoch_ms", "epoch_us", "date_trunc", "time_bucket"}))
+    return false;
+  const std::vector<syntax_tree> arguments = arguments_of(expression);
+  const std::size_t moving = name == "date_trunc" || name == "time_bucket" ? 1 : 0;
+  return std::ranges::count_if(arguments, uses_clock) == 1 && (name != "-" || arguments.size() == 2) &&
+         rises_with_clock(arguments.at(moving));
+}
+
+/// The statement of a `clock` node, which computes the bound and the horizon. A bound can step back: "a month ago"
+/// repeats the last day of February, and a local time repeats an hour in autumn.
+std::string print_bounds(const sql_syntax& syntax, const syntax_tree& bound, std::string_view time_zone) {
+  const auto print_at = [&](std::size_t column) {
+    syntax_tree copy = bound;
+    visit_objects(copy, [&](syntax_tree& part) {
+      if (is_clock(part)) part = make_column(column);
+      return true;
+    });
+    return syntax.print_expression(copy);
+  };
+  const std::string horizon = rises_with_clock(bound)
+                                  ? fmt::format("least({}, {}, {})", print_at(0), print_at(1), print_at(2))
+                                  : "NULL::BIGINT";
+  return fmt::format(
+      "SELECT {}, {}, w FROM (SELECT c0, date_trunc('day', c0) + INTERVAL 1 DAY AS c1, c0 - INTERVAL {} HOUR AS c2, w "
+      "FROM moldau_input_0) {}",
+      print_at(0), horizon, time_zone == "UTC" ? 0 : 1, row_alias);
+}
+
+/// DuckDB normalizes intervals before it compares them.
+const syntax_tree& unwrap_interval(const syntax_tree& expression) {
+  if (function_name(expression) == "normalized_interval")
+    return unwrap_interval(expression.at("arguments").at(0).at("expression"));
+  const bool is_cast =
+      text_of(expression, "class") == "CAST" && text_of(expression.at("type_expr"), "type_name") == "INTERVAL";
+  return is_cast ? unwrap_interval(expression.at("child")) : expression;
+}
+
+}  // namespace
+
+node_id translator::add_clock(node_id input, syntax_tree condition) {
+  const auto known = std::ranges::find(known_comparisons, text_of(condition, "type"), &known_comparison::type);
+  // Printing refuses any other use of the clock.
+  if (known == known_comparisons.end()) std::ignore = syntax_.print_expression(condition);
+  comparison_kind comparison = known->kind;
+  syntax_tree& time = condition["left"];
+  syntax_tree& bound = condition["right"];
+  if (uses_clock(time) && (used_columns(time).empty() || !uses_clock(bound))) {
+    std::swap(time, bound);
+    comparison = mirror_comparison(comparison);
+  }
+  if (const syntax_tree& age = unwrap_interval(bound); function_name(age) == "-" && used_columns(time).empty()) {
+    // `limit < now() - t` is `t < now() - limit`. A difference of times counts each day as 24 hours only in UTC.
+    const std::vector<syntax_tree> operands = arguments_of(age);
+    const std::vector<term> limit = {make_term(time)};
+    if (operands.size() == 2 && is_clock(operands[0]) && !used_columns(operands[1]).empty() && time_zone_ == "UTC" &&
+        nodes_.find_types(input, limit)[0] == "INTERVAL") {
+      bound = syntax_.parse_expression(fmt::format("{} - to_microseconds(epoch_us({}))", clock_marker, limit[0].text));
+      time = operands[1];
+    }
+  }
+  if (!used_columns(bound).empty()) std::ignore = syntax_.print_expression(bound);
+
+  const node_id timed = nodes_.add_keyed(input, {make_term(time)}, column_range(0, nodes_.width(input)));
+  if (!find_sort_type(nodes_[timed].types[0]))
+    refuse(fmt::format("compare now() with a value of type {}", nodes_[timed].types[0]), "compare times or numbers");
+  const node_id id = nodes_.add(node_kind::clock, {timed});
+  planned_node& made = nodes_[id];
+  made.types = nodes_[input].types;
+  made.unique_keys = nodes_[input].unique_keys;
+  made.comparison = comparison;
+  made.sql = print_bounds(syntax_, bound, time_zone_);
+  made.origin = made.origin == node_origin::lookup ? node_origin::lookup : node_origin::changing;
+  // Even a bound that rises with the clock may step back, so any row may be removed again.
+  made.is_append_only = false;
+  const bool rises = rises_with_clock(bound);
+  made.description = rises ? "now(): keeps each row until the clock has passed it"
+                           : fmt::format("now(): keeps every row{}", made.grows ? "; it grows for ever" : "");
+  if (comparison == comparison_kind::greater || comparison == comparison_kind::greater_or_equal ||
+      comparison == comparison_kind::equal)
+    made.grows &= !rises;
+  return id;
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,173 @@
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "views/errors.hpp"
+#include "views/planner/translator.hpp"
+
+namespace moldau::views {
+namespace {
+
+/// DuckDB's names for the outer rows of a correlated subquery, and for their distinct values.
+constexpr std::string_view outer_rows_prefix = "__duckdb_delim_";
+constexpr std::string_view outer_values_prefix = "__duckdb_delim_dedup_";
+
+bool is_window(const syntax_tree& expression) {
+  return text_of(expression, "class") == "WINDOW";
+}
+
+bool is_unnest(const syntax_tree& expression) {
+  return is_any_of(function_name(expression), {"unnest", "unlist"});
+}
+
+std::int64_t read_row_count(const syntax_tree& modifier, const char* member) {
+  const auto number = read_integer(modifier.at(member));
+  if (!number || *number < 0 || *number > 1'000'000 || text_of(modifier, "limit_type") != "ROW_COUNT")
+    refuse("have this LIMIT or OFFSET", "give it a LIMIT, and write both as whole numbers up to 1000000");
+  return *number;
+}
+
+}  // namespace
+
+node_id translator::translate_query(const syntax_tree& query, const rank_limits& limits) {
+  const auto outer_tables = defined_tables_;
+  for (const syntax_tree& entry : query.at("cte_map").at("map")) define_table(entry);
+  const node_id rows =
+      text_of(query, "type") == "SELECT_NODE" ? translate_select(query, limits) : translate_set_operation(query);
+  defined_tables_ = outer_tables;
+  return rows;
+}
+
+void translator::define_table(const syntax_tree& entry) {
+  const std::string name = text_of(entry, "key");
+  syntax_tree query = entry.at("value").at("query_node");
+  if (name.starts_with(outer_rows_prefix) && query.contains("select_list")) {
+    // DuckDB numbers the outer rows to tell them apart. Their own values do that too, and stay the same in each step.
+    syntax_tree& items = query["select_list"];
+    if (is_window(items.back()) && text_of(items.back(), "function_name") == "row_number" &&
+        items.back().at("orders").empty() && items.back().at("partitions").empty()) {
+      syntax_tree identity = syntax_.parse_expression("row(0)");
+      for (std::size_t i = 0; i + 1 < items.size(); ++i) {
+        identity["arguments"].push_back({{"name", ""}, {"expression", items[i]}});
+        identity["arguments"].back()["expression"]["alias"] = "";
+      }
+      items.back() = std::move(identity);
+    }
+  }
+  const node_id rows = translate_query(query);
+  defined_tables_[name] = rows;
+  if (!name.starts_with(outer_values_prefix) || !query.contains("from_table")) return;
+  const syntax_tree& from = query.at("from_table");
+  if (text_of(from, "type") != "BASE_TABLE" || !query.at("where_clause").is_null()) return;
+  const table_scope outer = translate_named_table(from);
+  outer_values found{outer.rows, {}};
+  for (const syntax_tree& item : query.at("select_list")) {
+    const auto column = column_index(resolve(item, outer));
+    if (!column) return;
+    found.columns.push_back(*column);
+  }
+  outer_values_[rows] = std::move(found);
+}
+
+node_id translator::translate_set_operation(const syntax_tree& query) {
+  const std::string operation = text_of(query, "setop_type");
+  if (!query.at("modifiers").empty()) throw std::invalid_argument("a set operation has modifiers");
+  std::vector<node_id> inputs;
+  for (const syntax_tree& child : query.at("children")) inputs.push_back(translate_query(child));
+  const column_list columns = column_range(0, nodes_.width(inputs.at(0)));
+  const bool keeps_equal_rows = query.at("setop_all");
+  std::vector<syntax_tree> keys;
+  for (const std::size_t column : columns) keys.push_back(make_column(column));
+  if (operation == "UNION") {
+    const node_id all = nodes_.add_union(std::move(inputs));
+    return keeps_equal_rows ? all : add_aggregate(all, keys, {});
+  }
+  std::vector<std::string> selects;
+  for (node_id& input : inputs) {
+    input = nodes_.add_keyed(input, make_terms(keys), columns);
+    selects.push_back(fmt::format("SELECT * FROM moldau_input_{}", selects.size()));
+  }
+  const std::string separator = fmt::format(" {}{} ", operation, keeps_equal_rows ? " ALL" : "");
+  return nodes_.add_recompute(std::move(inputs), keys.size(), fmt::format("{}", fmt::join(selects, separator)),
+                              operation);
+}
+
+node_id translator::add_filter(node_id input, const std::vector<syntax_tree>& conjuncts) {
+  std::string condition;
+  for (const syntax_tree& conjunct : conjuncts) {
+    if (!uses_clock(conjunct)) condition += (condition.empty() ? "" : " AND ") + syntax_.print_expression(conjunct);
+  }
+  if (!condition.empty()) {
+    std::vector<term> columns;
+    for (std::size_t i = 0; i < nodes_.width(input); ++i) columns.push_back(column_term(i));
+    input = nodes_.add_map(input, columns, {.condition = condition});
+  }
+  for (const syntax_tree& conjunct : conjuncts) {
+    if (uses_clock(conjunct)) input = add_clock(input, conjunct);
+  }
+  return input;
+}
+
+node_id translator::translate_select(const syntax_tree& select, const rank_limits& limits) {
+  if (!select.at("having").is_null() || !select.at("qualify").is_null())
+    throw std::invalid_argument("a SELECT has HAVING or QUALIFY");
+  const table_scope from = translate_table(select.at("from_table"), select.at("where_clause"));
+  node_id rows = add_filter(from.rows, split_conjuncts(resolve(select.at("where_clause"), from)));
+
+  // The modifiers' expressions become further items.
+  std::vector<syntax_tree> items;
+  for (const syntax_tree& item : select.at("select_list")) items.push_back(resolve(item, from));
+  const std::size_t width = items.size();
+  const auto add_item = [&](const syntax_tree& expression) {
+    syntax_tree resolved = resolve(expression, from);
+    const auto index = static_cast<std::size_t>(std::ranges::find(items, resolved) - items.begin());
+    if (index == items.size()) items.push_back(std::move(resolved));
+    return make_column(index);
+  };
+  std::optional<std::vector<syntax_tree>> distinct;
+  std::vector<order_term> order;
+  const syntax_tree* limit = nullptr;
+  for (const syntax_tree& modifier : select.at("modifiers")) {
+    if (text_of(modifier, "type") == "DISTINCT_MODIFIER") {
+      const syntax_tree& targets = modifier.at("distinct_on_targets");
+      distinct.emplace();
+      for (const syntax_tree& target : targets.empty() ? select.at("select_list") : targets)
+        distinct->push_back(add_item(target));
+    } else if (text_of(modifier, "type") == "ORDER_MODIFIER") {
+      order = read_order(modifier.at("orders"));
+    } else {
+      limit = &modifier;
+    }
+  }
+  if (distinct || limit != nullptr) {
+    for (order_term& one : order) one.expression = add_item(one.expression);
+  }
+
+  const auto has = [&](const std::function<bool(const syntax_tree&)>& matches) {
+    return std::ranges::any_of(items, [&](const syntax_tree& item) { return has_object(item, matches); });
+  };
+  if (!select.at("group_sets").empty() || has([&](const syntax_tree& part) { return syntax_.is_aggregate(part); }))
+    rows = add_groups(rows, select, from, items);
+  const bool has_unnest = has(is_unnest);
+  if (has(is_window)) rows = add_windows(rows, items, distinct || limit != nullptr ? rank_limits{} : limits);
+  rows = nodes_.add_map(rows, make_terms(items), {.has_unnest = has_unnest});
+
+  if (distinct) {
+    std::vector<syntax_tree> columns;
+    for (std::size_t i = 0; i < items.size(); ++i) columns.push_back(make_column(i));
+    const bool is_whole_row = std::ranges::all_of(
+        columns, [&](const syntax_tree& one) { return std::ranges::find(*distinct, one) != distinct->end(); });
+    rows = is_whole_row ? add_aggregate(rows, columns, {}) : add_top(rows, *distinct, order, 1);
+  }
+  if (limit != nullptr) {
+    if (order.empty() && nodes_[rows].is_ordered)
+      refuse("have this LIMIT", "write it in the same SELECT as its ORDER BY");
+    const std::int64_t offset = limit->at("offset").is_null() ? 0 : read_row_count(*limit, "offset");
+    rows = add_top(rows, {}, order, read_row_count(*limit, "limit"), offset);
+  }
+  rows = nodes_.add_pick(rows, column_range(0, width));
+  nodes_[rows].is_ordered |= !order.empty();
+  return rows;
+}
+
+}  // namespace moldau::views

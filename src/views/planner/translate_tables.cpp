@@ -1,0 +1,143 @@
+#include <algorithm>
+
+#include "views/errors.hpp"
+#include "views/planner/translator.hpp"
+
+namespace moldau::views {
+namespace {
+
+std::vector<std::string> column_aliases(const syntax_tree& table) {
+  return table.at("column_name_alias").get<std::vector<std::string>>();
+}
+
+table_scope name_columns(node_id rows, const syntax_tree& table) {
+  table_scope scope{rows};
+  for (const std::string& name : column_aliases(table)) scope.names.emplace_back(text_of(table, "alias"), name);
+  return scope;
+}
+
+std::optional<std::size_t> find_input(const syntax_tree& table, std::size_t input_count) {
+  // A name from a `WITH` clause has no schema.
+  if (text_of(table, "type") != "BASE_TABLE" || text_of(table, "schema_name").empty()) return std::nullopt;
+  for (std::size_t i = 0; i < input_count; ++i) {
+    if (text_of(table, "table_name") == input_table_name(i)) return i;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+node_id translator::translate(const syntax_tree& query) {
+  add_inputs(query);
+  return translate_query(query);
+}
+
+void translator::add_inputs(const syntax_tree& query) {
+  std::ignore = has_object(query, [&](const syntax_tree& part) {
+    if (text_of(part, "class") == "COLUMN_REF" && part.at("column_names").size() == 2)
+      used_names_[part.at("column_names")[0].get<std::string>()].insert(part.at("column_names")[1].get<std::string>());
+    return false;
+  });
+  std::vector<std::set<std::size_t>> used(inputs_.size());
+  std::ignore = has_object(query, [&](const syntax_tree& part) {
+    if (const auto input = find_input(part, inputs_.size())) {
+      const std::vector<std::string> names = column_aliases(part);
+      for (std::size_t i = 0; i < names.size(); ++i) {
+        if (used_names_[text_of(part, "alias")].contains(names[i])) used[*input].insert(i);
+      }
+    }
+    return false;
+  });
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    view_input& input = inputs_[i].input;
+    input.columns.assign(used[i].begin(), used[i].end());
+    if (input.columns.empty()) input.columns.push_back(0);
+    planned_node& made = nodes_[input_nodes_.emplace_back(nodes_.add(node_kind::input, {}))];
+    made.source = i;
+    made.is_append_only = made.grows = input.mode == input_mode::records;
+    made.origin = input.mode == input_mode::lookup ? node_origin::lookup : node_origin::changing;
+    std::vector<term> nulls;
+    for (const std::size_t index : input.columns) {
+      const sql::column& column = inputs_[i].table->columns().at(index);
+      if (column.name == "_key" && input.mode != input_mode::records) made.unique_keys.push_back({nulls.size()});
+      nulls.push_back({"NULL::" + sql::type_text(column)});
+    }
+    // This gives DuckDB's own spelling of the types.
+    made.types = nodes_.find_types(input_nodes_.back(), nulls);
+    if (input.mode != input_mode::records) {
+      made.description = fmt::format("{}('{}'): keeps an entry for each key, also after its deletion",
+                                     input.mode == input_mode::latest ? "latest" : "lookup", input.request.name);
+    }
+  }
+}
+
+table_scope translator::translate_named_table(const syntax_tree& table) {
+  const auto input = find_input(table, inputs_.size());
+  if (!input) return name_columns(defined_tables_.at(text_of(table, "table_name")), table);
+  const std::string alias = text_of(table, "alias");
+  const std::vector<std::string> names = column_aliases(table);
+  const column_list& read = inputs_[*input].input.columns;
+  table_scope scope;
+  column_list picked;
+  for (std::size_t i = 0; i < read.size(); ++i) {
+    if (!used_names_[alias].contains(names.at(read[i]))) continue;
+    picked.push_back(i);
+    scope.names.emplace_back(alias, names[read[i]]);
+  }
+  scope.rows = nodes_.add_pick(input_nodes_[*input], picked);
+  return scope;
+}
+
+table_scope translator::translate_table(const syntax_tree& table, const syntax_tree& condition) {
+  const std::string type = text_of(table, "type");
+  if (type == "BASE_TABLE") return translate_named_table(table);
+  if (type == "JOIN") return translate_join(table);
+  if (type == "EMPTY") return {nodes_.add_pick(nodes_.add_constant("SELECT 1"), {})};
+  if (type == "TABLE_FUNCTION") return name_columns(nodes_.add_constant(syntax_.print_table(table)), table);
+  const syntax_tree& query = table.at("subquery").at("node");
+  if (query.contains("from_table") && text_of(query.at("from_table"), "type") == "EXPRESSION_LIST")
+    return name_columns(nodes_.add_constant(syntax_.print_table(table)), table);
+
+  table_scope scope = name_columns(0, table);
+  rank_limits limits;
+  for (const syntax_tree& conjunct : split_conjuncts(resolve(condition, scope))) {
+    const std::string comparison = text_of(conjunct, "type");
+    if (!is_any_of(comparison, {"COMPARE_LESSTHAN", "COMPARE_LESSTHANOREQUALTO", "COMPARE_EQUAL"})) continue;
+    const auto column = column_index(conjunct.at("left"));
+    const auto bound = read_integer(conjunct.at("right"));
+    if (column && bound && *bound > 0) limits[*column] = comparison == "COMPARE_LESSTHAN" ? *bound - 1 : *bound;
+  }
+  scope.rows = translate_query(query, limits);
+  if (nodes_.width(scope.rows) != scope.names.size()) throw std::invalid_argument("a subquery has unnamed columns");
+  return scope;
+}
+
+syntax_tree translator::resolve(syntax_tree tree, const table_scope& scope) {
+  if (tree.contains("alias")) tree["alias"] = "";
+  visit_objects(tree, [&](syntax_tree& part) {
+    if (text_of(part, "class") == "SUBQUERY") refuse("evaluate this subquery", "write it as a join");
+    if (text_of(part, "class") != "COLUMN_REF") return true;
+    // A name without a table is a lambda's parameter, or the result of a mark join.
+    const auto path = part.at("column_names").get<std::vector<std::string>>();
+    const auto found = std::ranges::find(scope.names, std::pair(path.size() == 2 ? path[0] : "", path.back()));
+    if (found != scope.names.end()) {
+      part["column_names"] = make_column(static_cast<std::size_t>(found - scope.names.begin()))["column_names"];
+    } else if (path.size() > 1) {
+      refuse("evaluate this lateral join", "write it as a join on equal columns");
+    }
+    return false;
+  });
+  return tree;
+}
+
+term translator::make_term(const syntax_tree& expression) const {
+  return {syntax_.print_expression(expression), column_index(expression)};
+}
+
+std::vector<term> translator::make_terms(std::span<const syntax_tree> expressions) const {
+  std::vector<term> out;
+  for (const syntax_tree& expression : expressions) out.push_back(make_term(expression));
+  return out;
+}
+
+}  // namespace moldau::views

@@ -1,0 +1,91 @@
+#include <gmock/gmock.h>
+
+#include "checked_view.hpp"
+
+namespace moldau::views::test {
+namespace {
+
+using testing::Contains;
+using testing::HasSubstr;
+
+result<plan> plan_query(const std::string& query) {
+  memory_topics topics;
+  return plan_view(topics, query, "UTC");
+}
+
+TEST(ViewPlan, RefusesByNameWhatCannotStayRight) {
+  const std::pair<const char*, const char*> refusals[] = {
+      {"SELECT a, random() FROM e", "random()"},
+      {"SELECT age(t) FROM e", "age()"},
+      {"SELECT a, now() FROM e", "now() here"},
+      {"SELECT a FROM e WHERE a = 1 OR t > now()", "now() here"},
+      {"SELECT count(*) FILTER (t > now()) FROM e", "now() here"},
+      {"SELECT a FROM e WHERE t > TRY(now())", "TRY"},
+      {"SELECT a, last(s) FROM e GROUP BY a", "last() without an order"},
+      {"SELECT lag(s) OVER (PARTITION BY a) FROM e", "lag() over a window without an order"},
+      {"SELECT a FROM e LIMIT 3", "LIMIT without an order"},
+      {"SELECT a FROM e JOIN 'rates.csv' USING (s)", "--into"},
+      {"SELECT a FROM read_csv('x')", "--into"},
+      {"FROM tail('e', 3)", "tail()"},
+      {"SELECT a FROM e USING SAMPLE 10", "sample"},
+      {"SELECT count(*) FROM e GROUP BY s COLLATE nocase", "COLLATE"},
+      {"WITH RECURSIVE r(n) AS (SELECT a FROM e UNION SELECT n + 1 FROM r WHERE n < 5) FROM r", "recursive"},
+      {"SELECT a FROM lookup('u')", "latest()"},
+      {"SELECT e.a FROM lookup('u') u LEFT JOIN e USING (a)", "lookup()"},
+      {"SELECT a FROM e UNION ALL SELECT a FROM lookup('u')", "lookup()"},
+      {"SELECT a::VARIANT FROM e", "VARIANT"},
+      {"SELECT 1", "topic"},
+      {"SELECT missing FROM e", "missing"},
+  };
+  for (const auto& [query, words] : refusals) {
+    const auto planned = plan_query(query);
+    ASSERT_FALSE(planned) << query;
+    EXPECT_EQ(planned.error().code, errc::invalid_request) << query;
+    EXPECT_THAT(planned.error().message, HasSubstr(words)) << query;
+  }
+}
+
+TEST(ViewPlan, TakesTheKeyFromTheQuery) {
+  const std::pair<const char*, const char*> keys[] = {
+      {"SELECT count(*), s, a FROM e GROUP BY ALL ORDER BY 1 DESC", "key: s, a"},
+      {"SELECT DISTINCT s FROM e", "key: s"},
+      {"SELECT _key, a FROM latest('o') WHERE b > 0", "key: _key"},
+      {"SELECT o._key, u.s FROM latest('o') o LEFT JOIN latest('u') u ON o.s = u._key", "key: _key"},
+      {"SELECT a, s FROM e QUALIFY row_number() OVER (PARTITION BY a ORDER BY t DESC) = 1", "key: a"},
+      {"SELECT a, s, row_number() OVER (PARTITION BY a ORDER BY t) AS n FROM e QUALIFY n <= 3", "key: a, n"},
+      {"SELECT count(*) FROM e", "key: _id, a constant"},
+      {"SELECT count(*) FROM e GROUP BY s", "key: _id, a digest"},
+      {"SELECT _key, unnest(items) FROM latest('o')", "key: _id, a digest"},
+      {"SELECT e.a, u.s FROM e JOIN lookup('u') u USING (a)", "key: none"},
+  };
+  for (const auto& [query, line] : keys)
+    EXPECT_THAT(plan_query(query).value().explanation.at(0), testing::StartsWith(line)) << query;
+}
+
+TEST(ViewPlan, SaysWhichStateGrowsForEver) {
+  const auto grows = Contains(HasSubstr("for ever"));
+  EXPECT_THAT(plan_query("SELECT e.a FROM e JOIN c USING (a)").value().explanation, grows);
+  EXPECT_THAT(plan_query("SELECT s, median(a) FROM e GROUP BY s").value().explanation, grows);
+  for (const char* const bounded :
+       {"SELECT e.a FROM e JOIN c USING (a) WHERE e.t > ago(INTERVAL 1 HOUR) AND c.t > ago(INTERVAL 1 HOUR)",
+        "SELECT a, i.sku FROM e, unnest(items) u(i)", "SELECT e.a, u.s FROM e LEFT JOIN lookup('u') u USING (a)",
+        "SELECT a, name FROM e JOIN (VALUES (1, 'one')) v(a, name) USING (a)", "SELECT sum(a), max(b) FROM e"}) {
+    EXPECT_THAT(plan_query(bounded).value().explanation, testing::Not(grows)) << bounded;
+  }
+}
+
+TEST(ViewPlan, ReadsOnlyTheColumnsThatItUses) {
+  const plan planned = plan_query("WITH e AS (SELECT * FROM e) SELECT x.s FROM e x JOIN e y ON x.a = y.b").value();
+  ASSERT_EQ(planned.inputs.size(), 1U);
+  EXPECT_THAT(planned.inputs[0].columns, testing::ElementsAre(0, 1, 2));
+}
+
+TEST(ViewPlan, RefusesThePlanOfALaterRelease) {
+  std::string text = write_plan(plan_query("SELECT a FROM e").value());
+  text.replace(text.find(R"("version":1)"), 11, R"("version":2)");
+  EXPECT_EQ(read_plan(text).error().code, errc::unsupported_version);
+  EXPECT_EQ(read_plan("{").error().code, errc::malformed);
+}
+
+}  // namespace
+}  // namespace moldau::views::test
