@@ -90,6 +90,8 @@ result<void> run_request(const json& request, const std::stop_token& stop) {
                 .value_type = text("view.value.type"),
                 .samples_all = config.flag("view.sample.all")},
       .revision = config.integer("view.revision"),
+      .owner = request.at("owner"),
+      .was_owner = request.at("was_owner"),
       .skips_bad_records = text("errors.tolerance") == "all",
       .dead_letter_topic = text("errors.deadletterqueue.topic.name"),
       .forbidden_topics = request.at("forbidden_topics"),
@@ -103,6 +105,7 @@ result<void> run_request(const json& request, const std::stop_token& stop) {
       .report =
           [](const views::view_report& report) {
             send_to_worker({{"note", report.note},
+                            {"is_owner", report.is_owner},
                             {"read", report.records_read},
                             {"written", report.records_written},
                             {"skipped", report.records_skipped},

@@ -16,7 +16,7 @@ from view_cases import ViewTest, parse, row
 from testbed.process import child_processes
 from testbed.waiting import wait_until
 
-FAILURES = int(os.environ.get("MOLDAU_VIEW_FAILURES", "4"))
+FAILURES = int(os.environ.get("MOLDAU_VIEW_FAILURES", "5"))
 SEED = int(os.environ.get("MOLDAU_VIEW_SEED", "1"))
 # The two counts tell how far the view has read each partition.
 BALANCES = """
@@ -46,7 +46,7 @@ class Recovery(ViewTest):
         self.use(self.start_worker())
         self.configure("balances", BALANCES)
 
-    def freeze_and_replace(self):
+    def freeze_and_replace(self, next_signal=signal.SIGCONT):
         former, process = self.worker, self.view_process()
         os.kill(process, signal.SIGSTOP)
         try:
@@ -54,9 +54,13 @@ class Recovery(ViewTest):
             self.configure("balances", BALANCES)
             self.wait_for_progress()
         finally:
-            os.kill(process, signal.SIGCONT)
+            os.kill(process, next_signal)
         self.assertIn("another process has taken over", self.wait_for_state("balances", "FAILED", former))
         former.stop()
+
+    def freeze_replace_and_kill(self):
+        """The former worker starts a new process, which must not take the view back."""
+        self.freeze_and_replace(signal.SIGKILL)
 
     def write_transfers(self, done):
         random, producer = Random(SEED), self.producer(**{"enable.idempotence": True})
@@ -115,7 +119,8 @@ class Recovery(ViewTest):
         writer = threading.Thread(target=self.write_transfers, args=[done])
         writer.start()
         try:
-            failures = [self.kill_view, self.freeze_and_replace, self.kill_all_and_lose_the_state, self.kill_worker]
+            failures = [self.kill_view, self.freeze_and_replace, self.kill_all_and_lose_the_state, self.kill_worker,
+                        self.freeze_replace_and_kill]
             for number in range(FAILURES):
                 self.wait_for_progress()
                 # A moment within the interval between commits.

@@ -81,7 +81,7 @@ class Statements(ViewTest):
     def test_settings_that_a_view_would_ignore_are_refused(self):
         self.send("plain", [row(n=1)])
         self.assertIn("no transforms or converters", self.refusal(
-            "CREATE MATERIALIZED VIEW avro WITH ('value.converter' = 'AvroConverter') AS SELECT n FROM plain"))
+            "CREATE MATERIALIZED VIEW avro WITH ('value.converter' = 'AvroConverter') AS SELECT n FROM plain", code=2))
 
     def test_ksql_gets_our_spelling(self):
         for statement, advice in [("CREATE STREAM s (n INT) WITH (kafka_topic = 't')", "CREATE MATERIALIZED VIEW"),

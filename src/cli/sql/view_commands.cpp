@@ -148,7 +148,7 @@ class view_commands {
     const std::int64_t revision = stored ? stored->definition.revision + (rebuilds ? 1 : 0) : 0;
     if (revision > 0) connector.config["view.revision"] = std::to_string(revision);
     MOLDAU_TRY(connectors_.store(connector, !before));
-    return wait_until_loaded(revision, before);
+    return wait_until_current(revision, planned.ends, before);
   }
 
   /// A change of other properties keeps the state, which may remember records that retention has removed.
@@ -160,7 +160,8 @@ class view_commands {
     return before->config == after.config && (planned.plan.key != views::key_kind::none || before->state == "FAILED");
   }
 
-  result<void> wait_until_loaded(std::int64_t revision, const std::optional<view_connector>& before) {
+  result<void> wait_until_current(std::int64_t revision, const views::positions& ends,
+                                  const std::optional<view_connector>& before) {
     const std::int64_t began_ns = io::steady_ns();
     const auto has_waited = [&](std::int64_t ms) { return io::steady_ns() - began_ns > ms * 1'000'000; };
     // The status may still be that of the earlier configuration.
@@ -180,12 +181,12 @@ class view_commands {
       const auto stored = read_stored(name_);
       if (!stored && !stored.error().retriable()) return std::unexpected(stored.error());
       if (stored && *stored && (*stored)->definition.revision == revision && (*stored)->progress.is_loaded &&
-          now->state == "RUNNING") {
+          views::count_lag((*stored)->progress.read, ends) == 0 && now->state == "RUNNING") {
         break;
       }
       const std::string note = now->state == "STALLED"
                                    ? "the view is stalled: " + now->message
-                                   : "waiting for the view's first result; Ctrl-C leaves it running";
+                                   : "waiting until the view has read its inputs; Ctrl-C leaves it running";
       if (has_waited(3000) && std::exchange(last_note, note) != note) io::note(printable(note));
       MOLDAU_TRY(wait_briefly());
     }

@@ -46,6 +46,7 @@ class view_supervisor {
   static constexpr int wait_step_ms = 100;
   static constexpr std::int64_t backoff_min_ms = 100;
   static constexpr std::int64_t backoff_max_ms = 5000;
+  static constexpr std::chrono::seconds start_grace{2};
   static constexpr std::chrono::seconds silence_max{10};
   static constexpr std::chrono::seconds stop_timeout{3};
 
@@ -67,6 +68,8 @@ class view_supervisor {
   [[nodiscard]] std::string make_request() const {
     nlohmann::json request = {{"config", config_.all()},
                               {"folder", folder_},
+                              {"owner", owner_},
+                              {"was_owner", was_owner_},
                               {"registry", registry_properties()},
                               {"forbidden_topics", nlohmann::json::array()}};
     for (const char* const role : {"producer", "consumer", "admin"}) {
@@ -86,7 +89,8 @@ class view_supervisor {
     MOLDAU_TRY(child.start(make_request()));
     std::optional<error> failure;
     std::optional<executor::time_point> stop_deadline;
-    executor::time_point last_report = env_.now();
+    started_ = env_.now();
+    executor::time_point last_report = started_;
     last_counts_ = nlohmann::json::object();
     while (const auto lines = child.read_lines(wait_step_ms)) {
       for (const std::string& line : *lines) {
@@ -123,9 +127,10 @@ class view_supervisor {
     const std::int64_t skipped = count("skipped", env_.counts->skipped);
     env_.counts->errors += skipped;
     if (!config_.text("errors.deadletterqueue.topic.name").empty()) env_.counts->dead_letters += skipped;
+    was_owner_ |= report.at("is_owner").get<bool>();
     status_.recovered(stall::brokers);
-    // A process that meets the same error again still sends its first report.
-    if (!last_counts_.empty()) {
+    // A process that meets the same error again still reports its start. A short load needs no note either.
+    if (env_.now() - started_ > start_grace) {
       status_.recovered(stall::plugin);
       status_.set_note(note::plugin, report.at("note").get<std::string>());
       backoff_ms_ = backoff_min_ms;
@@ -146,7 +151,10 @@ class view_supervisor {
   const environment& env_;
   settings config_;
   task_status status_;
+  std::string owner_ = fmt::format("{:016x}", env_.random());
+  bool was_owner_ = false;
   std::string folder_;
+  executor::time_point started_;
   nlohmann::json last_counts_;
   std::string last_reason_;
   std::int64_t backoff_ms_ = backoff_min_ms;

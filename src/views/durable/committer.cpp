@@ -43,10 +43,14 @@ std::string operator_prefix(std::uint32_t generation) {
   return generation_prefix(generation) + 'o';
 }
 
+error taken_over_error() {
+  return {errc::producer_fenced, "another process has taken over the view, so this one has stopped"};
+}
+
 error classify_transaction_error(const client::transaction_error& why) {
   const bool is_final = why.recovery == client::recovery::give_up;
   if (why.code == errc::producer_fenced || (why.code == errc::invalid_producer_epoch && is_final))
-    return {errc::producer_fenced, "another process has taken over the view, so this one has stopped"};
+    return taken_over_error();
   const bool is_lasting = is_final || why.code == errc::message_too_large || why.code == errc::invalid_record ||
                           why.code == errc::topic_authorization_failed;
   return {is_lasting ? why.code : errc::request_timed_out, "the view can't commit: " + why.message};
@@ -90,12 +94,20 @@ result<void> committer::begin_transaction() {
   return {};
 }
 
+result<void> committer::abort_after(const client::transaction_error& why) {
+  // A partition refuses a fenced producer as it refuses one whose transaction has timed out. The abort tells them
+  // apart.
+  const auto aborted =
+      why.recovery == client::recovery::abort ? transaction_->abort().get() : client::transaction_result<>();
+  const bool is_fenced = !aborted && classify_transaction_error(aborted.error()).code == errc::producer_fenced;
+  return std::unexpected(is_fenced ? taken_over_error() : classify_transaction_error(why));
+}
+
 result<void> committer::send(const client::outgoing_record& record) {
   MOLDAU_TRY(begin_transaction());
   const auto sent = transaction_->send(record, 0);
   if (sent) return {};
-  if (const auto status = transaction_->status(); !status)
-    return std::unexpected(classify_transaction_error(status.error()));
+  if (const auto status = transaction_->status(); !status) return abort_after(status.error());
   return fail(sent.error().code == errc::out_of_memory ? errc::request_timed_out : sent.error().code,
               fmt::format("a record for '{}' can't be written: {}", record.topic, sent.error().message));
 }
@@ -219,8 +231,7 @@ result<void> committer::commit_transaction(progress reached) {
   record.value = as_bytes(text);
   MOLDAU_TRY(begin_transaction());
   auto delivery = transaction_->send(record);
-  if (const auto done = transaction_->commit().get(); !done)
-    return std::unexpected(classify_transaction_error(done.error()));
+  if (const auto done = transaction_->commit().get(); !done) return abort_after(done.error());
   transaction_.reset();
   MOLDAU_TRY_ASSIGN(const client::delivery last, delivery.get());
   position_ = last.offset + 1;
@@ -280,6 +291,7 @@ void committer::report_if_due() {
   report_.note = !committed_.is_loaded            ? "the view is reading the records that existed at its creation"
                  : committed_.skipped_records > 0 ? "the view has skipped bad records"
                                                   : "";
+  report_.is_owner = true;
   in_.options.report(report_);
 }
 

@@ -11,6 +11,7 @@ namespace moldau::views {
 
 /// The prefix of the operators' keys in the changelog.
 [[nodiscard]] std::string operator_prefix(std::uint32_t generation);
+[[nodiscard]] error taken_over_error();
 /// Makes the error of a transactional call retriable unless a new start would meet it again.
 [[nodiscard]] error classify_transaction_error(const client::transaction_error& why);
 
@@ -33,6 +34,8 @@ class committer final : public destination {
 
   /// Commits a new definition, and cleans up after earlier definitions, loads and aborted commits.
   [[nodiscard]] result<void> begin(bool is_new);
+  /// Fails if one of the view's two topics has been deleted.
+  [[nodiscard]] result<void> check_own_topics();
   /// Saves the store if it has no uncommitted change.
   [[nodiscard]] result<void> finish();
 
@@ -45,6 +48,8 @@ class committer final : public destination {
 
  private:
   [[nodiscard]] result<void> begin_transaction();
+  /// Always fails.
+  [[nodiscard]] result<void> abort_after(const client::transaction_error& why);
   [[nodiscard]] result<void> send(const client::outgoing_record& record);
   [[nodiscard]] result<void> send_result(std::string_view key, std::optional<std::string_view> value,
                                          std::string_view types);
@@ -54,7 +59,6 @@ class committer final : public destination {
   [[nodiscard]] result<void> commit_transaction(progress reached);
   [[nodiscard]] result<void> erase_rows(std::string from, const std::string& to);
   [[nodiscard]] result<void> erase_held_rows();
-  [[nodiscard]] result<void> check_own_topics();
   void report_if_due();
 
   parts in_;

@@ -15,6 +15,8 @@ namespace moldau::views {
 struct view_report {
   /// Empty while the view follows its inputs without remark.
   std::string note = {};
+  /// Whether the state topic names this owner by now.
+  bool is_owner = false;
   std::uint64_t records_read = 0;
   std::uint64_t records_written = 0;
   std::uint64_t records_skipped = 0;
@@ -25,6 +27,10 @@ struct durable_options {
   std::string name;
   view_query query;
   std::int64_t revision = 0;
+  /// The same in all processes that one run of a task starts.
+  std::string owner = {};
+  /// Whether one of them has reported `is_owner`. The view is then not taken back from another owner.
+  bool was_owner = false;
 
   bool skips_bad_records = false;
   /// If it is set, bad records are skipped.

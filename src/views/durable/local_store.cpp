@@ -41,9 +41,9 @@ result<void> local_store::restore(sql::read_context& context, const changelog& f
   std::int64_t in_sync_ms = options_.wall_ms();
   if (const auto saved = storage_->checkpoint_of(store_name)) {
     const offset position(saved->position);
-    // One offset after a checkpoint is its transaction's marker.
+    // A checkpoint is followed by its transaction's marker, and by the new owner's progress with its marker.
     const bool may_lack_tombstones =
-        position + 1 < unread.end && in_sync_ms - saved->in_sync_ms > from.tombstone_retention_ms;
+        position + 3 < unread.end && in_sync_ms - saved->in_sync_ms > from.tombstone_retention_ms;
     if (saved->changelog_id == from.id && position >= unread.begin && position <= unread.end && !may_lack_tombstones) {
       unread.begin = position;
       in_sync_ms = saved->in_sync_ms;

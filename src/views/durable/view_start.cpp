@@ -42,9 +42,11 @@ class view_start {
                                                             .configs = {{"cleanup.policy", "compact"},
                                                                         {"segment.bytes", "67108864"},
                                                                         {"max.message.bytes", "33554432"}}}));
+    if (options_.was_owner) MOLDAU_TRY(check_still_owner());
     MOLDAU_TRY_ASSIGN(client::producer producer, fence_former_owner());
     MOLDAU_TRY_ASSIGN(auto stored,
                       read_stored_view(reads_, admin_, options_.name, client::isolation::read_uncommitted));
+    if (stored && stored->progress.owner != options_.owner) MOLDAU_TRY(claim(producer, stored->progress));
     const bool is_new =
         !stored || stored->definition.query != options_.query || stored->definition.revision < options_.revision;
     if (is_new) {
@@ -63,9 +65,12 @@ class view_start {
     MOLDAU_TRY_ASSIGN(dataflow operators, dataflow::open(view.plan, state, options_.limits));
     committer output({options_, view, admin_, producer, reads_, store},
                      make_view_header(options_.name, view.plan, operators.outputs()), state_topic.id, start);
-    MOLDAU_TRY(output.observe(start, 0));
+    MOLDAU_TRY(output.check_own_topics());
     MOLDAU_TRY(output.begin(is_new));
-    MOLDAU_TRY(run_view_loop(view, start, operators, output, admin_, options_.loop));
+    auto done = run_view_loop(view, start, operators, output, admin_, options_.loop);
+    // A new start restores a damaged database, but would read the same damaged batch or row again.
+    if (!done && done.error().code == errc::corrupt_message && store.status()) done.error().code = errc::malformed;
+    MOLDAU_TRY(done);
     return output.finish();
   }
 
@@ -109,6 +114,7 @@ class view_start {
       options_.warn(fmt::format("the view writes only the first partition of '{}'", options_.name));
     stored_view out{*defined_, initial_progress(*defined_)};
     out.progress.result_topic = topic.id;
+    out.progress.owner = options_.owner;
     if (before) out.progress.generation = before->progress.generation + 1;
     return out;
   }
@@ -144,6 +150,29 @@ class view_start {
     const auto done = producer.init_transactions().stopped_by(options_.loop.stop).get();
     if (!done) return std::unexpected(classify_transaction_error(done.error()));
     return producer;
+  }
+
+  /// A former owner may meet a retriable error before it learns that it was fenced.
+  result<void> check_still_owner() {
+    MOLDAU_TRY_ASSIGN(const auto stored,
+                      read_stored_view(reads_, admin_, options_.name, client::isolation::read_committed));
+    return stored && stored->progress.owner != options_.owner ? std::unexpected(taken_over_error()) : result<void>();
+  }
+
+  result<void> claim(client::producer& producer, progress& last) {
+    last.owner = options_.owner;
+    const std::string text = write_progress(last);
+    auto transaction = producer.begin_transaction();
+    if (!transaction) return std::unexpected(classify_transaction_error(transaction.error()));
+    MOLDAU_TRY(transaction->send({.topic = state_topic_,
+                                  .partition = changelog_partition,
+                                  .key = as_bytes(progress_key),
+                                  .value = as_bytes(text)},
+                                 0));
+    const auto done = transaction->commit().get();
+    if (!done) return std::unexpected(classify_transaction_error(done.error()));
+    options_.report({.is_owner = true});
+    return {};
   }
 
   result<void> restore(local_store& store, topic_id id) {

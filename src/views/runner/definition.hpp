@@ -59,6 +59,8 @@ struct progress {
   bool is_loaded = false;
   std::uint64_t skipped_records = 0;
   std::uint64_t state_bytes = 0;
+  /// The run of a task that has started the view last.
+  std::string owner = {};
 };
 
 /// Infers the inputs' columns, and plans the query. The types and the sampling of `options` are those of `query`.

@@ -105,7 +105,8 @@ std::string write_progress(const progress& from) {
                     {"caught_up_ms", from.caught_up_ms},
                     {"is_loaded", from.is_loaded},
                     {"skipped_records", from.skipped_records},
-                    {"state_bytes", from.state_bytes}};
+                    {"state_bytes", from.state_bytes},
+                    {"owner", from.owner}};
   return out.dump();
 }
 
@@ -118,7 +119,8 @@ result<progress> read_progress(std::string_view text) {
                     .caught_up_ms = from.at("caught_up_ms"),
                     .is_loaded = from.at("is_loaded"),
                     .skipped_records = from.at("skipped_records"),
-                    .state_bytes = from.at("state_bytes")};
+                    .state_bytes = from.at("state_bytes"),
+                    .owner = from.at("owner")};
   });
 }
 
