@@ -11,36 +11,43 @@
 namespace moldau::views {
 namespace {
 
-/// With the other optimisers, DuckDB would see that the tables are empty, or choose operators that SQL can't express.
-constexpr std::string_view disable_optimizers[] = {
-    "SET VARIABLE disabled = (SELECT string_agg(name, ',') FROM duckdb_optimizers() WHERE name NOT IN "
-    "('filter_pushdown', 'unused_columns', 'deliminator'))",
-    "SET disabled_optimizers = getvariable('disabled')"};
-
+/// With `optimizers`, a list in SQL, all others are off.
 std::unique_ptr<sql::engine> open_planning_engine(sql::catalog* tables, const std::string& time_zone,
-                                                  std::span<const std::string_view> startup = {}) {
+                                                  std::string_view optimizers = {}) {
   sql::engine_options options{.tables = tables,
                               .lock = sql::engine_lock{.memory_bytes = std::uint64_t{256} << 20U},
                               .startup = {"SET GLOBAL TimeZone = " + sql::quote_text(time_zone)}};
-  options.startup.insert(options.startup.end(), startup.begin(), startup.end());
+  if (!optimizers.empty()) {
+    options.startup.push_back(fmt::format(
+        "SET VARIABLE disabled = (SELECT string_agg(name, ',') FROM duckdb_optimizers() WHERE name NOT IN ({}))",
+        optimizers));
+    options.startup.emplace_back("SET disabled_optimizers = getvariable('disabled')");
+  }
   return value_or_throw(sql::open_engine(options));
 }
 
 /// DuckDB's bound plan, as SQL over an empty table for each input.
 std::string explain_query(const std::string& query, std::span<const bound_input> inputs, const std::string& time_zone) {
-  const auto engine = open_planning_engine(nullptr, time_zone, disable_optimizers);
-  for (std::size_t i = 0; i < inputs.size(); ++i) {
-    std::vector<std::string> columns;
-    for (const sql::column& column : inputs[i].table->columns())
-      columns.push_back(sql::quote_name(column.name) + " " + sql::type_text(column));
-    value_or_throw(
-        engine->fetch_texts(fmt::format("CREATE TABLE {} ({})", input_table_name(i), fmt::join(columns, ", "))));
+  // Other optimizers would see that the tables are empty, or choose operators that SQL can't express. Now and then
+  // these do so too, and a plan with more joins has to serve.
+  result<std::vector<std::vector<std::string>>> explained;
+  for (const char* const optimizers : {"'filter_pushdown', 'unused_columns', 'deliminator'", "'unused_columns'"}) {
+    const auto engine = open_planning_engine(nullptr, time_zone, optimizers);
+    for (std::size_t i = 0; i < inputs.size(); ++i) {
+      std::vector<std::string> columns;
+      for (const sql::column& column : inputs[i].table->columns())
+        columns.push_back(sql::quote_name(column.name) + " " + sql::type_text(column));
+      value_or_throw(
+          engine->fetch_texts(fmt::format("CREATE TABLE {} ({})", input_table_name(i), fmt::join(columns, ", "))));
+    }
+    explained = engine->fetch_texts("EXPLAIN (SQL) " + query);
+    if (!explained) continue;
+    // A function that `mark_clock` doesn't know would leave the time of the planning in the plan.
+    if (explained != engine->fetch_texts("EXPLAIN (SQL) " + query))
+      refuse("call a function that reads the clock in this way", "compare a row's time with now()");
+    break;
   }
-  const auto explain = [&] { return value_or_throw(engine->fetch_texts("EXPLAIN (SQL) " + query)).at(0).back(); };
-  std::string text = explain();
-  // A function that `mark_clock` doesn't know would leave the time of the planning in the plan.
-  if (text != explain()) refuse("call a function that reads the clock in this way", "compare a row's time with now()");
-  return text;
+  return value_or_throw(std::move(explained)).at(0).back();
 }
 
 void choose_key(const planned_node& last, plan& to) {

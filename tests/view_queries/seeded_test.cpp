@@ -21,9 +21,12 @@ std::string list_missing(const row_set& wanted, const row_set& found) {
 /// The first difference between the seed's view and its ad-hoc query, if there is one.
 std::optional<std::string> find_difference(std::uint64_t seed, std::unique_ptr<memory_state> stored) {
   random_views random(seed);
-  const std::string query = random.make_query();
+  std::string query = random.make_query();
+  // To shrink a failure by hand, run a shorter query on the seed's records.
+  if (const char* const text = std::getenv("MOLDAU_VIEW_QUERY")) query = text;
   try {
     checked_view view(query, "UTC", {}, std::move(stored));
+    if (std::getenv("MOLDAU_VIEW_QUERY") != nullptr) fmt::print("{}\n", view.planned.operators);
     // Midnight falls into many runs.
     std::int64_t clock_us = start_us + 10 * 60 * minute_us;
     for (int step = 0; step < 16; ++step) {

@@ -78,7 +78,7 @@ node_id translator::add_groups(node_id input, const syntax_tree& select, const t
   };
   for (syntax_tree& item : items) {
     visit_objects(item, [&](syntax_tree& part) {
-      // DuckDB casts that `first` to its argument's type, which `define_table` may have changed.
+      // DuckDB casts that `first` to its argument's type, which `replace_row_numbers` may have changed.
       if (text_of(part, "class") == "CAST" && function_name(part.at("child")) == "first" &&
           part["child"].at("order_bys").at("orders").empty())
         part = syntax_tree(part["child"]);

@@ -8,8 +8,7 @@
 namespace moldau::views {
 namespace {
 
-/// DuckDB's names for the outer rows of a correlated subquery, and for their distinct values.
-constexpr std::string_view outer_rows_prefix = "__duckdb_delim_";
+/// DuckDB's name for the distinct values that a correlated subquery gets from the outer rows.
 constexpr std::string_view outer_values_prefix = "__duckdb_delim_dedup_";
 
 bool is_window(const syntax_tree& expression) {
@@ -18,6 +17,20 @@ bool is_window(const syntax_tree& expression) {
 
 bool is_unnest(const syntax_tree& expression) {
   return is_any_of(function_name(expression), {"unnest", "unlist"});
+}
+
+/// DuckDB numbers the outer rows of a correlated subquery, to tell them apart. Their own values do that too, and are
+/// the same in each step. `check_query` refuses such a call of the user's.
+void replace_row_numbers(const sql_syntax& syntax, std::vector<syntax_tree>& items) {
+  for (syntax_tree& item : items) {
+    if (!is_window(item) || text_of(item, "function_name") != "row_number") continue;
+    if (!item.at("orders").empty() || !item.at("arg_orders").empty()) continue;
+    syntax_tree identity = syntax.parse_expression("row(0)");
+    for (const syntax_tree& other : items) {
+      if (!is_window(other)) identity["arguments"].push_back({{"name", ""}, {"expression", other}});
+    }
+    item = std::move(identity);
+  }
 }
 
 std::int64_t read_row_count(const syntax_tree& modifier, const char* member) {
@@ -40,20 +53,7 @@ node_id translator::translate_query(const syntax_tree& query, const rank_limits&
 
 void translator::define_table(const syntax_tree& entry) {
   const std::string name = text_of(entry, "key");
-  syntax_tree query = entry.at("value").at("query_node");
-  if (name.starts_with(outer_rows_prefix) && query.contains("select_list")) {
-    // DuckDB numbers the outer rows to tell them apart. Their own values do that too, and stay the same in each step.
-    syntax_tree& items = query["select_list"];
-    if (is_window(items.back()) && text_of(items.back(), "function_name") == "row_number" &&
-        items.back().at("orders").empty() && items.back().at("partitions").empty()) {
-      syntax_tree identity = syntax_.parse_expression("row(0)");
-      for (std::size_t i = 0; i + 1 < items.size(); ++i) {
-        identity["arguments"].push_back({{"name", ""}, {"expression", items[i]}});
-        identity["arguments"].back()["expression"]["alias"] = "";
-      }
-      items.back() = std::move(identity);
-    }
-  }
+  const syntax_tree& query = entry.at("value").at("query_node");
   const node_id rows = translate_query(query);
   defined_tables_[name] = rows;
   if (!name.starts_with(outer_values_prefix) || !query.contains("from_table")) return;
@@ -117,6 +117,7 @@ node_id translator::translate_select(const syntax_tree& select, const rank_limit
   // The modifiers' expressions become further items.
   std::vector<syntax_tree> items;
   for (const syntax_tree& item : select.at("select_list")) items.push_back(resolve(item, from));
+  replace_row_numbers(syntax_, items);
   const std::size_t width = items.size();
   const auto add_item = [&](const syntax_tree& expression) {
     syntax_tree resolved = resolve(expression, from);
