@@ -2,6 +2,7 @@
 
 import json
 from decimal import Decimal
+from typing import ClassVar
 
 from testbed.ports import free_port
 from testbed.waiting import poll, wait_until
@@ -28,6 +29,7 @@ def state_topic(view):
 class ViewTest(SqlTest):
     # The name of a distributed worker's group.
     group = ""
+    worker_properties: ClassVar = {}
 
     @classmethod
     def setUpClass(cls):
@@ -38,7 +40,7 @@ class ViewTest(SqlTest):
     @classmethod
     def start_worker(cls):
         worker = Worker("moldau", cls.folder / "worker", cls.broker.bootstrap, free_port(), cls.group,
-                        {"moldau.views.dir": cls.state})
+                        {"moldau.views.dir": cls.state, **cls.worker_properties})
         del worker.properties["key.converter"], worker.properties["value.converter"]
         cls.addClassCleanup(worker.kill)
         return worker.start()

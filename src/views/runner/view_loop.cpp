@@ -50,6 +50,14 @@ class view_loop {
         lookups_(admin, progress_, options.stop) {}
 
   result<void> run() {
+    auto done = run_until_stopped();
+    if (!done && (done.error().code != errc::cancelled || !options_.stop.stop_requested())) return done;
+    // An abort would show its records twice to consumers that read uncommitted ones.
+    return has_uncommitted() ? commit() : result<void>();
+  }
+
+ private:
+  result<void> run_until_stopped() {
     MOLDAU_TRY(start());
     while (!options_.stop.stop_requested()) {
       MOLDAU_TRY_ASSIGN(const auto batches, gather());
@@ -64,7 +72,6 @@ class view_loop {
     return {};
   }
 
- private:
   result<void> start() {
     for (const input_topic& topic : view_.inputs) {
       bool is_only_lookup = true;
@@ -246,8 +253,7 @@ class view_loop {
 
 result<void> run_view_loop(const definition& view, progress start, dataflow& operators, destination& output,
                            client::admin& admin, const loop_options& options) {
-  auto done = view_loop(view, std::move(start), operators, output, admin, options).run();
-  return !done && done.error().code == errc::cancelled && options.stop.stop_requested() ? result<void>() : done;
+  return view_loop(view, std::move(start), operators, output, admin, options).run();
 }
 
 }  // namespace moldau::views
