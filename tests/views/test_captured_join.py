@@ -44,5 +44,6 @@ class CapturedJoin(ViewTest):
             stored = poll(lambda: database.run("SELECT country, day, total, orders, paid FROM revenue ORDER BY 1, 2;"),
                           wanted.__eq__, 60)
             self.assertEqual(stored, wanted, (self.task("revenue"), self.task("sink")))
-        types = database.run("SELECT concat_ws(', ', pg_typeof(day), pg_typeof(total), pg_typeof(paid)) FROM revenue LIMIT 1;")
+        types = database.run("SELECT concat_ws(', ', pg_typeof(day), pg_typeof(total), pg_typeof(paid)) "
+                             "FROM revenue LIMIT 1;")
         self.assertEqual(types.strip(), "date, numeric, timestamp with time zone")

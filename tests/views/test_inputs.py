@@ -11,7 +11,8 @@ from testbed.waiting import wait_until
 
 
 def event(key, op, **after):
-    value = {"op": op, "before": {"id": key} if op == "d" else None, "after": after or None, "source": {"connector": "postgresql"}}
+    value = {"op": op, "before": {"id": key} if op == "d" else None, "after": after or None,
+             "source": {"connector": "postgresql"}}
     return {"key": None if key is None else json.dumps({"id": key}), "value": json.dumps(value)}
 
 
@@ -21,7 +22,8 @@ class Inputs(ViewTest):
 
     def rewrite_progress(self, view, **changed):
         last = [one for one in self.receive(state_topic(view), 2) if one.key() == b"progress"][-1]
-        self.send(state_topic(view), [{"key": "progress", "value": json.dumps(parse(last.value()) | changed), "partition": 1}])
+        value = json.dumps(parse(last.value()) | changed)
+        self.send(state_topic(view), [{"key": "progress", "value": value, "partition": 1}])
 
     def test_added_partitions_are_read_and_aborted_records_are_not(self):
         self.send("grows", [row(n=1)])
@@ -59,7 +61,8 @@ class Inputs(ViewTest):
 
     def test_the_clock_moves_without_records_and_an_idle_view_writes_nothing(self):
         self.send("beats", [row(host="a") | {"timestamp": 1000}])
-        self.create("alive", "SELECT host, count(*) AS n FROM beats WHERE _timestamp > now() - INTERVAL 1 HOUR GROUP BY ALL")
+        self.create("alive",
+                    "SELECT host, count(*) AS n FROM beats WHERE _timestamp > now() - INTERVAL 1 HOUR GROUP BY ALL")
         self.send("beats", [row(host="b"), row(host="c") | {"timestamp": int((time.time() - 3600 + 3) * 1000)}])
         wait_until("b arrives", lambda: ("b", 1) in self.current("alive"))
         self.expect("alive", [("b", 1)])

@@ -12,7 +12,8 @@ from view_cases import ViewTest, row, tombstone
 from testbed.waiting import poll
 
 TYPED = """
-    SELECT day::DATE AS day, sum(price::DECIMAL(10,2)) AS total, max(seen::TIMESTAMPTZ) AS seen, max(seen::TIMESTAMP) AS local,
+    SELECT day::DATE AS day, sum(price::DECIMAL(10,2)) AS total, max(seen::TIMESTAMPTZ) AS seen,
+           max(seen::TIMESTAMP) AS local,
            max(seen::TIMESTAMP::TIME) AS time, avg(price::DOUBLE) AS mean, max(encode(day)) AS bytes, count(*) > 1 AS many,
            max({'on': day::DATE, 'prices': [price::DECIMAL(38,2)]}) AS nested, max(MAP {1::BIGINT: day::DATE}) AS mapped
     FROM latest('payments') GROUP BY 1"""
@@ -27,7 +28,8 @@ class Readers(ViewTest):
         self.send("payments", [row(3, day="2027-01-04", price="0.25", seen="2027-01-04 09:00:00+00"), tombstone(2)])
         self.expect("overall", [(Decimal("1.75"), "2027-01-05")])
         self.assertEqual(self.rows("FROM daily"), self.rows(TYPED))
-        self.assertEqual([one[:2] for one in self.rows("DESCRIBE daily")], [one[:2] for one in self.rows("DESCRIBE " + TYPED)])
+        self.assertEqual([one[:2] for one in self.rows("DESCRIBE daily")],
+                         [one[:2] for one in self.rows("DESCRIBE " + TYPED)])
         self.assertEqual(self.rows("SELECT count(*), count(_value) FROM topic('daily')"), [(4, 3)])
 
     def test_a_view_without_rows_has_its_columns(self):
