@@ -42,6 +42,7 @@ nav:
       - guide/concepts/processing.md
   - SQL:
       - guide/sql.md
+      - guide/views.md
       - guide/connect/sql-transform.md
   - Build:
       - Connect:
@@ -179,5 +180,7 @@ nav:
       - internals/client-recovery.md
       - internals/console.md
       - internals/sql.md
+      - internals/views.md
+      - internals/views-runner.md
       - internals/kafka-suite.md
       - internals/librdkafka-suite.md
