@@ -1,6 +1,3 @@
-#include <sys/resource.h>
-
-#include <algorithm>
 #include <cstdint>
 #include <random>
 #include <span>
@@ -9,31 +6,18 @@
 #include "cli/run.hpp"
 #include "connect.hpp"
 #include "console/query_process.hpp"
+#include "decompression.hpp"
 #include "demo.hpp"
 #include "image_start.hpp"
 #include "kafka_tools/run.hpp"
 #include "process.hpp"
-#include "rt_asio/cgroup.hpp"
 #include "rt_asio/posix_file_system.hpp"
 #include "version.hpp"
-#include "wire/decompression_limit.hpp"
-
-namespace {
-
-/// Connect, the console and a mirror read many users' batches, and one of those must not end the process.
-void limit_decompression() {
-  auto limit = static_cast<std::uint64_t>(moldau::rt_asio::memory_limit().value_or(INT64_MAX));
-  if (rlimit data{}; getrlimit(RLIMIT_DATA, &data) == 0) limit = std::min<std::uint64_t>(limit, data.rlim_cur);
-  // A buffer grows by copying, and its reader copies the records again.
-  moldau::wire::decompressed_bytes_max = limit / 8;
-}
-
-}  // namespace
 
 int main(int argc, char** argv) {
   moldau::app::set_archive_environment();
   moldau::app::prepare_process();
-  limit_decompression();
+  moldau::app::limit_decompression();
   if (argc == 2 && argv[1] == moldau::console::query_process_argument) return moldau::console::answer_query();
   moldau::rt_asio::posix_file_system files;
   const auto random = [] {

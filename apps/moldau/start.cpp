@@ -43,6 +43,7 @@
 #include "temporary_folders.hpp"
 #include "watchdog.hpp"
 #include "wire/decompression_limit.hpp"
+#include "wire/decompression_refresh.hpp"
 
 namespace moldau::app {
 namespace {
@@ -196,6 +197,8 @@ class run {
     const config::memory_plan memory = config::plan_memory(*config_, host_.core_count());
     memory_.emplace(host_.core(0), node_->registry(), memory, budget_source_ != budget_source::built_in);
     security::tls::set_buffer_budget(static_cast<std::size_t>(memory.tls_bytes));
+    // A broker's limits are those of its start.
+    wire::refresh_decompression_limit = nullptr;
     if (budget_source_ != budget_source::built_in) {
       wire::decompressed_bytes_max = broker::expanded_bytes_max(memory.budget_bytes);
     }

@@ -16,6 +16,7 @@
 #include "wire/compression_snappy.hpp"
 #include "wire/compression_state.hpp"
 #include "wire/decompression_limit.hpp"
+#include "wire/decompression_refresh.hpp"
 
 namespace moldau::wire {
 
@@ -304,6 +305,7 @@ decompressor& decompressor::operator=(decompressor&&) noexcept = default;
 decompressor::~decompressor() = default;
 
 result<decompressor> decompressor::open(codec type, bytes_view input, codec_context& context, lz4_header header) {
+  if (const auto refresh = refresh_decompression_limit.load(std::memory_order_relaxed)) refresh();
   switch (type) {
     case codec::none:
       return decompressor(std::make_unique<plain_source>(input));

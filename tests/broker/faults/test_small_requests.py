@@ -190,3 +190,19 @@ class SmallRequests(FaultTest):
         self.assertIn(b"raise this program's memory limit", done.stderr)
         self.assertEqual(done.returncode, 1)
         self.assertGreaterEqual(len(done.stdout), MIB)
+
+    def test_a_reader_follows_a_memory_limit_that_is_lowered_while_it_runs(self):
+        self.tool(self.broker, "topic", "create", NAME)
+        reader = self.enterContext(subprocess.Popen(
+            [os.environ["MOLDAU_BIN"], "-b", self.broker.bootstrap, "consume", NAME, "-o", "0", "-f", "%o\\n"],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(reader.kill)
+        self.tool(self.broker, "produce", NAME, stdin="first\n")
+        self.assertEqual(reader.stdout.readline(), b"0\n")
+        used = int(Path(f"/proc/{reader.pid}/statm").read_text().split()[5]) * resource.getpagesize()
+        resource.prlimit(reader.pid, resource.RLIMIT_CORE, (0, 0))
+        resource.prlimit(reader.pid, resource.RLIMIT_DATA, (used + 256 * MIB, used + 256 * MIB))
+        with wire.Client(self.broker.port) as client:
+            self.assertEqual(client.produce(NAME, 0, zeros_batch(300 * MIB))[0], wire.NONE)
+        self.assertIn(b"raise this program's memory limit", reader.communicate(timeout=60)[1])
+        self.assertEqual(reader.returncode, 1)
